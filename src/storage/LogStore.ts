@@ -8,20 +8,20 @@ import type { Entry, LogIndex, Position } from "../raft/Entry.ts"
 import type { NodeId, StoreId } from "../raft/Membership.ts"
 import type { PeerMark } from "./PeerMark.ts"
 
-/** Everything that one turn writes. It is applied atomically, in the order of these fields. */
+/** A batch of changes to the log store. The batch is applied atomically, in the order of these fields. */
 export interface LogWrite {
   readonly hardState: HardState | null
   /** Deletes the whole log, which then starts after this position because a snapshot has replaced it (§7). */
   readonly reset?: Position | null
-  /** Consecutive entries. They replace all stored entries from the first one's index on. */
+  /** Consecutive entries to store. They replace all stored entries at or after the first entry's index. */
   readonly entries: ReadonlyArray<Entry>
-  /** The log now starts after this entry. Earlier entries are deleted gradually, by this write and later ones. */
+  /** Compacts the log up to this index. The compacted entries are deleted gradually, by this and later writes. */
   readonly compactTo?: LogIndex | null
-  /** High-water marks. Each replaces the previous mark of its store, and the latest `peerMarksMax` are kept. */
+  /** High-water marks to save, by store ID. Only the `peerMarksMax` most recently updated marks are kept. */
   readonly peers?: ReadonlyMap<StoreId, PeerMark>
 }
 
-/** The number of high-water marks that a store keeps: far more than the stores of a cluster over the years. */
+/** The maximum number of high-water marks kept. A cluster sees far fewer data directories, even over years. */
 export const peerMarksMax = 64
 
 /** The contents of the store when it was opened. */
@@ -56,16 +56,16 @@ export class LogStoreError extends Schema.TaggedError<LogStoreError>()("LogStore
 export class LogStore extends Context.Service<LogStore, {
   readonly recovered: Recovered
   /**
-   * One transaction and one sync. On success everything is durable; on failure none of it counts. Calls must not
-   * overlap.
+   * Applies a write with one transaction and one sync. On success the whole write is durable; on failure the caller
+   * must treat the write as not made. Calls must not overlap.
    *
    * A write that fails with `full` may be retried. After any other failure, every later write fails with `io`. A write
    * that violates the log's invariants, for example by leaving a gap or changing a vote, is a defect.
    */
   readonly write: (write: LogWrite) => Effect.Effect<void, LogStoreError>
   /**
-   * Like `write`, but may succeed before the sync. It then returns a non-blocking effect that completes when this write
-   * and all earlier ones are durable. Otherwise it returns null.
+   * Like `write`, but may return before the sync. In that case the result is a non-blocking effect that completes when
+   * this and all earlier writes are durable. The result is null if the write is already durable.
    */
   readonly begin: (write: LogWrite) => Effect.Effect<Effect.Effect<void, LogStoreError> | null, LogStoreError>
 }>()("node/LogStore") {}

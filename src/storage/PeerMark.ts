@@ -1,6 +1,7 @@
 /**
- * The high-water mark of a store: the furthest point at which it was observed. Marks are persisted with the log and
- * exchanged between nodes. `StaleStoreDetector.ts` uses them to detect a store that was replaced by an older copy.
+ * The high-water mark of a node's log store: the highest boot count and log index observed for that store. Marks are
+ * persisted with the log and exchanged between nodes. `StaleStoreDetector.ts` uses them to detect a data directory that
+ * was replaced by an older copy.
  */
 import { Schema } from "effect"
 import { LogIndex } from "../raft/Entry.ts"

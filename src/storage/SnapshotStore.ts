@@ -30,7 +30,7 @@ export interface IncomingSnapshot {
   readonly offset: () => number
   /** Appends the bytes at `offset`. Duplicate bytes and bytes after a gap are ignored. */
   readonly append: (offset: number, bytes: Uint8Array) => Effect.Effect<void, SnapshotStoreError>
-  /** Read this once all bytes have arrived. It verifies each block and the whole file, and then syncs it. */
+  /** The snapshot's blocks, readable once all bytes have arrived. Reading verifies the file and then syncs it. */
   readonly blocks: Stream.Stream<Uint8Array, SnapshotStoreError>
   /** Verifies the snapshot and durably makes it the latest one. May be retried after `full`. */
   readonly adopt: Effect.Effect<void, SnapshotStoreError>
@@ -40,14 +40,17 @@ export class SnapshotStore extends Context.Service<SnapshotStore, {
   /** The newest durable snapshot; null if there is none. */
   readonly latest: () => StoredSnapshot | null
   /**
-   * Writes these blocks as the latest snapshot and deletes older ones. If a newer snapshot has arrived in the meantime,
-   * it keeps and returns that one. Calls run one at a time. A block may be overwritten once the next one is pulled.
+   * Writes the blocks as the latest snapshot and deletes older snapshots. If a newer snapshot has arrived meanwhile,
+   * that snapshot is kept and returned instead. Calls run one at a time. The caller may reuse a block's buffer once the
+   * next block is pulled.
    */
   readonly write: <E>(
     snapshot: Snapshot,
     blocks: Stream.Stream<Uint8Array, E>
   ) => Effect.Effect<StoredSnapshot, SnapshotStoreError | E>
-  /** The blocks of the latest snapshot, each verified when it is read and all of them together at the end. */
+  /**
+   * Streams the blocks of the latest snapshot. Each block's checksum is verified, and the file's checksum at the end.
+   */
   readonly blocks: Stream.Stream<Uint8Array, SnapshotStoreError>
   /** Reads raw bytes of the file for another node. A snapshot stays readable while it is being read. */
   readonly read: (
@@ -55,8 +58,8 @@ export class SnapshotStore extends Context.Service<SnapshotStore, {
     offset: number,
     length: number
   ) => Effect.Effect<Uint8Array, SnapshotStoreError>
-  /** Quarantines the corrupt latest snapshot, leaving the store without one. The file is kept for investigation. */
+  /** Quarantines the latest snapshot as corrupt, so that the store has no snapshot. The file is kept for diagnosis. */
   readonly setAside: (stored: StoredSnapshot) => Effect.Effect<void, SnapshotStoreError>
-  /** Starts a transfer, or resumes an earlier one of the same file. Only one can be in progress. */
+  /** Starts receiving a snapshot, or resumes a partial transfer of the same file. Only one transfer runs at a time. */
   readonly receive: (stored: StoredSnapshot) => Effect.Effect<IncomingSnapshot, SnapshotStoreError>
 }>()("node/SnapshotStore") {}

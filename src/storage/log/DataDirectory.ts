@@ -64,7 +64,7 @@ export const make = (dataDir: string, path = resolve(dataDir)): void => {
   syncName(path)
 }
 
-/** Returns false if the directory already exists: nodes that start together may create the same parent. */
+/** Creates one directory. Returns false if it exists, because nodes that start together may create the same parent. */
 const makeOne = (path: string): boolean => {
   try {
     mkdirSync(path, { mode: 0o700 })
@@ -92,8 +92,8 @@ const isWritable = (path: string): boolean => {
 }
 
 /**
- * Checks that this process can read and write those of `paths` that exist. SQLite silently opens a read-only file,
- * takes no lock on it, and later reports an I/O error on the first write.
+ * Checks that this process can read and write each existing file in `paths`. Without this check, SQLite would open a
+ * read-only file without locking it, and report an I/O error on the first write.
  */
 export const checkPermissions = (dataDir: string, paths: ReadonlyArray<string>): void => {
   for (const path of paths) {
@@ -117,7 +117,7 @@ const permissionDenied = (dataDir: string, path: string, cause: unknown): LogSto
   })
 }
 
-/** In some containers the user has a UID but no name. */
+/** Returns the user's name, or the UID in containers where the user has no name. */
 const userName = (): string => {
   try {
     return userInfo().username

@@ -1,9 +1,9 @@
 /**
- * Translates the exceptions of Node's file system and SQLite into `LogStoreError`. Any other exception is a bug and
+ * Translates exceptions from Node's file system and from SQLite into `LogStoreError`. Any other exception is a bug and
  * remains a defect.
  *
- * Every message names the data directory and the remedy. After `full` the node resumes as soon as there is space, and
- * `in-use` concerns another process. Every other reason needs an operator.
+ * Every message names the data directory and the remedy. After `full`, the node resumes as soon as space is available.
+ * `in-use` means that another process has the directory. All other reasons need operator action.
  */
 import { Effect, Predicate } from "effect"
 import { closeSync, openSync, rmSync, writeSync } from "node:fs"
@@ -13,7 +13,7 @@ import { LogStoreError } from "../LogStore.ts"
 
 type Reason = LogStoreError["reason"]
 
-// An older copy of a data directory would start without an error and break the promises made since (§5.2).
+// An older copy of a data directory would start without an error, but lack later votes and acknowledged entries (§5.2).
 const corruptionAdvice =
   "Restore the directory from a copy made after this node last stopped, or start the node with " +
   "--rejoin, which moves this data aside and joins as a new member"
@@ -40,13 +40,13 @@ const sentences: Record<Reason, (dataDir: string, detail: string) => string> = {
     "disk before restarting this node."
 }
 
-/** `detail` describes what was found, and is inserted into the message. */
+/** Builds a `LogStoreError`. `detail` describes the problem, and is inserted into the message. */
 export const failure = (reason: Reason, dataDir: string, detail: string, cause?: unknown): LogStoreError => {
   const message = sentences[reason](dataDir, detail)
   return cause === undefined ? new LogStoreError({ reason, message }) : new LogStoreError({ reason, message, cause })
 }
 
-/** Runs code that calls Node or SQLite, or that throws a `LogStoreError`. */
+/** Runs code that calls Node.js or SQLite, and converts its exceptions to `LogStoreError`. */
 export const attempt = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
   Effect.suspend(() => {
     try {
@@ -75,7 +75,7 @@ export const attemptWithRetry = <A>(dataDir: string, run: () => A): Effect.Effec
     () => attempt(dataDir, run)
   )
 
-/** Classifies an exception from Node or SQLite; undefined for any other. */
+/** Classifies an exception from Node.js or SQLite. Returns undefined for any other exception. */
 export const classify = (thrown: unknown): { readonly reason: Reason; readonly detail: string } | undefined => {
   const reason = reasonOf(thrown)
   return reason === undefined ? undefined : { reason, detail: detailOf(thrown) }
@@ -143,7 +143,7 @@ const detailOf = (thrown: unknown): string => {
 /** SQLITE_IOERR_WRITE. */
 const sqliteWriteFailed = 778
 
-/** The probe is as large as the largest write to the log. */
+/** The disk space probe writes 16 chunks of 1 MiB, as much as the largest write to the log. */
 const probeChunkBytes = 1_048_576
 const probeChunks = 16
 
@@ -174,7 +174,7 @@ const fill = (path: string): void => {
   }
 }
 
-/** Zeros would always fit on a compressing file system. */
+/** Returns pseudorandom bytes for the disk space probe. Zeros would always fit on a compressing file system. */
 const noise = (): Uint8Array => {
   let state = 1
   return new Uint8Array(probeChunkBytes).map(() => {

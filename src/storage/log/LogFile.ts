@@ -14,7 +14,7 @@ import { failure } from "./LogErrors.ts"
 import { checksumOfBoots, checksumOfHardState, checksumOfStart, checksumOfStore } from "./Row.ts"
 import { logStart } from "./WritePath.ts"
 
-/** Increment this when an older release could no longer read the file. */
+/** The log file format. Increment it for any change that an older release cannot read. */
 const formatVersion = 2
 
 /** "Hold" in ASCII, stored as SQLite's application id. */
@@ -72,7 +72,7 @@ const schema = `
 
 export const pathIn = (dataDir: string): string => join(dataDir, "log.sqlite")
 
-/** Creates an empty log. After a crash at any point there is either no log or a complete one. */
+/** Creates an empty log atomically: a crash leaves either no log file or a complete log file. */
 export const create = (dataDir: string, nodeId: NodeId, storeId: StoreId): void => {
   const path = pathIn(dataDir)
   const unfinished = `${path}.new`
@@ -143,7 +143,7 @@ export const checkHeader = (dataDir: string): void => {
   throw failure(version > formatVersion ? "unsupported-version" : "corrupt", dataDir, known)
 }
 
-/** Pads a short file with zeros. */
+/** Reads the first `length` bytes of a file, padded with zeros if the file is shorter. */
 const readStart = (path: string, length: number): Buffer => {
   const bytes = Buffer.alloc(length)
   const file = openSync(path, "r")
@@ -156,8 +156,8 @@ const readStart = (path: string, length: number): Buffer => {
 }
 
 /**
- * Syncs the files before SQLite opens them. A killed process may have left unsynced writes in the page cache, and from
- * now on those count as acknowledged.
+ * Syncs the log files before SQLite opens them. A killed process may have left unsynced writes in the page cache, and
+ * the node is about to treat those writes as durable.
  */
 export const sync = (dataDir: string): void => {
   const path = pathIn(dataDir)
@@ -165,7 +165,9 @@ export const sync = (dataDir: string): void => {
   DataDirectory.sync(dataDir)
 }
 
-/** Whether the log exists. Throws if only its companion files do, because the log was then lost. */
+/**
+ * Whether the log file exists. Throws if the file is missing but its WAL or watermark exists, which means data loss.
+ */
 export const exists = (dataDir: string, companions: ReadonlyArray<string>): boolean => {
   const path = pathIn(dataDir)
   if (existsSync(path)) return true

@@ -13,7 +13,7 @@ import { type Change, type Disk, logStart, makeWritePath } from "./WritePath.ts"
 export interface MemoryDisk {
   /** The synced contents; null until a store is first opened on this disk. */
   contents: Recovered | null
-  /** Runs before each write is stored. Fail it to simulate a full disk; nothing is stored then. */
+  /** A hook that runs before each write. A failure simulates a full disk, and the write is not stored. */
   room: Effect.Effect<void, LogStoreError>
   /** Runs before a write becomes durable. Use it to simulate a failing or slow sync. */
   sync: Effect.Effect<void, LogStoreError>
@@ -86,7 +86,7 @@ export const emptyContents = (nodeId: NodeId, storeId: StoreId): Recovered => ({
 })
 
 const view = (disk: MemoryDisk, opened: Recovered): Disk => {
-  /** Includes writes that are not synced yet. */
+  /** The stored contents, including writes that are not synced yet. */
   let stored = disk.contents ?? opened
   let [storedCount, syncedCount] = [0, 0]
   const positionAt = (index: number) => stored.entries[index - stored.start.index - 1] ?? stored.start
@@ -132,6 +132,6 @@ const keep = (before: Recovered, boots: number, { cutAfter, entries, peers, tail
   }
 }
 
-/** Orders the marks from oldest to newest, and evicts the oldest. */
+/** Merges updated high-water marks, ordered from oldest to newest, and evicts the oldest marks above the limit. */
 const mergeMarks = (before: Recovered["peers"], updated: Recovered["peers"]): Recovered["peers"] =>
   new Map([...before].filter(([storeId]) => !updated.has(storeId)).concat([...updated]).slice(-peerMarksMax))

@@ -1,8 +1,8 @@
 /**
- * A log store in a SQLite file in the data directory, using Node's built-in SQLite.
+ * A log store backed by a SQLite file in the data directory, using Node's built-in SQLite.
  *
- * Each write is one transaction and one sync of the write-ahead log. On opening, the store reads and verifies the whole
- * log, so a node never runs on a log that it could not have written.
+ * Each write is one transaction and one sync of the write-ahead log. The whole log is read and verified when the store
+ * is opened, so a node never runs on a corrupt log.
  */
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -22,9 +22,11 @@ import { makeWritePath } from "./WritePath.ts"
 
 export interface Options {
   readonly nodeId: NodeId
-  /** Created if it is missing. It belongs to one node, and to one process at a time. */
+  /** The data directory, created if missing. It belongs to one node, and only one process may use it at a time. */
   readonly dataDir: string
-  /** Runs after the directory is locked and before it is read. By default, it fails on an unfinished restore. */
+  /**
+   * A hook that runs after the directory is locked and before it is read. The default rejects an unfinished restore.
+   */
   readonly prepare?: Effect.Effect<void, LogStoreError>
 }
 
@@ -59,7 +61,7 @@ const make = Effect.fnUntraced(function*({ dataDir, nodeId, prepare }: Options) 
 const warnIfUnsyncable = Effect.fnUntraced(function*(dataDir: string) {
   if (yield* attempt(dataDir, () => DataDirectory.sync(dataDir))) return
   yield* Effect.logWarning(
-    `The file system of ${dataDir} cannot sync directories: after a power cut new files may be missing there, and ` +
+    `The file system of ${dataDir} cannot sync directories: after a power failure, new files may be missing there, and ` +
       "this node may need --rejoin. Put the data on a local disk."
   )
 })
@@ -98,7 +100,9 @@ const checkpointOnOpen = (dataDir: string, database: DatabaseSync, { sync }: Wal
     Effect.catchIf(({ reason }) => reason === "full", () => Effect.void)
   )
 
-/** Checks that the log contains the last write known to be durable, and opens the watermark for updates. */
+/**
+ * Opens the watermark file, which records the last durable write, and checks that the log still contains that write.
+ */
 const openWatermark = Effect.fnUntraced(function*(dataDir: string, storeId: StoreId, sequence: number) {
   const acknowledged = yield* attempt(dataDir, () => Watermark.read(dataDir, storeId))
   if (acknowledged > sequence) {

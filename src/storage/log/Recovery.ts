@@ -59,7 +59,7 @@ export const recover = (database: DatabaseSync, dataDir: string): Found => {
   return { hardState, start, boots, peers, entries, sequence }
 }
 
-/** The term and vote are never guessed, because a node without them could vote twice (§5.2). */
+/** Reads the term and vote. A missing row is an error, because a node that forgot its vote could vote twice (§5.2). */
 const readHardState = (database: DatabaseSync, dataDir: string) => {
   const select = database.prepare("SELECT term, voted_for, sequence, checksum FROM hard_state")
   const row = select.get() as HardStateRow | undefined
@@ -69,7 +69,7 @@ const readHardState = (database: DatabaseSync, dataDir: string) => {
   return { hardState, sequence: row.sequence }
 }
 
-/** The recorded start distinguishes a compacted log from one that has lost its first entries. */
+/** Reads the start position, which distinguishes a compacted log from a log that has lost its first entries. */
 const readStart = (database: DatabaseSync, dataDir: string) => {
   const select = database.prepare("SELECT log_index, term, time, sequence, checksum FROM start")
   const row = select.get() as StartRow | undefined
@@ -100,7 +100,7 @@ const readPeers = (database: DatabaseSync, dataDir: string) => {
   return { peers, sequence: last }
 }
 
-/** Rows at or before the start may remain after compaction. They are not read. */
+/** Reads the entries after the start of the log. Compacted rows that have not been deleted yet are skipped. */
 const readEntries = (database: DatabaseSync, dataDir: string, start: Position) => {
   const pageAfter = makePager(database)
   const keep = makeSlab()
@@ -153,7 +153,7 @@ const readEntry = (dataDir: string, row: EntryRow, keep: (bytes: Uint8Array) => 
   return { index: index as LogIndex, term: term as Term, time, payload }
 }
 
-/** A write replaces everything after its first entry, so sequence numbers never decrease along the log. */
+/** Checks that write sequence numbers never decrease along the log, since a write replaces all later entries. */
 const checkWriteOrder = (before: number, [index, , , , , sequence]: EntryRow): string | undefined =>
   sequence < before
     ? `entry ${index} comes from write ${sequence}, but the one before it from write ${before}`

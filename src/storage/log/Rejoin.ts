@@ -16,7 +16,7 @@ import * as Watermark from "./Watermark.ts"
 
 const markerText = "This node has rejoined with --rejoin. While this file exists, --rejoin has no effect.\n"
 
-/** Call this before anything else opens the data directory. */
+/** Moves the node's data aside, unless the node has already rejoined. Call before the data directory is opened. */
 export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
   const fs = yield* FileSystem.FileSystem
   const marker = (yield* Path.Path).join(dataDir, "rejoined")
@@ -38,7 +38,7 @@ export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
 const orNotWritable = <A, R>(dataDir: string, done: Effect.Effect<A, PlatformError.PlatformError, R>) =>
   Effect.mapError(done, (error) => failure("not-writable", dataDir, fileFault(error), error))
 
-/** Returns the directory that holds the old data; null if there was none. The data directory must not be in use. */
+/** Moves the data to a subdirectory and returns its path, or null without data. The directory must not be in use. */
 export const setAside = Effect.fnUntraced(function*(dataDir: string) {
   yield* DataDirectory.acquire(dataDir)
   return yield* attempt(dataDir, () => move(dataDir))

@@ -24,7 +24,7 @@ export const mark = (dataDir: string): void => {
   DataDirectory.sync(dataDir)
 }
 
-/** Call this only when everything is durable. */
+/** Removes the restore marker. Call only when all restored data is durable. */
 export const unmark = (dataDir: string): void => {
   rmSync(pathIn(dataDir))
   DataDirectory.sync(dataDir)

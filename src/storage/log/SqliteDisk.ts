@@ -34,8 +34,8 @@ import type { Change, Disk, Tail } from "./WritePath.ts"
 const checkpointBytes = 1_048_576
 
 /**
- * A smaller write holds only a few requests, and no other work is waiting. Handing its sync to another thread would add
- * more latency than it saves.
+ * The smallest write that is synced in the background. A smaller write indicates low load, where handing the sync to
+ * another thread would add more latency than it saves.
  */
 const backgroundSyncBytesMin = 1_024
 
@@ -118,12 +118,13 @@ const makeCheckpoint = (database: DatabaseSync, dataDir: string, storeId: StoreI
  */
 const overheadBytes = 1024
 
-/** Each write deletes this many compacted rows, plus this many for each new entry. */
+/** Each write deletes up to `sweptMin` compacted rows, plus `sweptPerEntry` rows for each appended entry. */
 const [sweptMin, sweptPerEntry] = [64, 2]
 
 /**
- * Applies a change atomically, and returns roughly how many bytes it adds to the next checkpoint. The first change also
- * records the new boot count; until then, this boot has promised nothing.
+ * Returns a function that applies a change atomically and estimates the bytes that the change adds to the next
+ * checkpoint. The first change also records the new boot count, because a node acknowledges nothing before its first
+ * write.
  */
 const makeTransact = (database: DatabaseSync, boots: number) => {
   const [begin, commit] = [database.prepare("BEGIN"), database.prepare("COMMIT")]
@@ -133,7 +134,7 @@ const makeTransact = (database: DatabaseSync, boots: number) => {
   const sweep = makeSweep(database)
   let isBootRecorded = false
 
-  /** A single statement is an implicit transaction, which takes two thirds of the time. */
+  /** Whether the change is a single insert. That needs no explicit transaction, which saves a third of the time. */
   const isOneEntry = ({ cutAfter, hardState, peers, start }: Change, rows: ReadonlyArray<EntryRow>) =>
     rows.length === 1 && isBootRecorded && !sweep.isDue(start) && !hardState && cutAfter === null && peers.size === 0
 
@@ -192,7 +193,7 @@ const makeMetadataWriter = (database: DatabaseSync) => {
   }
 }
 
-/** Deletes the oldest rows before the start of the log. When none are left, it pauses until the start moves. */
+/** Deletes compacted rows in small batches, oldest first. Once all are deleted, waits for the next compaction. */
 const makeSweep = (database: DatabaseSync) => {
   // One combined bound. With two, SQLite would seek by one and test the other on up to a million rows.
   const oldest = database.prepare(
@@ -201,7 +202,7 @@ const makeSweep = (database: DatabaseSync) => {
   )
   let isClean = false
   return {
-    /** `start` is the new start of the log; null if it is unchanged. */
+    /** Whether compacted rows may remain. `start` is the new start of the log, or null if the start is unchanged. */
     isDue: (start: Position | null): boolean => !isClean || start !== null,
     run: (appended: number): void => {
       isClean = oldest.run(sweptMin + sweptPerEntry * appended).changes === 0

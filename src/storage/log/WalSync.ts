@@ -11,16 +11,16 @@ import type { LogStoreError } from "../LogStore.ts"
 import { failure } from "./LogErrors.ts"
 import * as LogFile from "./LogFile.ts"
 
-/** Every failure has the reason `io`, because the contents of the disk are unknown afterward. */
+/** Syncs the write-ahead log. Every failure is reported as `io`, because the disk's contents are then unknown. */
 export interface WalSync {
   /** Syncs on this thread, which is fastest for a single small write. */
   readonly sync: Effect.Effect<void, LogStoreError>
-  /** Syncs on the thread pool. All callers that arrive during a sync share the next one. */
+  /** Syncs on the thread pool. All callers that arrive during a sync share the following sync. */
   readonly syncInBackground: Effect.Effect<void, LogStoreError>
   readonly close: () => void
 }
 
-/** The database must be open, which guarantees that the file is not replaced. */
+/** Opens the write-ahead log for syncing. The database must be open, so that the file cannot be replaced. */
 export const open = (dataDir: string): WalSync => {
   const file = openSync(`${LogFile.pathIn(dataDir)}-wal`, "r+")
   const waiting: Array<(outcome: Effect.Effect<void, LogStoreError>) => void> = []

@@ -13,7 +13,7 @@ import type { StoreId } from "../../raft/Membership.ts"
 
 export const pathIn = (dataDir: string): string => join(dataDir, "log.watermark")
 
-/** Smaller than a sector, so the record is written atomically. */
+/** The size of the watermark record. It is smaller than a disk sector, so that it is written atomically. */
 const recordBytes = 256
 
 const checksumOf = (text: Buffer): string => crc32(text).toString(16).padStart(8, "0")
@@ -35,9 +35,9 @@ const readOrCreate = (path: string): string => {
 }
 
 export interface Watermark {
-  /** Writes the number in a microtask, so that no acknowledgment waits for it. */
+  /** Records a write's sequence number. The file is updated in a microtask, so that acknowledgments are not delayed. */
   readonly record: (sequence: number) => void
-  /** Flushes the pending number and closes the file. */
+  /** Writes any pending sequence number and closes the file. */
   readonly close: () => void
 }
 
@@ -69,5 +69,5 @@ export const open = (dataDir: string, storeId: StoreId): Watermark => {
   }
 }
 
-/** The offset after the checksum and a space. */
+/** The offset of the text in the watermark record, after the checksum and a space. */
 const textAt = 9

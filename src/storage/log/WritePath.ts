@@ -14,7 +14,7 @@ import type { PeerMark } from "../PeerMark.ts"
 /** The position before the first entry of a new log. */
 export const logStart: Position = { index: 0 as LogIndex, term: 0 as Term, time: 0 }
 
-/** The state of a store that is kept in memory. */
+/** The part of a log store's state that is cached in memory: the term, the vote and the bounds of the log. */
 export interface Tail {
   readonly hardState: HardState
   /** The position before the first entry, and that of the last entry. They are equal if the log is empty. */
@@ -22,20 +22,20 @@ export interface Tail {
   readonly last: Position
 }
 
-/** A validated write, in the form that a disk executes. */
+/** A validated write, in the form that a storage backend executes. */
 export interface Change {
   readonly hardState: HardState | null
-  /** The entries after this index are deleted first; null if there are none. */
+  /** Stored entries after this index are deleted before the append; null if nothing is deleted. */
   readonly cutAfter: number | null
   readonly entries: ReadonlyArray<Entry>
   /** The new start of the log; null if it is unchanged. */
   readonly start: Position | null
   readonly peers: ReadonlyMap<StoreId, PeerMark>
-  /** The tail of the store after this change. */
+  /** The term, the vote and the bounds of the log after this change. */
   readonly tail: Tail
 }
 
-/** Why `entry` cannot follow `before`; undefined if it can. */
+/** Returns why `entry` cannot follow `before` in the log, or undefined if the order is valid. */
 export const checkSuccessor = (before: Position, entry: Position): string | undefined => {
   if (entry.index !== before.index + 1) return `entry ${before.index} is followed by entry ${entry.index}`
   if (entry.term < before.term) {
@@ -46,7 +46,7 @@ export const checkSuccessor = (before: Position, entry: Position): string | unde
     : undefined
 }
 
-/** Why a log that ends with `last` contradicts this hard state; undefined if it does not. */
+/** Returns an error if the last entry's term is newer than the node's own term, and otherwise undefined. */
 export const checkLastTerm = ({ term }: HardState, last: Position): string | undefined =>
   last.term > term ? `entry ${last.index} has term ${last.term}, but the node's own term is ${term}` : undefined
 
@@ -81,7 +81,7 @@ export interface Disk {
   readonly tail: () => Tail
   /** The position of a stored entry. */
   readonly positionAt: (index: number) => Effect.Effect<Position, LogStoreError>
-  /** Stores the change atomically and updates the tail. A crash can still lose it. */
+  /** Stores the change atomically and updates the cached state. The change is not durable until it is synced. */
   readonly store: (change: Change) => Effect.Effect<void, LogStoreError>
   /** Makes all stored changes durable. */
   readonly sync: Effect.Effect<void, LogStoreError>
@@ -117,7 +117,7 @@ export const makeWritePath = (
 
 const noMarks: ReadonlyMap<StoreId, PeerMark> = new Map()
 
-/** The change that a write makes on this disk; null if it makes none. */
+/** Validates a write and converts it to a `Change`. Returns null if the write changes nothing. */
 const changeOf = Effect.fnUntraced(function*(disk: Disk, write: LogWrite) {
   const { compactTo = null, entries, hardState, peers = noMarks, reset = null } = write
   const tail = disk.tail()
@@ -132,7 +132,7 @@ const changeOf = Effect.fnUntraced(function*(disk: Disk, write: LogWrite) {
   const [first] = entries
   const before = first === undefined ? last : yield* positionAt(first.index - 1)
   const violation = findViolation(tail, before, write)
-  if (violation !== undefined) return yield* Effect.die(new Error(`Impossible write to the log: ${violation}`))
+  if (violation !== undefined) return yield* Effect.die(new Error(`Invalid write to the log: ${violation}`))
   const compacted = isCompacted
     ? positionOf(entries[compactTo - before.index - 1] ?? (yield* positionAt(compactTo)))
     : reset
@@ -150,5 +150,5 @@ const changeOf = Effect.fnUntraced(function*(disk: Disk, write: LogWrite) {
   } satisfies Change
 })
 
-/** Drops the payload, which would otherwise stay in memory. */
+/** Copies an entry's position without the payload, so that the payload can be garbage-collected. */
 const positionOf = ({ index, term, time }: Position): Position => ({ index, term, time })

@@ -7,28 +7,30 @@ import { Effect } from "effect"
 import type { SnapshotStoreError } from "../SnapshotStore.ts"
 
 export interface DiskFile {
-  /** For messages. */
+  /** The file's path, for error messages. */
   readonly path: string
   /** The length of the file. */
   readonly bytes: () => number
-  /** Returns fewer than `length` bytes only at the end of the file. */
+  /** Reads a byte range. Returns fewer than `length` bytes only at the end of the file. */
   readonly read: (offset: number, length: number) => Effect.Effect<Uint8Array, SnapshotStoreError>
   readonly append: (bytes: Uint8Array) => Effect.Effect<void, SnapshotStoreError>
-  /** Every error is reported as `io`, because the contents are then unknown and no later sync can repair them. */
+  /**
+   * Syncs the file. Every failure is reported as `io`, because the contents are then unknown and cannot be repaired.
+   */
   readonly sync: Effect.Effect<void, SnapshotStoreError>
-  /** An open file stays readable even after it is unlinked. */
+  /** Closes the file. Until then, the file stays readable even if it is unlinked. */
   readonly close: Effect.Effect<void>
 }
 
 export interface SnapshotDisk {
-  /** For messages. */
+  /** The directory's path, for error messages. */
   readonly path: string
   readonly names: Effect.Effect<ReadonlyArray<string>, SnapshotStoreError>
-  /** Creates the file if it is missing. */
+  /** Opens a file, and creates it if it is missing. */
   readonly open: (name: string) => Effect.Effect<DiskFile, SnapshotStoreError>
-  /** Replaces an existing file with that name. */
+  /** Renames a file, replacing any existing file with the new name. */
   readonly rename: (from: string, to: string) => Effect.Effect<void, SnapshotStoreError>
-  /** Does nothing if the file is missing. */
+  /** Deletes a file. Does nothing if the file is missing. */
   readonly remove: (name: string) => Effect.Effect<void, SnapshotStoreError>
   /** Syncs the directory, or fails with `io`. */
   readonly sync: Effect.Effect<void, SnapshotStoreError>
@@ -36,7 +38,7 @@ export interface SnapshotDisk {
 
 const syncIntervalBytes = 2_097_152
 
-/** Appends, and syncs every two megabytes. One large sync at the end would delay the syncs of the log. */
+/** Returns an append function that syncs every 2 MiB. One large sync at the end would delay the Raft log's syncs. */
 export const makeAppend = (file: DiskFile) => {
   let unsyncedBytes = 0
   return Effect.fnUntraced(function*(bytes: Uint8Array) {

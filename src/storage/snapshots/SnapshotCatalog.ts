@@ -16,7 +16,7 @@ const retentionNanos = 60_000_000_000n
 const advice = "Restore the data directory from a copy made after this node last stopped, or start the node " +
   "with --rejoin, which moves this data aside and joins as a new member"
 
-/** The index orders the files, and the checksum verifies their contents. */
+/** Returns a snapshot's file name: the index, which orders the files, and the checksum of the contents. */
 const nameOf = ({ checksum, snapshot }: StoredSnapshot): string => `${snapshot.index}-${checksum}.snapshot`
 
 const readName = (
@@ -31,7 +31,7 @@ const asideSuffix = ".damaged"
 export interface OpenSnapshot {
   readonly stored: StoredSnapshot
   readonly file: DiskFile
-  /** Null if it was never read. */
+  /** When the snapshot was last read; null if it has never been read. */
   readAtNanos: bigint | null
 }
 
@@ -56,13 +56,13 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
   return yield* makeCatalog(disk, latest)
 })
 
-/** Quarantines a corrupt file. Only the most recent one is kept. */
+/** Quarantines a corrupt snapshot file, replacing any previously quarantined file. */
 const renameAside = Effect.fnUntraced(function*(disk: SnapshotDisk, damaged: string) {
   for (const name of yield* disk.names) if (name.endsWith(asideSuffix)) yield* disk.remove(name)
   yield* disk.rename(damaged, damaged + asideSuffix)
 })
 
-/** A short read is an error, because the reader would otherwise request the rest forever. */
+/** Reads a byte range of a snapshot. A truncated file is an error, because the reader would otherwise retry forever. */
 const readExactly = Effect.fnUntraced(function*({ file, stored }: OpenSnapshot, offset: number, length: number) {
   const bytes = yield* file.read(offset, length)
   if (bytes.length >= Math.min(length, stored.bytes - offset)) return bytes

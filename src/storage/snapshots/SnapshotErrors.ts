@@ -20,13 +20,13 @@ const sentences: Record<Reason, (path: string, detail: string) => string> = {
 
 const isSnapshotReason = (reason: string): reason is Reason => reason in sentences
 
-/** `detail` describes what was found, and is inserted into the message. */
+/** Builds a `SnapshotStoreError`. `detail` describes the problem, and is inserted into the message. */
 export const failure = (reason: Reason, path: string, detail: string, cause?: unknown): SnapshotStoreError => {
   const message = sentences[reason](path, detail)
   return new SnapshotStoreError(cause === undefined ? { reason, message } : { reason, message, cause })
 }
 
-/** Runs a call to Node's file system. Any other exception is a bug and remains a defect. */
+/** Runs a file system call and converts its errors to `SnapshotStoreError`. Other exceptions remain defects. */
 export const attempt = <A>(path: string, run: () => Promise<A>): Effect.Effect<A, SnapshotStoreError> =>
   Effect.tryPromise({ try: run, catch: (thrown) => thrown }).pipe(
     Effect.catch((thrown) => {

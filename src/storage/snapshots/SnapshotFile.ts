@@ -16,7 +16,7 @@ import type { SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import type { DiskFile } from "./Disk.ts"
 import { failure } from "./SnapshotErrors.ts"
 
-/** Increment this when an older release could no longer read the file. */
+/** The snapshot file format. Increment it for any change that an older release cannot read. */
 const formatVersion = 1
 
 const magic: Uint8Array = Uint8Array.from("HOLDSNAP", (letter) => letter.charCodeAt(0))
@@ -24,7 +24,7 @@ const magic: Uint8Array = Uint8Array.from("HOLDSNAP", (letter) => letter.charCod
 /** The sizes of the file prefix (magic, version, header length), a checksum, a block prefix, and the trailer. */
 const [startBytes, checksumBytes, blockStartBytes, endBytes] = [16, 4, 8, 36]
 
-/** A file that declares a larger length is corrupt, and no memory is allocated for it. */
+/** The size limits of the header and of a block. A file that declares a larger size is rejected before allocation. */
 const [headerBytesMax, blockBytesMax] = [1_048_576, 16_777_216]
 
 export const Header = Schema.Struct({
@@ -44,7 +44,7 @@ const uint32 = (...numbers: ReadonlyArray<number>): Uint8Array => {
 
 export interface Encoder {
   readonly header: (header: Header) => Uint8Array
-  /** The returned bytes are overwritten by the next block. */
+  /** Encodes a block. The next call overwrites the returned bytes. */
   readonly block: (bytes: Uint8Array) => Uint8Array
   readonly end: () => Uint8Array
   /** The SHA-256 of all bytes returned so far, in hex. */
@@ -68,7 +68,7 @@ export const makeEncoder = (): Encoder => {
       return hashed(start, uint32(crc32(start)))
     },
     block: (bytes) => {
-      if (bytes.length > blockBytesMax) throw new Error(`Impossible block of a snapshot: ${bytes.length} bytes`)
+      if (bytes.length > blockBytesMax) throw new Error(`Snapshot block is too large: ${bytes.length} bytes`)
       if (bytes.length === 0) return bytes
       const length = blockStartBytes + bytes.length
       if (buffer.length < length) buffer = Buffer.allocUnsafeSlow(length)
@@ -105,7 +105,7 @@ const readExactly = Effect.fnUntraced(function*(source: Source, offset: number, 
 
 const decodeHeader = Schema.decodeOption(Schema.fromJsonString(Header))
 
-/** The header, and the offset of the first block. */
+/** Reads and verifies the header. Also returns the offset of the first block. */
 export const readHeader = Effect.fnUntraced(function*(source: Source) {
   const start = yield* readExactly(source, 0, startBytes)
   if (Buffer.compare(start.subarray(0, magic.length), magic) !== 0) {
@@ -140,7 +140,7 @@ export const readBlocks = (source: Source, expected?: StoredSnapshot): Stream.St
 
 type Hash = ReturnType<typeof createHash>
 
-/** The block at an offset and the offset after it; undefined at a valid trailer. */
+/** Reads the block at an offset, and returns it with the next offset. Returns undefined at a valid trailer. */
 const readNext = Effect.fnUntraced(function*(source: Source, at: number, hash: Hash, expected?: StoredSnapshot) {
   const start = yield* readExactly(source, at, blockStartBytes)
   const length = viewOf(start).getUint32(0)

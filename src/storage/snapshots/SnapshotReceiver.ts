@@ -2,8 +2,8 @@
  * Receives a snapshot from another node into a temporary file, which survives an interrupted transfer and a restart.
  * The file is named after the checksum of the complete snapshot, so no other data is ever appended to it.
  *
- * The data is used only after all of it is verified and synced. A corrupt file is deleted and fetched again. So is any
- * file after an I/O error, because its contents are unknown after a failed sync.
+ * The data is used only after the whole file is verified and synced. A corrupt file is deleted and fetched again. The
+ * same happens after an I/O error, because the contents of a file are unknown after a failed sync.
  */
 import { Effect, Schema, Semaphore, Stream } from "effect"
 import { Snapshot } from "../../raft/Snapshot.ts"

@@ -17,7 +17,7 @@ export interface Options {
   readonly dataDir: string
 }
 
-/** Depends on the log store, which locks the data directory for this node and process. */
+/** The file-based snapshot store. Depends on the log store, which holds the lock on the data directory. */
 export const layer = ({ dataDir }: Options): Layer.Layer<SnapshotStore, SnapshotStoreError, LogStore> =>
   Layer.effect(
     SnapshotStore,
@@ -70,7 +70,7 @@ const openFile = Effect.fnUntraced(function*(path: string, flags: number) {
   } satisfies DiskFile
 })
 
-/** A nearly full disk accepts a partial write. The next write then fails with the actual error. */
+/** Writes all bytes, continuing after a partial write. On a full disk, the next write reports the actual error. */
 const writeAll = (handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> =>
   handle.write(bytes, 0, bytes.length, at).then(({ bytesWritten }) =>
     bytesWritten < bytes.length ? writeAll(handle, bytes.subarray(bytesWritten), at + bytesWritten) : undefined

@@ -10,7 +10,7 @@ import type { DiskFile, SnapshotDisk } from "./Disk.ts"
 import * as Store from "./DiskSnapshotStore.ts"
 import { failure, ofSync } from "./SnapshotErrors.ts"
 
-/** Without `disk`, the store gets a new disk that is discarded with it. */
+/** The in-memory snapshot store. Without `disk`, a new disk is created and discarded together with the store. */
 export const layer = (
   disk: MemoryDisk = makeDisk()
 ): Layer.Layer<SnapshotStore, SnapshotStoreError> =>
@@ -25,7 +25,7 @@ interface MemoryFile {
 }
 
 export interface MemoryDisk {
-  /** The files under their current names, and under the names that survive a crash. */
+  /** The current directory entries. `syncedFiles` has the entries that would survive a crash. */
   files: Map<string, MemoryFile>
   syncedFiles: Map<string, MemoryFile>
   /** Runs before each write, sync or rename. Use it to simulate a failing or slow disk. */
