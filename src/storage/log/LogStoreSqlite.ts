@@ -61,8 +61,8 @@ const make = Effect.fnUntraced(function*({ dataDir, nodeId, prepare }: Options) 
 const warnIfUnsyncable = Effect.fnUntraced(function*(dataDir: string) {
   if (yield* attempt(dataDir, () => DataDirectory.sync(dataDir))) return
   yield* Effect.logWarning(
-    `The file system of ${dataDir} cannot sync directories: after a power failure, new files may be missing there, and ` +
-      "this node may need --rejoin. Put the data on a local disk."
+    `The file system of ${dataDir} cannot sync directories: after a power failure, new files may be missing there, ` +
+      "and this node may need --rejoin. Put the data on a local disk."
   )
 })
 
