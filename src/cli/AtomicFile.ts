@@ -6,7 +6,7 @@ import { Effect, FileSystem, Option, Path, type PlatformError, Schema, Stream } 
 import { randomBytes } from "node:crypto"
 import { fileFault, isUnsyncable } from "../config/FileErrors.ts"
 
-/** Returns the result of `check`, which reads the temporary file before it is moved into place. */
+/** Writes a file atomically. `check` validates the temporary file before the rename, and its result is returned. */
 export const writeAtomically = Effect.fnUntraced(function*<E, R, A, E2>(
   path: string,
   chunks: Stream.Stream<Uint8Array, E, R>,
@@ -34,7 +34,7 @@ export const writeAtomically = Effect.fnUntraced(function*<E, R, A, E2>(
   return checked
 })
 
-/** These files are sensitive: a backup, for example, shows who holds which lock. */
+/** New files are readable only by their owner, because they hold keys or show who holds which lock. */
 const privateMode = 0o600
 
 /** Copies the old file's owner and mode, because the node may run as a different user than this command. */
@@ -70,5 +70,5 @@ const alreadyExists = (path: string) =>
 const orWriteError = <A, R>(path: string, operation: Effect.Effect<A, PlatformError.PlatformError, R>) =>
   Effect.mapError(operation, (error) => new CannotWrite({ message: `cannot write ${path}: ${fileFault(error)}` }))
 
-/** The file could not be written. No partial file is left behind. */
+/** The error for a file that could not be written. No partial file is left behind. */
 class CannotWrite extends Schema.TaggedError<CannotWrite>()("CannotWrite", { message: Schema.String }) {}

@@ -1,16 +1,16 @@
 /**
- * Errors that determine how a command exits. `process/Teardown.ts` turns them into a message and an exit code.
+ * Errors that determine how a command exits. `runMain` turns them into a message and an exit code.
  */
 import { Schema } from "effect"
 
-/** Exits with a specific code. */
+/** An error that makes the command exit with a specific code. */
 export class ExitWith extends Schema.TaggedError<ExitWith>()("ExitWith", {
   code: Schema.Int,
-  /** Printed on stderr. Empty if there is nothing more to print. */
+  /** The message to print on stderr, or an empty string to print nothing. */
   message: Schema.String,
-  /** The process re-raises this signal, so that a calling shell aborts its script. */
+  /** A signal that the process re-raises on exit, so that a calling shell aborts its script. */
   signal: Schema.optionalKey(Schema.String),
-  /** The lock is held by another client, or the wait for it timed out. `run -E` overrides the code in this case. */
+  /** Whether the lock was held by another client or the wait timed out. `run -E` then overrides the exit code. */
   isConflict: Schema.optionalKey(Schema.Boolean)
 }) {}
 

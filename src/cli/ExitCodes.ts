@@ -2,13 +2,13 @@
  * The exit codes of all commands. They are part of the public interface: scripts branch on them.
  */
 
-/** The command failed. */
+/** The exit code for a failure that has no more specific code. */
 export const failed = 1
-/** Invalid flags or arguments. */
+/** The exit code for invalid flags or arguments. */
 export const usage = 64
 /** No node is reachable, the request's outcome is unknown, or a restored cluster is not granting locks yet. */
 export const noCluster = 69
-/** A bug in Holdfast. */
+/** The exit code for an internal error, which indicates a bug in Holdfast. */
 export const bug = 70
 /** The lock was lost, or is not held. */
 export const lost = 74
@@ -16,6 +16,6 @@ export const lost = 74
 export const notInTime = 75
 /** The access key is missing or invalid, or lacks a permission. */
 export const notAllowed = 77
-/** The command given to `holdfast run` is not executable (126) or was not found (127). */
+/** The exit codes for a `holdfast run` command that is not executable (126) or was not found (127). */
 export const cannotRun = 126
 export const notFound = 127

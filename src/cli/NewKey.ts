@@ -30,7 +30,7 @@ import { type ClusterKey, pinOf } from "../net/ClusterKey.ts"
 const ecdsaWithSha256 = "1.2.840.10045.4.3.2"
 const commonName = "2.5.4.3"
 
-/** The certificate is valid for the name `holdfast` and for `hosts`. */
+/** Generates a cluster key whose certificate is valid for the name `holdfast` and for `hosts`. */
 export const newKey = (hosts: ReadonlyArray<string>): ClusterKey => {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" })
   const certificate = certificateOf(privateKey, publicKey, ["holdfast", ...hosts])
@@ -58,7 +58,7 @@ const certificateOf = (privateKey: KeyObject, publicKey: KeyObject, names: Reado
     signature: algorithm,
     issuer: name,
     subject: name,
-    // Valid whatever the clock says. RFC 5280 reserves this `notAfter` for "no expiration date".
+    // The certificate is valid at any clock setting. RFC 5280 reserves this `notAfter` for "no expiration date".
     validity: new Validity({ notBefore: new Date(0), notAfter: new Date("9999-12-31T23:59:59Z") }),
     subjectPublicKeyInfo: AsnConvert.parse(publicBytes, SubjectPublicKeyInfo),
     extensions: extensionsFor(names)
@@ -82,7 +82,7 @@ const serialOf = (publicBytes: Buffer): ArrayBuffer => {
   return serial.buffer
 }
 
-/** The certificate is not a CA: trusting it does not extend to any certificate that its key signs. */
+/** Builds the X.509 extensions. The certificate is not a CA, so certificates signed with its key are not trusted. */
 const extensionsFor = (names: ReadonlyArray<string>): Extensions => {
   const alternatives = names.map((name) => new GeneralName(isIP(name) === 0 ? { dNSName: name } : { iPAddress: name }))
   const extension = (extnID: string, critical: boolean, value: object) =>

@@ -18,7 +18,7 @@ import { accessRequest, locksHeld, requestFromEach, truncatedList } from "../req
 
 const flags = { nodes: nodesFlag, json: jsonFlag }
 
-/** Each member tracks only its own unauthenticated clients. */
+/** Queries every member for its unauthenticated clients, because each member tracks only its own. */
 const fromAllMembers = (nodes: Option.Option<string>) =>
   Effect.map(
     requestFromEach(nodes, (client) => client.access.strangers()),
@@ -44,7 +44,7 @@ const textOf = (closed: boolean, reports: MemberReports): string => {
   return [state, ...since, "", callersTable(reports) ?? "No unauthenticated clients were recorded."].join("\n")
 }
 
-/** The unauthenticated clients and the key that each would need, or null if there are none. */
+/** Renders a table of unauthenticated clients with a suggested access key for each. Returns null if there are none. */
 const callersTable = (reports: MemberReports): string | null => {
   const callers = reports.flatMap(({ access, nodeId }) =>
     access?.callers.map((caller) => ({ nodeId, ...caller })) ?? []
@@ -59,7 +59,7 @@ const callersTable = (reports: MemberReports): string | null => {
   )
 }
 
-/** Groups locks by their prefix, and drops `look:` permissions that an `acquire:` permission implies. */
+/** Suggests a `key new` command. Locks are grouped by prefix, and `look:` is omitted where `acquire:` implies it. */
 const newKeyFor = (may: ReadonlyArray<string>): string => {
   const grouped = new Set(may.map((permission) => permission.replace(/\/[^/]*$/, "/*")))
   const needed = [...grouped].filter((permission) =>
@@ -160,7 +160,7 @@ export const auth = Command.make("auth", flags, overview).pipe(
   Command.withSubcommands([status, enable("enable"), disable("disable"), log])
 )
 
-/** The spelling of release 0.1.0. */
+/** `holdfast access`, the name of `holdfast auth` in release 0.1.0. */
 export const access = Command.make("access", flags, overview).pipe(
   Command.withDescription("Older spelling of auth (close is enable, open is disable)"),
   Command.withSubcommands([enable("close"), disable("open"), log])

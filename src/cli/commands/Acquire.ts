@@ -65,7 +65,7 @@ export const acquire = Command.make("acquire", flags, (options) =>
     yield* show(options.json, { ...grant, session }, text)
   }).pipe(Effect.scoped)).pipe(Command.withDescription("Acquire a lock for a script"))
 
-/** An existing session has its own TTL and label, so silently accepting these flags would mislead the user. */
+/** Rejects `--ttl` and `--label` for an existing session, where they would silently have no effect. */
 const rejectUnusedFlags = ({ label, session, ttl }: Options): Effect.Effect<void, UsageError> => {
   const unused = [...(Option.isSome(ttl) ? ["--ttl"] : []), ...(label === "" ? [] : ["--label"])]
   if (Option.isNone(session) || unused.length === 0) return Effect.void
@@ -75,7 +75,7 @@ const rejectUnusedFlags = ({ label, session, ttl }: Options): Effect.Effect<void
 }
 
 const ttlMillisDefault = 15_000
-/** Ending the session is best effort: it expires with its TTL anyway. */
+/** The timeout for ending the session after a failed acquire. This is best effort: the session expires anyway. */
 const endMillisMax = 2_000
 
 const take = Effect.fnUntraced(function*(send: Send, options: Options) {
@@ -114,7 +114,7 @@ const acquireIn = (send: Send, options: Options, session: SessionId) => {
   })
 }
 
-/** Repeats the request until `--wait` has elapsed, because a node may cap a single wait. The queue position is kept. */
+/** Acquires the lock, resending until `--wait` elapses because a node caps each wait. The queue position is kept. */
 const wait = (send: Send, options: Options, session: SessionId, began: number): Effect.Effect<Grant, unknown> => {
   const { name, owner, permits, shared } = options
   const mode = shared ? "shared" : "exclusive"
@@ -143,7 +143,7 @@ const wait = (send: Send, options: Options, session: SessionId, began: number): 
 
 const queryMillisMax = 2_000
 
-/** Prints the holder, as `run` does. Prints nothing if the lock is free by now or the query fails. */
+/** Prints the lock's holder, as `holdfast run` does. Prints nothing if the lock is now free or the query fails. */
 const printHolder = (send: Send, name: string): Effect.Effect<void> =>
   send((client) => client.locks.getNamed({ query: { name, consistency: "linearizable" } })).pipe(
     Effect.timeout(queryMillisMax),

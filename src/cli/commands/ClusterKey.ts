@@ -67,7 +67,7 @@ const shown = ({ certificate, pin }: ClusterKey) => ({ pin: curlPin(pin), certif
 
 const existing = Argument.String("file").pipe(Argument.withDescription("The key file, which is modified in place"))
 
-/** If the path is a symbolic link, replaces its target and keeps the link. */
+/** Rewrites a key file atomically. If the path is a symbolic link, its target is replaced and the link is kept. */
 const replace = Effect.fnUntraced(function*(file: string, keys: ReadonlyArray<ClusterKey>) {
   const fs = yield* FileSystem.FileSystem
   const path = yield* Effect.mapError(
@@ -150,8 +150,8 @@ export const clusterKey = Command.make("cluster-key").pipe(
 )
 
 /**
- * Fails if an access key still pins an old cluster key, or if that cannot be checked. The key file itself serves as the
- * credential.
+ * Fails if an access key still pins an old cluster key, or if the cluster cannot be queried. The request is
+ * authenticated with the cluster key file.
  */
 const checkNoKeyPinsOld = Effect.fnUntraced(function*(
   old: ReadonlyArray<ClusterKey>,
@@ -177,7 +177,7 @@ const checkNoKeyPinsOld = Effect.fnUntraced(function*(
   })
 })
 
-/** Fails if a member lacks the new key, because dropping the old key would disconnect it from the cluster. */
+/** Fails if a member lacks the new cluster key, because dropping the old key would disconnect that member. */
 const checkAllNodesHave = Effect.fnUntraced(function*(
   { pin }: ClusterKey,
   file: string,

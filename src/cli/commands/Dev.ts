@@ -18,7 +18,7 @@ const portFlag = (name: string, fallback: number, what: string) =>
     Flag.withDefault(fallback)
   )
 
-/** A compatibility port, which is disabled unless the flag is given. */
+/** Defines the flag for the Redis or etcd port, which is disabled unless the flag is given. */
 const compatPortFlag = (name: string, system: string) =>
   Flag.Int(name).pipe(
     isPort,
@@ -54,7 +54,7 @@ const flags = {
   )
 }
 
-/** Longer than the time a node gets to stop before it is killed. */
+/** The shutdown timeout for `holdfast dev`. It is longer than the time that a node gets before it is killed. */
 const stopMillisMax = 15_000
 
 export const dev = Command.make("dev", flags, (options) =>

@@ -59,7 +59,7 @@ const stateOf = (explained: Explanation, style: Style): string => {
   }
   if (lockDelayLeftMs > 0) {
     const left = duration(lockDelayLeftMs)
-    // A lock-delay after a lost holder always has a last token, so this delay follows a restore from a backup.
+    // A normal lock-delay always has a last token. A delay without one is the waiting period after a restore.
     return lastToken === null
       ? `${lock}: free, but the cluster was restored from a backup and grants no locks for another ${left}`
       : `${lock}: in lock-delay for another ${left}, because its holder was lost`

@@ -71,7 +71,7 @@ export const free = Command.make(
           )),
         (error) => error instanceof ExitWith && error.code === lost ? notHeld(name, token) : error
       )
-    // A script that passes --now has never needed --yes. The result lists the other locks that ended.
+    // For compatibility, a script that passes --now does not need --yes. The result lists the other locks that ended.
     const isConfirmed = yes || (now && !session && !process.stdin.isTTY)
     const { alsoEnds } = isConfirmed ? { alsoEnds: [] } : yield* post({ dryRun: true })
     if (alsoEnds.length > 0 && !(yield* confirm(alsoEnds))) return
@@ -87,7 +87,7 @@ const notHeld = (name: string, token: Option.Option<number>) =>
 const namesOf = (locks: Freed["alsoEnds"]): string =>
   locks.map((name) => name === null ? "another lock" : JSON.stringify(name)).join(", ")
 
-/** Prompts on a terminal, and otherwise fails. */
+/** Asks the user to confirm that the holder's other locks will also end. Fails if stdin is not a terminal. */
 const confirm = (alsoEnds: Freed["alsoEnds"]): Effect.Effect<boolean, UsageError, Prompt.Environment> => {
   const others = namesOf(alsoEnds)
   if (process.stdin.isTTY) {
@@ -97,7 +97,7 @@ const confirm = (alsoEnds: Freed["alsoEnds"]): Effect.Effect<boolean, UsageError
   return Effect.fail(new UsageError({ message: `this also ends ${others}: use --yes to confirm` }))
 }
 
-/** How long the holder may still believe that it holds the lock, or null if only its minimum hold remains. */
+/** Describes how long the holder may still believe that it holds the lock. Null if the holder has finished its work. */
 const leaseOf = (nodes: Option.Option<string>, name: string, token: Option.Option<number>) =>
   Effect.map(
     withHttpClient(nodes, name, (send) =>
@@ -113,7 +113,7 @@ const leaseOf = (nodes: Option.Option<string>, name: string, token: Option.Optio
     }
   )
 
-/** Without `--now`, a lock ends immediately only if its holder has finished. */
+/** Formats the result. Without `--now`, a lock is freed immediately only if its holder has finished its work. */
 const textOf = (name: string, { alsoEnds, endsInMs }: Freed, remainingLease: string | null): string => {
   const lock = JSON.stringify(name)
   const others = alsoEnds.length === 0 ? "" : ` The holder also loses these locks: ${namesOf(alsoEnds)}.`

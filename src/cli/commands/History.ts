@@ -1,5 +1,5 @@
 /**
- * `holdfast history`: lists a lock's current and past holders, optionally for one minute, second or day.
+ * `holdfast history`: lists a lock's current and past holders, optionally only those during a given time period.
  */
 import { DateTime, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -42,7 +42,7 @@ export const history = Command.make(
     })
 ).pipe(Command.withDescription("Show a lock's current and past holders, newest first"))
 
-/** Whether the hold overlaps the period. */
+/** Whether the time during which a grant was held overlaps the period. */
 const isHeldIn = ({ endedAt, grantedAt }: Hold, { from, to }: Period): boolean =>
   grantedAt !== null && Date.parse(grantedAt) <= to && (endedAt === null || from <= Date.parse(endedAt))
 

@@ -14,7 +14,7 @@ import { unsetOnFailure } from "../output/ShellOutput.ts"
 import { credentialsFromEnv } from "../requests/CliCredentials.ts"
 import { separateCommand } from "../run/RunArgs.ts"
 
-/** In the order in which the help lists them. */
+/** The subcommand loaders, in the order in which `--help` lists the subcommands. */
 const commands = {
   dev: () => import("./Dev.ts").then(({ dev }) => dev),
   start: () => import("./Start.ts").then(({ start }) => start),

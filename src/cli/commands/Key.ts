@@ -49,7 +49,7 @@ const limitFlags = {
 
 type Limits = { readonly [Name in keyof typeof limitFlags]: Option.Option<number> }
 
-/** The limits that were given, or undefined if there are none. */
+/** Collects the account limits given on the command line. Returns undefined if no limit was given. */
 const limitsOf = ({ locks, rate, sessions, waiters }: Limits) => {
   const given = Object.entries({ sessions, locks, waiters, rate })
     .flatMap(([name, max]) => Option.isSome(max) ? [[name, max.value] as const] : [])
@@ -97,7 +97,7 @@ const make = Command.make(
     })
 ).pipe(Command.withDescription("Create an access key, and its account if necessary; the key is shown only once"))
 
-/** Creates the file before the key, because a key that cannot be written would be lost. */
+/** Creates an access key and saves it. The file is created first, because a key that cannot be saved would be lost. */
 const intoFile = Effect.fnUntraced(function*<E, R>(file: string, make: Effect.Effect<KeyMade, E, R>) {
   const fs = yield* FileSystem.FileSystem
   const write = (text: string, replaces: boolean) =>
@@ -108,7 +108,7 @@ const intoFile = Effect.fnUntraced(function*<E, R>(file: string, make: Effect.Ef
   return created
 })
 
-/** Queries every member, because each node records only its own last use of a key. */
+/** `holdfast key list`. It queries every member, because each node records only the key uses that it has seen. */
 const list = Command.make("list", flags, ({ json, nodes }) =>
   Effect.gen(function*() {
     const { accounts } = yield* accessRequest(nodes, (client) => client.access.accounts())
@@ -178,7 +178,7 @@ const setPermissions = (name: string) =>
       })
   ).pipe(Command.withDescription("Replace an account's permissions, effective immediately"))
 
-/** A holder keeps its lock, because nothing would notify it to stop working. */
+/** Formats the warning that an account keeps locks it may no longer acquire, since nothing tells a holder to stop. */
 const stillHeld = (account: string, held: ReadonlyArray<string>): string =>
   `${account} can no longer acquire these locks, but holds them until it releases them: ${truncatedList(held)}. ` +
   "To force-release one: holdfast free NAME. " +
@@ -250,7 +250,7 @@ const identityText = ({ account, endsAt, id, limits, may }: WhoAmI): string =>
       endsAt === null ? "" : `, expires ${localTimeOf(endsAt)}`
     }. Permissions: ${may.join(" ")}${limitsSuffix(limits)}`
 
-/** The spelling of release 0.1.0. */
+/** `holdfast key may`, the name of `holdfast key set-permissions` in release 0.1.0. */
 const may = Command.withDescription(setPermissions("may"), "Older spelling of set-permissions")
 
 export const key = Command.make("key").pipe(

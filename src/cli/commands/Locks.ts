@@ -43,7 +43,7 @@ export const locks = Command.make(
 
 const pageLengthMax = 1000
 
-/** Reads pages until it has `limit` locks or there are no more. */
+/** Reads pages of locks until `limit` locks have been read or no more remain. */
 const readPages = Effect.fnUntraced(function*(client: AdminClient["Service"], prefix: string, limit: number) {
   const locks: Array<LockView> = []
   let cursor: string | null = null

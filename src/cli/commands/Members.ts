@@ -49,7 +49,7 @@ const add = Command.make(
 
 const portOf = (address: string | null): string | undefined => address?.slice(address.lastIndexOf(":") + 1)
 
-/** A port that the members use for HTTP or RPC, and none uses for Raft, is almost certainly a mistake. */
+/** Rejects a Raft address whose port the members use only for HTTP or RPC, which is almost certainly a mistake. */
 const rejectNonRaftPort = ({ members }: Members, given: string): Effect.Effect<void, UsageError> => {
   const port = portOf(given)
   const found = members.find(({ http, rpc }) => [portOf(http), portOf(rpc)].includes(port))
@@ -79,7 +79,7 @@ export const members = Command.make("members").pipe(
   Command.withSubcommands([list, add, remove])
 )
 
-/** Restores the HTTP API's key order, which the binary encoding does not preserve. */
+/** Orders the JSON fields as the HTTP API does, because the binary RPC encoding does not preserve field order. */
 const inOrder = ({ leaderId, members }: Members) => ({
   leaderId,
   members: members.map(({ http, nodeId, raft, rpc, self, voter }) => ({ nodeId, raft, http, rpc, voter, self }))

@@ -1,5 +1,5 @@
 /**
- * `holdfast renew`: restarts a session's TTL, which keeps all its locks.
+ * `holdfast renew`: restarts a session's TTL, so that the session keeps all its locks.
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"

@@ -76,12 +76,12 @@ const flags = {
   )
 }
 
-/** The variables that can contain credentials. */
+/** Environment overrides for `--no-key`, which unset every variable that can contain credentials. */
 const withoutKey = { HOLDFAST_KEY: undefined, HOLDFAST_KEY_FILE: undefined, HOLDFAST_CLUSTER_KEY_FILE: undefined }
 
 const noCommand = "the command is missing: holdfast run NAME -- COMMAND"
 
-/** In `run NAME --lock OTHER -- COMMAND`, NAME is read as the command. */
+/** Extends a "not found" error with a hint: in `run NAME --lock OTHER -- COMMAND`, NAME is parsed as the command. */
 const notALock = ({ code, message }: ExitWith) =>
   new ExitWith({
     code,
@@ -157,7 +157,7 @@ const withConflictCode = ({ conflictExitCode }: Options) => <E>(error: E): E | E
     ? new ExitWith({ code: conflictExitCode, message: error.message })
     : error
 
-/** For a failed command whose locks remain under their minimum hold. */
+/** Explains how to retry a failed command whose locks are still held because of `--at-least`. */
 const printRetryHint = (names: ReadonlyArray<string>, atLeastMillis: number) =>
   warn(escapeForTerminal(
     `the command failed, and the lock is kept until ${duration(atLeastMillis)} after its grant. ` +

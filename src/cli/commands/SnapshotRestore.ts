@@ -1,8 +1,8 @@
 /**
  * `holdfast snapshot restore`: creates a new single-node cluster from a backup.
  *
- * The old cluster kept running after the backup, and may still be running. The new token counter therefore starts far
- * above the backup's, and no lock is granted until every old holder must have noticed that its lock is lost.
+ * The old cluster kept running after the backup, and may still be running. The new fencing tokens therefore start far
+ * above those in the backup, and no lock is granted until the leases of all old holders have expired.
  */
 import { Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
@@ -96,7 +96,7 @@ const textOf = (restored: Restored, { path, snapshot }: Backup.Backup, { dataDir
   ].join("\n")
 }
 
-/** Without `--host`, a node listens on loopback only. Services and containers set `HOLDFAST_HOST` instead. */
+/** Returns the `--host` flag for the suggested start command, unless the host is loopback or `HOLDFAST_HOST` is set. */
 const hostFlag = (raft: string): string => {
   const { host } = Option.getOrThrow(parseAddress(raft))
   return process.env["HOLDFAST_HOST"] || isLoopback(host) ? "" : ` --host ${host}`

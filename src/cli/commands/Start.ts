@@ -96,7 +96,7 @@ export const start = Command.make(
     })
 ).pipe(Command.withDescription("Start one node"))
 
-/** The shutdown timeout. A stopping node responds to pending requests and closes its log. */
+/** How long a stopping node may take to respond to pending requests and close its log. */
 const stopMillisMax = 10_000
 
 const serve = (warnings: ReadonlyArray<string>, untilStdinEnds: boolean) =>
@@ -110,7 +110,7 @@ const serve = (warnings: ReadonlyArray<string>, untilStdinEnds: boolean) =>
     yield* node.pipe(Effect.raceFirst(stopped), Effect.raceFirst(stdinEnd))
   }).pipe(Effect.scoped)
 
-/** A hangup is not a requested stop. It counts as a failure, so that a service manager restarts the node. */
+/** The error for a node stopped by SIGHUP. The exit code is nonzero, so that a service manager restarts the node. */
 const hungUp = new ExitWith({
   code: codeOf("SIGHUP"),
   message: "stopped by SIGHUP. To keep a node running after its terminal closes, start it with nohup or as a service"
@@ -132,7 +132,7 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   return yield* node.join
 })
 
-/** Only a node started by `holdfast dev` accepts fault injection requests. */
+/** Selects the node's layer. Only a node started by `holdfast dev` accepts fault injection requests. */
 const nodeLayer = (control: DevControl | null) => control === null ? SingleNode.layer : DevNode.layer(control)
 
 const awaitStdinEnd = Effect.gen(function*() {

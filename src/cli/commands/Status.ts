@@ -45,7 +45,7 @@ interface NodeResponse extends Pick<NodeStatusReport, "goesBackTo"> {
 
 const queryAll = (nodes: ReadonlyArray<HostAndPort>) => Effect.forEach(nodes, query, { concurrency: "unbounded" })
 
-/** The members that have not been queried yet. A member that has never run has no known RPC address. */
+/** Returns the RPC addresses of members not yet queried. A member that has never run has no known RPC address. */
 const othersOf = (given: ReadonlyArray<NodeResponse>): ReadonlyArray<HostAndPort> => {
   const ids = new Set(statusesOf(given).map(({ nodeId }) => nodeId))
   const asked = new Set(given.map(({ address }) => address))
@@ -70,7 +70,7 @@ const entryOf = ({ address, status, ...more }: NodeResponse) =>
     ? { address, status: status.success, ...more }
     : { address, status: null, error: status.failure.why }
 
-/** All nodes have the same locks, so the node closest to its limit decides. */
+/** Formats a warning if lock memory is nearly full. All nodes store the same locks, so the fullest node is reported. */
 const memoryOf = (responses: ReadonlyArray<NodeResponse>): string => {
   const share = Math.max(
     0,
@@ -84,16 +84,16 @@ const memoryOf = (responses: ReadonlyArray<NodeResponse>): string => {
 }
 
 const warnedShare = 0.8
-/** The next lock may not fit even though a few bytes are free. */
+/** The usage ratio at which lock memory is reported as full. The last few free bytes may not fit another lock. */
 const fullShare = 0.99
 
-/** What each node is waiting for: the peers that it needs to elect a leader, or disk space. */
+/** Describes what each blocked node is waiting for: the peers needed to elect a leader, or disk space. */
 const waitingOf = (responses: ReadonlyArray<NodeResponse>): string =>
   statusesOf(responses).map(({ nodeId, waitsFor }) => waitsFor === undefined ? "" : `\n\n${nodeId}: ${waitsFor}`).join(
     ""
   )
 
-/** The node that has applied the most entries has the most recent value. */
+/** Reports the time until a restored cluster grants locks, according to the node that has applied the most entries. */
 const restoreDelayOf = (responses: ReadonlyArray<NodeResponse>): string => {
   const [latest] = statusesOf(responses).toSorted((a, b) => b.lastApplied - a.lastApplied)
   return latest?.grantsInMs === undefined
@@ -101,12 +101,12 @@ const restoreDelayOf = (responses: ReadonlyArray<NodeResponse>): string => {
     : `\n\nThe cluster was restored from a backup and grants no locks for another ${duration(latest.grantsInMs)}.`
 }
 
-/** Every node will apply what any node has applied, so the node with the newest format decides. */
+/** Reports the oldest release to which all nodes can be downgraded. The node with the newest data format decides. */
 const downgradeOf = (responses: ReadonlyArray<NodeResponse>): string => {
   const reported = responses.flatMap(({ goesBackTo }) => goesBackTo === undefined ? [] : [goesBackTo])
   if (reported.length === 0) return ""
   if (reported.includes(null)) return "\n\nThe nodes cannot be downgraded: no earlier release reads their data."
-  // A release that this program does not list is newer than all that it lists.
+  // An unknown release name must be newer than every release that this program knows.
   const names = earlierReleases.map(({ name }) => name)
   const release = reported.find((name) => !names.includes(name!)) ?? names.findLast((name) => reported.includes(name))
   return `\n\nThe nodes can be downgraded to release ${release} or later.`
@@ -119,7 +119,7 @@ const statusTable = (responses: ReadonlyArray<NodeResponse>): string =>
     styleFor(process.stdout)
   )
 
-/** The node ID that other members report for this address. */
+/** Looks up the node ID for an RPC address in the member lists that the nodes returned. */
 const nameOf = ({ address }: NodeResponse, responses: ReadonlyArray<NodeResponse>): string =>
   membersOf(responses).find(({ rpc }) => rpc === address)?.nodeId ?? "-"
 

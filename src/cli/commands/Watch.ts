@@ -56,7 +56,7 @@ const printText = (update: WatchUpdate, style: Style): Effect.Effect<void> => {
   }
 }
 
-/** One JSON line per event: the data of `GET /v1/events`, with the event's ID and name. */
+/** Prints an event as one JSON line, with its ID, its name and the same data as in `GET /v1/events`. */
 const printJson = (update: WatchUpdate): Effect.Effect<void> => {
   if (update.event === "watching") return Effect.void
   if (update.event === "lost") return warn(`${update.message}; retrying`)
@@ -65,7 +65,7 @@ const printJson = (update: WatchUpdate): Effect.Effect<void> => {
 
 type Shown = Exclude<WatchUpdate, { readonly event: "at" | "cut-off" | "watching" | "lost" }>
 
-/** The leader's timestamp. `leader` and `gap` events have none. */
+/** Formats the time at which the leader recorded an event. `leader` and `gap` events have no timestamp. */
 const timeOf = ({ data }: Shown): string => "at" in data && data.at !== undefined ? localTimeOf(data.at) : "-"
 
 const describe = ({ data, event }: Shown): readonly [Color, string] => {

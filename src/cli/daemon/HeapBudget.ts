@@ -9,7 +9,7 @@ import type { NodeConfig } from "../../config/NodeConfig.ts"
 
 type Retention = Pick<NodeConfig["Service"], "eventsKept" | "historyKept" | "snapshots">
 
-/** The budget in bytes for a heap of `heapBytes`. */
+/** Returns the memory budget for lock state, in bytes, given the size of the heap. */
 export const budgetFor = (heapBytes: number, { eventsKept, historyKept, snapshots }: Retention): number => {
   const entries = Math.min(entriesMax, snapshots.entries + snapshots.retainedEntries)
   const retained = entries * entryBytes + eventsKept * eventBytes + historyKept * holdBytes
@@ -19,8 +19,8 @@ export const budgetFor = (heapBytes: number, { eventsKept, historyKept, snapshot
 export const forThisProcess = (config: Retention): number => budgetFor(oldSpaceBytes(), config)
 
 /**
- * V8's reported limit includes the young generation, whose size depends on the Node version. So prefer the old-space
- * flag, which the launcher sets for every node unless the user has set a limit.
+ * Returns the size limit of V8's old space. It prefers `--max-old-space-size`, which the launcher sets by default,
+ * because the limit that V8 reports includes the young generation, whose size depends on the Node.js version.
  */
 const oldSpaceBytes = (): number => {
   const options = [...process.execArgv, process.env["NODE_OPTIONS"]].join(" ")
@@ -31,13 +31,13 @@ const oldSpaceBytes = (): number => {
 const youngBytesMax = 192 * 2 ** 20
 
 const programBytes = 60 * 2 ** 20
-/** Heap overhead per item. The payload bytes are stored outside the heap. */
+/** The heap bytes used per log entry, event and history record. Their payloads are stored outside the heap. */
 export const entryBytes = 350
 export const eventBytes = 400
 export const holdBytes = 600
 
-/** The log's size triggers a snapshot before it has more entries than this. */
+/** An upper bound on log entries in memory. The log's size limit triggers a snapshot before this count is reached. */
 const entriesMax = 1_000_000
 
-/** Allows some locks even if the heap is too small for the reserves. */
+/** The minimum share of the heap for lock state, so that a very small heap can still hold some locks. */
 const shareMin = 0.1

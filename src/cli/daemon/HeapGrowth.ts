@@ -1,9 +1,9 @@
 /**
  * Limits how far a node's heap grows between full garbage collections.
  *
- * By default V8 lets the heap double. That suits a small heap, but turns one gigabyte into two. For a large heap 25% is
- * enough, and costs only a few more collections, which run mostly concurrently. A small heap keeps the default, and so
- * does a starting node, whose allocations are long-lived anyway.
+ * By default, V8 lets the heap double between collections, which wastes a lot of memory when the heap is large. A large
+ * heap is therefore limited to 25% growth, at the cost of a few more, mostly concurrent collections. A small heap keeps
+ * the default, and so does a starting node, whose allocations are long-lived anyway.
  */
 import { Effect } from "effect"
 import { getHeapStatistics, setFlagsFromString } from "node:v8"
@@ -15,7 +15,7 @@ export interface Heap {
   readonly allow: (percent: number) => void
 }
 
-/** V8 reads the flag at the end of each collection, so it can be changed at runtime. */
+/** Controls this process's heap. V8 rereads the growth flag after each collection, so it can be changed at runtime. */
 const processHeap: Heap = {
   usedBytes: () => getHeapStatistics().used_heap_size,
   allow: (percent) => setFlagsFromString(`--heap-growing-percent=${percent}`)
@@ -32,7 +32,7 @@ export const watch = (heap: Heap = processHeap): Effect.Effect<never> => {
   return Effect.forever(Effect.andThen(check, CoalescedTimers.pause(pollMillis)))
 }
 
-/** The gap provides hysteresis, so that ordinary garbage does not toggle the setting. */
+/** The heap sizes at which the growth limit is turned on and off. The gap keeps ordinary garbage from toggling it. */
 const [largeBytes, smallBytes] = [256 * 2 ** 20, 128 * 2 ** 20]
 const largeGrowthPercent = 25
 const pollMillis = 1_000

@@ -1,13 +1,13 @@
 /**
- * Warns when the process runs out of file descriptors. Node then closes new connections without notifying the program,
- * so clients on all ports would be rejected with nothing in the log.
+ * Warns when the process runs out of file descriptors. In that state, Node.js silently closes new connections, so
+ * clients on all ports would otherwise be rejected with nothing in the log.
  */
 import { Effect } from "effect"
 import { closeSync, openSync } from "node:fs"
 import { devNull } from "node:os"
 import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 
-/** Opens a file. Returns the error code, or null on success. */
+/** Tests whether a file descriptor is available by opening a file. Returns the error code, or null on success. */
 const probe = (): string | null => {
   try {
     closeSync(openSync(devNull, "r"))
@@ -24,7 +24,7 @@ const warnings: Readonly<Record<string, string>> = {
     "find the process that is using them"
 }
 
-/** Probes every second. Warns at the first failure and then once a minute, and logs the recovery. */
+/** Checks for a free file descriptor every second. Warns once a minute while there is none, and logs the recovery. */
 export const watch = (attempt: () => string | null = probe): Effect.Effect<never> => {
   let seconds = 0
   const check = Effect.suspend(() => {

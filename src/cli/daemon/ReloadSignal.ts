@@ -1,7 +1,7 @@
 /**
- * Decides what SIGHUP does to a node. A node with key or certificate files reloads them, as service managers expect. A
- * node stops if its terminal was closed or if it has no such files, except under systemd, where `systemctl reload` must
- * never stop it.
+ * Handles SIGHUP for a node. A node with key or certificate files reloads them, as service managers expect. A node with
+ * no such files stops, except under systemd, where `systemctl reload` must never stop it. A node whose terminal was
+ * closed always stops.
  */
 import { Effect, Latch, Layer } from "effect"
 import { closeSync, openSync } from "node:fs"

@@ -28,8 +28,8 @@ const makeProbe = Effect.gen(function*() {
 export const layer = Layer.effect(RuntimeProbe, makeProbe)
 
 /**
- * Event loop lag over the last one to two minutes. Reading does not reset it, so two Prometheus servers see the same
- * peaks, and a scrape interval of one minute misses none.
+ * Event loop lag over the last one to two minutes. Reading the values does not reset them, so two Prometheus servers
+ * see the same peaks, and a one-minute scrape interval misses no peak.
  */
 export interface Lag {
   readonly p50: number
@@ -40,7 +40,7 @@ export interface Lag {
 /** A histogram of the intervals between timer ticks, in nanoseconds. */
 export type Delays = Pick<ReturnType<typeof monitorEventLoopDelay>, "percentile" | "max" | "reset">
 
-/** A finer resolution would wake an idle process more often than all its other work does. */
+/** The sampling interval for event loop lag. A shorter one would be the main source of wakeups in an idle process. */
 const resolutionMillis = 50
 
 const monitor = (): Delays => {
@@ -51,7 +51,7 @@ const monitor = (): Delays => {
 
 const windowMillis = 60_000
 
-/** Keeps two histograms and resets them alternately, one each minute. Readers get the older one. */
+/** Measures event loop lag in two histograms, resetting them alternately once a minute. Reads use the older one. */
 export const watchLag = (start: () => Delays = monitor): Effect.Effect<() => Lag, never, Scope.Scope> =>
   Effect.gen(function*() {
     let [longer, shorter] = [start(), start()]
@@ -67,5 +67,5 @@ export const watchLag = (start: () => Delays = monitor): Effect.Effect<() => Lag
     })
   })
 
-/** Without any lag, the measured interval equals the timer's resolution. */
+/** Converts a measured timer interval to lag in seconds, by subtracting the timer's nominal interval. */
 const secondsOf = (nanos: number): number => Math.max(0, nanos / 1e9 - resolutionMillis / 1000)

@@ -52,7 +52,7 @@ const notifyUntilExit = Effect.fnUntraced(function*(environment: Environment, pi
   return yield* Effect.raceFirst(end, pingMillis > 0 ? ping : Effect.never)
 })
 
-/** The retry interval when there is no watchdog. */
+/** The delay before restarting the `systemd-notify` helper when no watchdog is configured. */
 const retryMillis = 10_000
 
 /** Pings per watchdog timeout, so that one late ping on a busy machine is harmless. */

@@ -5,7 +5,7 @@
 import { networkInterfaces } from "node:os"
 import { isWildcard } from "../../config/PeerList.ts"
 
-/** The address to listen on for the configured `host`. */
+/** Returns the address to listen on for the configured `host`. */
 export const listenHost = (host: string, interfaces: typeof networkInterfaces = networkInterfaces): string => {
   if (!isWildcard(host) || !host.includes(":")) return host
   const addresses = Object.values(interfaces()).flatMap((found) => found ?? [])

@@ -10,15 +10,15 @@ import { PerformanceObserver } from "node:perf_hooks"
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8"
 
 export interface Space {
-  /** The size of both semi-spaces together. */
+  /** Returns the size of the young generation in bytes, including both semi-spaces. */
   readonly bytes: () => number
-  /** Sets the factor by which V8 next grows the space. */
+  /** Sets the factor by which V8 will next grow the young generation. */
   readonly growBy: (factor: 1 | 2) => void
   /** Calls the listener after collections. Returns a function that unsubscribes. */
   readonly onCollected: (listener: () => void) => () => void
 }
 
-/** V8 reads the flag each time it grows the space, so it can be changed at runtime. */
+/** Controls this process's young generation. V8 rereads the flag before each growth, so it can change at runtime. */
 const processSpace: Space = {
   bytes: () => getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")?.space_size ?? 0,
   growBy: (factor) => setFlagsFromString(`--semi-space-growth-factor=${factor}`),
@@ -29,7 +29,7 @@ const processSpace: Space = {
   }
 }
 
-/** Stops growth at the limit. V8 shrinks the space while a node is idle, and growth is then allowed again. */
+/** Stops the young generation from growing past the limit. Growth is allowed again after V8 shrinks it when idle. */
 export const limit = (space: Space = processSpace): Effect.Effect<void, never, Scope.Scope> => {
   let isFull = false
   const check = () => {

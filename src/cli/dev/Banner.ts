@@ -12,11 +12,11 @@ import type { PlannedNode } from "./ClusterPlan.ts"
 
 export interface ShownNode {
   readonly node: PlannedNode
-  /** Null if the node has exited. */
+  /** The node's process ID, or null if the node has exited. */
   readonly pid: number | null
 }
 
-/** Present if the cluster has a cluster key. */
+/** The authentication details that the banner shows for a cluster with a cluster key. */
 export interface ShownSecurity {
   /** The file with the admin access key. */
   readonly keyFile: string
@@ -50,7 +50,7 @@ const adminKeyHint = ({ keyFile, authDisabledReason }: ShownSecurity, style: Sty
     : [style("yellow", `Authentication is disabled, so clients need no key: ${authDisabledReason}.`), ""])
 ]
 
-/** Commands need `HOLDFAST_NODES` unless the cluster uses the default ports. */
+/** Returns instructions for setting `HOLDFAST_NODES`, unless the cluster uses the default ports. */
 const nodesHint = (rpc: string): ReadonlyArray<string> =>
   rpc.startsWith(defaultNodes) || defaultNodes.startsWith(rpc) ? [] : [
     "To use these nodes from another terminal:",

@@ -18,7 +18,7 @@ export interface DevOptions extends Partial<DoorPorts> {
   readonly raftPort: number
   readonly rpcPort: number
   readonly dataDir: string
-  /** Use the cluster key in the data directory. */
+  /** Whether the nodes use the cluster key in the data directory. */
   readonly secure?: boolean
 }
 
@@ -49,10 +49,10 @@ export const plan = Effect.fnUntraced(function*(options: DevOptions, variables: 
   return nodes satisfies Plan
 })
 
-/** Colors that log levels do not use. */
+/** The colors of the nodes' log prefixes, chosen to differ from the colors of the log levels. */
 const colors: ReadonlyArray<Color> = ["cyan", "magenta", "white"]
 
-/** The settings that differ between nodes. All others come from the environment or the defaults. */
+/** Computes the per-node settings. All other settings come from the environment or the defaults. */
 const valuesOf = (options: DevOptions, host: string) => {
   const { dataDir, httpPort, nodes, raftPort, rpcPort, secure = false } = options
   const positions = Array.range(0, nodes - 1)
@@ -79,7 +79,7 @@ const hostOf = (variables: Variables): string => {
   return typeof host === "string" && !isWildcard(host) ? host : "127.0.0.1"
 }
 
-/** Like the flag, the variable sets the first node's port, because the nodes cannot share one. */
+/** Reads the first node's Redis and etcd ports from flags or the environment. Later nodes use the following ports. */
 const compatPortsOf = (options: DevOptions, variables: Variables): Partial<DoorPorts> => {
   const { values } = environment(variables)
   return Object.fromEntries(doors.flatMap(({ setting }) => {

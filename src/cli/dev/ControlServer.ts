@@ -9,18 +9,18 @@ import type { DevControl } from "../../ports/DevNode.ts"
 
 export type Action = "stop" | "kill" | "freeze" | "resume" | "start"
 
-/** `elsewhere`: the node is running, but was started by another process. */
+/** The state of a node's process. `elsewhere` means that the node is running but was not started by `holdfast dev`. */
 export type State = "running" | "frozen" | "stopped" | "elsewhere"
 
 export interface Controlled {
   readonly state: () => ReadonlyArray<{ readonly nodeId: string; readonly state: State }>
-  /** Fails with a message that explains why the action is not possible. */
+  /** Performs an action on a node. If the action is not possible, it fails with a message that explains why. */
   readonly act: (nodeId: string, action: Action) => Effect.Effect<void, string>
 }
 
 const actions: ReadonlyArray<string> = ["stop", "kill", "freeze", "resume", "start"] satisfies ReadonlyArray<Action>
 
-/** Listens until the scope closes. Call `begin` once the nodes have started. */
+/** Starts the control server, which listens until the scope closes. Call `begin` once the nodes have started. */
 export const open = Effect.fnUntraced(function*() {
   const token = randomBytes(24).toString("base64url")
   const context = yield* Effect.context<never>()

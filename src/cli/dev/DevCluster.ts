@@ -35,7 +35,7 @@ export interface Security {
 export const run = (dataDir: string, plan: Plan, security: Security) =>
   Effect.provideService(runAll(dataDir, plan, security), CurrentCredentials, credentialsOf(plan[0]))
 
-/** Credentials in the environment belong to other clusters, so only this cluster's key is used. */
+/** Loads the local cluster's own key. Credentials in the environment are ignored: they belong to other clusters. */
 const credentialsOf = ({ config: { clusterKeyFile } }: PlannedNode) =>
   credentialsFromEnv(clusterKeyFile === null ? {} : { HOLDFAST_CLUSTER_KEY_FILE: clusterKeyFile })
 
@@ -72,7 +72,7 @@ const makeSpawn = (plan: Plan, control: DevControl, format: "json" | "pretty", s
   }
 }
 
-/** Prints the banner once the cluster is usable or, after the log that explains why, clearly is not. */
+/** Prints the banner once the cluster has a leader. If a node exits or no leader is elected, prints the log first. */
 const show = Effect.fnUntraced(function*(
   dataDir: string,
   processes: ReadonlyArray<NodeProcess.NodeProcess>,
@@ -103,7 +103,7 @@ const untilListening = ({ ended, listening, node }: NodeProcess.NodeProcess) =>
 
 const startMillisMax = 60_000
 
-/** Waits until the node knows a leader or exits, which it does if its peers reject it after a disk replacement. */
+/** Waits until a node knows the leader or exits. A node exits if its peers reject it after a disk replacement. */
 const untilLeaderKnown = (showLog: Effect.Effect<void>) => ({ ended, node, pid }: NodeProcess.NodeProcess) => {
   const { host, rpcPort } = node.config
   const hasLeader = statusOf({ host, port: rpcPort }).pipe(
@@ -117,7 +117,7 @@ const untilLeaderKnown = (showLog: Effect.Effect<void>) => ({ ended, node, pid }
   )
 }
 
-/** Longer than any election. After this timeout the banner is printed even without a leader. */
+/** How long to wait for a leader before printing the banner anyway. This is longer than any normal election. */
 const electionMillisMax = 10_000
 
 const stopAll = Effect.fnUntraced(function*(plan: Plan, running: RunningNodes.RunningNodes, devJson: DevJson.DevJson) {
@@ -142,8 +142,8 @@ const lockDataDir = (path: string) =>
   )
 
 /**
- * A cluster that first ran without a cluster key has authentication disabled. `--secure` enables it, which is possible
- * because all nodes are local. Returns why authentication remains disabled, or null if it is enabled.
+ * Enables authentication if `--secure` is given, and returns null if it is enabled or else the reason why not. It is
+ * off in a cluster that first ran without a cluster key. Enabling it here is possible because all nodes are local.
  */
 const authDisabledReason = Effect.fnUntraced(
   function*({ config: { host, httpPort } }: PlannedNode, enablesAuth: boolean) {
@@ -174,7 +174,7 @@ const requireFree = Effect.fnUntraced(function*(host: string, ports: ReadonlyArr
   })
 })
 
-/** Why the port is unavailable, or null if it is free. */
+/** Tries to listen on a port. Returns the reason for the failure, or null if the port is free. */
 const listenError = (host: string, port: number): Effect.Effect<string | null> =>
   Effect.callback((resume) => {
     const server = createServer()

@@ -14,7 +14,7 @@ export const environmentOf = (
   HOLDFAST_DEV_NODES: String(nodes)
 })
 
-/** Null unless `holdfast dev` started the node. */
+/** Returns the address and token of the `holdfast dev` control server, or null if `dev` did not start this node. */
 export const controlIn = (environment: Readonly<Record<string, string | undefined>>): DevControl | null => {
   const [address, token] = environment[variable]?.split(" ") ?? []
   return address === undefined || token === undefined ? null : { address, token }

@@ -1,5 +1,5 @@
 /**
- * The error for a `holdfast dev` that cannot start or continue.
+ * The error that `holdfast dev` reports when it cannot start the local cluster or keep it running.
  */
 import { Schema } from "effect"
 

@@ -20,7 +20,7 @@ export interface NodeProcess {
 }
 
 export interface Ended {
-  /** A description such as `was killed by SIGKILL`. */
+  /** A description of how the process ended, such as `was killed by SIGKILL`. */
   readonly how: string
   /** Whether the node exited with code 0, as it does on a requested stop. */
   readonly isClean: boolean
@@ -33,7 +33,7 @@ export interface SpawnOptions {
   readonly onLine: (line: string) => Effect.Effect<void>
 }
 
-/** Longer than a node's own shutdown timeout, so only a hung node is killed. */
+/** The delay before a stopping node is killed. It exceeds the node's shutdown timeout, so only hung nodes die. */
 const killMillis = 12_000
 
 export const spawn = Effect.fnUntraced(function*({ env, node, onLine }: SpawnOptions) {
@@ -50,7 +50,7 @@ export const spawn = Effect.fnUntraced(function*({ env, node, onLine }: SpawnOpt
   const onOutput = (line: string) => isReadyLine(line) ? Deferred.succeed(isListening, undefined) : onLine(line)
   const finalMessage: Array<string> = []
   const onLog = (line: string) => {
-    // Hold back the final error message, to report it together with the exit.
+    // Buffer the final error message, to report it together with the exit.
     if (finalMessage.length === 0 && !line.startsWith(finalMessagePrefix)) return onLine(line)
     finalMessage.push(line)
     return Effect.void

@@ -43,7 +43,7 @@ export const make = Effect.fnUntraced(function*<E, R>(
     const { how, isClean } = yield* process.ended
     entry.process = null
     entry.isFrozen = false
-    // The file is updated before the end is reported.
+    // Update `dev.json` before logging the exit.
     yield* Effect.ignore(devJson.setPids([[nodeId, null]]))
     const message = `${nodeId} ${how}; it will not be restarted`
     if (!isClean) yield* Effect.logWarning(message)
@@ -91,7 +91,7 @@ const entriesOf = (started: ReadonlyArray<NodeProcess>): ReadonlyMap<string, Ent
     { node: process.node, process, latest: process, isFrozen: false, isElsewhere: false }
   ]))
 
-/** Fails with the reason if the action is not possible. */
+/** Performs an action on a node's process. If the action is not possible, it fails with the reason. */
 const act = (entry: Entry, action: Action, start: Effect.Effect<unknown, string>): Effect.Effect<void, string> => {
   const { nodeId } = entry.node.config
   if (entry.process === null) {
@@ -107,7 +107,7 @@ const act = (entry: Entry, action: Action, start: Effect.Effect<unknown, string>
 
 const runsElsewhere = "is running in another terminal, outside this holdfast dev"
 
-/** Shorter than the dashboard's request timeout. */
+/** How long a start request waits for the node to listen. This is shorter than the dashboard's request timeout. */
 const startMillisMax = 15_000
 
 const stateOf = ({ isElsewhere, isFrozen, process }: Entry): State => {
@@ -116,8 +116,8 @@ const stateOf = ({ isElsewhere, isFrozen, process }: Entry): State => {
 }
 
 /**
- * Checks whether another process is running this node at the same address, and logs changes. A timeout leaves the state
- * unchanged, because a busy node has not stopped.
+ * Checks whether the node is running outside `holdfast dev` at the same address, and logs any change. A timeout leaves
+ * the state unchanged, because the node may just be busy.
  */
 const probeElsewhere = Effect.fnUntraced(function*(entry: Entry) {
   const { host, nodeId, rpcPort } = entry.node.config

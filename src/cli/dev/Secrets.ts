@@ -26,7 +26,7 @@ export const makeClusterKey = Effect.fnUntraced(function*(dataDir: string) {
   if (!(yield* fs.exists(ignored))) yield* write(ignored, "/cluster.pem\n/admin.key\n")
 })
 
-/** Returns the path of the admin key file, after creating a new key if the file has no valid one. */
+/** Returns the path of the admin key file. Creates a new admin key first if the file has no valid key. */
 export const adminKeyFile = Effect.fnUntraced(function*(dataDir: string, { config: { host, httpPort } }: PlannedNode) {
   const fs = yield* FileSystem.FileSystem
   const file = (yield* Path.Path).resolve(dataDir, "admin.key")

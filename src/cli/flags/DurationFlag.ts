@@ -6,7 +6,7 @@ import { Option } from "effect"
 import { Flag } from "effect/cli"
 import { parseMillis } from "../../client/Durations.ts"
 
-/** Returns milliseconds. */
+/** Parses a duration into milliseconds. */
 export const parseDuration = (text: string): Option.Option<number> => {
   if (text === "0") return Option.some(0)
   return /^\d/.test(text) ? Option.map(parseMillis(text), Math.round) : Option.none()

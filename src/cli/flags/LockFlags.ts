@@ -22,7 +22,7 @@ export const sharedFlag = Flag.Boolean("shared").pipe(
   Flag.withDefault(false)
 )
 
-/** Rejects 0, which a node would interpret as "not set". */
+/** Defines a flag for a positive count. It rejects 0, which a node would interpret as "not set". */
 const countFlag = (name: string) =>
   Flag.Int(name).pipe(Flag.filterMap(Option.liftPredicate((count) => count > 0), () => "a whole number above 0"))
 

@@ -9,7 +9,7 @@ import { NodeId } from "../../api/Fields.ts"
 const decodeNode = Schema.decodeUnknownOption(NodeId)
 const expectedNode = () => "1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit"
 
-/** Recognizes `node@address`, the syntax of `--peers`, and suggests the correct form. */
+/** Builds the error for an invalid node ID. For `node@address`, the `--peers` syntax, it suggests the correct form. */
 const expectedNewNode = (text: string): string => {
   const [, node, address] = /^([^@]+)@(.+)$/.exec(text) ?? []
   return node === undefined ? expectedNode() : `the node ID and the address as two arguments: ${node} ${address}`
@@ -20,7 +20,7 @@ const expectedAddress = () => "host:port, or [host]:port for IPv6"
 
 export const nodeArgument = Argument.String("node").pipe(Argument.filterMap(decodeNode, expectedNode))
 
-/** A node ID that is followed by an address argument. */
+/** The node ID argument of `members add`, which is followed by an address argument. */
 export const newNodeArgument = Argument.String("node").pipe(Argument.filterMap(decodeNode, expectedNewNode))
 
 export const addressArgument = Argument.String("host:port").pipe(Argument.filter(isAddress, expectedAddress))

@@ -1,16 +1,16 @@
 /**
  * Splits a command line into flags, flag values and positional arguments, as the flag parser would. The flags are taken
- * from the command definitions, so the two cannot disagree.
+ * from the command definitions, so the tokenizer and the parser cannot disagree.
  */
 import { Command, Completions, GlobalFlag } from "effect/cli"
 
-/** Flags by every accepted spelling: `--quiet`, `-q` and `--no-quiet`. */
+/** A command's flags, indexed by every accepted spelling, such as `--quiet`, `-q` and `--no-quiet`. */
 export type Flags = ReadonlyMap<string, Completions.FlagDescriptor>
 
-/** A flag and its value, if the value is the next word; or any other single word. */
+/** One unit of a command line: either a flag with the value that follows it, or a single argument. */
 export type Part = readonly [word: string, ...value: ReadonlyArray<string>]
 
-/** Omits the built-in `--log-level`: the log level is a node setting, not a global flag. */
+/** The built-in global flags. `--log-level` is left out, because the log level is a node setting. */
 export const builtIns = [GlobalFlag.Help, GlobalFlag.Version, GlobalFlag.Completions]
 
 const flagsIn = (command: Completions.CommandDescriptor): Flags =>
@@ -39,13 +39,13 @@ const isNegative = /^-(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i
 
 export const isFlag = (word: string): boolean => /^-(?!-=)./s.test(word) && !isNegative.test(word)
 
-/** The flags in one word: `-qs` contains two. */
+/** Splits a command-line argument into its flags. For example, `-qs` contains `-q` and `-s`. */
 export const flagsInWord = (word: string): ReadonlyArray<string> => {
   const [name = ""] = word.split("=", 1)
   return name.startsWith("--") ? [name] : Array.from(name.slice(1), (letter) => `-${letter}`)
 }
 
-/** A word in `reserved` is never taken as the value of the flag before it. */
+/** Pairs each flag with its value. A flag listed in `reserved` is never treated as the preceding flag's value. */
 export const tokenize = (words: ReadonlyArray<string>, flags: Flags, reserved: Flags = flags): ReadonlyArray<Part> => {
   const end = words.indexOf("--")
   const read = end === -1 ? words : words.slice(0, end)
@@ -57,10 +57,10 @@ export const tokenize = (words: ReadonlyArray<string>, flags: Flags, reserved: F
   return [...parts, ...words.slice(read.length).map((word) => [word] as const)]
 }
 
-/** The optional value that the parser accepts after a boolean flag: `--quiet yes`. */
+/** Whether an argument is a value that the parser accepts after a boolean flag, as in `--quiet yes`. */
 const isBooleanValue = (word: string): boolean => /^(?:true|yes|on|1|y|false|no|off|0|n)$/.test(word)
 
-/** A value may start with a dash, as some IDs do, unless it is a reserved or built-in flag. */
+/** Whether `next` is the value of the flag `word`. Values may start with a dash, except reserved or built-in flags. */
 const isValueOf = (word: string, next: string, flags: Flags, reserved: Flags): boolean => {
   const flag = isFlag(word) && !word.includes("=") ? flags.get(flagsInWord(word).at(-1) ?? "") : undefined
   if (flag === undefined) return false

@@ -3,7 +3,7 @@
  */
 import type { AccountLimits } from "../../access/AccessState.ts"
 
-/** Rounds down to at most two units: `3d 4h`, `5m 12s`, `250ms`. */
+/** Formats a duration, rounded down to at most two units: `3d 4h`, `5m 12s`, `250ms`. */
 export const duration = (millis: number): string => {
   if (millis < 1000) return `${millis}ms`
   const parts = units.map(({ millisEach, name, wrap }) => ({ count: Math.floor(millis / millisEach) % wrap, name }))
@@ -19,7 +19,7 @@ const units = [
   { name: "s", millisEach: 1000, wrap: 60 }
 ]
 
-/** Uses binary units, like `ls -h`: `812 B`, `1.2 MiB`. */
+/** Formats a byte count in binary units, like `ls -h`: `812 B`, `1.2 MiB`. */
 export const size = (bytes: number): string => {
   const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), sizeUnits.length - 1)
   return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${sizeUnits[power]}`
@@ -30,14 +30,14 @@ const sizeUnits = ["B", "KiB", "MiB", "GiB", "TiB"]
 interface ExpiringGrant {
   readonly expiresInMs: number
   readonly expires?: "never"
-  /** The holder has finished, and only its minimum hold remains. */
+  /** Set if the holder has finished its work, and the lock stays held only until its minimum hold time has passed. */
   readonly kept?: true
 }
 
-/** The "expires in" cell of a grant. */
+/** Formats a grant's remaining time for the "expires in" column. */
 export const expiry = ({ expires, expiresInMs, kept }: ExpiringGrant): string =>
   expires ?? `${duration(expiresInMs)}${kept ? ", kept" : ""}`
 
-/** The suffix for a list of permissions: `, sessions 5, rate 100`, or an empty string. */
+/** Formats an account's limits for appending to its permissions, such as `, sessions 5, rate 100`. */
 export const limitsSuffix = (limits: AccountLimits = {}): string =>
   Object.entries(limits).map(([name, max]) => `, ${name} ${max === 0 ? "unlimited" : max}`).join("")

@@ -32,15 +32,15 @@ export const presenter: CliOutput.Presenter = {
   }
 }
 
-/** Matches a help row: the name with its trailing gap, and the description. */
+/** Matches a row of the help text, capturing the flag or command name with its padding, and the description. */
 const row = /^( +\S.*? {2,})(\S.*)$/
 
-/** If the description column is narrower than this, wrapping is left to the terminal. */
+/** The minimum width of the description column. In a narrower column, wrapping is left to the terminal. */
 const columnWidthMin = 20
 
 const visibleWidth = (text: string): number => widthOf(stripVTControlCharacters(text))
 
-/** A word that is wider than the column gets its own line. */
+/** Wraps text to a width. A word that is longer than the width gets its own line. */
 const linesOf = (text: string, width: number): ReadonlyArray<string> => {
   const lines: Array<string> = []
   let line = ""

@@ -4,13 +4,13 @@
 import { DateTime, Effect } from "effect"
 import { UsageError } from "../CommandErrors.ts"
 
-/** `2026-01-31 14:03:20`, in local time. */
+/** Formats a timestamp in local time, such as `2026-01-31 14:03:20`. */
 export const localTime = (millis: number): string => {
   const { day, hour, minute, month, second, year } = DateTime.toParts(local(millis))
   return `${year}-${twoDigits(month)}-${twoDigits(day)} ${twoDigits(hour)}:${twoDigits(minute)}:${twoDigits(second)}`
 }
 
-/** The same for an ISO 8601 timestamp. */
+/** Formats an ISO 8601 timestamp in local time. */
 export const localTimeOf = (iso: string): string => localTime(Date.parse(iso))
 
 /** An inclusive range of milliseconds, with the text that it was parsed from. */
@@ -20,7 +20,7 @@ export interface Period {
   readonly text: string
 }
 
-/** Parses the minute, second or day that `text` denotes. The time is local unless it includes a zone. */
+/** Parses a time into the day, minute or second that it denotes. The time is local unless it includes a time zone. */
 export const period = (text: string, now: DateTime.Utc): Effect.Effect<Period, UsageError> => {
   const { day, month, year } = DateTime.toParts(local(now.epochMilliseconds))
   const today = `${year}-${twoDigits(month)}-${twoDigits(day)}T`
@@ -35,7 +35,7 @@ export const period = (text: string, now: DateTime.Utc): Effect.Effect<Period, U
 
 const minute = 60_000
 
-/** The period is as long as the smallest unit given. A time zone may follow that unit. */
+/** Returns the length in milliseconds of a timestamp's smallest unit, ignoring any time zone suffix. */
 const lengthOf = (given: string): number => {
   const [, second, fraction] = /T\d{2}:\d{2}(:\d{2})?(\.\d+)?/.exec(given) ?? []
   if (fraction !== undefined) return 1

@@ -7,7 +7,7 @@ import type { Logging } from "../../config/NodeConfig.ts"
 import { type Style, styleFor } from "./Style.ts"
 import { escapeForTerminal } from "./TerminalEscape.ts"
 
-/** Resolves `auto` to pretty or JSON. */
+/** Resolves the log format `auto` to `pretty` on a terminal, and to `json` otherwise. */
 export const resolveFormat = Effect.fnUntraced(function*({ format }: Logging) {
   const { stderrIsTerminal } = yield* Stdio.Stdio
   if (format !== "auto") return format
@@ -40,7 +40,7 @@ export const prettyLogger = (style: Style): Logger.Logger<unknown, string> =>
   Logger.make(({ cause, date, fiber, logLevel, message }) => {
     const parts = (Array.isArray(message) ? message : [message]).map(textOf)
     const annotations = Object.entries(fiber.getRef(References.CurrentLogAnnotations))
-      // Redundant: a terminal shows a single node, or `dev` prefixes each line with the node ID.
+      // The node ID is redundant: a terminal shows a single node, or `dev` prefixes each line with the ID.
       .filter(([name]) => name !== "node")
       .map(([name, value]) => style("dim", `${escapeForTerminal(name)}=${textOf(value)}`))
     const level = style(colors[logLevel] ?? "red", logLevel.toUpperCase().padEnd(5))

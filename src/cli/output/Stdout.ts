@@ -21,8 +21,8 @@ export const captureErrors = (): void => {
 }
 
 /**
- * Calls `done` once all output is flushed or has failed, with the first stdout error. A closed pipe is not an error:
- * the reader has all that it wanted.
+ * Calls `done` with the first stdout error, if any, once all output has been flushed or has failed. A closed pipe does
+ * not count as an error, because the reader closed it deliberately.
  */
 export const whenFlushed = (done: (stdoutError: Error | null) => void): void => {
   // A write's error is emitted after its callback.
@@ -35,10 +35,10 @@ export const awaitDrain: Effect.Effect<void> = Effect.callback((resume) => {
   else resume(Effect.void)
 })
 
-/** 128 + SIGPIPE, which a shell reports for a program that wrote to a closed pipe. */
+/** The exit code after writing to a closed pipe: 128 + SIGPIPE, as a shell would report. */
 const closedPipeCode = 141
 
-/** For commands that run indefinitely: fails silently when the reader closes stdout. */
+/** Fails without a message when the reader closes stdout. Used to end commands that would otherwise run forever. */
 export const failOnClosedPipe: Effect.Effect<never, ExitWith> = Effect.callback((resume) => {
   const end = () => resume(Effect.fail(new ExitWith({ code: closedPipeCode, message: "" })))
   const onError = (error: Error) => {
@@ -53,8 +53,8 @@ export const failOnClosedPipe: Effect.Effect<never, ExitWith> = Effect.callback(
 })
 
 /**
- * Node detects a closed pipe only at the next write, which may be hours away. GNU `tail` detects it immediately and
- * dies of SIGPIPE. With other implementations of `tail`, detection falls back to the next write.
+ * Detects a closed stdout pipe by running GNU `tail`, which notices immediately and dies of SIGPIPE. Node.js itself
+ * would notice only at the next write, which may be hours away. That is also the fallback with a non-GNU `tail`.
  */
 const watchPipe = (end: () => void): ChildProcess => {
   const tail = spawn("tail", ["-f", `--pid=${process.pid}`, "/dev/null"], { stdio: ["ignore", "inherit", "ignore"] })

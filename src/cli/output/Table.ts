@@ -38,8 +38,8 @@ export const table = (
 }
 
 /**
- * An optional last column with each client's authenticated account, which unlike a label cannot be forged. The column
- * is omitted if no client has an account.
+ * Builds an optional last column with each client's authenticated account, which, unlike a label, cannot be forged. The
+ * column is omitted if no client has an account.
  */
 export const accountColumn = (all: ReadonlyArray<{ readonly account?: string } | undefined>) => {
   const hasAccounts = all.some((one) => one?.account !== undefined)
@@ -49,6 +49,6 @@ export const accountColumn = (all: ReadonlyArray<{ readonly account?: string } |
   }
 }
 
-/** The cell that identifies a holder or waiter. */
+/** Formats the label and owner of a lock holder or waiter for a table cell. */
 export const clientName = ({ label, owner }: { readonly label: string; readonly owner: string }): string =>
   [label, owner].filter((part) => part !== "").join("/") || "-"

@@ -8,7 +8,7 @@ export const escapeForTerminal = (text: string): string => text.replace(controls
 
 const controls = /[\p{Cc}\u2028\u2029]|(?![\u200c\u200d])\p{Cf}/gu
 
-/** Emoji and some scripts need zero-width joiners. After these letters, a joiner is merely invisible. */
+/** Matches zero-width joiners after Latin, Greek or Cyrillic text. Only emoji and other scripts need joiners. */
 const joiners = /(?<=^|[\0-\x7f\p{Script=Latin}\p{Script=Greek}\p{Script=Cyrillic}])[\u200c\u200d]/gu
 
 /**
@@ -21,5 +21,5 @@ export const terminalSafeJson = (value: object, indent = 0): string =>
 const escaped = (character: string): string =>
   character === "\n" ? String.raw`\n` : character.split("").map(unitOf).join("")
 
-/** Escapes one UTF-16 code unit. As in JSON, a character beyond U+FFFF takes two. */
+/** Escapes one UTF-16 code unit. As in JSON, a character above U+FFFF becomes two escapes. */
 const unitOf = (unit: string): string => String.raw`\u` + unit.charCodeAt(0).toString(16).padStart(4, "0")

@@ -12,7 +12,7 @@ const columnsOf = (text: string): number => {
   return line.getCursorPos().cols
 }
 
-/** One grapheme, such as a flag or a family emoji, may consist of several code points. */
+/** Splits text into graphemes. One grapheme, such as a flag emoji, may consist of several code points. */
 const characters = new Intl.Segmenter()
 
 const isEmoji = /^\p{RGI_Emoji}$/v

@@ -7,7 +7,7 @@ type Variables = Record<string, string | undefined>
 const carriageReturn = /\r+$/
 const byteOrderMark = "\ufeff"
 
-/** Modifies `variables` in place. `HOLDFAST_LOCK` is left alone, because a lock name may contain any character. */
+/** Repairs the variables in place. `HOLDFAST_LOCK` is left alone, because a lock name may contain any character. */
 export const normalizeEnv = (variables: Variables): void => {
   for (const [name, value = ""] of Object.entries(variables)) {
     const normalized = name.startsWith(byteOrderMark) ? name.slice(1) : name

@@ -1,7 +1,7 @@
 /**
- * The signals that were ignored when this process started: SIGHUP under `nohup`, SIGINT after `&` in a script. Node
- * resets them at startup, so the shell preamble of `bin/holdfast.js` records them in a variable. If that file is run
- * with `node` directly, only `nohup` in a terminal can be detected, from its stdin.
+ * Determines which signals were ignored when this process started, such as SIGHUP under `nohup` or SIGINT after `&` in
+ * a script. Node.js resets them at startup, so the shell preamble of `bin/holdfast.js` records them in a variable. If
+ * `node` runs that file directly, the only detectable case is `nohup` in a terminal, which is recognized from stdin.
  */
 import { constants as fsConstants, readFileSync, readlinkSync } from "node:fs"
 import { constants } from "node:os"
@@ -18,7 +18,7 @@ const signalsOf = (status: string): ReadonlySet<NodeJS.Signals> => {
   return new Set(entries.flatMap(([name, number]) => isIgnored(number) && !handledByNode.has(name) ? [name] : []))
 }
 
-/** GNU `nohup` replaces a terminal on stdin with /dev/null, opened write-only. */
+/** Detects GNU `nohup`, which replaces a terminal on stdin with /dev/null, opened write-only. */
 const isUnderNohup = (): boolean => {
   try {
     const flags = /^flags:\s*([0-7]+)$/m.exec(readFileSync("/proc/self/fdinfo/0", "utf8"))?.[1] ?? "0"
@@ -34,8 +34,8 @@ const status = process.env[variable]
 delete process.env[variable]
 
 /**
- * Node handles these signals itself, and its children get the default disposition. A pipeline in a command therefore
- * ends as it would in a terminal, even under systemd, which ignores SIGPIPE for its services.
+ * Signals that Node.js handles itself and resets to the default for child processes. Shell pipelines in a child thus
+ * end as they would in a terminal, even under systemd, which ignores SIGPIPE for its services.
  */
 const handledByNode = new Set(["SIGPIPE", "SIGXFSZ", "SIGCHLD"])
 
@@ -43,7 +43,7 @@ export const ignored: ReadonlySet<NodeJS.Signals> = status === undefined
   ? new Set(isUnderNohup() ? ["SIGHUP"] : [])
   : signalsOf(status)
 
-/** Restores the ignored signals in this process. */
+/** Makes this process ignore the signals that were ignored when it started. */
 export const restoreIgnored = (): void => {
   for (const signal of ignored) process.on(signal, () => {})
 }

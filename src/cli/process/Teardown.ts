@@ -1,5 +1,6 @@
 /**
- * Turns a command's result into an exit code and, on failure, one message on stderr. Only a bug prints a stack trace.
+ * Runs a command as the main program, and turns its result into an exit code and, on failure, one message on stderr.
+ * A stack trace is printed only for a bug.
  */
 import { Cause, Exit, Option, Predicate, Runtime } from "effect"
 import { CliError } from "effect/cli"
@@ -14,7 +15,7 @@ interface ExitStatus {
   readonly signal?: string
 }
 
-/** The exit code, and the message that remains to be printed. */
+/** Maps a command's result to its exit code and any error message that has not been printed yet. */
 export const exitStatus = <A, E>(exit: Exit.Exit<A, E>): ExitStatus => {
   if (Exit.isSuccess(exit)) return { message: null, code: 0 }
   const error = Option.getOrNull(Cause.findErrorOption(exit.cause))
@@ -34,7 +35,7 @@ export const exitStatus = <A, E>(exit: Exit.Exit<A, E>): ExitStatus => {
 const codeOf = (error: unknown): number =>
   Predicate.hasProperty(error, "_tag") ? codes[String(error._tag)] ?? failed : failed
 
-/** Errors, by tag, that have a more specific exit code than 1. */
+/** The exit codes for errors that have a more specific code than 1, by error tag. */
 const codes: Readonly<Record<string, number>> = {
   UsageError: usage,
   InvalidRequest: usage,

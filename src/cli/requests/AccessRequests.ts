@@ -1,5 +1,5 @@
 /**
- * The requests behind the `auth`, `key` and `cluster-key` commands.
+ * HTTP requests used by the `auth`, `key` and `cluster-key` commands.
  */
 import { Effect, type Option } from "effect"
 import type { LockPage } from "../../api/Locks.ts"
@@ -24,11 +24,11 @@ const toExitError = (error: unknown): unknown => {
 
 export interface MemberResponse<A> {
   readonly nodeId: string
-  /** Null if the node did not respond. */
+  /** The member's response, or null if the member did not respond. */
   readonly response: A | null
 }
 
-/** Sends a request to every member, for state that is not replicated. */
+/** Sends a request to every member, to read state that is not replicated. */
 export const requestFromEach = Effect.fnUntraced(function*<A, E>(
   nodes: Option.Option<string>,
   request: (client: ApiClient) => Effect.Effect<A, E>
@@ -49,8 +49,8 @@ export const requestFromEach = Effect.fnUntraced(function*<A, E>(
 })
 
 /**
- * The names of the locks with a matching holder, to show what a change of access affects. An unauthenticated holder has
- * no account.
+ * Lists the locks that have a holder accepted by `matches`, to show which locks a permission change would affect. For
+ * an unauthenticated holder, the account is undefined.
  */
 export const locksHeld = Effect.fnUntraced(function*(
   nodes: Option.Option<string>,

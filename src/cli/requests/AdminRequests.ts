@@ -5,7 +5,7 @@ import { Effect, type Option } from "effect"
 import { AdminClient } from "../../client/AdminClient.ts"
 import { resolveNodes } from "../flags/NodesFlag.ts"
 
-/** Connects to the first node that responds. */
+/** Runs `use` with an admin client that is connected to the first node that responds. */
 export const withAdminClient = <A, E, R>(
   nodes: Option.Option<string>,
   use: (client: AdminClient["Service"]) => Effect.Effect<A, E, R>

@@ -23,13 +23,13 @@ export const credentialsFromEnv = (variables: Readonly<Record<string, string | u
   if (clusterKeyFile !== undefined) {
     return Effect.flatMap(textOf(clusterKeyFile), (text) => fromClusterKeys(text, clusterKeyFile))
   }
-  // Without a CA file, these may be just a node's HTTPS certificate, which is not a client credential.
+  // Without a CA file, these variables may just name a node's HTTPS certificate, which is not a client credential.
   const [certFile, ownKeyFile] = [given("HOLDFAST_TLS_CERT_FILE"), given("HOLDFAST_TLS_KEY_FILE")]
   const isOperator = given("HOLDFAST_CA_FILE") !== undefined && certFile !== undefined && ownKeyFile !== undefined
   return isOperator ? fromCertificate(certFile, ownKeyFile) : Effect.succeed([])
 }
 
-/** An operator's client certificate, for a cluster that uses a PKI instead of a cluster key. */
+/** Loads an operator's client certificate, for a cluster that uses a PKI instead of a cluster key. */
 const fromCertificate = (certFile: string, keyFile: string): CredentialsLookup =>
   Effect.all([textOf(certFile), textOf(keyFile)]).pipe(
     Effect.flatMap(([cert, key]) => withTrustRoots({ pin: null, key: null, own: { key, cert } }))

@@ -8,7 +8,7 @@ import { type ApiClient, problemOf } from "../../client/transport/HttpOperations
 
 export interface Send {
   <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>): Effect.Effect<A, unknown>
-  /** The same for a blocking request, which has no response timeout. */
+  /** Sends a blocking request with failover. Unlike other requests, a blocking request has no response timeout. */
   readonly waiting: <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>) => Effect.Effect<A, unknown>
 }
 
@@ -26,7 +26,7 @@ const backoffMillis = 200
 /** A clock for measuring durations, unaffected by changes to the wall clock. */
 export const monotonicMillis = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
 
-/** Fails if no node is reachable initially. All requests use the same node until one of them fails over. */
+/** Creates a request sender that stays on one node until a request fails. Fails if no node is reachable initially. */
 export const makeFailover = Effect.fnUntraced(function*<Address, E>(
   addresses: ReadonlyArray<Address>,
   /** Returns the first reachable node. */
@@ -58,7 +58,7 @@ export const makeFailover = Effect.fnUntraced(function*<Address, E>(
           duration: millisMax,
           orElse: () => Effect.fail(new NodeAbandoned())
         })
-        // Interrupting a wait removes it from the queue, so it stays open until its retry has completed.
+        // Interrupting a blocking acquire would lose its queue position, so it stays open until its retry completes.
         const response = isWait ? Effect.flatMap(Effect.forkScoped(request), Fiber.join) : request
         const resend = isWait ? Effect.delay(Effect.fail(new ResendDue()), resendMillis) : Effect.never
         const failed = Effect.fnUntraced(function*(error: unknown) {
@@ -82,20 +82,20 @@ export const makeFailover = Effect.fnUntraced(function*<Address, E>(
   return Object.assign(sender(responseMillisMax), { waiting: sender(Infinity) }) satisfies Send as Send
 })
 
-/** Node's `fetch` times out after five minutes, so a long wait is resent earlier. It keeps its queue position. */
+/** Triggers a resend of a long wait before the five-minute timeout of `fetch`. The queue position is kept. */
 class ResendDue extends Error {}
 const resendMillis = 120_000
 
-/** The node timed out, or a concurrent request has failed over to another node. */
+/** Ends an attempt because the node timed out, or because a concurrent request failed over to another node. */
 class NodeAbandoned extends Error {}
 
-/** This attempt had no effect, although an earlier attempt may have had one. */
+/** Whether an error proves that this attempt had no effect. An earlier attempt may still have taken effect. */
 const hadNoEffect = (error: unknown): boolean => {
   const problem = problemOf(error)
   return problem?._tag === "NoLeader" || problem?._tag === "Overloaded"
 }
 
-/** The node is unreachable, has no leader, or does not know the outcome. */
+/** Whether an error is retryable: the node is unreachable, has no leader, or does not know the outcome. */
 const isRetryable = (error: unknown): boolean => {
   const problem = problemOf(error)
   return problem === null || problem._tag === "NoLeader" || problem._tag === "OutcomeUnknown"

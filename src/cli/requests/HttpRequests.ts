@@ -59,7 +59,7 @@ export const tokenFlag = Flag.String("token").pipe(
 
 export const sessionOf = (id: string): SessionId => Redacted.make(id)
 
-/** Starts with the first reachable node. `name` is the lock that the requests concern, if any. */
+/** Runs `use` with an HTTP client that fails over between nodes. `name` is the lock being requested, if any. */
 export const withHttpClient = Effect.fnUntraced(function*<A>(
   nodes: Option.Option<string>,
   name: string | null,
@@ -81,19 +81,19 @@ const firstOverHttp = (addresses: ReadonlyArray<HostAndPort>) =>
     }
   }))
 
-/** The base URL of a node's HTTP API. Credentials are sent only over TLS. */
+/** Returns the base URL of a node's HTTP API. It uses HTTPS if there are credentials, which require TLS. */
 export const urlOf = (http: string | null | undefined): Effect.Effect<string, CredentialsError> =>
   Effect.map(
     Effect.flatten(CurrentCredentials),
     (credentials) => `${credentials.length === 0 ? "http" : "https"}://${http}`
   )
 
-/** Exceeds the clock-based sequence numbers of earlier releases, whose scripts may share the session. */
+/** The lowest request sequence number. It exceeds the clock-based numbers that older CLIs may use in the session. */
 const seqMin = 2 ** 52
 
 /**
- * A sequence number that lets the cluster discard a late duplicate. It is random because a script's commands share no
- * state, and may run on machines whose clocks differ.
+ * Generates a request sequence number, which lets the cluster discard a late duplicate. The number is random because
+ * the commands in a script share no state, and may run on machines whose clocks differ.
  */
 export const nextSeq = Effect.map(Random.next, (share) => seqMin + Math.floor(share * seqMin))
 
@@ -110,7 +110,7 @@ const required = <A>(what: "session" | "token", value: Option.Option<A>): Effect
         "`holdfast acquire --shell` does"
     }))
 
-/** A failed read has a different `detail`, and needs no assurance that nothing changed. */
+/** Whether a `NoLeader` error came from a write. Only then does the message need to say that nothing changed. */
 const isForWrite = ({ detail }: NoLeader): boolean => detail === new NoLeader({}).detail
 
 /** Maps the failure of any request, whether or not it concerns a lock, to a message and an exit code. */
@@ -151,7 +151,7 @@ export const failureOf = (name: string, error: unknown) => {
   }
 }
 
-/** Connects directly to a node, as client RPC does. `fetch` might use the proxy in HTTP_PROXY instead. */
+/** An HTTP client that connects directly to a node, as RPC does. `fetch` might use the proxy in HTTP_PROXY instead. */
 const directHttp: Layer.Layer<HttpClient.HttpClient> = NodeHttpClient.layerNodeHttpNoAgent.pipe(
   Layer.provide(Layer.sync(NodeHttpClient.HttpAgent, () => ({ http: new Agent(), https: new SecureAgent() })))
 )

@@ -28,12 +28,12 @@ const label = (fallback: string) =>
     Flag.withDefault("")
   )
 
-/** The label of a session that outlives the command. */
+/** The `--label` flag for sessions that outlive the command. Its default omits the process ID. */
 export const labelFlag = label("user and host")
 
 export const processLabelFlag = label("user, host and process")
 
-/** Fails if no node is reachable: the client would wait for the cluster to return, but a command should not. */
+/** Runs `use` with a lock client. Fails if no node is reachable, instead of waiting for the cluster to come back. */
 export const withClient = Effect.fnUntraced(function*<A, E, R>(
   nodes: Option.Option<string>,
   label: string,
@@ -49,8 +49,8 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
 })
 
 /**
- * Scripts interpret exit code 75 as "another client holds the lock" and ignore it. A restored cluster initially grants
- * no locks at all, so that case gets a different exit code and always a message.
+ * Reports a distinct error and exit code if an acquire failed because a restored cluster is not granting locks yet.
+ * Otherwise scripts would take exit code 75 to mean that another client holds the lock, and ignore the failure.
  */
 export const checkForRestore = <A, E, R>(
   nodes: ReadonlyArray<HostAndPort>,
@@ -74,7 +74,7 @@ const restored = (leftMillis: number) =>
       "see holdfast status"
   })
 
-/** Prints the client's warnings on stderr, in the same format as the command's own. */
+/** A logger that prints the lock client's warnings on stderr, in the same format as the CLI's warnings. */
 const warnings = Logger.layer([
   Logger.withConsoleError(Logger.make(({ message }) => `holdfast: ${escapeForTerminal([message].flat().join(" "))}`))
 ])
@@ -131,7 +131,7 @@ export const acquireFailure = (name: string) => (error: AcquireError): AcquireEr
 const conflict = ({ message }: { readonly message: string }): ExitWith =>
   new ExitWith({ code: notInTime, message, isConflict: true })
 
-/** If an account or session limit was reached, the node's message names the limit and the remedy. */
+/** Formats an `Overloaded` error. For an account or session limit, the node's message names the limit and remedy. */
 export const overloadMessage = ({ detail }: Overloaded): string =>
   detail === new Overloaded({}).detail ? "the cluster is overloaded. Nothing was changed" : escapeForTerminal(detail)
 
@@ -145,7 +145,7 @@ const asFlag = ({ detail, field }: InvalidRequest): string => {
   return `--${flag} must be a duration ${range}, such as 15s`
 }
 
-/** Duration flags, by the request field that they set. */
+/** The names of the duration flags, by the request field that each flag sets. */
 const durationFlags: ReadonlyMap<string, string> = new Map([
   ["ttl", "ttl"],
   ["wait", "wait"],

@@ -11,7 +11,7 @@ export interface Deadline {
   readonly graceMs: number
 }
 
-/** The command gets a fifth of the lease to clean up. */
+/** The fraction of the lease that the command gets for cleanup between SIGTERM and the deadline. */
 const graceShare = 0.2
 
 interface Moment {
@@ -22,8 +22,8 @@ interface Moment {
 export const now = (): Moment => ({ monotonicMs: Number(process.hrtime.bigint()) / 1e6, uptimeMs: uptime() * 1000 })
 
 /**
- * Read the clocks (`Moment`) before computing `millisLeft`. If the process is paused between the two, the pause must
- * not count as remaining time.
+ * Computes a deadline from a clock reading and the time left. Read the clocks before computing `millisLeft`, so that a
+ * process pause between the two steps does not count as remaining time.
  */
 export const deadlineAt = ({ monotonicMs, uptimeMs }: Moment, millisLeft: number, leaseMillis: number): Deadline => ({
   monotonicMs: monotonicMs + millisLeft,

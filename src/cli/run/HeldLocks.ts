@@ -23,9 +23,9 @@ import type { Lease } from "./RunningCommand.ts"
 
 export interface HoldRequest {
   readonly nodes: Option.Option<string>
-  /** At least one. */
+  /** The names of the locks to acquire. There is always at least one. */
   readonly names: ReadonlyArray<string>
-  /** The timeout for all locks together. */
+  /** The total time to wait for all the locks. */
   readonly wait: Option.Option<number>
   readonly ttlMillis: number
   readonly progressMillis: number | undefined
@@ -34,16 +34,16 @@ export interface HoldRequest {
 }
 
 interface Held extends Lock {
-  /** Keeps the lock for the rest of its minimum hold, or releases it. Returns whether it is still held. */
+  /** Releases the lock, unless its minimum hold time has not passed yet. Returns whether the lock is still held. */
   readonly finish: Effect.Effect<boolean>
 }
 
-/** Run `finish` after the command exits. It returns the names of the locks that are still held. */
+/** The lease on all locks. Run `finish` after the command exits; it returns the names of the locks still held. */
 interface Hold extends Lease {
   readonly finish: Effect.Effect<ReadonlyArray<string>>
 }
 
-/** Waits for all locks. Closing the scope releases those that were not finished. */
+/** Acquires all the locks. Closing the scope releases any lock for which `finish` has not run. */
 export const hold = Effect.fnUntraced(
   function*(request: HoldRequest) {
     const { names, wait } = request
@@ -80,7 +80,7 @@ const acquire = (request: HoldRequest, name: string, wait: WorkOptions["wait"]) 
     return yield* Effect.mapError(Effect.raceFirst(acquired, waiting), acquireFailure(name))
   })
 
-/** `--take-back 0`: force-releases the grants that block the lock, then queues. To a node, 0 would mean "not set". */
+/** Implements `--take-back 0`, which a node would read as unset: force-releases the blocking grants, then acquires. */
 const preempt = (name: string, options: WorkOptions) =>
   Effect.catchTag(
     acquireToFinish(name, { ...options, wait: 0 }),
@@ -95,7 +95,7 @@ const preempt = (name: string, options: WorkOptions) =>
     })
   )
 
-/** The fewest holders whose permits the acquire needs, oldest first. */
+/** Returns the holders that must be force-released, oldest first, to free enough permits for an acquire. */
 const blockersOf = (
   holders: ReadonlyArray<Holder>,
   { mode = "exclusive", permits = 1, take = 1 }: WorkOptions
@@ -121,7 +121,7 @@ const acquireToFinish = Effect.fnUntraced(function*(name: string, options: WorkO
   return Object.assign(lockOf(client, held), { finish }) satisfies Held as Held
 })
 
-/** Fails with the first lock that is lost. */
+/** Fails as soon as any of the locks is lost. */
 const anyLost = (locks: ReadonlyArray<Lock>): Effect.Effect<never, ExitWith> =>
   locks.length === 0
     ? Effect.never
@@ -134,7 +134,7 @@ const lostAs = ({ message }: LockLost) => new ExitWith({ code: codes.lost, messa
 
 const silentMillis = 1_000
 
-/** For `--quiet`: a job scheduled on several hosts expects contention, so only other errors are reported. */
+/** Suppresses the "lock is held" message for `--quiet`, because a job scheduled on several hosts expects contention. */
 const silenceConflict = (error: ExitWith): ExitWith =>
   error.code === codes.notInTime
     ? new ExitWith({ code: error.code, message: "", isConflict: error.isConflict === true })
@@ -162,7 +162,7 @@ const printWaitReason = Effect.fnUntraced(function*(nodes: Option.Option<string>
   yield* warn(escapeForTerminal(text))
 })
 
-/** The client trusts a lease for 90% of its TTL. The supervisor gets a new deadline every twentieth of the TTL. */
+/** Builds the combined lease, which is trusted for 90% of the TTL. Its deadline is refreshed 20 times per TTL. */
 const leaseOf = Effect.fnUntraced(function*(
   locks: ReadonlyArray<Lock>,
   kept: OuterLocks,
@@ -200,7 +200,7 @@ const leaseOf = Effect.fnUntraced(function*(
   } satisfies Lease as Lease
 })
 
-/** Reports a revocation notice. Succeeds only if the notice has a grace period. */
+/** Waits for a revocation notice and prints it. If the notice has no grace period, the effect never completes. */
 const noticed = ({ name, notice }: Lock, quiet: boolean): Effect.Effect<void> =>
   Effect.callback<Notice>((resume) => {
     const onNotice = () => resume(Effect.succeed(notice.reason))
@@ -218,8 +218,8 @@ const noticed = ({ name, notice }: Lock, quiet: boolean): Effect.Effect<void> =>
   }))
 
 /**
- * Passes the locks of enclosing `holdfast run` commands to a nested one, as JSON, so that the cluster can detect
- * deadlocks. Set it to an empty string for a command that the outer one does not wait for.
+ * The environment variable that passes the locks of enclosing `holdfast run` commands to a nested one, as JSON, for
+ * deadlock detection. Users should clear it for a nested command that the outer command does not wait for.
  */
 const variable = "HOLDFAST_HOLDING"
 
@@ -228,5 +228,5 @@ type OuterLocks = typeof OuterLocks.Type
 
 const decode = Schema.decodeUnknownOption(Schema.fromJsonString(OuterLocks))
 
-/** Empty if the variable is missing or invalid. */
+/** Reads the locks of enclosing `holdfast run` commands from the environment. Returns none if the value is invalid. */
 const outerLocks = (env: NodeJS.ProcessEnv): OuterLocks => Option.getOrElse(decode(env[variable]), () => [])

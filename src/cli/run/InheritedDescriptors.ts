@@ -4,7 +4,7 @@
  */
 import { readdirSync, readlinkSync } from "node:fs"
 
-/** The target of each descriptor of a process. Empty without /proc. */
+/** Maps each file descriptor of a process to its target. Returns an empty map if /proc is unavailable. */
 const descriptorsOf = (pid: number | "self"): ReadonlyMap<number, string> => {
   try {
     return new Map(
@@ -24,7 +24,7 @@ const descriptorsOf = (pid: number | "self"): ReadonlyMap<number, string> => {
 
 const anonymousInode = "anon_inode:"
 
-/** Call this before opening any file or connection, while the only other descriptors are Node's own. */
+/** Returns the inherited file descriptors. Call this before the program opens any file or connection. */
 export const inherited = (): ReadonlyArray<number> => {
   const own = descriptorsOf("self")
   const parent = descriptorsOf(process.ppid)

@@ -9,11 +9,11 @@ import { join } from "node:path"
 
 export interface ProgressFile {
   readonly path: string
-  /** Whether the progress timeout has elapsed since the last touch. */
+  /** Whether the progress timeout has elapsed since the command last touched the file. */
   readonly isSilent: Effect.Effect<boolean>
 }
 
-/** Runs `beat` whenever the file has been touched. Closing the scope deletes the file. */
+/** Creates the progress file, and runs `beat` whenever the command touches it. Closing the scope deletes the file. */
 export const make = Effect.fnUntraced(function*(progressMillis: number, beat: Effect.Effect<void>) {
   const folder = yield* Effect.acquireRelease(
     Effect.sync(() => mkdtempSync(join(tmpdir(), "holdfast-"))),
@@ -38,5 +38,5 @@ export const make = Effect.fnUntraced(function*(progressMillis: number, beat: Ef
 
 const pollMillisMax = 1_000
 
-/** The command may delete the file and create it again. */
+/** Returns the file's modification time, or 0 if it is missing. The command may delete and recreate the file. */
 const touchedAt = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0

@@ -1,6 +1,6 @@
 /**
- * Finds where the command starts in the arguments of `holdfast run`. As with `flock` and `timeout`, everything from its
- * first word on belongs to the command, with or without `--`, unless release 0.1.0 read the call differently.
+ * Finds where the command starts in the arguments of `holdfast run`. As with `flock` and `timeout`, all arguments after
+ * the command's name belong to the command, even without `--`. Forms that release 0.1.0 parsed differently are special.
  */
 import { Effect } from "effect"
 import { releasedFlags, splitAsReleased, weakensExclusion } from "../../older/cli/TrailingRunFlags.ts"
@@ -44,7 +44,7 @@ export const separateCommand = (
   )
 }
 
-/** The command follows the lock name, which is the first positional argument unless `--lock` is given. */
+/** Returns the index at which the command starts: after the lock name, or after the flags if `--lock` is given. */
 const commandAt = (parts: ReadonlyArray<Part>, flags: Flags): number => {
   let isNamed = false
   for (const [at, [word]] of parts.entries()) {

@@ -19,9 +19,9 @@ export interface Lease {
   readonly deadline: Effect.Effect<Deadline>
   /** The new deadline after each renewal. */
   readonly renewals: Stream.Stream<Deadline>
-  /** Succeeds when the lock is lost. */
+  /** Completes when any of the locks is lost. */
   readonly lost: Effect.Effect<void>
-  /** Succeeds on a revocation notice. */
+  /** Completes when a revocation notice with a grace period arrives for any of the locks. */
   readonly noticed: Effect.Effect<void>
   /**
    * Why the command was stopped, if it was: the lock was lost, the progress timeout elapsed, the grace period of a
@@ -34,8 +34,8 @@ export interface Lease {
 export type CommandLine = readonly [string, ...ReadonlyArray<string>]
 
 /**
- * Succeeds with the command's exit code, or fails with one of Holdfast's own. If a termination signal arrives before
- * the command starts, the caller must interrupt this effect.
+ * Runs the command and returns its exit code. Fails with a Holdfast exit code if the command could not run or had to be
+ * stopped. If a termination signal arrives before the command starts, the caller must interrupt this effect.
  */
 export const runUnderLease = Effect.fnUntraced(function*(
   lease: Lease,

@@ -10,19 +10,19 @@ import { ignored } from "../process/IgnoredSignals.ts"
 /** Signals that terminate a process by default. */
 const terminating = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const
 
-/** Signals that are forwarded, but do not cancel the wait. */
+/** Signals that are forwarded to the command, but do not cancel the wait for the lock. */
 const others = ["SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGCONT"] as const
 
 export interface Signals {
   /** Waits for the first termination signal. */
   readonly termination: Effect.Effect<NodeJS.Signals>
-  /** Whether a termination signal has arrived, for a synchronous check. */
+  /** Checks synchronously whether a termination signal has arrived. */
   readonly isTerminating: () => boolean
   /** Forwards all later signals to `to`, or stops forwarding if it is null. */
   readonly forwardTo: (to: ((signal: NodeJS.Signals) => void) | null) => void
 }
 
-/** Catches signals until the scope closes. While none are forwarded, a second termination signal exits at once. */
+/** Catches signals until the scope closes. Unless signals are being forwarded, a second termination signal exits. */
 export const make = Effect.gen(function*() {
   const received = yield* Deferred.make<NodeJS.Signals>()
   let isTerminating = false
@@ -66,7 +66,7 @@ const isTermination = (signal: NodeJS.Signals): boolean => terminating.some((eac
 export const codeOf = (signal: string): number =>
   128 + (Object.entries(constants.signals).find(([name]) => name === signal)?.[1] ?? constants.signals.SIGKILL)
 
-/** Accepts `SIGUSR1`, `USR1` and `usr1`. */
+/** Parses a signal name, such as `SIGUSR1`, `USR1` or `usr1`. */
 export const signalOf = (name: string): Option.Option<NodeJS.Signals> => {
   const whole = `SIG${name.toUpperCase().replace(/^SIG/, "")}`
   return whole in constants.signals ? Option.some(whole as NodeJS.Signals) : Option.none()

@@ -12,10 +12,10 @@ import type { Deadline } from "./Deadline.ts"
 
 /** How the command ended. */
 export type Outcome = Data.TaggedEnum<{
-  /** `cause` is why the command was killed or signaled to exit, or null if it exited by itself. */
+  /** The command has exited. `cause` is the reason why the supervisor stopped it, or null if it exited by itself. */
   Ended: { readonly code: number | null; readonly signal: NodeJS.Signals | null; readonly cause: string | null }
   CannotRun: { readonly errno: string }
-  /** The supervisor exited without a report. This process has killed the command, as far as possible. */
+  /** The supervisor exited without reporting a result. The CLI then tries to kill the command's process group. */
   SupervisorLost: {}
 }>
 export const Outcome = Data.taggedEnum<Outcome>()
@@ -24,7 +24,7 @@ export interface Command {
   readonly command: string
   readonly args: ReadonlyArray<string>
   readonly env: Readonly<Record<string, string | undefined>>
-  /** The signals that stay ignored in the command. */
+  /** The signals that the command should inherit as ignored. */
   readonly ignored?: ReadonlyArray<NodeJS.Signals>
 }
 
@@ -82,8 +82,8 @@ interface Launched {
 }
 
 /**
- * The supervisor runs in its own session, out of reach of signals sent by the terminal or to this process group. Its
- * environment is empty, because NODE_OPTIONS is not meant for it.
+ * Spawns the supervisor in its own session, so that signals from the terminal or to this process group do not reach it.
+ * Its environment is empty, so that NODE_OPTIONS does not affect it.
  */
 const launch = (descriptors: ReadonlyArray<number>): Launched => {
   let own = 3
