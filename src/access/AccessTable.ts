@@ -122,7 +122,7 @@ export class AccessTable {
 
   /** A canonical string of the table's state. Two tables with the same digest behave identically. */
   digest(): string {
-    return JSON.stringify(this.state, inOrder)
+    return JSON.stringify(this.state, sortKeys)
   }
 
   #perform(command: AccessCommand, now: number): AccessRefusal | null {
@@ -146,7 +146,7 @@ export class AccessTable {
     const { account: name, endsAt, hash, limits, may, pin } = command
     const found = this.#accounts.get(name)
     if (name === anonymous || (found === undefined && may === null)) return "no-rights"
-    if (found !== undefined && may !== null && !isSame(found.may, may)) return "other-rights"
+    if (found !== undefined && may !== null && !sameElements(found.may, may)) return "other-rights"
     if (this.#holders.has(hash)) return "known-key"
     if (found === undefined && this.#accounts.size >= accountsMax) return "too-many-accounts"
     if (may !== null && may.length > permissionsMax) return "too-many-rights"
@@ -159,7 +159,7 @@ export class AccessTable {
       account: name,
       may: account.may,
       keys: [hash],
-      ...limitsShown(command)
+      ...limitsForLog(command)
     })
     return null
   }
@@ -170,7 +170,7 @@ export class AccessTable {
     if (account === undefined) return "no-such-account"
     if (may.length > permissionsMax) return "too-many-rights"
     this.#put(withLimits({ ...account, may }, limits))
-    this.#record(command, now, { does: "set-rights", account: name, may, keys: [], ...limitsShown(command) })
+    this.#record(command, now, { does: "set-rights", account: name, may, keys: [], ...limitsForLog(command) })
     return null
   }
 
@@ -178,11 +178,11 @@ export class AccessTable {
     const { account: name, key } = command
     const account = this.#accounts.get(name)
     if (account === undefined) return "no-such-account"
-    const ended = account.keys.filter((one) => key === null || idOf(one) === key)
-    if (key !== null && ended.length === 0) return "no-such-key"
+    const revokedKeys = account.keys.filter((one) => key === null || idOf(one) === key)
+    if (key !== null && revokedKeys.length === 0) return "no-such-key"
     if (key === null) this.#drop(account)
-    else this.#put({ ...account, keys: account.keys.filter((one) => !ended.includes(one)) })
-    this.#record(command, now, { does: "revoke", account: name, may: null, keys: ended.map(({ hash }) => hash) })
+    else this.#put({ ...account, keys: account.keys.filter((one) => !revokedKeys.includes(one)) })
+    this.#record(command, now, { does: "revoke", account: name, may: null, keys: revokedKeys.map(({ hash }) => hash) })
     return null
   }
 
@@ -211,7 +211,7 @@ export class AccessTable {
   }
 }
 
-const limitsShown = ({ limits, showsLimits }: Of<"MakeKey" | "SetRights">): Pick<Act, "limits"> =>
+const limitsForLog = ({ limits, showsLimits }: Of<"MakeKey" | "SetRights">): Pick<Act, "limits"> =>
   limits === undefined || showsLimits !== true ? {} : { limits }
 
 const withLimits = ({ limits: before, ...account }: Account, changed: AccountLimits = {}): Account => {
@@ -220,10 +220,10 @@ const withLimits = ({ limits: before, ...account }: Account, changed: AccountLim
 }
 
 /** A JSON replacer that sorts keys, because a record restored from a snapshot may have a different field order. */
-const inOrder = (_: string, value: unknown): unknown =>
+const sortKeys = (_: string, value: unknown): unknown =>
   typeof value === "object" && value !== null && !Array.isArray(value)
     ? Object.fromEntries(Object.entries(value).toSorted(([left], [right]) => left < right ? -1 : 1))
     : value
 
-const isSame = (left: ReadonlyArray<string>, right: ReadonlyArray<string>): boolean =>
+const sameElements = (left: ReadonlyArray<string>, right: ReadonlyArray<string>): boolean =>
   left.length === right.length && left.every((one) => right.includes(one))

@@ -19,8 +19,8 @@ const clusterPermissions = {
 export type ClusterPermission = keyof typeof clusterPermissions
 
 /** Whether a cluster permission implies another permission. */
-export const includes = (power: ClusterPermission, right: string): boolean =>
-  clusterPermissions[power].some((one) => one === right)
+export const includes = (clusterPermission: ClusterPermission, permission: string): boolean =>
+  clusterPermissions[clusterPermission].some((one) => one === permission)
 
 /** The list of valid permissions, as shown in messages. */
 export const words = "look:NAME, acquire:NAME, free:NAME, see, backup, operate or admin"
@@ -28,7 +28,7 @@ export const words = "look:NAME, acquire:NAME, free:NAME, see, backup, operate o
 export const permissionsMax = 64
 
 /** The maximum length of a permission. It leaves ample space for a lock name, which has up to 512 bytes by default. */
-const rightLengthMax = 1_024
+const permissionLengthMax = 1_024
 
 const isClusterPermission = (text: string): text is ClusterPermission => Object.hasOwn(clusterPermissions, text)
 const isLockPermission = (text: string): text is LockPermission => lockPermissions.some((kind) => kind === text)
@@ -39,7 +39,7 @@ export const checked = (text: string): Result.Result<string, string> => {
   const at = text.indexOf(":")
   const name = text.slice(at + 1)
   if (at < 0 || !isLockPermission(text.slice(0, at)) || name === "") return Result.fail(notAPermission(text))
-  if (text.length > rightLengthMax) return Result.fail("a permission is longer than any lock name")
+  if (text.length > permissionLengthMax) return Result.fail("a permission is longer than any lock name")
   const star = name.indexOf("*")
   return star < 0 || star === name.length - 1
     ? Result.succeed(text)
@@ -58,17 +58,17 @@ export class Permissions {
 
   constructor(may: ReadonlyArray<string>) {
     this.#clusterPermissions = new Set(
-      may.flatMap((right) => isClusterPermission(right) ? clusterPermissions[right] : [])
+      may.flatMap((permission) => isClusterPermission(permission) ? clusterPermissions[permission] : [])
     )
-    for (const right of may) this.#add(right)
+    for (const permission of may) this.#add(permission)
     if (this.has("admin")) this.#add(`${lockPermissions.at(-1)}:*`)
   }
 
-  #add(right: string): void {
-    const at = right.indexOf(":")
+  #add(permission: string): void {
+    const at = permission.indexOf(":")
     if (at < 0) return
-    const level = lockPermissions.findIndex((kind) => kind === right.slice(0, at))
-    const name = right.slice(at + 1)
+    const level = lockPermissions.findIndex((kind) => kind === permission.slice(0, at))
+    const name = permission.slice(at + 1)
     this.#highest = Math.max(this.#highest, level)
     if (name.endsWith("*")) this.#prefixes.push([name.slice(0, -1), level])
     else this.#names.set(name, Math.max(level, this.#names.get(name) ?? -1))
@@ -110,7 +110,7 @@ export class Permissions {
     return [...prefixes.map((prefix) => `${prefix}*`), ...names]
   }
 
-  has(power: ClusterPermission): boolean {
-    return this.#clusterPermissions.has(power)
+  has(clusterPermission: ClusterPermission): boolean {
+    return this.#clusterPermissions.has(clusterPermission)
   }
 }

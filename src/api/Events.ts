@@ -71,14 +71,14 @@ type Name = keyof Payloads
 const asJson = <const N extends Name>(event: N) =>
   Schema.Struct({ id: Schema.String, event: Schema.Literal(event), data: Schema.fromJsonString(payloads[event]) })
 
-const asIs = <const N extends Name>(event: N) =>
+const asObject = <const N extends Name>(event: N) =>
   Schema.Struct({ id: Schema.String, event: Schema.Literal(event), data: payloads[event] })
 
 /**
  * The Schema for event types added by future releases, which are passed through unchanged. A node must encode new event
  * types in this form, because older clients fail to decode an unknown event type in any other form.
  */
-const later = <Data extends Schema.Top>(data: Data) =>
+const unknownEvent = <Data extends Schema.Top>(data: Data) =>
   Schema.Struct({ id: Schema.String, event: Schema.String, data }) as unknown as Schema.Never
 
 const ServerSentEvent = Schema.Union([
@@ -92,22 +92,22 @@ const ServerSentEvent = Schema.Union([
   asJson("at"),
   asJson("cut-off"),
   asJson("notice"),
-  later(Schema.fromJsonString(Schema.Unknown))
+  unknownEvent(Schema.fromJsonString(Schema.Unknown))
 ])
 
 /** A watch event as sent over RPC. Unlike in a server-sent event, `data` is an object instead of a JSON string. */
 export const WatchEvent = Schema.Union([
-  asIs("granted"),
-  asIs("released"),
-  asIs("expired"),
-  asIs("queued"),
-  asIs("left"),
-  asIs("leader"),
-  asIs("gap"),
-  asIs("at"),
-  asIs("cut-off"),
-  asIs("notice"),
-  later(Schema.Unknown)
+  asObject("granted"),
+  asObject("released"),
+  asObject("expired"),
+  asObject("queued"),
+  asObject("left"),
+  asObject("leader"),
+  asObject("gap"),
+  asObject("at"),
+  asObject("cut-off"),
+  asObject("notice"),
+  unknownEvent(Schema.Unknown)
 ])
 export type WatchEvent = typeof WatchEvent.Type
 

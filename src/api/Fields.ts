@@ -46,7 +46,7 @@ const nodeName = "a node name: 1 to 64 letters, digits, dots, dashes or undersco
 const eventId = "the ID of a received event: <log index>.<n>"
 
 /** A lock that the caller holds while its acquire waits. */
-const Kept = Schema.Struct({ name: Schema.String, token: Schema.Natural }).annotate({ identifier: "Kept" })
+const HeldLockRef = Schema.Struct({ name: Schema.String, token: Schema.Natural }).annotate({ identifier: "Kept" })
 
 /** The longest grace period of a force-release: one day, the same as the default limit of `maxHoldMs`. */
 const withinMillisMax = 86_400_000
@@ -122,9 +122,9 @@ export type Fields = ReturnType<typeof makeFields>
 export const EventId = Schema.String.check(Schema.isPattern(/^(0|[1-9]\d{0,14})\.(0|[1-9]\d{0,8})$/))
 
 export const makeFields = (limits: Limits) => {
-  const sentences = makeSentences(limits)
+  const constraints = makeSentences(limits)
   const described = <S extends Schema.Top>(field: Field, schema: S) =>
-    schema.annotate({ description: sentences[field] })
+    schema.annotate({ description: constraints[field] })
   return {
     name: described("name", text(1, limits.nameBytesMax, hasNoNul, isNoDotSegment)),
     session: described("session", SessionId),
@@ -142,7 +142,7 @@ export const makeFields = (limits: Limits) => {
     take: described("take", integer(1, limits.permitsMax)),
     resize: described("resize", Schema.Boolean),
     takeBackMs: described("takeBackMs", integer(0, withinMillisMax)),
-    holding: described("holding", Schema.Array(Kept).check(Schema.isMaxLength(heldNamesMax))),
+    holding: described("holding", Schema.Array(HeldLockRef).check(Schema.isMaxLength(heldNamesMax))),
     withinMs: described("withinMs", integer(0, withinMillisMax)),
     reason: described("reason", text(0, reasonBytesMax)),
     scope: described("scope", Schema.Literals(["lock", "session"])),
@@ -164,7 +164,10 @@ export const makeFields = (limits: Limits) => {
     nodeId: described("nodeId", NodeId),
     account: described("account", Schema.String.check(Schema.isPattern(/^(?!operator$)[A-Za-z0-9][\w.-]{0,63}$/))),
     key: described("key", Schema.String.check(Schema.isPattern(/^[0-9a-f]{8}$/))),
-    may: described("may", Schema.Array(Schema.String.check(isRight)).check(Schema.isBetweenLength(1, permissionsMax))),
+    may: described(
+      "may",
+      Schema.Array(Schema.String.check(isPermission)).check(Schema.isBetweenLength(1, permissionsMax))
+    ),
     expiresInMs: described("expiresInMs", integer(1, 3_650 * 86_400_000)),
     limits: described("limits", AccountLimits),
     now: described("now", Schema.Literals(["true", "false"])),
@@ -191,7 +194,7 @@ const waitIsWithin = (waitMillisMax: number) =>
     pollMs !== undefined || waitMs <= waitMillisMax ? undefined : { path: ["waitMs"], issue: "is too long" }
   )
 
-const isRight = Schema.makeFilter((text: string) => Result.isSuccess(checked(text)))
+const isPermission = Schema.makeFilter((text: string) => Result.isSuccess(checked(text)))
 
 const pollMillisMin = 1_000
 

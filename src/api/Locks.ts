@@ -237,7 +237,7 @@ const operations = (fields: Fields) => {
   ] as const
 }
 
-const withWords = <Query extends object, Options extends { readonly query: Query }>(
+const withEnumOptIn = <Query extends object, Options extends { readonly query: Query }>(
   fields: Fields,
   options: Options
 ) => ({
@@ -252,7 +252,7 @@ const reads = (fields: Fields) => {
       .annotate(OpenApi.Summary, "Read one lock"),
     HttpApiEndpoint.get("explain", "/v1/locks/:name/explain", { ...options, success: Explanation })
       .annotate(OpenApi.Summary, "Show a lock's holders and queue, with estimated waits"),
-    HttpApiEndpoint.get("history", "/v1/locks/:name/history", { ...withWords(fields, options), success: History })
+    HttpApiEndpoint.get("history", "/v1/locks/:name/history", { ...withEnumOptIn(fields, options), success: History })
       .annotate(OpenApi.Summary, "List a lock's current and past holders, newest first"),
     HttpApiEndpoint.get("list", "/v1/locks", {
       query: makeSearchOptions(fields),
@@ -296,7 +296,7 @@ const namedReads = (fields: Fields) => {
       .annotate(OpenApi.Summary, "Read a lock, with its name in the query"),
     HttpApiEndpoint.get("explainNamed", "/v1/lock/explain", { ...options, success: Explanation })
       .annotate(OpenApi.Summary, "Show a lock's holders and queue, with its name in the query"),
-    HttpApiEndpoint.get("historyNamed", "/v1/lock/history", { ...withWords(fields, options), success: History })
+    HttpApiEndpoint.get("historyNamed", "/v1/lock/history", { ...withEnumOptIn(fields, options), success: History })
       .annotate(OpenApi.Summary, "List a lock's current and past holders, with its name in the query")
   ] as const
 }

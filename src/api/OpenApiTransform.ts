@@ -15,11 +15,11 @@ import { operationDescriptions, parameterExamples } from "./OperationDescription
 type Json = Readonly<Record<string, unknown>>
 
 export const transformOpenApi = (limits: Limits) => {
-  const sentences = makeSentences(limits)
+  const constraints = makeSentences(limits)
   const overrides = schemaOverrides(limits)
   return (description: Json): Json => {
     const described = describeFields(
-      sentences,
+      constraints,
       JSON.parse(
         JSON.stringify(description).replaceAll(/(\w)Encoded"/g, "$1\""),
         (key, value: unknown) => {
@@ -57,32 +57,32 @@ const withDescription = (operation: Json): Json => {
     description: about,
     parameters: parameters.map((parameter) =>
       parameter["required"] === true
-        ? { ...parameter, examples: oneOf(parameterExamples[String(parameter["name"])]) }
+        ? { ...parameter, examples: namedExample(parameterExamples[String(parameter["name"])]) }
         : parameter
     ),
     ...(requestBody === undefined || example === undefined ? {} : {
       requestBody: {
         ...requestBody,
-        content: mapEntries(requestBody.content, (media) => ({ ...media, examples: oneOf(example) }))
+        content: mapEntries(requestBody.content, (media) => ({ ...media, examples: namedExample(example) }))
       }
     })
   }
 }
 
 /** Wraps a value as a named example. `/docs` prefills only named examples, with one name per request. */
-const oneOf = (value: unknown) => ({ default: { value } })
+const namedExample = (value: unknown) => ({ default: { value } })
 
 const schemaOverrides = (limits: Limits): ReadonlyMap<string, Json> => {
-  const sentences = makeSentences(limits)
+  const constraints = makeSentences(limits)
   return new Map<string, Json>([
-    ["session", { type: "string", description: sentences.session }],
-    ["cursor", { type: "string", description: sentences.cursor }],
+    ["session", { type: "string", description: constraints.session }],
+    ["cursor", { type: "string", description: constraints.cursor }],
     ["limit", {
       type: "integer",
       minimum: 1,
       maximum: limits.pageLengthMax,
       default: limits.pageLengthDefault,
-      description: sentences.limit
+      description: constraints.limit
     }],
     ["retry-after", { type: "integer", minimum: 0 }]
   ])
@@ -112,13 +112,13 @@ interface Description extends Json {
 
 /** Adds a description to each body field. For request fields, the description includes the valid values. */
 const describeFields = (
-  sentences: Readonly<Record<string, string | undefined>>,
+  constraints: Readonly<Record<string, string | undefined>>,
   description: Description
 ): Description => {
   const { components } = description
-  const sent = requestSchemas(description)
+  const requestBodies = requestSchemas(description)
   const schemas = mapEntries(components.schemas, (schema, name) => {
-    const mustBe = sent.has(name) ? sentences : {}
+    const mustBe = requestBodies.has(name) ? constraints : {}
     return schema.properties === undefined
       ? schema
       : { ...schema, properties: mapEntries(schema.properties, describeField(name, mustBe)) }
@@ -157,7 +157,7 @@ export const neverUnset: ReadonlySet<string> = new Set(["token", "expiresInMs", 
 
 const relax = (description: Description): Description => {
   const { components, paths } = description
-  const sent = requestSchemas(description)
+  const requestBodies = requestSchemas(description)
   return {
     ...description,
     paths: mapEntries(
@@ -168,7 +168,7 @@ const relax = (description: Description): Description => {
       ...components,
       schemas: mapEntries(
         components.schemas,
-        (schema, name) => sent.has(name) ? withOptional(schema) : extensible(schema)
+        (schema, name) => requestBodies.has(name) ? withOptional(schema) : extensible(schema)
       )
     }
   }

@@ -17,7 +17,7 @@ import type { HeldLock } from "./engine/HeldLock.ts"
 import { forceRelease, type Freed, type FreeError, type FreeOptions } from "./ForceRelease.ts"
 import type { LeaseClock } from "./LeaseClock.ts"
 import { acquireHeld, CurrentLock, type Lock, lockOf, runWork, whileHeld } from "./Lock.ts"
-import { isOfLocks, type LockEvent } from "./LockEvents.ts"
+import { isLockEvent, type LockEvent } from "./LockEvents.ts"
 import {
   inLockOrder,
   type LockOptions,
@@ -184,7 +184,7 @@ const make = (client: Client["Service"]): LockClient["Service"] => {
         ),
       observe: Election.observe(client, name)
     }),
-    watch: (prefix = "") => Stream.filter(client.watch(prefix), isOfLocks),
+    watch: (prefix = "") => Stream.filter(client.watch(prefix), isLockEvent),
     get: (name) => client.get(name),
     free: (name, options) => forceRelease(client, name, options),
     check: (name, token) => client.check(name, token)

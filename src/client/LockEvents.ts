@@ -27,4 +27,4 @@ import type { WatchEvent } from "../api/Events.ts"
  */
 export type LockEvent = Exclude<WatchEvent, { readonly event: "at" | "cut-off" }>
 
-export const isOfLocks = (event: WatchEvent): event is LockEvent => event.event !== "at" && event.event !== "cut-off"
+export const isLockEvent = (event: WatchEvent): event is LockEvent => event.event !== "at" && event.event !== "cut-off"

@@ -194,25 +194,25 @@ export const isToken = isCount
 export const millisOf = (
   option: string,
   given: DurationInput | undefined,
-  least: number
+  minMillis: number
 ): Effect.Effect<number | null, InvalidRequest> =>
   Effect.suspend(() => {
-    const millis = readMillis(option, given, least)
+    const millis = readMillis(option, given, minMillis)
     return millis instanceof InvalidRequest ? Effect.fail(millis) : Effect.succeed(millis)
   })
 
 const readMillis = (
   option: string,
   given: DurationInput | undefined,
-  least: number
+  minMillis: number
 ): number | null | InvalidRequest => {
   if (given === undefined) return null
   // Numbers bypass `Duration`, which would turn `NaN` into 0.
   const millis = typeof given === "number" ? given : Option.getOrElse(durationMillis(given), () => NaN)
-  const most = option === "wait" ? Infinity : Number.MAX_SAFE_INTEGER
-  if (millis >= least && millis <= most) return Math.ceil(millis)
+  const maxMillis = option === "wait" ? Infinity : Number.MAX_SAFE_INTEGER
+  if (millis >= minMillis && millis <= maxMillis) return Math.ceil(millis)
   const detail = `\`${option}\` must be a duration, such as "15 seconds", "15s" or a number of milliseconds, ` +
-    `and at least ${least} ms.`
+    `and at least ${minMillis} ms.`
   return new InvalidRequest({ field: option, detail })
 }
 

@@ -55,10 +55,10 @@ export const watchEvents = Effect.fnUntraced(
       if (isConnectionError(failure) || failure instanceof Overloaded) return `${address}: ${describeError(failure)}`
       if (cursor.after === undefined) {
         hasStarted = false
-        return yield* unreachableError([new NoAnswer({ address, why: unreadable })])
+        return yield* unreachableError([new NoAnswer({ address, why: undecodable })])
       }
       yield* onUpdate(cursor.skip(cursor.after))
-      return `${address}: ${unreadable}`
+      return `${address}: ${undecodable}`
     })
     while (true) {
       const why: string = yield* Effect.scoped(listen).pipe(
@@ -70,7 +70,7 @@ export const watchEvents = Effect.fnUntraced(
   }
 )
 
-const unreadable = "sent an event that this release cannot decode"
+const undecodable = "sent an event that this release cannot decode"
 
 const describeError = (error: unknown): string =>
   isConnectionError(error) || !(error instanceof Error) ? describeRpcError(error) : error.message

@@ -42,7 +42,7 @@ export const contextWith = (privateKey: string, chain: string, minVersion: MinVe
 const anonymous = new Map<MinVersion, SecureContext>()
 
 /** Returns the context for a client that has no certificate and uses the default trust store of Node.js. */
-export const contextWithout = (minVersion: MinVersion): SecureContext => {
+export const anonymousContext = (minVersion: MinVersion): SecureContext => {
   const context = anonymous.get(minVersion) ?? createSecureContext({ minVersion: `TLSv${minVersion}` })
   anonymous.set(minVersion, context)
   return context

@@ -48,7 +48,7 @@ export const dialNode = (
   }, verify)
 
 /** A `checkServerIdentity` that accepts a certificate for any of these hosts. The error refers to the last host. */
-export const namesOneOf = (...hosts: ReadonlyArray<string>) => (_: string, certificate: PeerCertificate) => {
+export const matchesAnyHost = (...hosts: ReadonlyArray<string>) => (_: string, certificate: PeerCertificate) => {
   const errors = hosts.map((host) => checkServerIdentity(host, certificate))
   return errors.includes(undefined) ? undefined : errors.at(-1)
 }
@@ -96,12 +96,12 @@ const handshake = (start: () => TLSSocket, done: "secureConnect" | "secure"): Ef
     const tls = start()
     // The listener stays attached, because an error event without a listener would crash the process.
     tls.on("error", (error) => resume(Effect.fail(error)))
-    tls.once("close", () => resume(Effect.fail(ended)))
+    tls.once("close", () => resume(Effect.fail(closedDuringHandshake)))
     tls.once(done, () => resume(Effect.succeed(tls)))
     return Effect.sync(() => tls.destroy())
   })
 
-const ended = new Error("ended the connection")
+const closedDuringHandshake = new Error("ended the connection")
 
 interface Verifier {
   readonly server: Server
@@ -129,7 +129,7 @@ const acceptWithCa = (net: Socket, key: ClusterKey): Effect.Effect<TLSSocket, Er
     pending.set(endpoints, onSecure)
     net.once("close", () => {
       unregister()
-      resume(Effect.fail(ended))
+      resume(Effect.fail(closedDuringHandshake))
     })
     server.emit("connection", net)
     return Effect.sync(() => net.destroy())

@@ -295,10 +295,10 @@ export class ClientSession implements CallSession {
    * Asks the cluster to keep the session's lock until the given time on the lease clock, without further renewals.
    * Calls `done` with null on success, and with the error otherwise.
    */
-  keepUntil(until: number, done: (problem: Problem | null) => void, leastMillis = ttlMillisMin): void {
-    this.#changeTtl((now) => ({ ttlMs: Math.ceil(Math.max(until - now, leastMillis)), leaves: true }), (problem) => {
+  keepUntil(until: number, done: (problem: Problem | null) => void, minMillis = ttlMillisMin): void {
+    this.#changeTtl((now) => ({ ttlMs: Math.ceil(Math.max(until - now, minMillis)), leaves: true }), (problem) => {
       // The nodes may have a longer minimum TTL. The session's own TTL is known to be acceptable, so retry with that.
-      const isTooShort = problem?._tag === "InvalidRequest" && leastMillis < this.ttlMillis
+      const isTooShort = problem?._tag === "InvalidRequest" && minMillis < this.ttlMillis
       return isTooShort ? this.keepUntil(until, done, this.ttlMillis) : done(problem)
     })
   }

@@ -65,10 +65,10 @@ export const checkOptions = (given: unknown, known: Readonly<Record<string, true
   if (given === undefined) return null
   if (typeof given !== "object" || given === null || Array.isArray(given)) {
     const example = typeof given === "number" ? `{ ttl: ${given} }` : `{ ttl: "10 seconds" }`
-    return wrong("options", `must be an object, such as ${example}`)
+    return invalidArgument("options", `must be an object, such as ${example}`)
   }
   for (const name of Object.keys(given)) if (!Object.hasOwn(known, name)) warnUnknown(name, Object.keys(known))
-  return "signal" in given && !isSignal(given.signal) ? wrong("signal", "must be an AbortSignal") : null
+  return "signal" in given && !isSignal(given.signal) ? invalidArgument("signal", "must be an AbortSignal") : null
 }
 
 /** Also accepts signals from other packages. */
@@ -78,12 +78,12 @@ const isSignal = (signal: unknown): boolean =>
 export const checkWork = (work: unknown): InvalidRequest | null =>
   typeof work === "function"
     ? null
-    : wrong("work", "must be a function and the last argument: it runs while the lock is held")
+    : invalidArgument("work", "must be a function and the last argument: it runs while the lock is held")
 
 export const checkNames = (names: unknown): InvalidRequest | null =>
-  Array.isArray(names) ? null : wrong("names", "must be an array of lock names")
+  Array.isArray(names) ? null : invalidArgument("names", "must be an array of lock names")
 
-const wrong = (field: string, must: string) => new InvalidRequest({ field, detail: `\`${field}\` ${must}.` })
+const invalidArgument = (field: string, must: string) => new InvalidRequest({ field, detail: `\`${field}\` ${must}.` })
 
 const warned = new Set<string>()
 
@@ -93,6 +93,6 @@ const warnedMax = 100
 const warnUnknown = (name: string, known: ReadonlyArray<string>): void => {
   if (warned.has(name) || warned.size === warnedMax) return
   warned.add(name)
-  const meant = equivalents[name] ?? nearestOf(name, known)
-  warn(`unknown option \`${name}\` is ignored${meant === undefined ? "" : `: did you mean \`${meant}\`?`}`)
+  const suggestion = equivalents[name] ?? nearestOf(name, known)
+  warn(`unknown option \`${name}\` is ignored${suggestion === undefined ? "" : `: did you mean \`${suggestion}\`?`}`)
 }

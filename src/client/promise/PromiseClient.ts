@@ -10,7 +10,7 @@ import { closedError } from "../engine/CallErrors.ts"
 import { Client as Engine } from "../engine/Client.ts"
 import type { HeldLock } from "../engine/HeldLock.ts"
 import { forceRelease, type Freed } from "../ForceRelease.ts"
-import { isOfLocks } from "../LockEvents.ts"
+import { isLockEvent } from "../LockEvents.ts"
 import { inLockOrder, remainingWait, requestOf } from "../LockOptions.ts"
 import {
   checkNames,
@@ -141,7 +141,7 @@ class PromiseClient implements Types.Client {
   }
 
   watch(prefix = "", options: { readonly signal?: AbortSignal | undefined } = {}): AsyncIterable<LockEvent> {
-    return this.#iterate(Stream.filter(this.#engine.watch(prefix), isOfLocks), options.signal)
+    return this.#iterate(Stream.filter(this.#engine.watch(prefix), isLockEvent), options.signal)
   }
 
   get(name: string): Promise<LockInfo> {

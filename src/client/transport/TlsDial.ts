@@ -7,7 +7,7 @@ import type { HostAndPort } from "../../api/Address.ts"
 import { defaultServerName, operatorProtocols, serverNameOf } from "../../net/ClientHello.ts"
 import { pinOf } from "../../net/ClusterKey.ts"
 import * as HostNames from "../../net/HostNames.ts"
-import { contextWithout, type MinVersion } from "../../net/SecureContexts.ts"
+import { anonymousContext, type MinVersion } from "../../net/SecureContexts.ts"
 import * as Tls from "../../net/Tls.ts"
 import { codeOf, CredentialsError } from "../ClientErrors.ts"
 import type { Credentials } from "./Credentials.ts"
@@ -60,7 +60,7 @@ const dialWith = (to: ResolvedNode, { hint, ca, own, pin }: Credentials, proxyMi
   const options: Tls.ConnectionOptions = {
     ...socketOptions(to),
     ...ca === undefined && own === null
-      ? { secureContext: contextWithout(minVersion) }
+      ? { secureContext: anonymousContext(minVersion) }
       : { minVersion: `TLSv${minVersion}` },
     // A pin replaces the validation of names, dates and chains.
     ...pin === null
@@ -90,7 +90,7 @@ const dialWith = (to: ResolvedNode, { hint, ca, own, pin }: Credentials, proxyMi
  * connects to an IP address sends a placeholder name.
  */
 const identity = (name: string, address: string, isOperator: boolean): Tls.ConnectionOptions => {
-  const checkServerIdentity = Tls.namesOneOf(address, name)
+  const checkServerIdentity = Tls.matchesAnyHost(address, name)
   if (isIP(name) === 0) return { servername: name, checkServerIdentity }
   return isOperator ? { servername: defaultServerName, checkServerIdentity } : {}
 }

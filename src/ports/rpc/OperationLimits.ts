@@ -64,13 +64,13 @@ const hasValidPermits = Schema.makeFilter(({ mode, permits = 1, take = 1 }: Acqu
 /** Creates a validator that returns an error for the first field that exceeds a limit, or null for valid input. */
 export const make = (limits: Limits): (operation: Operation) => InvalidRequest | null => {
   const validate = SchemaParser.decodeResult(withinLimits(limits))
-  const sentences = makeSentences(limits)
+  const constraints = makeSentences(limits)
   return (operation) => {
     const result = validate(operation)
     if (Result.isSuccess(result)) return null
     const key = formatIssue(result.failure).issues[0]?.path?.[0]
     const field = (key === "lock" ? "name" : key) as Field
-    return new InvalidRequest({ field, detail: `\`${field}\` must be ${sentences[field]}.` })
+    return new InvalidRequest({ field, detail: `\`${field}\` must be ${constraints[field]}.` })
   }
 }
 
