@@ -10,7 +10,7 @@ import { LatencyHistogram } from "./LatencyHistogram.ts"
 export interface LoadOptions {
   readonly workers: number
   readonly seconds: number
-  /** The lock of each worker. Workers with the same lock contend for it. */
+  /** Returns the name of a worker's lock. Workers with the same lock contend for it. */
   readonly lockOf: (worker: number) => string
 }
 
@@ -23,22 +23,26 @@ export interface Measured {
   readonly acquires: LatencyHistogram
 }
 
-/** Not measured: connections open, code is compiled, and batches reach their usual size. */
+/** The unmeasured start of a run, during which connections open and the JIT compiler warms up. */
 const warmUpMillis = 1000
 
 /** How long to wait for in-flight cycles after the measurement. */
 const endMillisMax = 10_000
 
-/** The backoff after a failed acquire. */
+/** How long a worker waits after a failed acquire. */
 const backoffMillis = 100
 
-export const run = Effect.fnUntraced(function*(client: Client["Service"], { lockOf, seconds, workers }: LoadOptions) {
+/** Runs the load, with the workers assigned to the clients round-robin. */
+export const run = Effect.fnUntraced(function*(
+  clients: ReadonlyArray<Client["Service"]>,
+  { lockOf, seconds, workers }: LoadOptions
+) {
   let phase: "warm-up" | "measured" | "over" = "warm-up"
   let cycles = 0
   let errors = 0
   let lastError: AcquireError | null = null
   const acquires = new LatencyHistogram()
-  const work = (name: string, ended: () => void) => {
+  const work = (client: Client["Service"], name: string, ended: () => void) => {
     const request = requestOf(name, client.ttlMillis)
     const cycle = (): void => {
       if (phase === "over") return ended()
@@ -62,7 +66,8 @@ export const run = Effect.fnUntraced(function*(client: Client["Service"], { lock
   }
   const ended = Effect.forEach(
     Array.from({ length: workers }, (_, worker) => lockOf(worker)),
-    (name) => Effect.callback<void>((resume) => work(name, () => resume(Effect.void))),
+    (name, worker) =>
+      Effect.callback<void>((resume) => work(clients[worker % clients.length]!, name, () => resume(Effect.void))),
     { concurrency: "unbounded", discard: true }
   )
   const time = Effect.gen(function*() {

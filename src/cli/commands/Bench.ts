@@ -2,14 +2,14 @@
  * `holdfast bench`: measures a running cluster's lock throughput and acquire latency. It uses its own lock names, and
  * releases all locks at the end.
  */
-import { Effect, Option } from "effect"
+import { Context, Effect, Layer, Option, Scope } from "effect"
 import { Command, Flag } from "effect/cli"
 import { formatAddress, type HostAndPort } from "../../api/Address.ts"
 import { statusOf } from "../../client/AdminClient.ts"
 import { engineOf } from "../../client/ClientOptions.ts"
 import { Client } from "../../client/engine/Client.ts"
 import { type Measured, run } from "../bench/Load.ts"
-import { ExitWith } from "../CommandErrors.ts"
+import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { noCluster } from "../ExitCodes.ts"
 import { jsonFlag, nodesFlag, resolveNodes } from "../flags/NodesFlag.ts"
 import { show } from "../output/Print.ts"
@@ -25,6 +25,10 @@ const flags = {
   workers: countFlag("workers", 100_000).pipe(
     Flag.withDescription("Number of concurrent workers that acquire and release locks (default 32)"),
     Flag.withDefault(32)
+  ),
+  connections: countFlag("connections", 10_000).pipe(
+    Flag.withDescription("Number of separate clients that the workers share, each with one connection (default 1)"),
+    Flag.withDefault(1)
   ),
   seconds: countFlag("seconds", 86_400).pipe(
     Flag.withDescription("Seconds to measure, after one second of warm-up (default 10)"),
@@ -43,22 +47,35 @@ const flags = {
 export const bench = Command.make(
   "bench",
   flags,
-  ({ hot, http, json, nodes, seconds, workers }) =>
+  ({ connections, hot, http, json, nodes, seconds, workers }) =>
     Effect.gen(function*() {
+      if (connections > workers) {
+        yield* new UsageError({ message: `--connections must not exceed --workers, which is ${workers}` })
+      }
       const addresses = yield* resolveNodes(nodes, process.env)
       yield* requireReachable(addresses)
       const endpoints = http ? yield* httpOf(addresses) : addresses.map(formatAddress)
       // Separate runs never share a lock, even with `--hot`.
       const prefix = `bench/${process.pid}-${Date.now().toString(36)}/`
       const lockOf = (worker: number) => `${prefix}${hot ? "hot" : worker}`
-      const measured = yield* Effect.provide(
-        Effect.flatMap(Client, (client) => run(client, { workers, seconds, lockOf })),
-        engineOf({ nodes: endpoints, label: "holdfast bench" })
+      const measured = yield* Effect.scoped(
+        Effect.flatMap(openClients(endpoints, connections), (clients) => run(clients, { workers, seconds, lockOf }))
       )
       if (measured.cycles === 0) yield* Effect.fail(nothingMeasured(measured, lockOf(0)))
-      yield* show(json, reportOf(measured, workers, seconds), textOf(measured, workers, hot))
+      yield* show(
+        json,
+        { ...reportOf(measured, workers, seconds), connections },
+        textOf(measured, workers, connections, hot)
+      )
     })
 ).pipe(Command.withDescription("Measure lock throughput and latency on a running cluster"))
+
+/** Opens independent clients. The scope closes them concurrently, because each one waits for the cluster. */
+const openClients = Effect.fnUntraced(function*(nodes: ReadonlyArray<string>, count: number) {
+  const scope = yield* Scope.fork(yield* Scope.Scope, "parallel")
+  const open = Layer.buildWithScope(Layer.fresh(engineOf({ nodes, label: "holdfast bench" })), scope)
+  return yield* Effect.replicateEffect(Effect.map(open, Context.get(Client)), count)
+})
 
 /** The error for a run without a single grant, which has no figures to report. */
 const nothingMeasured = ({ lastError, seconds }: Measured, lock: string) => {
@@ -95,11 +112,19 @@ const reportOf = (
   errors
 })
 
-const textOf = ({ acquires, cycles, errors, seconds }: Measured, workers: number, hot: boolean): string => {
+const textOf = (
+  { acquires, cycles, errors, seconds }: Measured,
+  workers: number,
+  connections: number,
+  hot: boolean
+): string => {
   const millis = (share: number) => `${acquires.percentile(share).toFixed(2)} ms`
   const workload = `${workers} ${workers === 1 ? "worker" : "workers"} on ${hot ? "one lock" : "a lock each"}`
+  const clients = `${connections} ${connections === 1 ? "connection" : "connections"}`
   return [
-    `${Math.round(cycles / seconds).toLocaleString("en-US")} cycles/s, ${workload}, in ${seconds.toFixed(1)} s`,
+    `${Math.round(cycles / seconds).toLocaleString("en-US")} cycles/s, ${workload}, ${clients}, in ${
+      seconds.toFixed(1)
+    } s`,
     `acquire latency: ${millis(0.5)} (p50), ${millis(0.99)} (p99), ${millis(0.999)} (p99.9)`,
     `${errors === 0 ? "no" : errors} acquires failed`
   ].join("\n")

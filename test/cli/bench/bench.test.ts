@@ -18,11 +18,21 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         const { code, stderr, stdout } = yield* call("bench", "--seconds=1", "--workers=4", "--json", ...way)
         assert.deepStrictEqual([code, stderr], [0, ""])
         const { cyclesPerSecond, p50Ms, p99Ms, p999Ms, ...rest } = JSON.parse(stdout)
-        assert.deepStrictEqual(rest, { workers: 4, seconds: 1, errors: 0 })
+        assert.deepStrictEqual(rest, { workers: 4, connections: 1, seconds: 1, errors: 0 })
         assert.isAbove(cyclesPerSecond, 0)
         assert.isTrue(0 < p50Ms && p50Ms <= p99Ms && p99Ms <= p999Ms, stdout)
       }
       assert.deepStrictEqual(JSON.parse((yield* call("locks", "bench/", "--json")).stdout), { locks: [], more: false })
+    }))
+
+  it.effect("holdfast bench --connections spreads the workers over that many separate clients", () =>
+    Effect.gen(function*() {
+      const { http, rpc } = yield* RealNode.start(yield* directory)
+      const run = yield* holdfast("bench", "--seconds=1", "--workers=6", "--connections=3", "--json", `--nodes=${rpc}`)
+      assert.deepStrictEqual([run.code, run.stderr, JSON.parse(run.stdout).connections], [0, "", 3])
+      const metrics = yield* Effect.promise(() => fetch(`http://${http}/metrics`).then((response) => response.text()))
+      // Each client opens its own session.
+      assert.match(metrics, /^holdfast_sessions_opened_total(\{.*\})? 3$/m)
     }))
 
   it.effect("measures a cluster that requires authentication over HTTP", () =>
@@ -40,9 +50,18 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.include(stderr, "`name` must be")
     }))
 
-  it.effect("rejects invalid --workers and --seconds", () =>
+  it.effect("rejects invalid --workers, --connections and --seconds", () =>
     Effect.gen(function*() {
-      for (const wrong of ["--workers=0", "--workers=x", "--seconds=0", "--seconds=1.5"]) {
+      for (
+        const wrong of [
+          "--workers=0",
+          "--workers=x",
+          "--connections=0",
+          "--connections=33",
+          "--seconds=0",
+          "--seconds=1.5"
+        ]
+      ) {
         assert.strictEqual((yield* call("bench", wrong)).code, 64, wrong)
       }
     }))
