@@ -51,6 +51,9 @@ interface Measurement<P extends Figures.Part> {
 /** Excludes the reconnect storms, whose clients need more cores than the nodes. */
 const sizes = Scale.parts.filter((part) => !part.startsWith("crowd"))
 
+/** The loads that are repeated with the round-trip time between availability zones. */
+const zoneLoads = ["fleet", "contended", "single"] as const
+
 const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
   throughput: {
     command: "npm run bench -- --seconds 3 --workers 1,32,256,1024",
@@ -76,9 +79,14 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     measure: ({ runs }, seconds) => Http.measure({ connections: 32, seconds, runs })
   },
   peers: {
-    command: "npm run bench -- peers --seconds 2 --workers 1,32,256,1024",
+    command: "npm run bench -- peers --seconds 2",
     seconds: 2,
-    measure: ({ runs }, seconds) => Peers.measure({ workers: [1, 32, 256, 1024], seconds, runs })
+    measure: ({ runs }, seconds) => Peers.measure({ loads: Peers.loadKeys, roundTripMillis: 0, seconds, runs })
+  },
+  zones: {
+    command: `npm run bench -- peers --seconds 2 --round-trip 1 --load ${zoneLoads.join(" --load ")}`,
+    seconds: 2,
+    measure: ({ runs }, seconds) => Peers.measure({ loads: zoneLoads, roundTripMillis: 1, seconds, runs })
   },
   scale: {
     command: `npm run bench -- scale --seconds 2${sizes.map((part) => ` --part ${part}`).join("")}`,

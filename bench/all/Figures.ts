@@ -16,12 +16,13 @@ export interface Results {
   readonly throughput: ReadonlyArray<{ readonly load: string } & PairedRuns>
   readonly http: Http.Results
   readonly peers: ReadonlyArray<Row>
+  readonly zones: ReadonlyArray<Row>
   readonly scale: Scale.Results
   readonly sweep: ReadonlyArray<Point>
   readonly profile: ReadonlyArray<Profiled>
 }
 
-export const parts = ["throughput", "peers", "http", "scale", "profile", "sweep"] as const
+export const parts = ["throughput", "peers", "zones", "http", "scale", "profile", "sweep"] as const
 export type Part = typeof parts[number]
 
 export interface Taken<Result> {

@@ -12,6 +12,8 @@ import { until } from "../../test/e2e/harness/Until.ts"
 /** Where a node runs: on the loopback interface, or in its own network namespace. */
 export interface Site {
   readonly host: string
+  /** The address under which peers and clients reach the node, if it is not `host`. */
+  readonly advertisedHost?: string
   /** The command prefix that starts a process there. */
   readonly within: ReadonlyArray<string>
   /** Flags for this node only. */
@@ -50,7 +52,9 @@ export const make = Effect.fnUntraced(function*(sites: ReadonlyArray<Site>, flag
     dataDir: join(directory, `node${position + 1}`),
     flags: [...flags, ...own]
   }))
-  const peers = places.map(({ host, nodeId, raftPort }) => `${nodeId}@${host}:${raftPort}`).join(",")
+  const peers = places
+    .map(({ host, nodeId, raftPort }, at) => `${nodeId}@${sites[at]?.advertisedHost ?? host}:${raftPort}`)
+    .join(",")
   const nodes = yield* Effect.forEach(places, (place) => TestNode.make({ ...place, peers }))
   yield* Effect.forEach(nodes, ({ start }) => start, { concurrency: "unbounded", discard: true })
   return nodes

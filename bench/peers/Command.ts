@@ -3,17 +3,34 @@
  * majority before they respond. A missing system is skipped, with instructions for installing it.
  */
 import { Effect } from "effect"
-import { Command } from "effect/cli"
+import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { measure } from "./Peers.ts"
+import { loadKeys, measure } from "./Peers.ts"
 import { cellsOf, head } from "./Ratios.ts"
 
-const flags = { workers: Flags.workers([1, 32, 256]), seconds: Flags.seconds(3), runs: Flags.runs(5), json: Flags.json }
+const flags = {
+  load: Flag.Literals("load", loadKeys).pipe(
+    Flag.withDescription("Run only this load; repeatable (default all)"),
+    Flag.atLeast(0)
+  ),
+  roundTripMillis: Flag.Int("round-trip").pipe(
+    Flag.filter((millis) => millis >= 0 && millis <= 50, () => "milliseconds from 0 to 50"),
+    Flag.withDescription("Add this many milliseconds to every round trip, with a relay (Linux only; default 0)"),
+    Flag.withDefault(0)
+  ),
+  seconds: Flags.seconds(3),
+  runs: Flags.runs(5),
+  json: Flags.json
+}
 
-export const peers = Command.make("peers", flags, ({ json, runs, seconds, workers }) =>
-  Effect.gen(function*() {
-    const rows = yield* measure({ workers, seconds, runs })
-    yield* printResults(json, Table.table([head, ...rows.map((row) => cellsOf(row, rows))]), { seconds, rows })
-  })).pipe(Command.withDescription("Compare with etcd, ZooKeeper and Redlock, interleaved on this machine"))
+export const peers = Command.make(
+  "peers",
+  flags,
+  ({ json, load, roundTripMillis, runs, seconds }) =>
+    Effect.gen(function*() {
+      const rows = yield* measure({ loads: load.length === 0 ? loadKeys : load, roundTripMillis, seconds, runs })
+      yield* printResults(json, Table.table([head, ...rows.map((row) => cellsOf(row, rows))]), { seconds, rows })
+    })
+).pipe(Command.withDescription("Compare with etcd, ZooKeeper and Redlock, interleaved on this machine"))

@@ -2,7 +2,8 @@
  * Computes Holdfast's throughput relative to another system, round by round.
  */
 import { ratio, type Spread, spread } from "../lib/Measured.ts"
-import { own, type Row } from "./Peers.ts"
+import { own } from "./holdfast/Holdfast.ts"
+import type { Row } from "./Peers.ts"
 
 /** Null for Holdfast itself. */
 export const ratioTo = (row: Row, rows: ReadonlyArray<Row>): Spread | null => {

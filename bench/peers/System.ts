@@ -7,6 +7,8 @@ import { spawn } from "node:child_process"
 import { accessSync, constants } from "node:fs"
 import { isAbsolute, join } from "node:path"
 import { createInterface } from "node:readline"
+import { distribution } from "../lib/Distribution.ts"
+import type { Network } from "./Network.ts"
 
 /** The result of one run: cycles per second and acquire latency. */
 export interface Figures {
@@ -16,9 +18,19 @@ export interface Figures {
   readonly p999Ms: number
 }
 
-/** Each run starts with one additional second of warm-up. */
+/** Computes the figures of a run from the acquire latencies of the cycles that it completed. */
+export const figuresOf = (latencies: ReadonlyArray<number>, seconds: number): Figures => {
+  const { p50, p99, p999 } = distribution(latencies)
+  return { perSecond: latencies.length / seconds, p50Ms: p50, p99Ms: p99, p999Ms: p999 }
+}
+
+/** Each run opens its connections, and then warms up for this long before it measures. */
+export const warmUpMillis = 1000
+
 export interface RunRequest {
   readonly workers: number
+  /** The number of clients, each with its own connection. Workers are assigned to them round-robin. */
+  readonly connections: number
   readonly seconds: number
   readonly hot: boolean
 }
@@ -37,10 +49,16 @@ export interface Peer {
   /** How to install them. */
   readonly hint: string
   /** Starts one cluster, and returns one system for each locking method. */
-  readonly make: Effect.Effect<ReadonlyArray<System>, never, Scope.Scope>
+  readonly make: (network: Network) => Effect.Effect<ReadonlyArray<System>, never, Scope.Scope>
 }
 
-const isThere = (path: string, mode: number): boolean => {
+/** Clients are spread over the servers in this order, so that a single client connects to the leader. */
+export const leaderFirst = <A>(servers: ReadonlyArray<A>, leader: number): ReadonlyArray<A> => [
+  ...servers.slice(leader),
+  ...servers.slice(0, leader)
+]
+
+const isAccessible = (path: string, mode: number): boolean => {
   try {
     accessSync(path, mode)
     return true
@@ -54,8 +72,8 @@ export const missing = (needs: ReadonlyArray<string>): ReadonlyArray<string> => 
   const folders = (process.env["PATH"] ?? "").split(":")
   return needs.filter((need) =>
     isAbsolute(need)
-      ? !isThere(need, constants.R_OK)
-      : !folders.some((folder) => isThere(join(folder, need), constants.X_OK))
+      ? !isAccessible(need, constants.R_OK)
+      : !folders.some((folder) => isAccessible(join(folder, need), constants.X_OK))
   )
 }
 
@@ -67,13 +85,13 @@ export const daemon = (command: string, args: ReadonlyArray<string>, env: NodeJS
   ).pipe(Effect.map(({ pid = 0 }) => ({ pid })))
 
 /** Starts a process that prints one line when it is ready, and then responds to each input line with one line. */
-export const conversation = Effect.fnUntraced(function*(command: string, args: ReadonlyArray<string>) {
+export const lineServer = Effect.fnUntraced(function*(command: string, args: ReadonlyArray<string>) {
   const child = yield* Effect.acquireRelease(
     Effect.sync(() => spawn(command, args, { stdio: ["pipe", "pipe", "inherit"] })),
     (child) => Effect.sync(() => void child.kill("SIGKILL"))
   )
   const lines = createInterface(child.stdout)
-  const answer = Effect.callback<string>((resume) => {
+  const nextLine = Effect.callback<string>((resume) => {
     const ended = () => resume(Effect.die(new Error(`${command} exited unexpectedly`)))
     child.once("exit", ended)
     lines.once("line", (line) => {
@@ -81,11 +99,11 @@ export const conversation = Effect.fnUntraced(function*(command: string, args: R
       resume(Effect.succeed(line))
     })
   })
-  yield* answer
+  yield* nextLine
   return (line: string) =>
     Effect.suspend(() => {
       child.stdin.write(`${line}\n`)
-      return answer
+      return nextLine
     })
 })
 
@@ -93,15 +111,15 @@ export const conversation = Effect.fnUntraced(function*(command: string, args: R
 export const output = (command: string, args: ReadonlyArray<string>, env: NodeJS.ProcessEnv = {}) =>
   Effect.callback<string>((resume) => {
     const child = spawn(command, args, { env: { ...process.env, ...env } })
-    let [out, complaints] = ["", ""]
+    let [out, errors] = ["", ""]
     child.stdout.setEncoding("utf8").on("data", (text: string) => out += text)
-    child.stderr.setEncoding("utf8").on("data", (text: string) => complaints += text)
+    child.stderr.setEncoding("utf8").on("data", (text: string) => errors += text)
     child.on("error", (error) => resume(Effect.die(error)))
     child.on(
       "close",
       (code) =>
         resume(
-          code === 0 ? Effect.succeed(out) : Effect.die(new Error(`${command} exited with ${code}: ${complaints}`))
+          code === 0 ? Effect.succeed(out) : Effect.die(new Error(`${command} exited with ${code}: ${errors}`))
         )
     )
   })

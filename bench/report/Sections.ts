@@ -4,7 +4,7 @@
 import type { Figures, Results, Taken } from "../all/Figures.ts"
 import { loads as httpLoads } from "../http/Http.ts"
 import { spread } from "../lib/Measured.ts"
-import { own } from "../peers/Peers.ts"
+import { own } from "../peers/holdfast/Holdfast.ts"
 import { ratioTo } from "../peers/Ratios.ts"
 import { processes } from "../profile/Profile.ts"
 import { layerRows } from "../profile/Text.ts"
@@ -12,7 +12,11 @@ import { rowsOf, startRows } from "../scale/Text.ts"
 import { figure, number, source, table } from "./Markdown.ts"
 
 /** The comparison on the summary page. */
-export const summary = ({ peers }: Figures): string => peers === undefined ? "" : summaryTable(peers.results)
+export const summary = ({ peers, zones }: Figures): string =>
+  summaryTable([
+    ...peers?.results ?? [],
+    ...zones?.results.map((row) => ({ ...row, load: `${row.load}, 1 ms round trip` })) ?? []
+  ])
 
 const summaryTable = (rows: Results["peers"]): string =>
   table(
@@ -44,6 +48,7 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
   ...section("throughput", figures.throughput, throughput),
   ...section("http", figures.http, http),
   ...section("peers", figures.peers, peers),
+  ...section("zones", figures.zones, peersTable),
   ...section("scale", figures.scale, scale),
   ...section("sweep", figures.sweep, sweep),
   ...section("profile", figures.profile, profile)

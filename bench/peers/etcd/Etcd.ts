@@ -8,7 +8,9 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { freePorts } from "../../../test/e2e/harness/FreePorts.ts"
 import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
-import { daemon, output, type Peer, type System } from "../System.ts"
+import { until } from "../../../test/e2e/harness/Until.ts"
+import { bindHost } from "../Network.ts"
+import { daemon, leaderFirst, output, type Peer, type System } from "../System.ts"
 
 const Report = Schema.fromJsonString(
   Schema.Struct({ perSecond: Schema.Number, p50Ms: Schema.Number, p99Ms: Schema.Number, p999Ms: Schema.Number })
@@ -34,11 +36,18 @@ const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoint
   return (name: string, more: ReadonlyArray<string> = []): System => ({
     name,
     pids,
-    run: ({ hot, seconds, workers }) =>
+    run: ({ connections, hot, seconds, workers }) =>
       // With plain transactions, waiters would have to poll.
       hot && more.length > 0
         ? Effect.succeed(null)
-        : output(load, [...flags, ...more, `-workers=${workers}`, `-seconds=${seconds}`, `-hot=${hot}`]).pipe(
+        : output(load, [
+          ...flags,
+          ...more,
+          `-workers=${workers}`,
+          `-connections=${connections}`,
+          `-seconds=${seconds}`,
+          `-hot=${hot}`
+        ]).pipe(
           Effect.flatMap(Schema.decodeEffect(Report)),
           Effect.orDie
         )
@@ -49,30 +58,37 @@ const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoint
 export const mutexOn = (name: string, pids: ReadonlyArray<number>, endpoints: ReadonlyArray<string>) =>
   Effect.map(loadOn(pids, endpoints), (system) => system(name))
 
-const make = Effect.gen(function*() {
+/** The position of the leader among the members with these client ports, or null during an election. */
+const leaderOf = (ports: ReadonlyArray<number>) =>
+  Effect.promise(async () => {
+    const metricsOf = (port: number) => fetch(`http://${bindHost}:${port}/metrics`).then((response) => response.text())
+    const metrics = await Promise.all(ports.map((port) => metricsOf(port).catch(() => "")))
+    const leader = metrics.findIndex((text) => text.includes("\netcd_server_is_leader 1"))
+    return leader < 0 ? null : leader
+  })
+
+const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   const directory = yield* tempDir
   const ports = yield* freePorts(6)
-  const nodes = [0, 1, 2].map((at) => ({
-    name: `n${at}`,
-    client: `http://127.0.0.1:${ports[2 * at]}`,
-    peer: `http://127.0.0.1:${ports[2 * at + 1]}`
-  }))
+  yield* expose(ports)
+  const nodes = [0, 1, 2].map((at) => ({ name: `n${at}`, client: ports[2 * at]!, peer: ports[2 * at + 1]! }))
   const pids: Array<number> = []
   for (const { client, name, peer } of nodes) {
     const settings = {
       name,
       "data-dir": join(directory, name),
-      "listen-client-urls": client,
-      "advertise-client-urls": client,
-      "listen-peer-urls": peer,
-      "initial-advertise-peer-urls": peer,
-      "initial-cluster": nodes.map(({ name, peer }) => `${name}=${peer}`).join(",")
+      "listen-client-urls": `http://${bindHost}:${client}`,
+      "advertise-client-urls": `http://${host}:${client}`,
+      "listen-peer-urls": `http://${bindHost}:${peer}`,
+      "initial-advertise-peer-urls": `http://${host}:${peer}`,
+      "initial-cluster": nodes.map(({ name, peer }) => `${name}=http://${host}:${peer}`).join(",")
     }
     const { pid } = yield* daemon("etcd", Object.entries(settings).map(([setting, value]) => `--${setting}=${value}`))
     pids.push(pid)
   }
-  yield* Effect.sleep("3 seconds")
-  const system = yield* loadOn(pids, nodes.map(({ client }) => client.slice("http://".length)))
+  const clientPorts = nodes.map(({ client }) => client)
+  const leader = yield* Effect.orDie(until("etcd has a leader", leaderOf(clientPorts), 60_000))
+  const system = yield* loadOn(pids, leaderFirst(clientPorts, leader).map((port) => `${host}:${port}`))
   return [system("etcd, concurrency.Mutex"), system("etcd, a transaction", ["-txn"])]
 })
 

@@ -41,8 +41,8 @@ func ofMutex(session *concurrency.Session, name string) (lock, unlock func() err
 func ofTransaction(client *clientv3.Client, session *concurrency.Session, name string) (lock, unlock func() error) {
 	owner := fmt.Sprint(session.Lease())
 	commit := func(if_ clientv3.Cmp, then clientv3.Op) error {
-		answer, err := client.Txn(context.Background()).If(if_).Then(then).Commit()
-		if err == nil && !answer.Succeeded {
+		response, err := client.Txn(context.Background()).If(if_).Then(then).Commit()
+		if err == nil && !response.Succeeded {
 			err = fmt.Errorf("an uncontended lock was already held")
 		}
 		return err
@@ -58,15 +58,22 @@ func ofTransaction(client *clientv3.Client, session *concurrency.Session, name s
 func main() {
 	endpoints := flag.String("endpoints", "", "comma-separated host:port addresses")
 	workers := flag.Int("workers", 32, "number of concurrent workers")
+	connections := flag.Int("connections", 1, "number of clients, each with one connection")
 	seconds := flag.Float64("seconds", 5, "measured duration, after one second of warm-up")
 	hot := flag.Bool("hot", false, "all workers contend for one lock")
 	txn := flag.Bool("txn", false, "use plain transactions instead of the mutex")
 	flag.Parse()
-	client, err := clientv3.New(clientv3.Config{
-		Endpoints:   strings.Split(*endpoints, ","),
-		DialTimeout: 5 * time.Second,
-	})
-	must(err)
+	// A client with several endpoints would connect to all of them, so each client gets one.
+	addresses := strings.Split(*endpoints, ",")
+	clients := make([]*clientv3.Client, *connections)
+	for at := range clients {
+		client, err := clientv3.New(clientv3.Config{
+			Endpoints:   []string{addresses[at%len(addresses)]},
+			DialTimeout: 5 * time.Second,
+		})
+		must(err)
+		clients[at] = client
+	}
 	from := time.Now().Add(time.Second)
 	until := from.Add(time.Duration(*seconds * float64(time.Second)))
 	all := make([][]float64, *workers)
@@ -75,9 +82,11 @@ func main() {
 		group.Add(1)
 		go func(worker int) {
 			defer group.Done()
+			client := clients[worker%len(clients)]
 			// A session is a lease: workers that compete need one each.
 			session, err := concurrency.NewSession(client)
 			must(err)
+			defer session.Close()
 			name := fmt.Sprintf("bench/%d", worker)
 			if *hot {
 				name = "bench/hot"

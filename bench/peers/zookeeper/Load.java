@@ -1,7 +1,7 @@
 // A closed-loop load generator for ZooKeeper, equivalent to the Holdfast workload. It uses Apache Curator's lock
-// recipe, or only creates and deletes an ephemeral node, which is the cheapest possible lock. All workers share one
-// connection, and each has its own thread. Each input line, "recipe|node workers seconds hot|own", starts a run, whose
-// results are printed as one line of JSON.
+// recipe, or only creates and deletes an ephemeral node, which is the cheapest possible lock. Each worker has its own
+// thread. Each input line, "recipe|node workers connections seconds hot|own", starts a run, whose results are printed
+// as one line of JSON.
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.util.Arrays;
@@ -69,20 +69,34 @@ public class Load {
     all.add(Arrays.copyOf(millis, count));
   }
 
-  static String run(CuratorFramework client, String[] asked) throws Exception {
-    int workers = Integer.parseInt(asked[1]);
-    double seconds = Double.parseDouble(asked[2]);
+  static CuratorFramework connect(String servers) {
+    CuratorFramework client = CuratorFrameworkFactory.newClient(servers, new RetryOneTime(1000));
+    client.start();
+    return client;
+  }
+
+  static String run(String servers, String[] request) throws Exception {
+    int workers = Integer.parseInt(request[1]);
+    CuratorFramework[] clients = new CuratorFramework[Integer.parseInt(request[2])];
+    double seconds = Double.parseDouble(request[3]);
+    Arrays.setAll(clients, at -> connect(servers));
+    for (CuratorFramework client : clients) client.blockUntilConnected();
     long from = System.nanoTime() + 1_000_000_000L;
     long until = from + (long) (seconds * 1e9);
     ConcurrentLinkedQueue<double[]> all = new ConcurrentLinkedQueue<>();
     Thread[] threads = new Thread[workers];
     for (int worker = 0; worker < workers; worker++) {
-      String name = asked[3].equals("hot") ? "hot" : "" + worker;
-      Lock lock = asked[0].equals("recipe") ? recipe(client, name) : node(client, name);
+      CuratorFramework client = clients[worker % clients.length];
+      String name = request[4].equals("hot") ? "hot" : "" + worker;
+      Lock lock = request[0].equals("recipe") ? recipe(client, name) : node(client, name);
       threads[worker] = new Thread(() -> work(lock, from, until, all));
       threads[worker].start();
     }
     for (Thread thread : threads) thread.join();
+    // Closing a client blocks for about 100 ms, so all clients are closed concurrently.
+    Thread[] closers = Arrays.stream(clients).map(client -> new Thread(client::close)).toArray(Thread[]::new);
+    for (Thread closer : closers) closer.start();
+    for (Thread closer : closers) closer.join();
     double[] millis = all.stream().flatMapToDouble(Arrays::stream).sorted().toArray();
     return String.format(
         "{\"perSecond\":%f,\"p50Ms\":%f,\"p99Ms\":%f,\"p999Ms\":%f}",
@@ -94,16 +108,16 @@ public class Load {
   }
 
   public static void main(String[] args) throws Exception {
-    CuratorFramework client = CuratorFrameworkFactory.newClient(args[0], new RetryOneTime(1000));
-    client.start();
+    CuratorFramework client = connect(args[0]);
     client.blockUntilConnected();
     for (String path : new String[] {"/bench/node", "/bench/recipe"}) {
       client.create().creatingParentsIfNeeded().forPath(path);
     }
+    client.close();
     System.out.println("ready");
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
     for (String line = in.readLine(); line != null; line = in.readLine()) {
-      System.out.println(run(client, line.split(" ")));
+      System.out.println(run(args[0], line.split(" ")));
     }
     System.exit(0);
   }

@@ -8,7 +8,8 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { freePorts } from "../../../test/e2e/harness/FreePorts.ts"
 import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
-import { conversation, daemon, type Peer, type System } from "../System.ts"
+import { bindHost } from "../Network.ts"
+import { daemon, lineServer, type Peer, type System } from "../System.ts"
 
 /** The locations in Debian's packages. Each jar references its own dependencies. */
 const jars = ["zookeeper", "curator-recipes", "slf4j-nop"].map((name) => `/usr/share/java/${name}.jar`)
@@ -17,51 +18,54 @@ const Report = Schema.fromJsonString(
   Schema.Struct({ perSecond: Schema.Number, p50Ms: Schema.Number, p99Ms: Schema.Number, p999Ms: Schema.Number })
 )
 
-const settingsOf = (dataDir: string, client: number, quorum: ReadonlyArray<readonly [number, number]>) => [
+const settingsOf = (dataDir: string, client: number, quorum: ReadonlyArray<string>) => [
   "tickTime=2000",
   "initLimit=10",
   "syncLimit=5",
   `dataDir=${dataDir}`,
   `clientPort=${client}`,
-  "clientPortAddress=127.0.0.1",
+  `clientPortAddress=${bindHost}`,
   "admin.enableServer=false",
   "maxClientCnxns=0",
-  ...quorum.map(([peer, election], at) => `server.${at + 1}=127.0.0.1:${peer}:${election}`)
+  ...quorum.map((address, at) => `server.${at + 1}=${address}`)
 ]
 
-const make = Effect.gen(function*() {
+const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   const directory = yield* tempDir
   const ports = yield* freePorts(9)
-  const places = [0, 1, 2].map((at) => ({
+  yield* expose(ports)
+  const servers = [0, 1, 2].map((at) => ({
     client: ports[3 * at]!,
-    quorum: [ports[3 * at + 1]!, ports[3 * at + 2]!] as const,
+    quorum: `${ports[3 * at + 1]}:${ports[3 * at + 2]}`,
     dataDir: join(directory, `${at + 1}`)
   }))
   const pids: Array<number> = []
-  for (const [at, { client, dataDir }] of places.entries()) {
+  for (const [at, { client, dataDir }] of servers.entries()) {
     mkdirSync(dataDir)
     writeFileSync(join(dataDir, "myid"), `${at + 1}\n`)
     const config = join(directory, `${at + 1}.cfg`)
-    writeFileSync(config, `${settingsOf(dataDir, client, places.map(({ quorum }) => quorum)).join("\n")}\n`)
+    // A server binds to the address in its own line.
+    const addresses = servers.map(({ quorum }, other) => `${other === at ? bindHost : host}:${quorum}`)
+    writeFileSync(config, `${settingsOf(dataDir, client, addresses).join("\n")}\n`)
     const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
     const { pid } = yield* daemon("java", ["-Dzookeeper.jmx.log4j.disable=true", "-cp", jars.join(":"), main, config])
     pids.push(pid)
   }
   const load = fileURLToPath(new URL("Load.java", import.meta.url))
-  const ask = yield* conversation("java", [
+  const request = yield* lineServer("java", [
     "-cp",
     jars.join(":"),
     load,
-    places.map(({ client }) => `127.0.0.1:${client}`).join(",")
+    servers.map(({ client }) => `${host}:${client}`).join(",")
   ])
   const system = (kind: "recipe" | "node", name: string): System => ({
     name,
     pids,
-    run: ({ hot, seconds, workers }) =>
+    run: ({ connections, hot, seconds, workers }) =>
       // Creating an existing node fails instead of waiting.
       hot && kind === "node"
         ? Effect.succeed(null)
-        : ask(`${kind} ${workers} ${seconds} ${hot ? "hot" : "own"}`).pipe(
+        : request(`${kind} ${workers} ${connections} ${seconds} ${hot ? "hot" : "own"}`).pipe(
           Effect.flatMap(Schema.decodeEffect(Report)),
           Effect.orDie
         )

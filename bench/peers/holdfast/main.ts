@@ -1,0 +1,37 @@
+/**
+ * The load generator for Holdfast in the comparison. It uses the public promise API, with one client per connection.
+ * Its arguments are the RPC addresses of the nodes, and each IPC message starts a run.
+ */
+/* oxlint-disable no-await-in-loop -- a worker runs one cycle at a time */
+import { type Client, createClient } from "../../../src/promise.ts"
+import { type Figures, figuresOf, type RunRequest, warmUpMillis } from "../System.ts"
+
+const nodes = process.argv.slice(2)
+
+const run = async ({ connections, hot, seconds, workers }: RunRequest): Promise<Figures> => {
+  const clients = await Promise.all(Array.from({ length: connections }, () => createClient({ nodes })))
+  const from = performance.now() + warmUpMillis
+  const until = from + seconds * 1000
+  const latencies: Array<number> = []
+  const work = async (client: Client, name: string): Promise<void> => {
+    while (performance.now() < until) {
+      const start = performance.now()
+      const lock = await client.acquire(name)
+      const latency = performance.now() - start
+      await lock.release()
+      const end = performance.now()
+      if (end >= from && end < until) latencies.push(latency)
+    }
+  }
+  await Promise.all(
+    Array.from(
+      { length: workers },
+      (_, worker) => work(clients[worker % connections]!, `bench/${hot ? "hot" : worker}`)
+    )
+  )
+  await Promise.all(clients.map((client) => client.close()))
+  return figuresOf(latencies, seconds)
+}
+
+process.on("message", (request: RunRequest) => void run(request).then((figures) => process.send?.(figures)))
+process.send?.("ready")
