@@ -63,7 +63,7 @@ describe("AdminClient", { concurrent: true }, () => {
         `no node is reachable at 127.0.0.1:${dead} (connection refused), ` +
           `127.0.0.1:${http} (is not a Holdfast RPC port; the default RPC port is 7081), ` +
           `127.0.0.1:${closing} (ended the connection), ` +
-          `127.0.0.1:${newer} (speaks version 2 of the client RPC, and this is version 1)`
+          `127.0.0.1:${newer} (uses RPC protocol version 2, but this release uses version 1)`
       )
     }).pipe(Effect.provide(HttpTestServer.layer())))
 

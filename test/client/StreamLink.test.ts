@@ -76,7 +76,7 @@ describe("a link to an incompatible server", () => {
         /not a Holdfast RPC port/
       )
       const later = Uint8Array.of(...preamble.subarray(0, 7), 9)
-      assert.match(yield* failureWith((socket) => socket.write(later)), /speaks version 9 of the client RPC/)
+      assert.match(yield* failureWith((socket) => socket.write(later)), /uses RPC protocol version 9/)
       const garbage = Buffer.concat([preamble, framed(Buffer.from("garbage"))])
       assert.strictEqual(
         yield* failureWith((socket) => socket.write(garbage)),

@@ -41,7 +41,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })(
           return await client.acquire("report", { wait: 500 }).then(() => "granted", (error: unknown) => error)
         })
         assert.instanceOf(error, Unavailable)
-        assert.include(error.message, "speaks version 2 of the client RPC, and this is version 1")
+        assert.include(error.message, "uses RPC protocol version 2, but this release uses version 1")
       }))
 
     it.effect("uses a node of its own version if there is one", () =>

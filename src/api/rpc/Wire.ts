@@ -37,7 +37,7 @@ export class ProtocolMismatch extends Schema.TaggedError<ProtocolMismatch>()("Pr
 export const preambleFormat: Framing.FrameFormat<ProtocolMismatch> = (bytes) => {
   if (mayStartWith(bytes, preamble)) return Result.succeed(preamble.length)
   const message = mayStartWith(bytes, rpcMagic)
-    ? `speaks version ${bytes[rpcMagic.length]} of the client RPC, and this is version ${protocolVersion}`
+    ? `uses RPC protocol version ${bytes[rpcMagic.length]}, but this release uses version ${protocolVersion}`
     : "is not a Holdfast RPC port; the default RPC port is 7081"
   return Result.fail(new ProtocolMismatch({ message }))
 }
