@@ -16,23 +16,33 @@ interface Constraint {
   readonly of: NumberKey
   readonly to: NumberKey
   /** The relation as it appears in the error message, such as "at most". */
-  readonly words: string
+  readonly relation: string
   readonly holds: (of: number, to: number) => boolean
 }
 
-const atMost = (of: NumberKey, to: NumberKey): Constraint => ({ of, to, words: "at most", holds: (a, b) => a <= b })
-const atLeast = (of: NumberKey, to: NumberKey): Constraint => ({ of, to, words: "at least", holds: (a, b) => a >= b })
-const lessThan = (of: NumberKey, to: NumberKey): Constraint => ({ of, to, words: "less than", holds: (a, b) => a < b })
+const atMost = (of: NumberKey, to: NumberKey): Constraint => ({ of, to, relation: "at most", holds: (a, b) => a <= b })
+const atLeast = (of: NumberKey, to: NumberKey): Constraint => ({
+  of,
+  to,
+  relation: "at least",
+  holds: (a, b) => a >= b
+})
+const lessThan = (of: NumberKey, to: NumberKey): Constraint => ({
+  of,
+  to,
+  relation: "less than",
+  holds: (a, b) => a < b
+})
 const differentFrom = (of: NumberKey, to: NumberKey): Constraint => ({
   of,
   to,
-  words: "different from",
+  relation: "different from",
   holds: (a, b) => a !== b
 })
 
 const constraints: ReadonlyArray<Constraint> = [
   // A single late or lost heartbeat must not cause an election.
-  { of: "heartbeatMillis", to: "electionMillisMin", words: "less than half of", holds: (a, b) => 2 * a < b },
+  { of: "heartbeatMillis", to: "electionMillisMin", relation: "less than half of", holds: (a, b) => 2 * a < b },
   // Timeouts are drawn from this range. If it is too narrow, votes can split forever (§9.3).
   lessThan("electionMillisMin", "electionMillisMax"),
   lessThan("lostLeaderMillisMin", "lostLeaderMillisMax"),
@@ -56,10 +66,10 @@ const constraints: ReadonlyArray<Constraint> = [
 ]
 
 export const checkConstraints = ({ describe, values }: ParsedSettings, derived: Derived): ReadonlyArray<string> =>
-  constraints.flatMap(({ holds, of, to, words }) => {
+  constraints.flatMap(({ holds, of, to, relation }) => {
     const left = values[of] ?? derived[of] ?? null
     const right = values[to] ?? derived[to] ?? null
     return left === null || right === null || holds(left, right)
       ? []
-      : [`${of} ${describe(of, left)}, but must be ${words} ${to}, which ${describe(to, right)}`]
+      : [`${of} ${describe(of, left)}, but must be ${relation} ${to}, which ${describe(to, right)}`]
   })

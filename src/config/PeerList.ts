@@ -26,13 +26,13 @@ export const parsePeers = (peers: ReadonlyArray<string>): Result.Result<Peers, R
   const parsed = peers.map((peer) => ({ peer, entry: parsePeer(peer.trim()) }))
   const malformed = parsed.flatMap(({ entry, peer }) => Option.isNone(entry) ? [peer] : [])
   const entries = parsed.flatMap(({ entry }) => Option.toArray(entry))
-  const wrong = [
+  const errors = [
     ...malformed.map((peer) => `${JSON.stringify(peer)} is not node@host:port`),
     ...duplicates(entries.map(([id]) => id)).map((id) => `${id} is listed twice`),
     ...duplicates(entries.map(([, address]) => formatAddress(address))).map((address) => `${address} is listed twice`),
     ...(entries.length > membersMax ? [`${entries.length} nodes exceed the maximum of ${membersMax}`] : [])
   ]
-  return wrong.length > 0 ? Result.fail(wrong) : Result.succeed(new Map(entries))
+  return errors.length > 0 ? Result.fail(errors) : Result.succeed(new Map(entries))
 }
 
 const membersMax = 9

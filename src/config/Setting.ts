@@ -18,11 +18,11 @@ export interface Setting<out A, out Fallback extends A | null = A | null> {
   readonly config: Config.Config<A>
 }
 
-const spelled = (key: string, separator: string) => key.replace(/[A-Z]/g, (letter) => `${separator}${letter}`)
+const splitCamelCase = (key: string, separator: string) => key.replace(/[A-Z]/g, (letter) => `${separator}${letter}`)
 
-export const variableName = (key: string): string => `HOLDFAST_${spelled(key, "_").toUpperCase()}`
+export const variableName = (key: string): string => `HOLDFAST_${splitCamelCase(key, "_").toUpperCase()}`
 
-export const flagName = (key: string): string => spelled(key, "-").toLowerCase()
+export const flagName = (key: string): string => splitCamelCase(key, "-").toLowerCase()
 
 /** Defines an integer setting with a valid range. `unit` is used in error messages. */
 const integer = <F extends number | null>(

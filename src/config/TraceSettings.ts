@@ -183,8 +183,8 @@ class VariableReader {
     return this.#warn(`${name} is ${shown(value)}, and is ignored: it must be ${allowed}`)
   }
 
-  #warn(sentence: string): null {
-    this.warnings.push(sentence)
+  #warn(message: string): null {
+    this.warnings.push(message)
     return null
   }
 }

@@ -7,8 +7,8 @@ import { floatMark, longMark, shortMax } from "./ByteWriter.ts"
 export class MalformedSnapshot extends Error {
   override readonly name = "MalformedSnapshot"
 
-  constructor(fault: string) {
-    super(`the snapshot of the lock state cannot be read: ${fault}`)
+  constructor(reason: string) {
+    super(`the snapshot of the lock state cannot be read: ${reason}`)
   }
 }
 
@@ -27,7 +27,7 @@ export class ByteReader {
   }
 
   byte(): number {
-    this.#need(1)
+    this.#ensure(1)
     return this.#bytes[this.#at++]!
   }
 
@@ -53,29 +53,29 @@ export class ByteReader {
 
   /** The next `length` bytes, as a view rather than a copy. */
   bytes(length: number): Uint8Array {
-    this.#need(length)
+    this.#ensure(length)
     this.#at += length
     return this.#bytes.subarray(this.#at - length, this.#at)
   }
 
   #float(): number {
-    this.#need(8)
+    this.#ensure(8)
     this.#at += 8
     return new DataView(this.#bytes.buffer, this.#bytes.byteOffset + this.#at - 8, 8).getFloat64(0)
   }
 
   #long(count: number): number {
     if (count > longBytesMax) throw new MalformedSnapshot(`a number of ${count} bytes`)
-    this.#need(count)
+    this.#ensure(count)
     let value = 0
     for (let left = count; left > 0; left--) value = value * 0x100 + this.#bytes[this.#at++]!
     return value
   }
 
   #narrowText(length: number): string {
-    this.#need(length)
+    this.#ensure(length)
     let text = ""
-    for (let left = length; left > 0; left -= unitsAtOnce) {
+    for (let left = length; left > 0; left -= unitsPerChunk) {
       const units = scratchFor(left)
       for (let at = 0; at < units.length; at++) units[at] = this.#bytes[this.#at++]!
       text += String.fromCharCode.apply(null, units)
@@ -84,9 +84,9 @@ export class ByteReader {
   }
 
   #wideText(length: number): string {
-    this.#need(length * 2)
+    this.#ensure(length * 2)
     let text = ""
-    for (let left = length; left > 0; left -= unitsAtOnce) {
+    for (let left = length; left > 0; left -= unitsPerChunk) {
       const units = scratchFor(left)
       for (let at = 0; at < units.length; at++, this.#at += 2) {
         units[at] = this.#bytes[this.#at]! << 8 | this.#bytes[this.#at + 1]!
@@ -96,7 +96,7 @@ export class ByteReader {
     return text
   }
 
-  #need(count: number): void {
+  #ensure(count: number): void {
     if (this.#at + count > this.#bytes.length) throw new MalformedSnapshot("a record ends before its time")
   }
 }
@@ -106,10 +106,10 @@ const longBytesMax = 7
 
 // V8 stores a string built by repeated concatenation as a rope, so code units are converted in bulk, using reusable
 // arrays.
-const unitsAtOnce = 1_024
+const unitsPerChunk = 1_024
 const scratch: Array<Array<number> | undefined> = []
 
 const scratchFor = (left: number): Array<number> => {
-  const length = Math.min(left, unitsAtOnce)
+  const length = Math.min(left, unitsPerChunk)
   return (scratch[length] ??= Array.from({ length }, () => 0))
 }

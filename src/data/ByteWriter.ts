@@ -6,7 +6,7 @@
  * units, one byte each if all fit, so every string round-trips unchanged.
  */
 export class ByteWriter {
-  #bytes = new Uint8Array(bytesAtFirst)
+  #bytes = new Uint8Array(initialBytes)
   #view = new DataView(this.#bytes.buffer)
   length = 0
 
@@ -105,6 +105,6 @@ export const shortMax = 240
 export const longMark = shortMax - 1
 export const floatMark = 0xff
 
-const bytesAtFirst = 16_384
+const initialBytes = 16_384
 
 const bytesOf = (value: number): number => value < 0x100 ? 1 : value < 0x1_0000 ? 2 : value < 0x100_0000 ? 3 : 4

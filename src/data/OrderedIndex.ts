@@ -12,7 +12,7 @@ export class OrderedIndex<K, T> {
   readonly #compare: (left: K, right: K) => number
   #root: Node<K, T> = { items: [] }
   /** Recently added items, buffered until they are inserted into the tree. */
-  readonly #fresh = new BriefMap<K, T>()
+  readonly #buffer = new BriefMap<K, T>()
 
   constructor(keyOf: (item: T) => K, compare: (left: K, right: K) => number) {
     this.#keyOf = keyOf
@@ -21,13 +21,13 @@ export class OrderedIndex<K, T> {
 
   /** Adds an item. Its key must be new. */
   add(item: T): void {
-    this.#fresh.set(this.#keyOf(item), item)
-    if (this.#fresh.size >= freshMax) this.#settle()
+    this.#buffer.set(this.#keyOf(item), item)
+    if (this.#buffer.size >= bufferedMax) this.#flush()
   }
 
   /** Removes the item with this key, if there is one. */
   remove(key: K): void {
-    if (this.#fresh.delete(key)) return
+    if (this.#buffer.delete(key)) return
     const isEmpty = this.#delete(this.#root, key)
     if (isEmpty) this.#root = { items: [] }
     while (isBranch(this.#root) && this.#root.children.length === 1) this.#root = this.#root.children[0]!
@@ -35,14 +35,14 @@ export class OrderedIndex<K, T> {
 
   /** The item with the lowest key. */
   get first(): T | undefined {
-    this.#settle()
+    this.#flush()
     let node = this.#root
     while (isBranch(node)) node = node.children[0]!
     return node.items[0]
   }
 
   has(key: K): boolean {
-    if (this.#fresh.has(key)) return true
+    if (this.#buffer.has(key)) return true
     let node = this.#root
     while (isBranch(node)) node = node.children[this.#childAt(node, key)]!
     return this.#isAt(node, this.#itemAt(node, key), key)
@@ -50,18 +50,18 @@ export class OrderedIndex<K, T> {
 
   /** Iterates in order, starting at this key. The index must not change during iteration. */
   from(key: K): Generator<T> {
-    this.#settle()
+    this.#flush()
     return this.#walk(this.#root, key)
   }
 
   /** Flushes the buffered items into the tree. */
-  #settle(): void {
-    if (this.#fresh.size === 0) return
-    for (const [key, item] of this.#fresh) {
+  #flush(): void {
+    if (this.#buffer.size === 0) return
+    for (const [key, item] of this.#buffer) {
       const right = this.#insert(this.#root, key, item)
       if (right !== undefined) this.#root = { keys: [right.key, right.key], children: [this.#root, right.node] }
     }
-    this.#fresh.clear()
+    this.#buffer.clear()
   }
 
   *#walk(node: Node<K, T>, key: K): Generator<T> {
@@ -143,7 +143,7 @@ export class OrderedIndex<K, T> {
 const nodeSizeMax = 64
 
 /** The maximum number of buffered items. Inserting this many into the tree takes less than a millisecond. */
-const freshMax = 1_024
+const bufferedMax = 1_024
 
 interface Leaf<T> {
   readonly items: Array<T>

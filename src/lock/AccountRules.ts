@@ -4,7 +4,7 @@
  *
  * Releases, renewals and session ends are never limited, because rejecting them would lose locks.
  */
-import type { AccountLimits, AccountUse } from "./AccountUsage.ts"
+import type { AccountLimits, AccountUsage } from "./AccountUsage.ts"
 import type { Lock } from "./Lock.ts"
 import type { Acquire } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
@@ -18,15 +18,15 @@ const reached = (account: string, limit: keyof AccountLimits, count: number, max
   count < max ? undefined : { _tag: "LimitReached", account, limit, max }
 
 /** Returns `LimitReached` if the account may not open another session. */
-export const noMoreSessions = (state: LockState, account: string): Reached | undefined => {
+export const checkSessionLimit = (state: LockState, account: string): Reached | undefined => {
   const limits = state.accounts.limitsOf(account)
   return limits && reached(account, "sessions", state.accounts.of(account)?.sessions ?? 0, limits.sessions)
 }
 
 /** Returns `LimitReached` if another grant or waiter would exceed the account's limits. */
-export const noMoreClaims = (
+export const checkClaimLimits = (
   state: LockState,
-  use: AccountUse,
+  use: AccountUsage,
   lock: Lock | undefined,
   { waitMs, wish }: Acquire
 ): Reached | undefined => {
@@ -40,7 +40,7 @@ export const noMoreClaims = (
 }
 
 /** Assigns an existing session to an account, once its client has authenticated. */
-export const giveTo = (state: LockState, session: Session, account: string): void => {
+export const assignAccount = (state: LockState, session: Session, account: string): void => {
   const use = state.accounts.enter(account)
   use.holds += session.holds
   use.waits += session.waits

@@ -15,7 +15,7 @@ export interface AccountLimits {
  */
 export type LimitsOf = (account: string) => AccountLimits | undefined
 
-export class AccountUse {
+export class AccountUsage {
   readonly name: string
   sessions = 0
   holds = 0
@@ -30,17 +30,17 @@ export class AccountUse {
 }
 
 /** The usage of every account that has a session. */
-export class AccountUses {
-  readonly #byName = new Map<string, AccountUse>()
+export class AccountUsageTable {
+  readonly #byName = new Map<string, AccountUsage>()
   limitsOf: LimitsOf = () => undefined
 
-  of(name: string): AccountUse | undefined {
+  of(name: string): AccountUsage | undefined {
     return this.#byName.get(name)
   }
 
   /** Counts a new session of the account, and returns the account's usage record. */
-  enter(name: string): AccountUse {
-    const use = this.#byName.get(name) ?? new AccountUse(name)
+  enter(name: string): AccountUsage {
+    const use = this.#byName.get(name) ?? new AccountUsage(name)
     this.#byName.set(name, use)
     use.sessions++
     return use
@@ -50,7 +50,7 @@ export class AccountUses {
    * Counts the end of a session. The session's grants and waiters keep referencing the usage record until they are
    * removed.
    */
-  leave(use: AccountUse): void {
+  leave(use: AccountUsage): void {
     if (--use.sessions === 0) this.#byName.delete(use.name)
   }
 }

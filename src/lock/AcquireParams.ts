@@ -8,7 +8,7 @@ import { Schema } from "effect"
 import { Count, LockMode, Ms, msNamed } from "./Identifiers.ts"
 
 /** The acquire parameters of the first release. Only these fit the compact binary encoding. */
-const first = {
+const originalFields = {
   mode: LockMode,
   /** The permit limit of the lock. */
   permits: Count,
@@ -21,8 +21,8 @@ const first = {
 }
 
 /** Identifies a lock that the caller continues to hold while its acquire waits. Used for deadlock detection. */
-const Kept = Schema.Struct({ name: Schema.String, token: Schema.Number })
-type Kept = typeof Kept.Type
+const HeldLockRef = Schema.Struct({ name: Schema.String, token: Schema.Number })
+type HeldLockRef = typeof HeldLockRef.Type
 
 /**
  * The acquire parameters added after the first release. All are optional, and omitting them preserves the original
@@ -35,10 +35,10 @@ export const later = {
   resize: Schema.optionalKey(Schema.Boolean),
   /** If set, the acquire force-releases the lock, and gives its holders this long to release it themselves. */
   takeBackMs: Schema.optionalKey(Ms),
-  holding: Schema.optionalKey(Schema.Array(Kept))
+  holding: Schema.optionalKey(Schema.Array(HeldLockRef))
 }
 
-export const Wish = Schema.Struct({ ...first, ...later })
+export const Wish = Schema.Struct({ ...originalFields, ...later })
 export type Wish = typeof Wish.Type
 
 /**
@@ -55,32 +55,32 @@ const fields = Object.keys(Wish.fields) as ReadonlyArray<keyof Wish>
 export const laterFields = Object.keys(later) as ReadonlyArray<keyof typeof later>
 
 // This runs for every acquire, so the fields are spelled out. A loop over a list would be many times slower.
-const isPlain = (said: Said): boolean =>
-  (said.mode ?? "exclusive") === "exclusive" && (said.permits ?? 1) === 1 && (said.lockDelayMs ?? 0) === 0 &&
-  said.maxHoldMs === undefined && said.value === undefined && (said.take ?? 1) === 1 && said.resize !== true &&
-  said.takeBackMs === undefined && (said.holding ?? nothing).length === 0
+const isPlain = (input: Said): boolean =>
+  (input.mode ?? "exclusive") === "exclusive" && (input.permits ?? 1) === 1 && (input.lockDelayMs ?? 0) === 0 &&
+  input.maxHoldMs === undefined && input.value === undefined && (input.take ?? 1) === 1 && input.resize !== true &&
+  input.takeBackMs === undefined && (input.holding ?? noLocks).length === 0
 
-const nothing: ReadonlyArray<Kept> = []
+const noLocks: ReadonlyArray<HeldLockRef> = []
 
 /**
  * Removes a `takeBackMs` of 0 from an acquire before it is logged, because programs send 0 when they have not set the
  * field. The state machine cannot ignore the 0 itself: in logs of earlier releases, it force-releases the lock and must
  * do so in every replay. To force-release a lock immediately, clients use `free`.
  */
-export const asMeant = <Asked extends Said>(asked: Asked): Asked => {
+export const dropZeroGracePeriod = <Asked extends Said>(asked: Asked): Asked => {
   if (asked.takeBackMs !== 0) return asked
-  const { takeBackMs: _, ...meant } = asked
-  return meant as Asked
+  const { takeBackMs: _, ...rest } = asked
+  return rest as Asked
 }
 
-export const wishOf = (said: Said): Wish => {
-  if (isPlain(said)) return plain
+export const wishOf = (input: Said): Wish => {
+  if (isPlain(input)) return plain
   const wish: Record<string, unknown> = { ...plain }
-  for (const field of fields) if (said[field] !== undefined) wish[field] = said[field]
+  for (const field of fields) if (input[field] !== undefined) wish[field] = input[field]
   // Remove fields that have their default value, because they would force the longer byte layout.
   if (wish["take"] === 1) delete wish["take"]
   if (wish["resize"] === false) delete wish["resize"]
-  if (said.holding?.length === 0) delete wish["holding"]
+  if (input.holding?.length === 0) delete wish["holding"]
   return wish as unknown as Wish
 }
 
@@ -88,4 +88,5 @@ export const wishOf = (said: Said): Wish => {
  * Whether the parameters fit the compact binary encoding. Parameters with newer fields are encoded by their schema, in
  * a form that the first release rejects.
  */
-export const isShort = (wish: Wish): boolean => wish === plain || Object.keys(wish).every((field) => field in first)
+export const isShort = (wish: Wish): boolean =>
+  wish === plain || Object.keys(wish).every((field) => field in originalFields)

@@ -6,16 +6,16 @@
  * non-blocking claim that was not granted is removed again. Locks are therefore granted in only one place, and no claim
  * overtakes another.
  */
-import { noMoreClaims, noMoreSessions } from "./AccountRules.ts"
+import { checkClaimLimits, checkSessionLimit } from "./AccountRules.ts"
 import { Claim } from "./Claim.ts"
-import { circleOf } from "./Deadlock.ts"
-import { takeBackFor } from "./ForceReleaseRules.ts"
+import { findDeadlock } from "./Deadlock.ts"
+import { forceReleaseBlockers } from "./ForceReleaseRules.ts"
 import type { LockMode } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import type { Acquire, Mint } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
-import { bytesOfWish } from "./RecordList.ts"
+import { bytesOfParams } from "./RecordList.ts"
 import { expiredReply, grantedReply, lockHeldReply, ttlOf } from "./ReplyFields.ts"
 import type { Session } from "./Session.ts"
 import type { AcquireOutcome, Outcome } from "./SessionDedup.ts"
@@ -28,11 +28,11 @@ interface Conflict {
 
 export const acquire = (state: LockState, command: Acquire): void => {
   const account = command.mint?.account
-  const refusal = account !== undefined && !state.sessions.get(command.session) && noMoreSessions(state, account)
-  if (refusal) return state.reply(command.request, refusal)
+  const rejection = account !== undefined && !state.sessions.get(command.session) && checkSessionLimit(state, account)
+  if (rejection) return state.reply(command.request, rejection)
   const session = command.mint === undefined
     ? usableSession(state, command)
-    : mintedSession(state, command, command.mint)
+    : openImplicitSession(state, command, command.mint)
   if (session === undefined || session.isLeft || session.isOver(state.time)) {
     return state.reply(command.request, expiredReply(state, command.session))
   }
@@ -51,7 +51,7 @@ const usableSession = (state: LockState, command: Acquire): Session | undefined 
  * Creates the implicit session of an acquire. If the session already exists, the command is a duplicate, and may use
  * the session only while the original command's grant or waiter exists.
  */
-const mintedSession = (state: LockState, command: Acquire, mint: Mint): Session | undefined => {
+const openImplicitSession = (state: LockState, command: Acquire, mint: Mint): Session | undefined => {
   const session = state.sessions.get(command.session)
   if (session === undefined) return state.openSession(command.session, mint, command)
   const claim = state.locks.get(command.lock)?.find(session, command.owner)
@@ -61,23 +61,23 @@ const mintedSession = (state: LockState, command: Acquire, mint: Mint): Session 
 const acquireIn = (state: LockState, session: Session, command: Acquire): void => {
   const recalled = state.recall(session, command)
   if (recalled === "Full") return state.reply(command.request, { _tag: "TooManyOutcomes" })
-  if (recalled === "Stale" || (recalled !== undefined && !isOfSameAcquire(recalled, command))) {
+  if (recalled === "Stale" || (recalled !== undefined && !isSameAcquire(recalled, command))) {
     return state.reply(command.request, { _tag: "RequestStale" })
   }
   const { lock, owner, seq } = command
-  const present = state.locks.get(lock)
-  const claim = present?.find(session, owner)
+  const current = state.locks.get(lock)
+  const claim = current?.find(session, owner)
   if (recalled !== undefined && !(recalled instanceof Claim)) return replay(state, session, command, recalled, claim)
-  const limit = limitFor(present, claim, command)
-  const conflict = conflictOf(present, claim, command, limit)
+  const limit = limitFor(current, claim, command)
+  const conflict = conflictOf(current, claim, command, limit)
   if (conflict !== undefined) {
     // If the `seq` already has a waiting claim, that claim determines its outcome.
     if (recalled === undefined) state.note(session, seq, { kind: "ModeConflict", lock, owner, ...conflict })
     return state.reply(command.request, { _tag: "ModeConflict", ...conflict })
   }
-  const refusal = claim === undefined && session.use && noMoreClaims(state, session.use, present, command)
-  if (refusal) return state.reply(command.request, refusal)
-  if (present !== undefined && limit !== undefined && command.wish.resize === true) resize(state, present, limit)
+  const rejection = claim === undefined && session.use && checkClaimLimits(state, session.use, current, command)
+  if (rejection) return state.reply(command.request, rejection)
+  if (current !== undefined && limit !== undefined && command.wish.resize === true) resize(state, current, limit)
   if (claim !== undefined) return retry(state, claim, command)
   enter(state, session, command)
 }
@@ -141,11 +141,11 @@ const retry = (state: LockState, claim: Claim, command: Acquire): void => {
   if (claim.phase === "held") return state.reply(command.request, grantedReply(claim, state.time))
   const { holding } = command.wish
   if (holding !== undefined) {
-    state.keeping.remove(state.changing(claim))
-    const before = bytesOfWish(claim.wish)
+    state.waitFor.remove(state.changing(claim))
+    const before = bytesOfParams(claim.wish)
     claim.wish = { ...claim.wish, holding }
-    state.records.growClaim(claim, bytesOfWish(claim.wish) - before)
-    state.keeping.add(claim)
+    state.records.growClaim(claim, bytesOfParams(claim.wish) - before)
+    state.waitFor.add(claim)
   }
   waitOrLeave(state, claim, command)
 }
@@ -155,7 +155,7 @@ const enter = (state: LockState, session: Session, command: Acquire): void => {
   const claim = state.enqueue(session, command, permits)
   if (command.wish.resize === true && permits > 1) state.changing(claim.lock).resize(claim.lock.permits)
   state.grantWaiters(claim.lock)
-  if (claim.phase === "waiting" && !takeBackFor(state, claim, command)) {
+  if (claim.phase === "waiting" && !forceReleaseBlockers(state, claim, command)) {
     state.leave(claim, { kind: "LockHeld" })
     state.wake()
     return state.reply(command.request, { _tag: "EndsOthers" })
@@ -164,8 +164,8 @@ const enter = (state: LockState, session: Session, command: Acquire): void => {
 }
 
 const waitOrLeave = (state: LockState, claim: Claim, command: Acquire): void => {
-  const isKeeping = command.waitMs > 0 && command.wish.holding !== undefined
-  const circle = isKeeping ? circleOf(claim, (holder) => state.keeping.of(holder)) : undefined
+  const holdsOtherLocks = command.waitMs > 0 && command.wish.holding !== undefined
+  const circle = holdsOtherLocks ? findDeadlock(claim, (holder) => state.waitFor.of(holder)) : undefined
   if (command.waitMs > 0 && circle === undefined) return state.waitUntil(claim, state.time + command.waitMs)
   state.leave(claim, circle === undefined ? { kind: "LockHeld" } : { kind: "Deadlock", circle })
   // This claim may have been blocking the claims behind it. Grant them first, so that the reply shows the resulting
@@ -206,7 +206,7 @@ const conflictOf = (
   return { mode: claim?.mode ?? lock?.first!.mode ?? mode, permits: lock?.permits ?? limit! }
 }
 
-const isOfSameAcquire = (recalled: Claim | Outcome, command: Acquire): recalled is Claim | AcquireOutcome => {
+const isSameAcquire = (recalled: Claim | Outcome, command: Acquire): recalled is Claim | AcquireOutcome => {
   if (recalled.owner !== command.owner) return false
   if (recalled instanceof Claim) return recalled.lock.name === command.lock
   return recalled.lock === command.lock && recalled.kind !== "Released" && recalled.kind !== "NotHolder"

@@ -9,7 +9,7 @@
  */
 import type { Lock } from "./Lock.ts"
 import { LockState } from "./LockState.ts"
-import { keepOutlasting, outlasts } from "./RestoredGrants.ts"
+import { copySurvivingGrants, survivesRestore } from "./RestoredGrants.ts"
 
 export interface RestoreOptions {
   /** The start time of the new cluster's clock, unless the backup's clock is later. */
@@ -42,12 +42,12 @@ export const afterRestore = (backup: LockState, options: RestoreOptions): readon
   state.created = backup.created
   // The history may contain values that an older release cannot read.
   state.format = backup.format
-  state.chronicle.wallMillis = backup.chronicle.wallMillis
-  state.chronicle.history = backup.chronicle.history
+  state.recorder.wallMillis = backup.recorder.wallMillis
+  state.recorder.history = backup.recorder.history
   state.lastToken = nextRange(Math.max(backup.lastToken, options.tokensAbove))
   const grantsAfterMillis = options.grantNow ? 0 : longestTtl(backup)
   state.grantsAfter = state.time + grantsAfterMillis
-  keepOutlasting(backup, state)
+  copySurvivingGrants(backup, state)
   return [state, {
     sessionsEnded: backup.sessions.size - state.sessions.size,
     locksFreed: backup.locks.size - state.locks.size,
@@ -61,16 +61,18 @@ export const afterRestore = (backup: LockState, options: RestoreOptions): readon
 // The old cluster cannot exhaust a whole range of tokens in any realistic time.
 const nextRange = (token: number): number => {
   const next = (Math.floor(token / tokensPerRange) + 1) * tokensPerRange
-  if (Number.isSafeInteger(token) && token >= 0 && next < tokensEnd) return next
+  if (Number.isSafeInteger(token) && token >= 0 && next < tokenLimit) return next
   throw new RangeError(`there are no tokens left above ${token}: tokens must be below 2^53, and a restore skips 2^40`)
 }
 
 const tokensPerRange = 2 ** 40
-const tokensEnd = 2 ** 53
+const tokenLimit = 2 ** 53
 
 const longestTtl = (backup: LockState): number => {
   let longest = Math.max(0, backup.grantsAfter - backup.time)
-  for (const session of backup.sessionOrder.from(0)) if (!outlasts(session)) longest = Math.max(longest, session.ttlMs)
+  for (const session of backup.sessionOrder.from(0)) {
+    if (!survivesRestore(session)) longest = Math.max(longest, session.ttlMs)
+  }
   return longest
 }
 
@@ -78,7 +80,7 @@ const longestTtl = (backup: LockState): number => {
  * After a snapshot is loaded, rebuilds the set of locks whose waiters are blocked only by the post-restore delay
  * (`grantsAfter`). `locks` lists all locks in creation order.
  */
-export const holdBack = (state: LockState, locks: ReadonlyArray<Lock>): void => {
+export const collectDelayedLocks = (state: LockState, locks: ReadonlyArray<Lock>): void => {
   if (state.grantsAfter === 0) return
   for (const lock of locks) if (lock.admitsNext) state.heldBack.add(lock)
 }
@@ -87,12 +89,12 @@ export const holdBack = (state: LockState, locks: ReadonlyArray<Lock>): void => 
  * Once the post-restore delay has passed, grants the locks that it blocked, in the order they were first requested.
  * There may be very many, so each log entry grants one batch.
  */
-export const serveHeldBack = (state: LockState): void => {
+export const grantAfterRestoreDelay = (state: LockState): void => {
   if (state.time < state.grantsAfter) return
-  for (let left = servedMax; left > 0 && state.heldBack.first !== undefined; left--) {
+  for (let left = grantsPerEntryMax; left > 0 && state.heldBack.first !== undefined; left--) {
     state.grantWaiters(state.heldBack.first)
   }
 }
 
 /** The number of delayed locks that one log entry grants after a restore. A full batch takes a few milliseconds. */
-const servedMax = 1_000
+const grantsPerEntryMax = 1_000

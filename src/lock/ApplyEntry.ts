@@ -5,7 +5,7 @@
 import { overAt } from "../data/DeadlineHeap.ts"
 import { revoke, type Revoked } from "./AccountRules.ts"
 import { acquire } from "./AcquireRules.ts"
-import { serveHeldBack } from "./AfterRestore.ts"
+import { grantAfterRestoreDelay } from "./AfterRestore.ts"
 import { Claim } from "./Claim.ts"
 import type { Note } from "./EventRecorder.ts"
 import { free } from "./ForceReleaseRules.ts"
@@ -26,41 +26,41 @@ export interface TableEntry {
 
 export const applyEntry = (
   state: LockState,
-  { commands, note, revoked = nobody, time }: TableEntry
+  { commands, note, revoked = noRevocations, time }: TableEntry
 ): ReadonlyArray<Settled> => {
   // Discard the previous entry's events if no caller has taken them.
-  state.chronicle.takeEvents()
-  if (note !== undefined) state.chronicle.heed(note)
+  state.recorder.takeEvents()
+  if (note !== undefined) state.recorder.applyNote(note)
   state.time = Math.max(state.time, time)
   const revisionBefore = state.lastToken
   state.revisions.beginStep()
-  endWhatIsDue(state)
+  expireDue(state)
   if (revoked.length > 0) {
     for (const account of revoked) revoke(state, account)
     state.wake()
   }
   for (const command of commands) {
-    perform(state, command)
+    applyCommand(state, command)
     state.wake()
   }
   state.revisions.endEntry(revisionBefore)
   return state.takeSettled()
 }
 
-const nobody: ReadonlyArray<Revoked> = []
+const noRevocations: ReadonlyArray<Revoked> = []
 
 // A period of n milliseconds has elapsed when a timestamp is later by more than n: see `overAt`.
 //
 // Everything due expires before any lock is granted again. A session or waiter that expires at this timestamp therefore
 // never gets a lock, and deadlines delayed by an election do not start a chain of grants in the past.
-const endWhatIsDue = (state: LockState): void => {
+const expireDue = (state: LockState): void => {
   for (let due = state.deadlines.first; due !== undefined && due.deadline < state.time; due = state.deadlines.first) {
     if (due instanceof Claim) endClaim(state, due)
     // The end of a minimum hold was requested by the client, so it does not count as a loss.
     else state.endSession(due, due.isLeft ? "closed" : "expired")
   }
   state.wake()
-  if (state.heldBack.first !== undefined) serveHeldBack(state)
+  if (state.heldBack.first !== undefined) grantAfterRestoreDelay(state)
 }
 
 /** Returns the next time at which the lock state changes without a command, such as a session expiry. */
@@ -81,7 +81,7 @@ const endClaim = (state: LockState, claim: Claim): void => {
   }
 }
 
-const perform = (state: LockState, command: LockCommand): void => {
+const applyCommand = (state: LockState, command: LockCommand): void => {
   state.uses(formatFor(command))
   state.revisions.beginStep()
   switch (command._tag) {

@@ -17,7 +17,7 @@ import type { Session } from "./Session.ts"
 export type Phase = "waiting" | "held" | "delayed"
 
 /** The fields of an acquire command that are stored with its grant or waiter. */
-export interface Asked {
+export interface ClaimRequest {
   readonly request: RequestId
   readonly owner: Owner
   readonly wish: Wish
@@ -39,7 +39,7 @@ export interface Notice {
 export const noticeOf = ({ by, reason }: Notice): Notice => reason === undefined ? { by } : { by, reason }
 
 /** Rarely used fields of a `Claim`, kept in a separate object to save memory. */
-class Rarities {
+class RareFields {
   notice: Notice | undefined = undefined
   key: ClaimKey | undefined = undefined
   olderTold: Array<RequestId> | undefined = undefined
@@ -47,7 +47,7 @@ class Rarities {
 }
 
 /** The default values of the rarely used fields. Most claims share this object, so it must never be mutated. */
-const noRarities: Readonly<Rarities> = new Rarities()
+const defaultRareFields: Readonly<RareFields> = new RareFields()
 
 export class Claim implements Due, Created<Session | Lock | Claim> {
   readonly lock: Lock
@@ -70,7 +70,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   /** The request ID and sequence number of the latest acquire attempt for this claim. */
   attempt: RequestId
   seq: number | undefined
-  #rarities: Readonly<Rarities> = noRarities
+  #rare: Readonly<RareFields> = defaultRareFields
 
   // Infinity is stored as undefined: it is not a V8 small integer, so it would cost extra memory in every claim.
   #deadline: number | undefined = undefined
@@ -84,15 +84,15 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   older: Session | Lock | Claim | undefined = undefined
   newer: Session | Lock | Claim | undefined = undefined
 
-  constructor(lock: Lock, session: Session, asked: Asked, order: number, time: number) {
+  constructor(lock: Lock, session: Session, acquire: ClaimRequest, order: number, time: number) {
     this.lock = lock
     this.session = session
-    this.owner = asked.owner
-    this.wish = asked.wish
+    this.owner = acquire.owner
+    this.wish = acquire.wish
     this.order = order
     this.since = time
-    this.attempt = asked.request
-    this.seq = asked.seq
+    this.attempt = acquire.request
+    this.seq = acquire.seq
   }
 
   get mode(): LockMode {
@@ -118,43 +118,43 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
 
   /** The revocation notice, if the grant is being force-released. The grant then ends at its deadline. */
   get notice(): Notice | undefined {
-    return this.#rarities.notice
+    return this.#rare.notice
   }
 
   set notice(notice: Notice | undefined) {
-    if (notice !== this.notice) this.#own().notice = notice
+    if (notice !== this.notice) this.#mutableRare().notice = notice
   }
 
   /** The data needed to present this claim as an etcd key. */
   get key(): ClaimKey | undefined {
-    return this.#rarities.key
+    return this.#rare.key
   }
 
   set key(key: ClaimKey | undefined) {
-    if (key !== this.key) this.#own().key = key
+    if (key !== this.key) this.#mutableRare().key = key
   }
 
   /** The request IDs of earlier acquire attempts that also received this grant. Almost always absent. */
   get olderTold(): Array<RequestId> | undefined {
-    return this.#rarities.olderTold
+    return this.#rare.olderTold
   }
 
   set olderTold(olderTold: Array<RequestId> | undefined) {
-    if (olderTold !== this.olderTold) this.#own().olderTold = olderTold
+    if (olderTold !== this.olderTold) this.#mutableRare().olderTold = olderTold
   }
 
   /** The sequence numbers of the earlier acquire attempts for this claim. */
   get olderSeqs(): Array<number> | undefined {
-    return this.#rarities.olderSeqs
+    return this.#rare.olderSeqs
   }
 
   set olderSeqs(olderSeqs: Array<number> | undefined) {
-    if (olderSeqs !== this.olderSeqs) this.#own().olderSeqs = olderSeqs
+    if (olderSeqs !== this.olderSeqs) this.#mutableRare().olderSeqs = olderSeqs
   }
 
-  #own(): Rarities {
-    if (this.#rarities === noRarities) this.#rarities = new Rarities()
-    return this.#rarities
+  #mutableRare(): RareFields {
+    if (this.#rare === defaultRareFields) this.#rare = new RareFields()
+    return this.#rare
   }
 
   /** Whether the latest attempt created the session, in which case the client does not know the session ID yet. */
@@ -169,15 +169,15 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   }
 
   /** Records that another acquire attempt has received this grant. */
-  tell(attempt: RequestId): void {
-    const told = (this.olderTold ?? []).filter((older) => older !== attempt)
-    told.push(this.attempt)
-    this.olderTold = told.length > toldMax ? [unnamed] : told
+  addAttempt(attempt: RequestId): void {
+    const attempts = (this.olderTold ?? []).filter((older) => older !== attempt)
+    attempts.push(this.attempt)
+    this.olderTold = attempts.length > olderAttemptsMax ? [droppedAttempts] : attempts
     this.attempt = attempt
   }
 
   /** Withdraws an acquire attempt, and returns true if no other attempt remains. A waiter has only one attempt. */
-  untell(attempt: RequestId): boolean {
+  removeAttempt(attempt: RequestId): boolean {
     if (this.attempt !== attempt) {
       this.olderTold = this.olderTold?.filter((older) => older !== attempt)
       return false
@@ -194,10 +194,10 @@ const noSeqs: ReadonlyArray<number> = []
 /**
  * The maximum number of earlier attempts recorded per grant. Bounds the memory used by a client that retries endlessly.
  */
-const toldMax = 8
+const olderAttemptsMax = 8
 
 /**
  * A placeholder request ID for attempts whose IDs were dropped. No real attempt has this ID, so the placeholder can
  * never be withdrawn.
  */
-const unnamed = "" as RequestId
+const droppedAttempts = "" as RequestId

@@ -2,14 +2,14 @@
  * Rewrites a command into the form that the leader appends to the log. Everything that depends on client and node
  * versions is decided here, so that a logged command has the same effect on every node.
  */
-import { asMeant, wishOf } from "./AcquireParams.ts"
+import { dropZeroGracePeriod, wishOf } from "./AcquireParams.ts"
 import type { Claim } from "./Claim.ts"
-import { grantsOf, mayTake } from "./ForceReleaseRules.ts"
+import { grantsOf, mayForceRelease } from "./ForceReleaseRules.ts"
 import { type FencingToken, type LockName, ownToken, type SessionHash } from "./Identifiers.ts"
 import type { Acquire, Free, LockCommand, Release, RenewSession } from "./LockCommand.ts"
 import { claim } from "./LockReader.ts"
 import type { LockState } from "./LockState.ts"
-import { isDisowned } from "./LossNotifications.ts"
+import { mustExpireToNotify } from "./LossNotifications.ts"
 import { accountOf } from "./MemoryQuota.ts"
 
 /**
@@ -21,7 +21,7 @@ export const addressed = (state: LockState, command: LockCommand, isClosed: bool
     case "RenewSession":
       return renewalOf(state, command)
     case "Acquire":
-      return acquireOf(state, isClosed ? keepingOwn(state, command) : command)
+      return acquireOf(state, isClosed ? restrictHolding(state, command) : command)
     case "Free":
       return freeOf(state, command)
     case "Release":
@@ -37,7 +37,7 @@ export const addressed = (state: LockState, command: LockCommand, isClosed: bool
  */
 const renewalOf = (state: LockState, command: RenewSession): RenewSession => {
   const session = state.sessions.get(command.session)
-  return session !== undefined && isDisowned(session) ? { ...command, session: "" as SessionHash } : command
+  return session !== undefined && mustExpireToNotify(session) ? { ...command, session: "" as SessionHash } : command
 }
 
 /**
@@ -48,8 +48,8 @@ const acquireOf = (state: LockState, command: Acquire): Acquire => {
   const { takeBackMs } = command.wish
   if (takeBackMs === undefined) return command
   return takeBackMs === 0
-    ? { ...command, wish: wishOf(asMeant(command.wish)) }
-    : { ...command, ...toldOf(holdersOf(state, command)) }
+    ? { ...command, wish: wishOf(dropZeroGracePeriod(command.wish)) }
+    : { ...command, ...noticeFields(holdersOf(state, command)) }
 }
 
 /**
@@ -57,7 +57,7 @@ const acquireOf = (state: LockState, command: Acquire): Acquire => {
  * holders appear deadlocked, and acquires that wait for those holders would fail. All unauthenticated callers count as
  * one account.
  */
-const keepingOwn = (state: LockState, command: Acquire): Acquire => {
+const restrictHolding = (state: LockState, command: Acquire): Acquire => {
   const { holding } = command.wish
   if (holding === undefined) return command
   const account = accountOf(state, command)
@@ -76,15 +76,16 @@ const keepingOwn = (state: LockState, command: Acquire): Acquire => {
  */
 const freeOf = (state: LockState, command: Free): Free => {
   const holders = holdersOf(state, command)
-  const told = toldOf(holders)
-  const meant = command.token === undefined ? holders : holders.filter(({ token }) => token === command.token)
-  const [holder, another] = meant
-  if (holder === undefined || another !== undefined) return { ...command, ...told }
-  const addressed = { ...command, ...told, token: holder.token! }
+  const fields = noticeFields(holders)
+  const matching = command.token === undefined ? holders : holders.filter(({ token }) => token === command.token)
+  const [holder, another] = matching
+  if (holder === undefined || another !== undefined) return { ...command, ...fields }
+  const addressed = { ...command, ...fields, token: holder.token! }
   // If the holder's client can learn of the loss only through session expiry, the session's other locks end too. A
   // caller that may not end those must be rejected even for an immediate force-release. Nodes of earlier releases
   // reject it only if `withinMs` is positive.
-  const isRefused = command.withinMs === 0 && command.dryRun !== true && !mayTake(holder, { ...addressed, withinMs: 1 })
+  const isRefused = command.withinMs === 0 && command.dryRun !== true &&
+    !mayForceRelease(holder, { ...addressed, withinMs: 1 })
   return isRefused ? { ...addressed, withinMs: 1 } : addressed
 }
 
@@ -98,15 +99,17 @@ const releaseOf = (state: LockState, command: Release): Release => {
 }
 
 const holdersOf = (state: LockState, { lock }: Acquire | Free): ReadonlyArray<Claim> => {
-  const present = state.locks.get(lock)
-  return present === undefined ? [] : grantsOf(present)
+  const existing = state.locks.get(lock)
+  return existing === undefined ? [] : grantsOf(existing)
 }
 
 /**
  * Returns the command fields that control revocation notices. `hearing` lists the holders that support notices, as far
  * as the leader knows. `tells` makes each notice repeat until the client acknowledges it.
  */
-const toldOf = (holders: ReadonlyArray<Claim>): { readonly hearing: Array<FencingToken>; readonly tells: true } => ({
+const noticeFields = (
+  holders: ReadonlyArray<Claim>
+): { readonly hearing: Array<FencingToken>; readonly tells: true } => ({
   hearing: holders.filter(({ session }) => session.hears).map(({ token }) => token!),
   tells: true
 })

@@ -12,39 +12,41 @@ import type { Claim } from "./Claim.ts"
 import type { InCircle } from "./LockReply.ts"
 
 /** Returns the waiting acquires whose callers hold the given grant while they wait. */
-type KeptBy = (holder: Claim) => ReadonlyArray<Claim>
+type WaitsOf = (holder: Claim) => ReadonlyArray<Claim>
 
 /** The wait-for cycle that blocks the waiter, or undefined if the waiter may still be granted the lock. */
-export const circleOf = (waiter: Claim, keptBy: KeptBy): ReadonlyArray<InCircle> | undefined => {
-  const stuck = reachable(waiter, keptBy)
+export const findDeadlock = (waiter: Claim, waitsOf: WaitsOf): ReadonlyArray<InCircle> | undefined => {
+  const stuck = reachable(waiter, waitsOf)
   if (stuck === undefined) return undefined
   for (let before = -1; before !== stuck.size;) {
     before = stuck.size
-    for (const claim of stuck) if (obstacle(claim, keptBy, stuck) === undefined) stuck.delete(claim)
+    for (const claim of stuck) if (findBlocker(claim, waitsOf, stuck) === undefined) stuck.delete(claim)
   }
-  return stuck.has(waiter) ? walk(waiter, keptBy, stuck) : undefined
+  return stuck.has(waiter) ? traceCycle(waiter, waitsOf, stuck) : undefined
 }
 
-const reachable = (waiter: Claim, keptBy: KeptBy): Set<Claim> | undefined => {
+const reachable = (waiter: Claim, waitsOf: WaitsOf): Set<Claim> | undefined => {
   const found = new Set([waiter])
   for (const { lock } of found) {
-    for (const holder of endless(lock.first, lock.firstWaiting)) for (const next of keptBy(holder)) found.add(next)
-    if (found.size > lookedAtMax) return undefined
+    for (const holder of unrevokedGrants(lock.first, lock.firstWaiting)) {
+      for (const next of waitsOf(holder)) found.add(next)
+    }
+    if (found.size > scanMax) return undefined
   }
   return found
 }
 
 /** The maximum number of waiters that one deadlock check examines. If more are reachable, no deadlock is reported. */
-const lookedAtMax = 1_000
+const scanMax = 1_000
 
 /** Yields the grants that are not being force-released, and so last until their holders release them. */
-function* endless(first: Claim | undefined, end: Claim | undefined): Generator<Claim> {
+function* unrevokedGrants(first: Claim | undefined, end: Claim | undefined): Generator<Claim> {
   for (let claim = first; claim !== end && claim !== undefined; claim = claim.next) {
     if (claim.phase === "held" && claim.notice === undefined && claim.session.takenBack === undefined) yield claim
   }
 }
 
-interface Obstacle {
+interface Blocker {
   /** The waiter that cannot be granted: the one being checked, or a waiter ahead of it in the queue. */
   readonly blocked: Claim
   readonly holder: Claim
@@ -54,9 +56,11 @@ interface Obstacle {
  * Finds the holder that permanently blocks a waiter, assuming that the waiters in `stuck` can never proceed and all
  * others can.
  */
-const obstacle = (waiter: Claim, keptBy: KeptBy, stuck: ReadonlySet<Claim>): Obstacle | undefined => {
+const findBlocker = (waiter: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>): Blocker | undefined => {
   const { lock } = waiter
-  const holders = [...endless(lock.first, lock.firstWaiting)].filter((holder) => isStuck(holder, keptBy, stuck))
+  const holders = [...unrevokedGrants(lock.first, lock.firstWaiting)].filter((holder) =>
+    isStuck(holder, waitsOf, stuck)
+  )
   const [holder] = holders
   if (holder === undefined) return undefined
   const kept = holders.reduce((sum, { take }) => sum + take, 0)
@@ -68,19 +72,19 @@ const obstacle = (waiter: Claim, keptBy: KeptBy, stuck: ReadonlySet<Claim>): Obs
   return undefined
 }
 
-const isStuck = (holder: Claim, keptBy: KeptBy, stuck: ReadonlySet<Claim>): boolean =>
-  keptBy(holder).some((claim) => stuck.has(claim))
+const isStuck = (holder: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>): boolean =>
+  waitsOf(holder).some((claim) => stuck.has(claim))
 
-const walk = (waiter: Claim, keptBy: KeptBy, stuck: ReadonlySet<Claim>): ReadonlyArray<InCircle> => {
+const traceCycle = (waiter: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>): ReadonlyArray<InCircle> => {
   const steps: Array<InCircle> = []
-  const begins = new Map<Claim, number>()
+  const stepIndexes = new Map<Claim, number>()
   for (let at = waiter;;) {
-    const begun = begins.get(at)
-    if (begun !== undefined) return steps.slice(begun)
-    begins.set(at, steps.length)
-    const { blocked, holder } = obstacle(at, keptBy, stuck)!
+    const cycleStart = stepIndexes.get(at)
+    if (cycleStart !== undefined) return steps.slice(cycleStart)
+    stepIndexes.set(at, steps.length)
+    const { blocked, holder } = findBlocker(at, waitsOf, stuck)!
     if (blocked !== at) steps.push({ name: at.lock.name, label: blocked.session.label, token: null })
     steps.push({ name: at.lock.name, label: holder.session.label, token: holder.token! })
-    at = keptBy(holder).find((claim) => stuck.has(claim))!
+    at = waitsOf(holder).find((claim) => stuck.has(claim))!
   }
 }

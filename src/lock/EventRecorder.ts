@@ -8,7 +8,7 @@ import type { Claim, Notice } from "./Claim.ts"
 import { type EndReason, losses } from "./EndReason.ts"
 import type { LockEvent } from "./LockEvent.ts"
 import { LockHistory } from "./LockHistory.ts"
-import { provenBy } from "./ReplyFields.ts"
+import { accountField } from "./ReplyFields.ts"
 
 /** Metadata that the leader adds to a log entry for events and history. It never affects who holds a lock. */
 export interface Note {
@@ -18,13 +18,13 @@ export interface Note {
   readonly historyMax: number
 }
 
-export class Chronicle {
+export class EventRecorder {
   /** The leader's wall-clock time from the latest log entry that had one. Initially 0. */
   wallMillis = 0
   history = new LockHistory()
   #events: Array<LockEvent> = []
 
-  heed({ historyMax, wallMillis }: Note): void {
+  applyNote({ historyMax, wallMillis }: Note): void {
     this.wallMillis = wallMillis
     this.history.keep(historyMax)
   }
@@ -39,36 +39,36 @@ export class Chronicle {
   /** Records a grant to a waiter that started waiting at `since`. */
   granted(claim: Claim, since: number): void {
     claim.grantedWall = this.wallMillis
-    this.#tell("granted", claim, null, claim.since - since)
+    this.#emit("granted", claim, null, claim.since - since)
   }
 
   /** Records that an acquire has started waiting in the lock's queue. */
   queued(claim: Claim): void {
-    this.#tell("queued", claim, null, 0)
+    this.#emit("queued", claim, null, 0)
   }
 
   /** Records a revocation notice. The grant ends within `endsInMs`. */
   noticed(claim: Claim, notice: Notice, endsInMs: number): void {
-    this.#tell("notice", claim, null, endsInMs, { notice })
+    this.#emit("notice", claim, null, endsInMs, { notice })
   }
 
   /** Records that a holder changed the lock's value. */
   changed(claim: Claim): void {
-    this.#tell("changed", claim, null, 0)
+    this.#emit("changed", claim, null, 0)
   }
 
   /** Records the end of a grant or a wait. The end of a wait produces an event only if its start did. */
   ended(claim: Claim, reason: EndReason, time: number): void {
     const millis = time - claim.since
     if (claim.phase !== "held") {
-      if (isTold(claim)) this.#tell("left", claim, reason, millis)
+      if (hasQueuedEvent(claim)) this.#emit("left", claim, reason, millis)
       return
     }
-    this.#tell(lost.has(reason) ? "expired" : "released", claim, reason, millis)
-    if (this.history.max > 0) this.#remember(claim, reason, millis)
+    this.#emit(lost.has(reason) ? "expired" : "released", claim, reason, millis)
+    if (this.history.max > 0) this.#addToHistory(claim, reason, millis)
   }
 
-  #tell(
+  #emit(
     kind: LockEvent["kind"],
     claim: Claim,
     reason: EndReason | null,
@@ -82,16 +82,16 @@ export class Chronicle {
     const { label } = session
     const event = { kind, lock: lock.name, label, owner, mode, token, reason, millis, queueLength, wallMillis }
     // Copying the object costs more than everything else here, so the common case avoids it.
-    const isWhole = session.account === undefined && more === undefined
-    this.#events.push(isWhole ? event : { ...event, ...provenBy(session), ...more })
+    const isComplete = session.account === undefined && more === undefined
+    this.#events.push(isComplete ? event : { ...event, ...accountField(session), ...more })
   }
 
-  #remember(claim: Claim, reason: EndReason, heldMs: number): void {
+  #addToHistory(claim: Claim, reason: EndReason, heldMs: number): void {
     const { grantedWall, lock, mode, owner, session } = claim
     const token = claim.token!
     const endedWall = this.wallMillis
     const hold = { token, label: session.label, owner, mode, grantedWall, endedWall, heldMs, reason }
-    this.history.add(lock.name, session.account === undefined ? hold : { ...hold, ...provenBy(session) })
+    this.history.add(lock.name, session.account === undefined ? hold : { ...hold, ...accountField(session) })
   }
 }
 
@@ -101,4 +101,4 @@ const lost: ReadonlySet<EndReason> = new Set(losses)
  * Whether a `queued` event has been emitted for this claim. Every new claim passes through the queue, but only one that
  * actually waits gets a deadline and an event.
  */
-export const isTold = (claim: Claim): boolean => claim.phase === "waiting" && claim.deadline !== Infinity
+export const hasQueuedEvent = (claim: Claim): boolean => claim.phase === "waiting" && claim.deadline !== Infinity

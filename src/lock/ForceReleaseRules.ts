@@ -13,7 +13,7 @@ import { type Claim, type Notice, noticeOf } from "./Claim.ts"
 import type { FencingToken, LockName } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import type { Acquire, Free } from "./LockCommand.ts"
-import type { Notice as Told } from "./LockReply.ts"
+import type { Notice as ReplyNotice } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import type { Session } from "./Session.ts"
 
@@ -26,9 +26,9 @@ export const free = (state: LockState, command: Free): void => {
   if (token === undefined && holders.length > 1) {
     return state.reply(request, { _tag: "TokenNeeded", holders: holders.length })
   }
-  const taking = takingOf(holder, command)
-  if (command.dryRun !== true && !mayTake(holder, taking)) return state.reply(request, { _tag: "EndsOthers" })
-  const outcome = command.dryRun === true ? foresee(state, holder, taking) : takeBack(state, holder, taking)
+  const taking = adjustForHolder(holder, command)
+  if (command.dryRun !== true && !mayForceRelease(holder, taking)) return state.reply(request, { _tag: "EndsOthers" })
+  const outcome = command.dryRun === true ? preview(state, holder, taking) : forceRelease(state, holder, taking)
   state.reply(request, { _tag: "Freed", ...outcome })
 }
 
@@ -36,11 +36,11 @@ export const free = (state: LockState, command: Free): void => {
  * Adjusts a force-release for a holder whose client has left (minimum hold). Such a client needs no grace period or
  * notice, so the session's other locks are unaffected.
  */
-const takingOf = (holder: Claim, taking: Taking): Taking =>
+const adjustForHolder = (holder: Claim, taking: ForceRelease): ForceRelease =>
   holder.session.isLeft ? { ...taking, withinMs: 0, tells: false } : taking
 
 /** Performs a dry run of a force-release: returns when the grant would end, and which other locks would end with it. */
-const foresee = (state: LockState, holder: Claim, taking: Taking) => {
+const preview = (state: LockState, holder: Claim, taking: ForceRelease) => {
   const { withinMs } = taking
   const { deadline, lock, session } = holder
   const isAlone = endsAlone(holder, taking)
@@ -53,14 +53,14 @@ const foresee = (state: LockState, holder: Claim, taking: Taking) => {
   return { endsInMs: Math.max(session.deadline, last) - state.time, alsoEnds }
 }
 
-const endsAlone = (holder: Claim, taking: Taking): boolean =>
-  taking.wholeSession !== true && (endsUntold(taking) || hears(holder, taking))
+const endsAlone = (holder: Claim, taking: ForceRelease): boolean =>
+  taking.wholeSession !== true && (endsWithoutNotice(taking) || hears(holder, taking))
 
 /** Whether a force-release ends the grant immediately and without a notice, as in log entries of earlier releases. */
-const endsUntold = ({ tells, withinMs }: Taking): boolean => withinMs === 0 && tells !== true
+const endsWithoutNotice = ({ tells, withinMs }: ForceRelease): boolean => withinMs === 0 && tells !== true
 
 /** Whether the caller may also force-release the other locks that would end with this grant. */
-export const mayTake = (holder: Claim, taking: Taking): boolean => {
+export const mayForceRelease = (holder: Claim, taking: ForceRelease): boolean => {
   const { mayEnd, wholeSession, withinMs } = taking
   // The leader has already checked an immediate force-release: see `addressed`.
   const isDecided = withinMs === 0 && wholeSession !== true
@@ -71,7 +71,8 @@ export const mayTake = (holder: Claim, taking: Taking): boolean => {
   )
 }
 
-const hears = ({ session, token }: Claim, { hearing }: Taking): boolean => hearing?.includes(token!) ?? session.hears
+const hears = ({ session, token }: Claim, { hearing }: ForceRelease): boolean =>
+  hearing?.includes(token!) ?? session.hears
 
 export const grantsOf = (lock: Lock): Array<Claim> => {
   const held: Array<Claim> = []
@@ -85,7 +86,7 @@ export const grantsOf = (lock: Lock): Array<Claim> => {
  * Force-releases the grants that block a waiter. A non-blocking acquire with a grace period releases nothing. Returns
  * false, without effect, if another lock would also end and the caller may not force-release that lock.
  */
-export const takeBackFor = (
+export const forceReleaseBlockers = (
   state: LockState,
   claim: Claim,
   { hearing, mayEnd, tells, waitMs, wish }: Acquire
@@ -94,8 +95,10 @@ export const takeBackFor = (
   if (withinMs === undefined || (waitMs === 0 && withinMs > 0)) return true
   const taking = { withinMs, by: claim.session.account ?? claim.session.label, hearing, mayEnd, tells }
   const blocking = blockersOf(claim)
-  if (!blocking.every((holder) => mayTake(holder, takingOf(holder, taking)))) return false
-  for (const holder of blocking) if (holder.phase === "held") takeBack(state, holder, takingOf(holder, taking))
+  if (!blocking.every((holder) => mayForceRelease(holder, adjustForHolder(holder, taking)))) return false
+  for (const holder of blocking) {
+    if (holder.phase === "held") forceRelease(state, holder, adjustForHolder(holder, taking))
+  }
   state.wake()
   return true
 }
@@ -112,7 +115,7 @@ const blockersOf = ({ lock, mode, take }: Claim): ReadonlyArray<Claim> => {
   return blocking
 }
 
-interface Taking extends Notice {
+interface ForceRelease extends Notice {
   readonly withinMs: number
   readonly wholeSession?: boolean
   /**
@@ -124,41 +127,41 @@ interface Taking extends Notice {
   readonly mayEnd?: ReadonlyArray<string> | undefined
 }
 
-const takeBack = (state: LockState, holder: Claim, taking: Taking) => {
+const forceRelease = (state: LockState, holder: Claim, taking: ForceRelease) => {
   const { wholeSession = false, withinMs } = taking
-  if (withinMs === 0 && !wholeSession) return takeAtOnce(state, holder, taking)
+  if (withinMs === 0 && !wholeSession) return revokeImmediately(state, holder, taking)
   return !wholeSession && hears(holder, taking) ? takeGrant(state, holder, taking) : takeSession(state, holder, taking)
 }
 
-const takeAtOnce = (state: LockState, holder: Claim, taking: Taking) => {
+const revokeImmediately = (state: LockState, holder: Claim, taking: ForceRelease) => {
   const { lock, session } = holder
   const alsoEnds = endsAlone(holder, taking) ? [] : otherLocksOf(session, lock.name)
-  state.changing(holder).notice = toldBy(taking)
+  state.changing(holder).notice = noticeFor(taking)
   state.expire(holder, "freed")
   if (taking.tells === true) state.toTell.add(session.hash)
   return { endsInMs: 0, alsoEnds }
 }
 
-const toldBy = (taking: Taking): Notice =>
+const noticeFor = (taking: ForceRelease): Notice =>
   taking.tells === true ? { ...noticeOf(taking), tells: true } : noticeOf(taking)
 
 /**
  * Sends a revocation notice for one grant and schedules its end. A later notice can shorten the remaining time, but
  * never extend it.
  */
-const takeGrant = (state: LockState, holder: Claim, taking: Taking) => {
+const takeGrant = (state: LockState, holder: Claim, taking: ForceRelease) => {
   const ends = Math.max(state.time + taking.withinMs, leaseEndOf(holder.session))
   if (ends < holder.deadline) {
-    state.changing(holder).notice = toldBy(taking)
+    state.changing(holder).notice = noticeFor(taking)
     state.noticed.add(holder)
     state.deadlines.schedule(holder, ends)
-    state.chronicle.noticed(holder, noticeOf(taking), ends - state.time)
+    state.recorder.noticed(holder, noticeOf(taking), ends - state.time)
   }
   state.toTell.add(holder.session.hash)
   return { endsInMs: holder.deadline - state.time, alsoEnds: [] }
 }
 
-const takeSession = (state: LockState, { lock, session }: Claim, taking: Taking) => {
+const takeSession = (state: LockState, { lock, session }: Claim, taking: ForceRelease) => {
   const alsoEnds = otherLocksOf(session, lock.name)
   if (taking.withinMs === 0) {
     state.changing(session).takenBack = { ...noticeOf(taking), until: -Infinity }
@@ -166,11 +169,11 @@ const takeSession = (state: LockState, { lock, session }: Claim, taking: Taking)
     return { endsInMs: 0, alsoEnds }
   }
   const until = state.time + (session.isEndless ? 0 : taking.withinMs)
-  if (session.isEndless) giveEnd(state, session, taking.withinMs)
+  if (session.isEndless) setFinalTtl(state, session, taking.withinMs)
   if (until < (session.takenBack?.until ?? Infinity)) {
     state.changing(session).takenBack = { ...noticeOf(taking), until }
     for (const claim of grantsIn(session)) {
-      state.chronicle.noticed(claim, noticeOf(taking), Math.min(claim.deadline, lastEndOf(session)) - state.time)
+      state.recorder.noticed(claim, noticeOf(taking), Math.min(claim.deadline, lastEndOf(session)) - state.time)
     }
   }
   state.toTell.add(session.hash)
@@ -178,7 +181,7 @@ const takeSession = (state: LockState, { lock, session }: Claim, taking: Taking)
 }
 
 /** Gives a session without expiry a TTL, as if it had just been renewed for the last time. */
-const giveEnd = (state: LockState, session: Session, ttlMs: number): void => {
+const setFinalTtl = (state: LockState, session: Session, ttlMs: number): void => {
   state.changing(session).ttlMs = ttlMs
   state.restartTtl(session)
 }
@@ -202,37 +205,37 @@ const listedMax = 1_000
  * Returns the revocation notices for a session's renewal reply; most sessions have none. In a revoked session, an
  * individual grant may end before the session does. Grants that are already lost come last, with an `endsInMs` of 0.
  */
-export const noticesTo = (
+export const noticesForSession = (
   state: LockState,
   session: Session
-): { readonly notices?: ReadonlyArray<Told> } | undefined => {
+): { readonly notices?: ReadonlyArray<ReplyNotice> } | undefined => {
   const { lost, takenBack } = session
-  const over = lost.map((one) => ({ ...one, endsInMs: 0 }) as Told)
+  const over = lost.map((one) => ({ ...one, endsInMs: 0 }) as ReplyNotice)
   if (takenBack !== undefined) {
     const endsInMs = ({ deadline }: Claim) => Math.max(0, Math.min(deadline, takenBack.until) - state.time)
-    return { notices: [...grantsIn(session).map((claim) => toldOf(claim, takenBack, endsInMs(claim))), ...over] }
+    return { notices: [...grantsIn(session).map((claim) => toReplyNotice(claim, takenBack, endsInMs(claim))), ...over] }
   }
   const noticed = state.noticed.of(session) ?? []
   if (noticed.length + over.length === 0) return undefined
-  const ending = noticed.map((claim) => toldOf(claim, claim.notice!, Math.max(0, claim.deadline - state.time)))
+  const ending = noticed.map((claim) => toReplyNotice(claim, claim.notice!, Math.max(0, claim.deadline - state.time)))
   return { notices: [...ending, ...over] }
 }
 
 /** Returns a lock's grants that are being force-released, each with the latest time at which it will end. */
-export const noticesOn = (lock: Lock, now: number): ReadonlyArray<Told> =>
+export const noticesForLock = (lock: Lock, now: number): ReadonlyArray<ReplyNotice> =>
   grantsOf(lock).flatMap((claim) => {
     const notice = claim.notice ?? claim.session.takenBack
     const ends = Math.min(claim.deadline, lastEndOf(claim.session))
     // A revoked account's grant without expiry remains until it is force-released.
-    return notice === undefined || ends === Infinity ? [] : [toldOf(claim, notice, Math.max(0, ends - now))]
+    return notice === undefined || ends === Infinity ? [] : [toReplyNotice(claim, notice, Math.max(0, ends - now))]
   })
 
-const toldOf = ({ lock: { name }, token }: Claim, notice: Notice, endsInMs: number): Told => ({
+const toReplyNotice = ({ lock: { name }, token }: Claim, notice: Notice, endsInMs: number): ReplyNotice => ({
   lock: name,
   token: token!,
   endsInMs,
   ...noticeOf(notice)
-} as Told)
+} as ReplyNotice)
 
 const grantsIn = ({ firstClaim }: Session, max = listedMax): ReadonlyArray<Claim> => {
   const held: Array<Claim> = []

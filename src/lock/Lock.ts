@@ -15,10 +15,10 @@ import type { Session } from "./Session.ts"
  * The longest list of holders and waiters that is scanned instead of indexed. Most locks have a single holder, for
  * which a `Map` would cost more.
  */
-const walkedMax = 8
+const scannedMax = 8
 
 /** Rarely used fields of a `Lock`, kept in a separate object to save memory. */
-class Rarities {
+class RareFields {
   delayed = 0
   delayEnds = 0
   isResized = false
@@ -28,7 +28,7 @@ class Rarities {
 }
 
 /** The default values of the rarely used fields. Most locks share this object, so it must never be mutated. */
-const noRarities: Readonly<Rarities> = new Rarities()
+const defaultRareFields: Readonly<RareFields> = new RareFields()
 
 export class Lock implements Created<Session | Lock | Claim> {
   readonly name: LockName
@@ -44,7 +44,7 @@ export class Lock implements Created<Session | Lock | Claim> {
   lastToken: FencingToken | undefined = undefined
   older: Session | Lock | Claim | undefined = undefined
   newer: Session | Lock | Claim | undefined = undefined
-  #rarities: Readonly<Rarities> = noRarities
+  #rare: Readonly<RareFields> = defaultRareFields
 
   constructor(name: LockName, permits: number, order: number) {
     this.name = name
@@ -53,12 +53,12 @@ export class Lock implements Created<Session | Lock | Claim> {
   }
 
   get delayed(): number {
-    return this.#rarities.delayed
+    return this.#rare.delayed
   }
 
   /** When the last active lock-delay ends. A lock-delay is never shortened. */
   get delayEnds(): number {
-    return this.#rarities.delayEnds
+    return this.#rare.delayEnds
   }
 
   /**
@@ -66,12 +66,12 @@ export class Lock implements Created<Session | Lock | Claim> {
    * uses the current limit, until the lock becomes idle.
    */
   get isResized(): boolean {
-    return this.#rarities.isResized
+    return this.#rare.isResized
   }
 
   resize(permits: number): void {
     this.permits = permits
-    this.#own().isResized = true
+    this.#mutableRare().isResized = true
   }
 
   get isIdle(): boolean {
@@ -85,7 +85,7 @@ export class Lock implements Created<Session | Lock | Claim> {
 
   /** The number of permits taken, including lock-delays. */
   get permitsTaken(): number {
-    return this.taken + this.#rarities.more
+    return this.taken + this.#rare.more
   }
 
   /** Whether a request with this mode and permit count is compatible with the current holders. */
@@ -101,7 +101,7 @@ export class Lock implements Created<Session | Lock | Claim> {
 
   /** Returns the grant or waiter of the given session and owner. */
   find(session: Session, owner: Owner): Claim | undefined {
-    const { index } = this.#rarities
+    const { index } = this.#rare
     if (index !== undefined) return index.get(ownerKey(session, owner))
     for (let claim = this.first; claim !== undefined; claim = claim.next) {
       if (claim.session === session && claim.owner === owner && claim.phase !== "delayed") return claim
@@ -111,7 +111,7 @@ export class Lock implements Created<Session | Lock | Claim> {
 
   /** The current holder with this token. */
   findHolder(token: FencingToken): Claim | undefined {
-    const { index } = this.#rarities
+    const { index } = this.#rare
     if (index !== undefined) return index.get(token)
     for (let claim = this.first; claim !== this.firstWaiting; claim = claim!.next) {
       if (claim!.token === token && claim!.phase === "held") return claim
@@ -129,9 +129,9 @@ export class Lock implements Created<Session | Lock | Claim> {
       this.firstWaiting ??= claim
       this.waiting++
     } else this.#take(claim, 1)
-    const { index } = this.#rarities
+    const { index } = this.#rare
     if (index !== undefined) enter(index, claim)
-    else if (this.taken + this.waiting > walkedMax) this.#own().index = indexOf(this.first!)
+    else if (this.taken + this.waiting > scannedMax) this.#mutableRare().index = indexOf(this.first!)
   }
 
   /** Turns the first waiter into a holder. */
@@ -143,7 +143,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     this.waiting--
     this.#take(claim, 1)
     this.lastToken = token
-    this.#rarities.index?.set(token, claim)
+    this.#rare.index?.set(token, claim)
     return claim
   }
 
@@ -156,14 +156,14 @@ export class Lock implements Created<Session | Lock | Claim> {
 
   /** Counts a new lock-delay that lasts until `ends`. */
   noteDelay(ends: number): void {
-    const own = this.#own()
+    const own = this.#mutableRare()
     own.delayed++
     own.delayEnds = Math.max(own.delayEnds, ends)
   }
 
   /** Removes a holder, waiter or lock-delay from the lock. */
   remove(claim: Claim): void {
-    if (claim.phase === "delayed") this.#own().delayed--
+    if (claim.phase === "delayed") this.#mutableRare().delayed--
     else this.#unindex(claim)
     if (claim.phase === "waiting") this.waiting--
     else this.#take(claim, -1)
@@ -173,7 +173,7 @@ export class Lock implements Created<Session | Lock | Claim> {
 
   #take({ take }: Claim, by: 1 | -1): void {
     this.taken += by
-    if (take > 1) this.#own().more += by * (take - 1)
+    if (take > 1) this.#mutableRare().more += by * (take - 1)
   }
 
   #unlink(claim: Claim): void {
@@ -186,15 +186,15 @@ export class Lock implements Created<Session | Lock | Claim> {
   }
 
   #unindex(claim: Claim): void {
-    const { index } = this.#rarities
+    const { index } = this.#rare
     if (index === undefined) return
     index.delete(ownerKey(claim.session, claim.owner))
     if (claim.token !== undefined) index.delete(claim.token)
   }
 
-  #own(): Rarities {
-    if (this.#rarities === noRarities) this.#rarities = new Rarities()
-    return this.#rarities
+  #mutableRare(): RareFields {
+    if (this.#rare === defaultRareFields) this.#rare = new RareFields()
+    return this.#rare
   }
 }
 

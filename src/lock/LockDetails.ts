@@ -5,17 +5,17 @@
  * if unknown. Like all reads, these views are copies and do not identify sessions.
  */
 import { Schema } from "effect"
-import { circleOf } from "./Deadlock.ts"
+import { findDeadlock } from "./Deadlock.ts"
 import { endReasons } from "./EndReason.ts"
-import { noticesOn } from "./ForceReleaseRules.ts"
+import { noticesForLock } from "./ForceReleaseRules.ts"
 import { Count, FencingToken, LockMode, type LockName, Ms, msNamed, namedInBytes, Owner } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import * as LockReader from "./LockReader.ts"
 import { account, InCircle, Notice } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { LockView } from "./LockView.ts"
-import { lockDelayLeft, provenBy, withRenewals } from "./ReplyFields.ts"
-import { atMost, lengthsOf, medianOf, schedule, typically } from "./WaitEstimate.ts"
+import { accountField, lockDelayLeft, withRenewals } from "./ReplyFields.ts"
+import { lengthsOf, maximumHold, medianOf, schedule, typicalHold } from "./WaitEstimate.ts"
 import { waitingOn, WaitingStep } from "./WaitForChain.ts"
 
 const Waiter = Schema.Struct({
@@ -71,41 +71,41 @@ const PastHold = Schema.Struct({
   account
 })
 
-export const LockPastAndPresent = Schema.Struct({
+export const LockHolds = Schema.Struct({
   /** The first 100 holders, in grant order. */
   present: Schema.Array(PresentHold),
   /** The lock's past grants, most recently ended first. */
   past: Schema.Array(PastHold)
 })
-export type LockPastAndPresent = typeof LockPastAndPresent.Type
+export type LockHolds = typeof LockHolds.Type
 
 export const explain = (state: LockState, name: LockName, now: number): LockExplained => {
   const view = LockReader.lock(state, name, now)
   const lock = state.locks.get(name)
-  const lengths = lengthsOf(state.chronicle.history.of(name))
+  const lengths = lengthsOf(state.recorder.history.of(name))
   const common = { view, typicalHoldMs: medianOf(lengths), holdsSeen: lengths.length }
   const earliest = lockDelayLeft(state, undefined, now)
   if (lock === undefined) return { ...common, queue: [], waitMs: earliest, atMostMs: earliest }
-  const likely = schedule(lock, typically(lengths, now), now, earliest, queueListedMax)
-  const longest = schedule(lock, atMost(now), now, earliest, queueListedMax)
+  const likely = schedule(lock, typicalHold(lengths, now), now, earliest, queueListedMax)
+  const longest = schedule(lock, maximumHold(now), now, earliest, queueListedMax)
   return {
     ...common,
     view: { ...view, holders: withRenewals(lock, view.holders, now) },
     queue: queueOf(lock, likely.waiters, now),
     waitMs: known(likely.newcomer),
     atMostMs: known(longest.newcomer),
-    ...troubleOf(state, lock, now)
+    ...diagnosticsOf(state, lock, now)
   }
 }
 
-const troubleOf = (
+const diagnosticsOf = (
   state: LockState,
   lock: Lock,
   now: number
 ): Pick<LockExplained, "notices" | "circle" | "waitingOn"> => {
-  const notices = noticesOn(lock, now)
+  const notices = noticesForLock(lock, now)
   // No claim overtakes the queue. So if any waiter is stuck, the last one is stuck too.
-  const circle = lock.firstWaiting && circleOf(lock.last!, (holder) => state.keeping.of(holder))
+  const circle = lock.firstWaiting && findDeadlock(lock.last!, (holder) => state.waitFor.of(holder))
   const steps = waitingOn(state, lock)
   return {
     ...(notices.length === 0 ? undefined : { notices }),
@@ -125,7 +125,7 @@ const queueOf = (lock: Lock, estimates: ReadonlyArray<number>, now: number) => {
       waitedMs: Math.max(0, now - claim.since),
       waitEndsInMs: Math.max(0, claim.deadline - now),
       estimatedWaitMs: known(estimates[queue.length]),
-      ...provenBy(claim.session)
+      ...accountField(claim.session)
     })
   }
   return queue
@@ -133,17 +133,17 @@ const queueOf = (lock: Lock, estimates: ReadonlyArray<number>, now: number) => {
 
 const known = (millis: number | undefined): number | null => millis === undefined || millis === Infinity ? null : millis
 
-export const history = (state: LockState, name: LockName, now: number): LockPastAndPresent => {
+export const history = (state: LockState, name: LockName, now: number): LockHolds => {
   const present: Array<typeof PresentHold.Type> = []
   const lock = state.locks.get(name)
   let claim = lock?.first
   for (; claim !== lock?.firstWaiting && present.length < presentListedMax; claim = claim?.next) {
     if (claim?.phase !== "held") continue
     const { grantedWall, mode, owner, session, since, token } = claim
-    const who = { label: session.label, owner, ...provenBy(session) }
-    present.push({ token: token!, ...who, mode, grantedWall, heldMs: Math.max(0, now - since) })
+    const identity = { label: session.label, owner, ...accountField(session) }
+    present.push({ token: token!, ...identity, mode, grantedWall, heldMs: Math.max(0, now - since) })
   }
-  return { present, past: state.chronicle.history.of(name).toReversed() }
+  return { present, past: state.recorder.history.of(name).toReversed() }
 }
 
 const queueListedMax = 1_000

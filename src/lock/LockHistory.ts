@@ -29,14 +29,14 @@ export interface PastHold {
 const none: ReadonlyArray<PastHold> = []
 
 /** The recorded grants of one lock, oldest first. */
-export class LockPast implements Created<LockPast> {
+export class LockHistoryEntry implements Created<LockHistoryEntry> {
   readonly name: LockName
   readonly order = 0
   holds: ReadonlyArray<PastHold> = none
   /** Whether the `holds` array may be shared, for example with a snapshot. A shared array is copied on write. */
   isShared = true
-  older: LockPast | undefined = undefined
-  newer: LockPast | undefined = undefined
+  older: LockHistoryEntry | undefined = undefined
+  newer: LockHistoryEntry | undefined = undefined
 
   constructor(name: LockName) {
     this.name = name
@@ -44,9 +44,9 @@ export class LockPast implements Created<LockPast> {
 }
 
 export class LockHistory {
-  readonly #byName = new ShardedMap<LockName, LockPast>()
+  readonly #byName = new ShardedMap<LockName, LockHistoryEntry>()
   /** The history of each lock, ordered by the end time of its latest grant. */
-  readonly #pasts = new CreationList<LockPast>()
+  readonly #pasts = new CreationList<LockHistoryEntry>()
   #count = 0
   #max = 0
 
@@ -77,7 +77,7 @@ export class LockHistory {
   }
 
   /** A point-in-time view of the whole history, starting with the lock whose last grant ended longest ago. */
-  contents(): Array<Pick<LockPast, "name" | "holds">> {
+  contents(): Array<Pick<LockHistoryEntry, "name" | "holds">> {
     const contents = []
     for (let past = this.#pasts.first; past !== undefined; past = past.newer) {
       past.isShared = true
@@ -97,8 +97,8 @@ export class LockHistory {
     return true
   }
 
-  #enter(name: LockName): LockPast {
-    const past = new LockPast(name)
+  #enter(name: LockName): LockHistoryEntry {
+    const past = new LockHistoryEntry(name)
     this.#byName.add(name, past)
     this.#pasts.add(past)
     return past
@@ -117,7 +117,7 @@ export class LockHistory {
  * Returns a lock's history as a mutable array, copying it only if it is shared. Copying on every grant would take a
  * seventh of a busy node's time in the lock table.
  */
-const ownHolds = (past: LockPast): Array<PastHold> => {
+const ownHolds = (past: LockHistoryEntry): Array<PastHold> => {
   if (past.isShared) {
     past.holds = [...past.holds]
     past.isShared = false

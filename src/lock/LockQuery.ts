@@ -4,10 +4,10 @@
 import { Schema } from "effect"
 import { Count, FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
 import { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/KeySchema.ts"
-import { LockExplained, LockPastAndPresent } from "./LockDetails.ts"
+import { LockExplained, LockHolds } from "./LockDetails.ts"
 import { SearchAnswer, SearchQuery } from "./LockSearch.ts"
 import type { LockTable } from "./LockTable.ts"
-import { HolderInside, LockKeys, LockView, OwnClaim, SessionInside, SessionView } from "./LockView.ts"
+import { HolderInside, LockKeys, LockView, OwnClaim, SessionDetail, SessionView } from "./LockView.ts"
 
 export const LockQuery = Schema.TaggedUnion({
   Lock: { lock: LockName },
@@ -48,10 +48,10 @@ export const LockAnswer = Schema.TaggedUnion({
   Check: { valid: Schema.Boolean },
   Holders: { holders: Schema.Array(HolderInside) },
   Claim: { claim: Schema.NullOr(OwnClaim) },
-  Session: { found: Schema.NullOr(SessionInside) },
+  Session: { found: Schema.NullOr(SessionDetail) },
   Search: SearchAnswer,
   Explain: { explained: LockExplained },
-  History: { history: LockPastAndPresent },
+  History: { history: LockHolds },
   Keys: LockKeys.fields,
   KeyRead: { outcome: KeyOutcome },
   KeyEvents: KeyEventPage.fields,

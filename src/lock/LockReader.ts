@@ -15,12 +15,12 @@ import type {
   LockView,
   OwnClaim,
   Place,
-  SessionInside,
+  SessionDetail,
   SessionPage,
   SessionPageOptions,
   SessionView
 } from "./LockView.ts"
-import { holdersOf, keptBy, lease, lockDelayLeft, provenBy } from "./ReplyFields.ts"
+import { accountField, holdersOf, lease, lockDelayLeft, minimumHoldField } from "./ReplyFields.ts"
 import type { Session } from "./Session.ts"
 
 export const lock = (state: LockState, name: LockName, now: number): LockView => {
@@ -71,10 +71,10 @@ export const claim = (state: LockState, name: LockName, hash: SessionHash, owner
 }
 
 /** Returns the session with the given hash, or null if it does not exist. */
-export const session = (state: LockState, hash: SessionHash, now: number): SessionInside | null => {
+export const session = (state: LockState, hash: SessionHash, now: number): SessionDetail | null => {
   const found = state.sessions.get(hash)
   if (found === undefined) return null
-  const claims: Array<SessionInside["claims"][number]> = []
+  const claims: Array<SessionDetail["claims"][number]> = []
   for (let claim = found.firstClaim; claim !== undefined; claim = claim.nextOfSession) {
     const key = claim.key?.name
     claims.push({ lock: claim.lock.name, owner: claim.owner, ...(key !== undefined && { key }) })
@@ -133,6 +133,6 @@ const sessionView = (session: Session, now: number): SessionView => ({
   ...lease(session, now),
   holds: session.holds,
   waits: session.waits,
-  ...keptBy(session),
-  ...provenBy(session)
+  ...minimumHoldField(session),
+  ...accountField(session)
 })

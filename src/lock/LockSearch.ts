@@ -18,7 +18,7 @@ export const LockOrder = Schema.Literals(["name", "holder", "held", "waiting", "
 export type LockOrder = typeof LockOrder.Type
 
 /** The cursor: the name of the last lock scanned or, when scanning only queues, the `order` of its first waiter. */
-const Place = Schema.Union([LockName, Count])
+const Cursor = Schema.Union([LockName, Count])
 
 export const SearchQuery = {
   /** The scope of the search: lock names, or prefixes ending in `*`. */
@@ -28,7 +28,7 @@ export const SearchQuery = {
   holder: Schema.String,
   order: LockOrder,
   limit: Count,
-  after: Schema.NullOr(Place)
+  after: Schema.NullOr(Cursor)
 }
 const Query = Schema.Struct(SearchQuery)
 export type SearchQuery = typeof Query.Type
@@ -48,7 +48,7 @@ export type Ranked = typeof Ranked.Type
 export const SearchAnswer = {
   found: Schema.Array(Ranked),
   /** The cursor for the next query; null if the scan is complete. */
-  after: Schema.NullOr(Place)
+  after: Schema.NullOr(Cursor)
 }
 const Answer = Schema.Struct(SearchAnswer)
 export type SearchAnswer = typeof Answer.Type
@@ -65,15 +65,15 @@ export const search = (state: LockState, query: SearchQuery, now: number): Searc
   const { limit, order } = query
   const found: Array<Match> = []
   let after: SearchQuery["after"] = null
-  let looked = 0
+  let scanned = 0
   const answer = (after: SearchQuery["after"]): SearchAnswer => ({
     found: first(found, limit).map(({ lock, rank }) => ({ rank, lock: viewOf(state, lock, now) })),
     after
   })
-  for (const [place, lock] of isOfQueues(order) ? queues(state, query) : names(state, query)) {
-    if (looked === lookedAtMax || (isSorted(order) && found.length === limit)) return answer(after)
-    looked++
-    after = place
+  for (const [cursor, lock] of isQueueOrder(order) ? queues(state, query) : names(state, query)) {
+    if (scanned === scanMax || (isSorted(order) && found.length === limit)) return answer(after)
+    scanned++
+    after = cursor
     if (matches(lock, query)) found.push({ rank: ranks[order](lock), lock })
   }
   return answer(null)
@@ -85,23 +85,23 @@ interface Match {
 }
 
 /** The maximum number of locks that one search query scans. Scanning this many takes about a millisecond. */
-const lookedAtMax = 4_000
+const scanMax = 4_000
 
-type Places = Iterable<readonly [place: LockName | number, lock: Lock]>
+type Candidates = Iterable<readonly [cursor: LockName | number, lock: Lock]>
 
 /** Whether the sort order includes only locks that have waiters. */
-const isOfQueues = (order: LockOrder): boolean => order === "waiting" || order === "waited"
+const isQueueOrder = (order: LockOrder): boolean => order === "waiting" || order === "waited"
 
-function* queues({ fronts }: LockState, { after }: SearchQuery): Places {
-  for (const { lock, order } of fronts.from(typeof after === "number" ? after + 1 : 0)) yield [order, lock]
+function* queues({ queueHeads }: LockState, { after }: SearchQuery): Candidates {
+  for (const { lock, order } of queueHeads.from(typeof after === "number" ? after + 1 : 0)) yield [order, lock]
 }
 
 /** Yields the locks in the search's scope, in name order. */
-function* names({ lockOrder }: LockState, { after, within }: SearchQuery): Places {
-  for (const scope of within.toSorted((left, right) => compareUtf8(beginningOf(left), beginningOf(right)))) {
-    const begins = beginningOf(scope)
-    const isBegun = typeof after === "string" && compareUtf8(begins, after) < 0
-    for (const lock of lockOrder.from(isBegun ? after : begins)) {
+function* names({ lockOrder }: LockState, { after, within }: SearchQuery): Candidates {
+  for (const scope of within.toSorted((left, right) => compareUtf8(prefixOf(left), prefixOf(right)))) {
+    const start = prefixOf(scope)
+    const isResumed = typeof after === "string" && compareUtf8(start, after) < 0
+    for (const lock of lockOrder.from(isResumed ? after : start)) {
       if (lock.name === after) continue
       if (!covers(scope, lock.name)) break
       yield [lock.name, lock]
@@ -109,7 +109,7 @@ function* names({ lockOrder }: LockState, { after, within }: SearchQuery): Place
   }
 }
 
-const beginningOf = (scope: string): string => scope.endsWith("*") ? scope.slice(0, -1) : scope
+const prefixOf = (scope: string): string => scope.endsWith("*") ? scope.slice(0, -1) : scope
 
 const covers = (scope: string, name: string): boolean =>
   scope.endsWith("*") ? name.startsWith(scope.slice(0, -1)) : name === scope
@@ -128,14 +128,14 @@ const last = "\uffff"
 const matches = (lock: Lock, { contains, holder, order, within }: SearchQuery): boolean =>
   (contains === "" || lock.name.toLowerCase().includes(contains)) &&
   (holder === "" || isHeldBy(lock, holder)) &&
-  (!isOfQueues(order) || within.some((scope) => covers(scope, lock.name)))
+  (!isQueueOrder(order) || within.some((scope) => covers(scope, lock.name)))
 
 const isHeldBy = ({ first, firstWaiting }: Lock, part: string): boolean => {
-  let looked = 0
-  for (let claim = first; claim !== firstWaiting && looked < holdersMax; claim = claim!.next) {
+  let scanned = 0
+  for (let claim = first; claim !== firstWaiting && scanned < holdersMax; claim = claim!.next) {
     const { owner, phase, session } = claim!
     if (phase === "held" && `${session.label} / ${owner}`.toLowerCase().includes(part)) return true
-    looked++
+    scanned++
   }
   return false
 }

@@ -11,27 +11,27 @@ import { DeadlineHeap } from "../data/DeadlineHeap.ts"
 import { OrderedIndex } from "../data/OrderedIndex.ts"
 import { ShardedMap } from "../data/ShardedMap.ts"
 import { compareUtf8 } from "../data/Utf8Order.ts"
-import { AccountUses } from "./AccountUsage.ts"
+import { AccountUsageTable } from "./AccountUsage.ts"
 import { wishOf } from "./AcquireParams.ts"
 import { Claim } from "./Claim.ts"
 import type { EndReason } from "./EndReason.ts"
-import { Chronicle, isTold } from "./EventRecorder.ts"
+import { EventRecorder, hasQueuedEvent } from "./EventRecorder.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "./Identifiers.ts"
 import { Revisions } from "./keys/Revisions.ts"
 import { Lock } from "./Lock.ts"
 import type { Acquire, Mint } from "./LockCommand.ts"
 import type { LockReply, Settled } from "./LockReply.ts"
-import { lose } from "./LossNotifications.ts"
-import { Noticed } from "./PendingRevocations.ts"
-import { Fronts } from "./QueueHeads.ts"
+import { recordLoss } from "./LossNotifications.ts"
+import { PendingRevocations } from "./PendingRevocations.ts"
+import { QueueHeads } from "./QueueHeads.ts"
 import { addClaim, addLock, addSession } from "./RecordInsertion.ts"
-import { bytesOfWish, Records } from "./RecordList.ts"
+import { bytesOfParams, RecordList } from "./RecordList.ts"
 import { departureOutcome, grantedReply, grantOutcome } from "./ReplyFields.ts"
 import { Session } from "./Session.ts"
-import type { AcquireOutcome, Departure, Numbered, Outcome, Recalled, ReleaseOutcome } from "./SessionDedup.ts"
+import type { AcquireOutcome, DedupResult, Departure, Numbered, Outcome, ReleaseOutcome } from "./SessionDedup.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
-import type { Snapshotting } from "./snapshot/SnapshotEncoder.ts"
-import { Keeping } from "./WaitForIndex.ts"
+import type { SnapshotEncoder } from "./snapshot/SnapshotEncoder.ts"
+import { WaitForIndex } from "./WaitForIndex.ts"
 
 export class LockState {
   /** The timestamp of the entry being applied. */
@@ -44,8 +44,8 @@ export class LockState {
   /** The oldest snapshot format that supports every feature used so far: see `formatFor`. */
   format: FormatVersion = 2
   /** The snapshot in progress, which must copy each record before it changes. */
-  snapshot: Snapshotting | undefined = undefined
-  readonly records = new Records()
+  snapshot: SnapshotEncoder | undefined = undefined
+  readonly records = new RecordList()
   readonly sessions = new ShardedMap<SessionHash, Session>()
   readonly sessionOrder = new OrderedIndex<number, Session>((session) => session.order, (left, right) => left - right)
   /** The locks that are in use, by name. Idle locks are not stored. */
@@ -54,13 +54,13 @@ export class LockState {
   /** The locks whose first waiter is blocked only by the delay after a restore (`grantsAfter`). */
   readonly heldBack = new OrderedIndex<number, Lock>((lock) => lock.order, (left, right) => left - right)
   readonly deadlines = new DeadlineHeap<Session | Claim>()
-  readonly chronicle = new Chronicle()
+  readonly recorder = new EventRecorder()
   readonly revisions: Revisions = new Revisions(this)
-  readonly keeping = new Keeping()
-  readonly fronts = new Fronts()
-  readonly accounts = new AccountUses()
+  readonly waitFor = new WaitForIndex()
+  readonly queueHeads = new QueueHeads()
+  readonly accounts = new AccountUsageTable()
   /** The grants that are being force-released, and the sessions that have yet to be notified. */
-  readonly noticed = new Noticed()
+  readonly noticed = new PendingRevocations()
   readonly toTell = new Set<SessionHash>()
   held = 0
   waiting = 0
@@ -112,7 +112,7 @@ export class LockState {
    * Checks whether a request is a duplicate, by its sequence number. This is the first step of each request (see
    * `SessionDedup`).
    */
-  recall(session: Session, request: Numbered): Recalled {
+  recall(session: Session, request: Numbered): DedupResult {
     if (request.seq === undefined && request.seqDone === undefined) return undefined
     return this.changing(session).recall(request)
   }
@@ -152,11 +152,11 @@ export class LockState {
 
   /** Sets the time at which a waiter times out. */
   waitUntil(claim: Claim, deadline: number): void {
-    const isNew = !isTold(claim)
+    const isNew = !hasQueuedEvent(claim)
     this.deadlines.schedule(this.changing(claim), deadline)
     if (!isNew) return
-    this.fronts.begin(claim)
-    this.chronicle.queued(claim)
+    this.queueHeads.begin(claim)
+    this.recorder.queued(claim)
   }
 
   /**
@@ -171,16 +171,16 @@ export class LockState {
       claim.attempt = command.request
       this.note(claim.session, command.seq, claim)
     } else {
-      claim.tell(command.request)
+      claim.addAttempt(command.request)
       this.note(claim.session, command.seq, grantOutcome(claim))
     }
   }
 
   setValue(claim: Claim, value: string): void {
-    const before = bytesOfWish(claim.wish)
+    const before = bytesOfParams(claim.wish)
     this.revisions.modify(claim, () => this.changing(claim).wish = wishOf({ ...claim.wish, value }))
-    this.records.growClaim(claim, bytesOfWish(claim.wish) - before)
-    this.chronicle.changed(claim)
+    this.records.growClaim(claim, bytesOfParams(claim.wish) - before)
+    this.recorder.changed(claim)
   }
 
   /** Removes a waiter without a grant, and stores the outcome of its requests. */
@@ -195,7 +195,7 @@ export class LockState {
    * Returns true if the waiter or grant was removed, as if it had never existed.
    */
   abandon(claim: Claim, attempt: RequestId): boolean {
-    if (!this.changing(claim).untell(attempt)) return false
+    if (!this.changing(claim).removeAttempt(attempt)) return false
     if (claim.phase === "waiting") this.reply(attempt, { _tag: "Abandoned", withdrawn: true })
     for (const seq of claim.seqs) this.changing(claim.session).unnote(seq)
     this.#withdraw(claim, "withdrawn")
@@ -207,10 +207,10 @@ export class LockState {
    * its work.
    */
   expire(claim: Claim, reason: EndReason): void {
-    lose(this, claim)
+    recordLoss(this, claim)
     const { lockDelayMs } = claim.wish
     if (lockDelayMs <= 0 || claim.session.isLeft) return this.end(claim, reason)
-    this.chronicle.ended(claim, reason, this.time)
+    this.recorder.ended(claim, reason, this.time)
     const ends = this.time + lockDelayMs
     this.revisions.modify(claim, () => claim.lock.delay(this.changing(claim), ends))
     this.#detach(claim)
@@ -219,7 +219,7 @@ export class LockState {
 
   /** Ends a grant or a wait without a lock-delay. */
   end(claim: Claim, reason: EndReason): void {
-    this.chronicle.ended(claim, reason, this.time)
+    this.recorder.ended(claim, reason, this.time)
     this.free(claim)
   }
 
@@ -230,7 +230,7 @@ export class LockState {
     if (claim.phase !== "delayed") this.#detach(claim)
     const { firstWaiting } = claim.lock
     claim.lock.remove(claim)
-    this.fronts.move(firstWaiting, claim.lock)
+    this.queueHeads.move(firstWaiting, claim.lock)
     this.deadlines.cancel(claim)
     this.#left.push(claim.lock)
   }
@@ -253,7 +253,7 @@ export class LockState {
    * another.
    */
   grantWaiters(lock: Lock): void {
-    this.#letGo(lock)
+    this.#clearHeldBack(lock)
     if (this.time < this.grantsAfter) {
       if (lock.admitsNext) this.heldBack.add(lock)
       return
@@ -261,7 +261,7 @@ export class LockState {
     while (lock.admitsNext) this.#grantFirst(lock)
   }
 
-  #letGo(lock: Lock): void {
+  #clearHeldBack(lock: Lock): void {
     if (this.heldBack.first !== undefined) this.heldBack.remove(lock.order)
   }
 
@@ -271,9 +271,9 @@ export class LockState {
 
   #grantFirst(lock: Lock): void {
     this.lastToken++
-    this.keeping.remove(this.changing(lock.firstWaiting!))
+    this.waitFor.remove(this.changing(lock.firstWaiting!))
     const claim = this.changing(lock).grantFirst(this.lastToken as FencingToken)
-    this.fronts.move(claim, lock)
+    this.queueHeads.move(claim, lock)
     const waitedSince = claim.since
     claim.since = this.time
     this.count(claim.session, "waiting", -1)
@@ -285,7 +285,7 @@ export class LockState {
     if (claim.isMinting) this.restartTtl(claim.session)
     this.#settleSeqs(claim, grantOutcome(claim))
     this.reply(claim.attempt, grantedReply(claim, this.time))
-    this.chronicle.granted(claim, waitedSince)
+    this.recorder.granted(claim, waitedSince)
     this.revisions.granted(claim)
   }
 
@@ -297,7 +297,7 @@ export class LockState {
 
   #detach(claim: Claim): void {
     this.count(claim.session, claim.phase === "waiting" ? "waiting" : "held", -1)
-    if (claim.phase === "waiting") this.keeping.remove(claim)
+    if (claim.phase === "waiting") this.waitFor.remove(claim)
     else if (claim.notice !== undefined) this.noticed.remove(claim)
     claim.session.detach(claim)
     // Such a session exists only for its locks, and no client would close it.
@@ -323,6 +323,6 @@ export class LockState {
     if (!this.locks.delete(lock.name)) return
     this.records.remove(this.changing(lock))
     this.lockOrder.remove(lock.name)
-    this.#letGo(lock)
+    this.#clearHeldBack(lock)
   }
 }

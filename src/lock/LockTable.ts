@@ -17,7 +17,7 @@ import type { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } fr
 import { readKeys } from "./keys/KeyTxnRules.ts"
 import type { LockCommand } from "./LockCommand.ts"
 import * as LockDetails from "./LockDetails.ts"
-import type { LockExplained, LockPastAndPresent } from "./LockDetails.ts"
+import type { LockExplained, LockHolds } from "./LockDetails.ts"
 import type { LockEvent } from "./LockEvent.ts"
 import * as LockReader from "./LockReader.ts"
 import type { Settled } from "./LockReply.ts"
@@ -32,15 +32,15 @@ import type {
   LockView,
   OwnClaim,
   Place,
-  SessionInside,
+  SessionDetail,
   SessionPage,
   SessionPageOptions,
   Totals
 } from "./LockView.ts"
 import { type NoRoom, noRoomFor } from "./MemoryQuota.ts"
 import type { FormatVersion, Part } from "./snapshot/Format.ts"
-import { Restoring } from "./snapshot/SnapshotDecoder.ts"
-import { Snapshotting } from "./snapshot/SnapshotEncoder.ts"
+import { SnapshotDecoder } from "./snapshot/SnapshotDecoder.ts"
+import { SnapshotEncoder } from "./snapshot/SnapshotEncoder.ts"
 import * as StateDigest from "./StateDigest.ts"
 import { lockKeys } from "./TransactRules.ts"
 
@@ -83,10 +83,10 @@ export interface LockTable {
    */
   readonly bytes: () => number
   /**
-   * Checks whether the command would make the state exceed `bytesMax`, or its account exceed its share. `underway` is
+   * Checks whether the command would make the state exceed `bytesMax`, or its account exceed its share. `inFlight` is
    * the number of bytes that in-flight commands, including this one, will add. Returns undefined if the command fits.
    */
-  readonly noRoomFor: (command: LockCommand, underway: number, bytesMax: number) => NoRoom | undefined
+  readonly noRoomFor: (command: LockCommand, inFlight: number, bytesMax: number) => NoRoom | undefined
   /** The earliest time at which even an empty entry would expire something. */
   readonly nextDeadline: () => number | undefined
   /** Returns the state of one lock. An idle or unknown lock is reported as free. */
@@ -100,7 +100,7 @@ export interface LockTable {
   /** The lock with its queue and wait estimates. */
   readonly explain: (name: LockName, now: number) => LockExplained
   /** The current holders of the lock and its recorded past holders. */
-  readonly history: (name: LockName, now: number) => LockPastAndPresent
+  readonly history: (name: LockName, now: number) => LockHolds
   /** The current holders with their session hashes. */
   readonly holders: (name: LockName, now: number) => ReadonlyArray<HolderInside>
   /** Returns the first holder of each of the named locks. */
@@ -113,7 +113,7 @@ export interface LockTable {
   readonly check: (name: LockName, token: FencingToken) => boolean
   /** The grant or waiter of this session and owner; null if there is none. */
   readonly claim: (name: LockName, session: SessionHash, owner: Owner) => OwnClaim | null
-  readonly session: (session: SessionHash, now: number) => SessionInside | null
+  readonly session: (session: SessionHash, now: number) => SessionDetail | null
   /** Returns the queue position of a session and owner, or null if that owner is not waiting. */
   readonly place: (name: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
   /** The whole state as text. Two tables with equal digests behave identically. */
@@ -144,9 +144,9 @@ export interface SnapshotReader {
 }
 
 /** Restores a lock table from a snapshot chunk by chunk, without affecting the table in use. */
-export interface TableRestoring {
+export interface TableRestorer {
   /** Accepts the chunks of a snapshot in order, split at any offset. Throws if a chunk is malformed. */
-  readonly add: (piece: Uint8Array) => void
+  readonly add: (chunk: Uint8Array) => void
   /** The restored table. Throws if the snapshot is incomplete. */
   readonly finish: () => LockTable
   /** The snapshot's data for other state machines. Complete once the whole snapshot has been added. */
@@ -156,12 +156,12 @@ export interface TableRestoring {
 /** Creates an empty lock table with its clock at 0. */
 export const makeLockTable = (): LockTable => tableOf(new LockState())
 
-export const restoreLockTable = (): TableRestoring => {
-  const restoring = new Restoring()
+export const restoreLockTable = (): TableRestorer => {
+  const decoder = new SnapshotDecoder()
   return {
-    add: (piece) => restoring.add(piece),
-    finish: () => tableOf(restoring.finish()),
-    parts: () => restoring.parts
+    add: (chunk) => decoder.add(chunk),
+    finish: () => tableOf(decoder.finish()),
+    parts: () => decoder.parts
   }
 }
 
@@ -172,7 +172,7 @@ const tableOf = (initial: LockState): LockTable => {
       state.accounts.limitsOf = limitsOf
     },
     apply: (time, commands, note, revoked) => applyEntry(state, { time, commands, note, revoked }),
-    takeEvents: () => state.chronicle.takeEvents(),
+    takeEvents: () => state.recorder.takeEvents(),
     addressed: (command, isClosed) => addressed(state, command, isClosed),
     takeToTell: () => {
       if (state.toTell.size === 0) return noSessions
@@ -195,10 +195,10 @@ const tableOf = (initial: LockState): LockTable => {
       locks: state.locks.size,
       held: state.held,
       waiting: state.waiting,
-      ...state.fronts.waitingSince()
+      ...state.queueHeads.waitingSince()
     }),
     bytes: () => state.records.bytes,
-    noRoomFor: (command, underway, bytesMax) => noRoomFor(state, command, state.records.bytes + underway, bytesMax),
+    noRoomFor: (command, inFlight, bytesMax) => noRoomFor(state, command, state.records.bytes + inFlight, bytesMax),
     nextDeadline: () => nextDeadline(state),
     ...readsOf(() => state),
     digest: () => [...StateDigest.lines(state)].join("\n"),
@@ -207,10 +207,10 @@ const tableOf = (initial: LockState): LockTable => {
       return state.format
     },
     afterRestore: (options) => {
-      const [renewed, facts] = afterRestore(state, options)
-      renewed.accounts.limitsOf = state.accounts.limitsOf
-      state = renewed
-      return facts
+      const [restored, summary] = afterRestore(state, options)
+      restored.accounts.limitsOf = state.accounts.limitsOf
+      state = restored
+      return summary
     }
   }
 }
@@ -243,9 +243,9 @@ const noParts: ReadonlyArray<Part> = []
 
 const snapshotOf = (state: LockState, blockBytes: number, parts: ReadonlyArray<Part>): SnapshotReader => {
   if (state.snapshot !== undefined) throw new Error("OneSnapshotAtATime: another snapshot has not ended")
-  const { chronicle: { history, wallMillis }, created, grantsAfter, lastToken, time } = state
+  const { recorder: { history, wallMillis }, created, grantsAfter, lastToken, time } = state
   const moment = { created, grantsAfter, lastToken, time, wallMillis, historyMax: history.max }
-  const snapshot = new Snapshotting({
+  const snapshot = new SnapshotEncoder({
     moment,
     format: state.format,
     hasRevisions: state.revisions.isOn,
@@ -260,9 +260,9 @@ const snapshotOf = (state: LockState, blockBytes: number, parts: ReadonlyArray<P
   }
   return {
     next: () => {
-      const piece = snapshot.next()
-      if (piece === null) end()
-      return piece
+      const chunk = snapshot.next()
+      if (chunk === null) end()
+      return chunk
     },
     end
   }

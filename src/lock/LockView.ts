@@ -56,12 +56,12 @@ export const OwnClaim = Schema.Struct({
 export type OwnClaim = typeof OwnClaim.Type
 
 /** A session with all its grants and waiters. Internal to the server. */
-export const SessionInside = Schema.Struct({
+export const SessionDetail = Schema.Struct({
   ttlMs: Ms,
   expiresInMs: Ms,
   claims: Schema.Array(Schema.Struct({ lock: LockName, owner: Owner, key: Schema.optionalKey(Schema.String) }))
 })
-export type SessionInside = typeof SessionInside.Type
+export type SessionDetail = typeof SessionDetail.Type
 
 /** A waiter's queue position, for the node that serves its client. */
 export interface Place {

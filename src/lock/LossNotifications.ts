@@ -21,7 +21,7 @@ const lossesMax = 1_000
  * Records a grant that ended without a release, so that its client is notified if the session survives. A plain
  * `maxHold` expiry is not recorded, because the client has known its time since the grant.
  */
-export const lose = (state: LockState, { lock, notice, session, token }: Claim): void => {
+export const recordLoss = (state: LockState, { lock, notice, session, token }: Claim): void => {
   if (notice?.tells !== true || state.sessions.get(session.hash) !== session) return
   if (session.lost.length > lossesMax) return
   state.changing(session).lost = [...session.lost, { lock: lock.name, token: token!, ...noticeOf(notice) }]
@@ -31,7 +31,7 @@ export const lose = (state: LockState, { lock, notice, session, token }: Claim):
  * Acknowledges a lost grant when the client releases it. If the session's list of lost grants has overflowed, the list
  * is incomplete and is left unchanged.
  */
-export const answer = (state: LockState, session: Session, lock: LockName, token: FencingToken): void => {
+export const acknowledgeLoss = (state: LockState, session: Session, lock: LockName, token: FencingToken): void => {
   if (session.lost.length === 0 || session.lost.length > lossesMax) return
   state.changing(session).lost = session.lost.filter((lost) => lost.token !== token || lost.lock !== lock)
 }
@@ -41,4 +41,4 @@ export const answer = (state: LockState, session: Session, lock: LockName, token
  * not support revocation notices, or has too many unacknowledged. The session's renewals are then rejected and not
  * logged, so its other locks expire too.
  */
-export const isDisowned = ({ hears, lost }: Session): boolean => lost.length > (hears ? lossesMax : 0)
+export const mustExpireToNotify = ({ hears, lost }: Session): boolean => lost.length > (hears ? lossesMax : 0)

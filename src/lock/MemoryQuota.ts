@@ -10,7 +10,7 @@ import type { KeyOperation } from "./keys/KeySchema.ts"
 import type { LockChange, LockCommand } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
-import { bytesOfClaim, bytesOfKey, bytesOfSession, bytesOfWish } from "./RecordList.ts"
+import { bytesOfClaim, bytesOfKey, bytesOfParams, bytesOfSession } from "./RecordList.ts"
 
 /**
  * The result of a failed quota check: `full` if the whole quota is exhausted, or a `LimitReached` reply if only the
@@ -21,7 +21,7 @@ export type NoRoom = "full" | Extract<LockReply, { readonly _tag: "LimitReached"
 /** An upper bound on the bytes that the command adds. */
 export const bytesAskedBy = (command: LockCommand): number => {
   if (command._tag === "OpenSession") return bytesOfSession(command.label)
-  if (command._tag === "SetValue") return bytesOfWish({ ...plain, value: command.value })
+  if (command._tag === "SetValue") return bytesOfParams({ ...plain, value: command.value })
   if (command._tag === "Transact") return command.changes.reduce((bytes, change) => bytes + bytesOfChange(change), 0)
   if (command._tag === "KeyTxn") return Math.max(0, ...[...command.txn.success, ...command.txn.failure].map(bytesOfPut))
   if (command._tag !== "Acquire") return 0
@@ -32,7 +32,7 @@ export const bytesAskedBy = (command: LockCommand): number => {
 const bytesOfChange = (change: LockChange): number => {
   if (change._tag === "Release" || change.value === undefined) return 0
   const wish = { ...plain, value: change.value }
-  if (change._tag === "Update") return bytesOfWish(wish)
+  if (change._tag === "Update") return bytesOfParams(wish)
   return bytesOfClaim(change.lock, { owner: "", wish }) + bytesOfSession(change.label)
 }
 
@@ -55,7 +55,7 @@ export const noRoomFor = (
   const share = bytesMax * shareOfAccount
   // If the total is within one share, no account can exceed its share.
   if (bytes <= share || !isNew(state, command)) return undefined
-  return bytes > bytesMax ? "full" : beyondShare(state, accountOf(state, command), share)
+  return bytes > bytesMax ? "full" : checkShare(state, accountOf(state, command), share)
 }
 
 /**
@@ -89,7 +89,7 @@ export const accountOf = (state: LockState, command: LockCommand): string | unde
  * Checks whether an account exceeds its share of the memory quota. Sessions or locks for which the account has an
  * explicit limit do not count toward the share.
  */
-const beyondShare = (state: LockState, account: string | undefined, share: number): NoRoom | undefined => {
+const checkShare = (state: LockState, account: string | undefined, share: number): NoRoom | undefined => {
   const use = account === undefined ? undefined : state.accounts.of(account)
   const limits = use && state.accounts.limitsOf(use.name)
   if (use === undefined || limits === undefined) return undefined

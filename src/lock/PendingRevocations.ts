@@ -5,7 +5,7 @@
 import type { Claim } from "./Claim.ts"
 import type { Session } from "./Session.ts"
 
-export class Noticed {
+export class PendingRevocations {
   readonly #bySession = new Map<Session, Set<Claim>>()
 
   add(claim: Claim): void {

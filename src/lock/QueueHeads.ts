@@ -8,7 +8,7 @@
 import { OrderedIndex } from "../data/OrderedIndex.ts"
 import type { Claim } from "./Claim.ts"
 
-export class Fronts {
+export class QueueHeads {
   readonly #claims = new OrderedIndex<number, Claim>((claim) => claim.order, (left, right) => left - right)
 
   /** Indexes a new waiter if it is first in its queue. Call it when the waiter gets its deadline. */

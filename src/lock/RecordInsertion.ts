@@ -27,7 +27,7 @@ export const addClaim = (state: LockState, claim: Claim): void => {
   claim.lock.append(claim)
   if (claim.phase === "delayed") return
   claim.session.attach(claim)
-  if (claim.phase === "waiting") state.keeping.add(claim)
+  if (claim.phase === "waiting") state.waitFor.add(claim)
   else if (claim.notice !== undefined) state.noticed.add(claim)
   state.count(claim.session, claim.phase === "waiting" ? "waiting" : "held", 1)
 }

@@ -14,7 +14,7 @@ import type { ClaimKey } from "./keys/KeyView.ts"
 import type { Lock } from "./Lock.ts"
 import { Session } from "./Session.ts"
 
-export class Records extends CreationList<Session | Lock | Claim> {
+export class RecordList extends CreationList<Session | Lock | Claim> {
   bytes = 0
 
   override add(record: Session | Lock | Claim): void {
@@ -47,12 +47,12 @@ export class Records extends CreationList<Session | Lock | Claim> {
 export const bytesOfSession = (label: string): number => sessionBytes + bytesOf(label)
 
 export const bytesOfClaim = (lock: string, { owner, wish }: { readonly owner: string; readonly wish: Wish }): number =>
-  claimBytes + bytesOf(lock) + bytesOf(owner) + bytesOfWish(wish)
+  claimBytes + bytesOf(lock) + bytesOf(owner) + bytesOfParams(wish)
 
-export const bytesOfWish = (wish: Wish): number => {
+export const bytesOfParams = (wish: Wish): number => {
   if (wish === plain) return 0
   const { holding = nothing, value = "" } = wish
-  return holding.reduce((bytes, { name }) => bytes + keptBytes + bytesOf(name), wishBytes + bytesOf(value))
+  return holding.reduce((bytes, { name }) => bytes + keptBytes + bytesOf(name), paramsBytes + bytesOf(value))
 }
 
 export const bytesOfKey = (key: ClaimKey | undefined): number =>
@@ -63,6 +63,6 @@ const nothing: NonNullable<Wish["holding"]> = []
 // These sizes include table entries and string headers.
 const sessionBytes = 400
 const claimBytes = 520
-const wishBytes = 120
+const paramsBytes = 120
 const keyBytes = 200
 const keptBytes = 230

@@ -11,17 +11,17 @@ import { ownToken } from "./Identifiers.ts"
 import type { Abandon, Release, SetValue } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
-import { answer } from "./LossNotifications.ts"
+import { acknowledgeLoss } from "./LossNotifications.ts"
 import type { Session } from "./Session.ts"
 import type { Outcome, ReleaseOutcome } from "./SessionDedup.ts"
 
 export const release = (state: LockState, command: Release): void => {
   const session = state.sessions.get(command.session)
   // All grants of a session end with it, so the lock is not held.
-  if (session === undefined) return state.reply(command.request, nothingFor(command))
+  if (session === undefined) return state.reply(command.request, notHeldReply(command))
   const recalled = state.recall(session, command)
   if (recalled === "Full") return state.reply(command.request, { _tag: "TooManyOutcomes" })
-  if (recalled === "Stale" || (recalled !== undefined && !isOfSameRelease(recalled, command))) {
+  if (recalled === "Stale" || (recalled !== undefined && !isSameRelease(recalled, command))) {
     return state.reply(command.request, { _tag: "RequestStale" })
   }
   state.reply(command.request, recalled === undefined ? releaseIn(state, session, command) : { _tag: recalled.kind })
@@ -34,19 +34,19 @@ const releaseIn = (state: LockState, session: Session, command: Release): LockRe
   const kind = isTheirs || session.memory?.hasReleased(lock, owner, token) ? "Released" : "NotHolder"
   const outcome: ReleaseOutcome = { kind, lock, owner: holder?.owner ?? owner, token }
   state.note(session, seq, outcome)
-  answer(state, session, lock, token)
+  acknowledgeLoss(state, session, lock, token)
   if (isTheirs) {
     state.noteRelease(session, outcome)
     state.end(holder, "released")
   }
-  return kind === "Released" ? { _tag: kind, ended: isTheirs } : nothingFor(command)
+  return kind === "Released" ? { _tag: kind, ended: isTheirs } : notHeldReply(command)
 }
 
 /**
  * Returns the reply to a release that matches no grant. A release without a token succeeds, because it does not assert
  * that the lock is held. Any other release gets `NotHolder`.
  */
-const nothingFor = ({ token }: Release): LockReply =>
+const notHeldReply = ({ token }: Release): LockReply =>
   token === ownToken ? { _tag: "Released", ended: false } : { _tag: "NotHolder" }
 
 export const setValue = (state: LockState, { lock, request, session, token, value }: SetValue): void => {
@@ -63,7 +63,7 @@ export const abandon = (state: LockState, command: Abandon): void => {
   state.reply(command.request, { _tag: "Abandoned", withdrawn })
 }
 
-const isOfSameRelease = (recalled: Claim | Outcome, command: Release): recalled is ReleaseOutcome => {
+const isSameRelease = (recalled: Claim | Outcome, command: Release): recalled is ReleaseOutcome => {
   if (recalled instanceof Claim) return false
   const isRelease = recalled.kind === "Released" || recalled.kind === "NotHolder"
   return isRelease && recalled.lock === command.lock && recalled.token === command.token

@@ -14,10 +14,12 @@ import type { AcquireOutcome, Departure } from "./SessionDedup.ts"
 const millisLeft = (deadline: number, now: number): number => Math.max(0, deadline - now)
 
 /** The client's authenticated account, if any. */
-export const provenBy = ({ use }: Session): { readonly account?: string } | undefined => use && { account: use.name }
+export const accountField = ({ use }: Session): { readonly account?: string } | undefined =>
+  use && { account: use.name }
 
 /** Marks a session whose client has left, so that its locks are kept only for their minimum hold. */
-export const keptBy = ({ isLeft }: Session): { readonly kept?: true } | undefined => isLeft ? { kept: true } : undefined
+export const minimumHoldField = ({ isLeft }: Session): { readonly kept?: true } | undefined =>
+  isLeft ? { kept: true } : undefined
 
 /** Represents "no expiry" where a number is required: the longest delay of a JavaScript timer. */
 const endlessMs = 2 ** 31 - 1
@@ -42,9 +44,9 @@ export const lease = (session: Session, now: number) => ({ ttlMs: ttlOf(session)
  * states whether it is revoked or bound to another lock.
  */
 export const expiredReply = ({ sessions, time }: LockState, hash: SessionHash): LockReply => {
-  const living = sessions.get(hash)
-  if (living === undefined || living.isLeft) return { _tag: "SessionExpired" }
-  return { _tag: "SessionExpired", lives: living.isOver(time) ? "taken-back" : "for-another-lock" }
+  const existing = sessions.get(hash)
+  if (existing === undefined || existing.isLeft) return { _tag: "SessionExpired" }
+  return { _tag: "SessionExpired", lives: existing.isOver(time) ? "taken-back" : "for-another-lock" }
 }
 
 /** Builds the `Granted` reply to a successful acquire. */
@@ -115,8 +117,8 @@ const holderOf = (claim: Claim, now: number): Holder => ({
   ...holdLeft(claim, now),
   ...(claim.wish.value === undefined ? undefined : { value: claim.wish.value }),
   ...(claim.take === 1 ? undefined : { take: claim.take }),
-  ...keptBy(claim.session),
-  ...provenBy(claim.session)
+  ...minimumHoldField(claim.session),
+  ...accountField(claim.session)
 })
 
 // Without a `maxHold` the hold has no deadline of its own.

@@ -12,18 +12,18 @@ import { addClaim, addLock, addSession } from "./RecordInsertion.ts"
 import { Session } from "./Session.ts"
 
 /** Copies the sessions, locks and grants that survive a restore to the new state, in creation order. */
-export const keepOutlasting = (from: LockState, to: LockState): void => {
+export const copySurvivingGrants = (from: LockState, to: LockState): void => {
   for (let record = from.records.first; record !== undefined; record = record.newer) {
     if (record instanceof Claim) keepClaim(to, record)
     else if (record instanceof Lock) keepLock(to, record)
-    else if (outlasts(record) && record.holds > 0) keepSession(to, record)
+    else if (survivesRestore(record) && record.holds > 0) keepSession(to, record)
   }
 }
 
 /** Whether the session's grants survive a restore, so that the new cluster need not wait for them to expire. */
-export const outlasts = ({ isEndless, isLeft }: Session): boolean => isEndless || isLeft
+export const survivesRestore = ({ isEndless, isLeft }: Session): boolean => isEndless || isLeft
 
-const isKept = ({ phase, session }: Claim): boolean => phase === "held" && outlasts(session)
+const isKept = ({ phase, session }: Claim): boolean => phase === "held" && survivesRestore(session)
 
 const keepSession = (to: LockState, session: Session): void => {
   const { account, boundTo, deadline, hash, hears, isLeft, label, mintedBy, order, takenBack, ttlMs } = session

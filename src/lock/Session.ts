@@ -8,26 +8,26 @@
  */
 import type { Created } from "../data/CreationList.ts"
 import { absent, type Due } from "../data/DeadlineHeap.ts"
-import type { AccountUse } from "./AccountUsage.ts"
+import type { AccountUsage } from "./AccountUsage.ts"
 import type { Claim, Notice } from "./Claim.ts"
 import type { Loss } from "./EndReason.ts"
 import type { LockName, RequestId, SessionHash } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import type { Lost } from "./LossNotifications.ts"
-import { type Numbered, type Outcome, type Recalled, type ReleaseOutcome, RequestMemory } from "./SessionDedup.ts"
+import { type DedupResult, type Numbered, type Outcome, type ReleaseOutcome, SessionDedup } from "./SessionDedup.ts"
 
 /**
  * The revocation of a whole session. Renewals are accepted up to the time `until`, and the session ends when its TTL
  * elapses after that.
  */
-export interface TakenBack extends Notice {
+export interface SessionRevocation extends Notice {
   readonly until: number
 }
 
-const nothing: ReadonlyArray<Lost> = []
+const noLosses: ReadonlyArray<Lost> = []
 
 /** The acquire that creates an implicit session. */
-export interface Minting {
+export interface SessionOrigin {
   readonly lock: LockName
   readonly request: RequestId
 }
@@ -47,14 +47,14 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   readonly mintedBy: RequestId | undefined
 
   /** The usage record of the owning account; undefined if the client is unauthenticated. */
-  use: AccountUse | undefined = undefined
+  use: AccountUsage | undefined = undefined
   /** Whether the client supports revocation notices. */
   hears = false
-  takenBack: TakenBack | undefined = undefined
+  takenBack: SessionRevocation | undefined = undefined
   /** Whether the client has finished and no longer relies on its locks. They stay taken until the session ends. */
   isLeft = false
   /** Lost grants that the client has not acknowledged, oldest first: see `LossNotifications`. */
-  lost: ReadonlyArray<Lost> = nothing
+  lost: ReadonlyArray<Lost> = noLosses
   holds = 0
   waits = 0
   firstClaim: Claim | undefined = undefined
@@ -66,9 +66,9 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   claimBytes = 0
   older: Session | Lock | Claim | undefined = undefined
   newer: Session | Lock | Claim | undefined = undefined
-  #memory: RequestMemory | undefined = undefined
+  #memory: SessionDedup | undefined = undefined
 
-  constructor(hash: SessionHash, ttlMs: number, label: string, order: number, mint: Minting | undefined) {
+  constructor(hash: SessionHash, ttlMs: number, label: string, order: number, mint: SessionOrigin | undefined) {
     this.hash = hash
     this.ttlMs = ttlMs
     this.label = label
@@ -102,18 +102,18 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   }
 
   /** The request deduplication state; undefined until first used. */
-  get memory(): RequestMemory | undefined {
+  get memory(): SessionDedup | undefined {
     return this.#memory
   }
 
   /** Looks up a request in the session's deduplication state, which is allocated on first use. */
-  recall(request: Numbered): Recalled {
-    return this.#remember().recall(request)
+  recall(request: Numbered): DedupResult {
+    return this.#dedup().recall(request)
   }
 
   /** Stores the waiter or outcome for a sequence number. Returns the growth of the deduplication state in bytes. */
   note(seq: number, what: Claim | Outcome): number {
-    return this.#remember().note(seq, what)
+    return this.#dedup().note(seq, what)
   }
 
   unnote(seq: number): void {
@@ -121,7 +121,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   }
 
   noteRelease(release: ReleaseOutcome): number {
-    return this.#remember().noteRelease(release)
+    return this.#dedup().noteRelease(release)
   }
 
   /** Frees the deduplication state of an ended session, which a lock-delay may still reference. */
@@ -145,7 +145,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
     claim.nextOfSession = undefined
   }
 
-  #remember(): RequestMemory {
-    return (this.#memory ??= new RequestMemory())
+  #dedup(): SessionDedup {
+    return (this.#memory ??= new SessionDedup())
   }
 }

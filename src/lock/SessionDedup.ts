@@ -38,10 +38,10 @@ export type AcquireOutcome =
   }
   | { readonly kind: "LockHeld" | "WaitTimedOut"; readonly lock: LockName; readonly owner: Owner }
 
-type Goes<O> = O extends { readonly kind: "Granted" } ? never : Omit<O, "lock" | "owner">
+type WithoutGrant<O> = O extends { readonly kind: "Granted" } ? never : Omit<O, "lock" | "owner">
 
 /** The outcome of a wait that ends without a grant. */
-export type Departure = Goes<AcquireOutcome>
+export type Departure = WithoutGrant<AcquireOutcome>
 
 export interface ReleaseOutcome {
   readonly kind: "Released" | "NotHolder"
@@ -63,9 +63,9 @@ export interface Numbered {
  * The result of looking up a request's sequence number: its waiter, its stored outcome, a reason to reject the request,
  * or undefined for a new request.
  */
-export type Recalled = Claim | Outcome | "Stale" | "Full" | undefined
+export type DedupResult = Claim | Outcome | "Stale" | "Full" | undefined
 
-export class RequestMemory {
+export class SessionDedup {
   /** The highest sequence number that the client has acknowledged. Initially below any valid sequence number. */
   #seqDone = -1
   readonly #outcomes = new BriefMap<number, Claim | Outcome>()
@@ -83,9 +83,9 @@ export class RequestMemory {
    * Looks up a request by its sequence number, and discards the outcomes that it acknowledges (`seqDone`). A stale
    * request discards nothing.
    */
-  recall({ seq, seqDone = -1 }: Numbered): Recalled {
+  recall({ seq, seqDone = -1 }: Numbered): DedupResult {
     if (seq !== undefined && seq <= Math.max(this.#seqDone, seqDone)) return "Stale"
-    if (seqDone > this.#seqDone) this.#forgetThrough(seqDone)
+    if (seqDone > this.#seqDone) this.#discardThrough(seqDone)
     if (seq === undefined) return undefined
     return this.#outcomes.get(seq) ?? (this.#outcomes.size < outcomesMax ? undefined : "Full")
   }
@@ -115,9 +115,9 @@ export class RequestMemory {
 
   noteRelease(release: ReleaseOutcome): number {
     const at = this.#releaseCount++ % releasesMax
-    const forgotten = this.#releases[at]
+    const evicted = this.#releases[at]
     this.#releases[at] = release
-    this.#releasesBytes += bytesOfOutcome(release) - (forgotten === undefined ? 0 : bytesOfOutcome(forgotten))
+    this.#releasesBytes += bytesOfOutcome(release) - (evicted === undefined ? 0 : bytesOfOutcome(evicted))
     return this.#growth()
   }
 
@@ -136,7 +136,7 @@ export class RequestMemory {
 
   // Sequence numbers are usually consecutive, so step from the old `seqDone` to the new one. After a large jump, scan
   // the stored outcomes instead, which bounds the cost by their number.
-  #forgetThrough(seqDone: number): void {
+  #discardThrough(seqDone: number): void {
     if (seqDone - this.#seqDone <= this.#outcomes.size) {
       for (let seq = this.#seqDone + 1; seq <= seqDone; seq++) this.#outcomes.delete(seq)
     } else {
@@ -158,14 +158,14 @@ export class RequestMemory {
 }
 
 const bytesOfOutcome = (outcome: Outcome): number => {
-  const circle = outcome.kind === "Deadlock" ? outcome.circle : nobody
+  const circle = outcome.kind === "Deadlock" ? outcome.circle : noCycle
   return circle.reduce(
     (bytes, { label, name }) => bytes + outcomeBytes + bytesOf(label) + bytesOf(name),
     outcomeBytes + bytesOf(outcome.lock) + bytesOf(outcome.owner ?? "")
   )
 }
 
-const nobody: Deadlock["circle"] = []
+const noCycle: Deadlock["circle"] = []
 
 /** The fixed memory overhead of a stored outcome, including its table entry and string headers. */
 const outcomeBytes = 120

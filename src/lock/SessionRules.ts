@@ -1,11 +1,11 @@
 /**
  * Rules for opening, renewing and ending sessions.
  */
-import { giveTo, noMoreSessions } from "./AccountRules.ts"
-import { noticesTo } from "./ForceReleaseRules.ts"
+import { assignAccount, checkSessionLimit } from "./AccountRules.ts"
+import { noticesForSession } from "./ForceReleaseRules.ts"
 import { type EndSession, isPlainRenewal, type OpenSession, type RenewSession } from "./LockCommand.ts"
 import type { LockState } from "./LockState.ts"
-import { isDisowned } from "./LossNotifications.ts"
+import { mustExpireToNotify } from "./LossNotifications.ts"
 import { expiredReply, lease } from "./ReplyFields.ts"
 import type { Session } from "./Session.ts"
 import { leaveQueues } from "./WaiterRemoval.ts"
@@ -13,8 +13,8 @@ import { leaveQueues } from "./WaiterRemoval.ts"
 export const openSession = (state: LockState, command: OpenSession): void => {
   const { account, notices = false, request, session } = command
   const living = state.sessions.get(session)
-  const refusal = living === undefined && account !== undefined && noMoreSessions(state, account)
-  if (refusal) return state.reply(request, refusal)
+  const rejection = living === undefined && account !== undefined && checkSessionLimit(state, account)
+  if (rejection) return state.reply(request, rejection)
   const opened = living ?? state.openSession(session, command)
   if (living === undefined) opened.hears = notices
   state.reply(request, { _tag: "SessionOpened", ...lease(opened, state.time) })
@@ -27,24 +27,28 @@ export const renewSession = (state: LockState, command: RenewSession): void => {
   if (living === undefined || living.isOver(state.time) || (living.isLeft && !leaves)) {
     return state.reply(request, expiredReply(state, session))
   }
-  if (account !== undefined && living.use === undefined) giveTo(state, living, account)
-  if (!living.isLeft) prolong(state, living, command)
-  if (living.isLeft && !keepsAnything(state, living)) return state.reply(request, expiredReply(state, session))
-  if (isDisowned(living)) return state.reply(request, { _tag: "SessionExpired", lives: "taken-back" })
-  state.reply(request, { _tag: "SessionRenewed", ...lease(living, state.time), ...noticesTo(state, living) })
+  if (account !== undefined && living.use === undefined) assignAccount(state, living, account)
+  if (!living.isLeft) extend(state, living, command)
+  if (living.isLeft && !retainOnlyGrants(state, living)) return state.reply(request, expiredReply(state, session))
+  if (mustExpireToNotify(living)) return state.reply(request, { _tag: "SessionExpired", lives: "taken-back" })
+  state.reply(request, {
+    _tag: "SessionRenewed",
+    ...lease(living, state.time),
+    ...noticesForSession(state, living)
+  })
 }
 
 /**
  * Removes the waiters of a session whose client has left, and ends the session if it holds no locks. Returns whether
  * the session still exists.
  */
-const keepsAnything = (state: LockState, session: Session): boolean => {
+const retainOnlyGrants = (state: LockState, session: Session): boolean => {
   leaveQueues(state, session)
   if (session.firstClaim === undefined) state.endSession(session, "closed")
   return session.firstClaim !== undefined
 }
 
-const prolong = (state: LockState, session: Session, command: RenewSession): void => {
+const extend = (state: LockState, session: Session, command: RenewSession): void => {
   const { leaves = false, ttlMs } = command
   // A delayed duplicate must not undo the client's later changes.
   if (!isPlainRenewal(command) && state.recall(session, command) !== "Stale") {

@@ -10,7 +10,7 @@ import type { LockState } from "./LockState.ts"
 import type { Session } from "./Session.ts"
 
 export function* lines(state: LockState): Generator<string> {
-  const { chronicle: { history, wallMillis }, created, grantsAfter, lastToken, time } = state
+  const { recorder: { history, wallMillis }, created, grantsAfter, lastToken, time } = state
   const format = state.format === 2 ? undefined : state.format
   const clock = { time, lastToken, created, grantsAfter, wallMillis, historyMax: history.max, format }
   yield line("clock", { ...clock, hasRevisions: state.revisions.isOn || undefined })

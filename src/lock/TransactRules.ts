@@ -10,7 +10,7 @@ import type { Expectation, LockChange, Transact } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import type { LockKeys } from "./LockView.ts"
-import { isDisowned } from "./LossNotifications.ts"
+import { mustExpireToNotify } from "./LossNotifications.ts"
 import { holdersOf, lockDelayLeft } from "./ReplyFields.ts"
 import { ttlFor } from "./SessionRules.ts"
 
@@ -27,7 +27,7 @@ export const lockKeys = (state: LockState, names: ReadonlyArray<LockName>, now: 
         : { ...holdersOf(claim.lock, now, 1)[0]!, session: hash!, ...(deadline !== Infinity && { deadline }) },
       busy: lock !== undefined,
       ...(lockDelayLeftMs > 0 && { lockDelayLeftMs }),
-      lastToken: state.chronicle.history.of(name).at(-1)?.token ?? 0
+      lastToken: state.recorder.history.of(name).at(-1)?.token ?? 0
     }
   })
 })
@@ -35,7 +35,9 @@ export const lockKeys = (state: LockState, names: ReadonlyArray<LockName>, now: 
 export const transact = (state: LockState, { changes, expect, request }: Transact): void => {
   const isValid = expect.every((one) => isMet(state, one)) && areDistinct(changes) &&
     changes.every((change) => isPossible(state, change))
-  const rejection = isValid ? limitReached(state, changes) ?? takenBack(state, changes) : { _tag: "Conflict" } as const
+  const rejection = isValid
+    ? limitReached(state, changes) ?? checkRevocation(state, changes)
+    : { _tag: "Conflict" } as const
   if (rejection !== undefined) return state.reply(request, rejection)
   const tokens = changes.flatMap((change, at) => apply(state, change, `${request}/take ${at}` as RequestId))
   state.reply(request, { _tag: "Transacted", tokens })
@@ -98,11 +100,11 @@ const limitReached = ({ accounts }: LockState, changes: ReadonlyArray<LockChange
  * Returns `SessionExpired` if the transaction renews a session that is being revoked and so cannot get the requested
  * TTL.
  */
-const takenBack = (state: LockState, changes: ReadonlyArray<LockChange>): LockReply | undefined => {
+const checkRevocation = (state: LockState, changes: ReadonlyArray<LockChange>): LockReply | undefined => {
   const isRevoked = changes.some((change) => {
     if (change._tag !== "Update" || change.ttlMs === undefined) return false
     const session = state.sessions.get(change.session)!
-    return session.isLeft || session.isOver(state.time) || isDisowned(session) ||
+    return session.isLeft || session.isOver(state.time) || mustExpireToNotify(session) ||
       ttlFor(session, change.ttlMs) < change.ttlMs
   })
   return isRevoked ? { _tag: "SessionExpired", lives: "taken-back" } : undefined

@@ -14,7 +14,7 @@ import type { PastHold } from "./LockHistory.ts"
 
 /** Past hold durations, shortest first. Withdrawn grants are excluded, because they were never actually used. */
 export const lengthsOf = (past: ReadonlyArray<PastHold>): ReadonlyArray<number> =>
-  past.filter(({ reason }) => reason !== "withdrawn").map(({ heldMs }) => heldMs).toSorted(byLess)
+  past.filter(({ reason }) => reason !== "withdrawn").map(({ heldMs }) => heldMs).toSorted(ascending)
 
 /** Returns the median of a sorted list, or null if the list is empty. */
 export const medianOf = (lengths: ReadonlyArray<number>): number | null => lengths[lengths.length >> 1] ?? null
@@ -27,7 +27,7 @@ type HoldOf = (claim: Claim) => number
  * For a current holder, the median covers only past holds longer than the time it has already held; without any, there
  * is no estimate. The end of a minimum hold is known exactly.
  */
-export const typically = (lengths: ReadonlyArray<number>, now: number): HoldOf => (claim) => {
+export const typicalHold = (lengths: ReadonlyArray<number>, now: number): HoldOf => (claim) => {
   if (claim.phase === "delayed") return left(claim.deadline, now)
   if (claim.session.isLeft) return untilEnd(claim, now)
   const held = claim.phase === "held" ? now - claim.since : 0
@@ -46,7 +46,7 @@ const untilEnd = ({ deadline, session }: Claim, now: number): number => left(Mat
  * Computes worst-case hold durations: the maximum hold plus the lock-delay, or Infinity for an acquire without
  * `maxHold`.
  */
-export const atMost = (now: number): HoldOf => (claim) => {
+export const maximumHold = (now: number): HoldOf => (claim) => {
   if (claim.phase === "delayed") return left(claim.deadline, now)
   if (claim.session.isLeft) return untilEnd(claim, now)
   const hold = claim.phase === "held" ? left(claim.deadline, now) : overAt(claim.wish.maxHoldMs ?? Infinity)
@@ -66,16 +66,16 @@ export interface Schedule {
 export const schedule = (lock: Lock, holdOf: HoldOf, now: number, earliest: number, countMax: number): Schedule => {
   const ends: Array<number> = []
   for (let claim = lock.first; claim !== lock.firstWaiting; claim = claim!.next) ends.push(holdOf(claim!))
-  const play = new Play(lock, ends.toSorted(byLess), earliest)
+  const simulation = new QueueSimulation(lock, ends.toSorted(ascending), earliest)
   const waiters: Array<number> = []
   let claim = lock.firstWaiting
   for (; claim !== undefined && waiters.length < countMax; claim = claim.next) {
-    const start = play.startOf(claim.mode)
+    const start = simulation.startOf(claim.mode)
     const stays = isOpenEnded(claim) || start <= Math.max(0, claim.deadline - now)
     waiters.push(start)
-    if (stays) play.grant(claim, start, holdOf(claim))
+    if (stays) simulation.grant(claim, start, holdOf(claim))
   }
-  return { waiters, newcomer: claim === undefined ? play.startOf("exclusive") : Infinity }
+  return { waiters, newcomer: claim === undefined ? simulation.startOf("exclusive") : Infinity }
 }
 
 /**
@@ -84,7 +84,7 @@ export const schedule = (lock: Lock, holdOf: HoldOf, now: number, earliest: numb
  */
 const isOpenEnded = ({ deadline, since }: Claim): boolean => deadline - since >= defaultLimits.waitMillisMax
 
-class Play {
+class QueueSimulation {
   readonly #permits: number
   #time: number
   #mode: LockMode | undefined
@@ -120,4 +120,4 @@ const insert = (sorted: Array<number>, value: number): void => {
 }
 
 // Avoids subtraction, because the difference of two infinities is `NaN`.
-const byLess = (left: number, right: number): number => left < right ? -1 : Number(left > right)
+const ascending = (left: number, right: number): number => left < right ? -1 : Number(left > right)

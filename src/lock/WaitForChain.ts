@@ -30,7 +30,7 @@ export const waitingOn = (state: LockState, from: Lock): ReadonlyArray<WaitingSt
   const steps: Array<WaitingStep> = []
   const seen = new Set([from])
   for (let lock = from; steps.length < stepsMax;) {
-    const waiter = heldUpBy(state, lock)
+    const waiter = blockingWaitOf(state, lock)
     if (waiter === undefined || seen.has(waiter.lock)) return steps
     lock = waiter.lock
     seen.add(lock)
@@ -43,22 +43,22 @@ export const waitingOn = (state: LockState, from: Lock): ReadonlyArray<WaitingSt
  * Returns a waiting acquire that delays one of the lock's holders. Semaphores are ignored, because they become
  * available as soon as any holder releases a permit.
  */
-const heldUpBy = (state: LockState, { first, firstWaiting, permits }: Lock): Claim | undefined => {
+const blockingWaitOf = (state: LockState, { first, firstWaiting, permits }: Lock): Claim | undefined => {
   if (permits > 1) return undefined
-  let looked = 0
-  for (let claim = first; claim !== firstWaiting && looked < lookedAtMax; claim = claim!.next) {
+  let scanned = 0
+  for (let claim = first; claim !== firstWaiting && scanned < scanMax; claim = claim!.next) {
     const waiter = claim!.phase === "held" ? waitOf(state, claim!) : undefined
     if (waiter !== undefined) return waiter
-    looked++
+    scanned++
   }
   return undefined
 }
 
 const waitOf = (state: LockState, holder: Claim): Claim | undefined => {
-  const [told] = state.keeping.of(holder)
-  if (told !== undefined) return told
+  const [declared] = state.waitFor.of(holder)
+  if (declared !== undefined) return declared
   const { firstClaim, holds, waits } = holder.session
-  if (waits === 0 || holds + waits > lookedAtMax) return undefined
+  if (waits === 0 || holds + waits > scanMax) return undefined
   let claim = firstClaim
   while (claim !== undefined && claim.phase !== "waiting") claim = claim.nextOfSession
   return claim
@@ -78,5 +78,5 @@ const holderOf = ({ first, firstWaiting }: Lock): Pick<WaitingStep, "label" | "o
     : { label: first.session.label, owner: first.owner }
 
 const stepsMax = 16
-const lookedAtMax = 64
+const scanMax = 64
 const positionMax = 1_000

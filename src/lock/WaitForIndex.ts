@@ -4,21 +4,21 @@
  */
 import type { Claim } from "./Claim.ts"
 
-export class Keeping {
+export class WaitForIndex {
   readonly #byToken = new Map<number, ReadonlyArray<Claim>>()
 
   /** Indexes a waiter. Call it when the acquire starts waiting, or after its `holding` list has changed. */
   add(claim: Claim): void {
-    for (const { token } of claim.wish.holding ?? nothing) {
-      const others = this.#byToken.get(token) ?? nobody
+    for (const { token } of claim.wish.holding ?? noLocks) {
+      const others = this.#byToken.get(token) ?? noWaiters
       if (!others.includes(claim)) this.#byToken.set(token, [...others, claim])
     }
   }
 
   /** Removes a waiter from the index. Call it when the acquire stops waiting. */
   remove(claim: Claim): void {
-    for (const { token } of claim.wish.holding ?? nothing) {
-      const others = this.#byToken.get(token)?.filter((other) => other !== claim) ?? nobody
+    for (const { token } of claim.wish.holding ?? noLocks) {
+      const others = this.#byToken.get(token)?.filter((other) => other !== claim) ?? noWaiters
       if (others.length === 0) this.#byToken.delete(token)
       else this.#byToken.set(token, others)
     }
@@ -27,11 +27,11 @@ export class Keeping {
   /** Returns the waiting acquires whose callers hold the given grant, in creation order. */
   of({ lock, token }: Claim): ReadonlyArray<Claim> {
     const waiting = this.#byToken.get(token!)
-    if (waiting === undefined) return nobody
+    if (waiting === undefined) return noWaiters
     const keeps = (claim: Claim) => claim.wish.holding!.some((kept) => kept.token === token && kept.name === lock.name)
     return waiting.filter(keeps).toSorted((left, right) => left.order - right.order)
   }
 }
 
-const nothing: NonNullable<Claim["wish"]["holding"]> = []
-const nobody: ReadonlyArray<Claim> = []
+const noLocks: NonNullable<Claim["wish"]["holding"]> = []
+const noWaiters: ReadonlyArray<Claim> = []

@@ -8,7 +8,7 @@ import type { LockState } from "./LockState.ts"
 import type { Session } from "./Session.ts"
 import type { Departure } from "./SessionDedup.ts"
 
-interface Parting {
+interface Removal {
   readonly reply: LockReply
   readonly departure: Departure
 }
@@ -17,11 +17,11 @@ interface Parting {
 export const leaveAll = (
   state: LockState,
   waiters: ReadonlyArray<Claim>,
-  partingOf: (claim: Claim) => Parting
+  removalOf: (claim: Claim) => Removal
 ): void => {
   for (const claim of waiters) {
     if (state.sessions.get(claim.session.hash) === undefined) continue
-    const { departure, reply } = partingOf(claim)
+    const { departure, reply } = removalOf(claim)
     state.reply(claim.attempt, reply)
     state.leave(claim, departure)
   }
@@ -33,7 +33,7 @@ export const leaveQueues = (state: LockState, { firstClaim }: Session): void => 
   for (let claim = firstClaim; claim !== undefined; claim = claim.nextOfSession) {
     if (claim.phase === "waiting") waiters.push(claim)
   }
-  leaveAll(state, waiters, () => unheard)
+  leaveAll(state, waiters, () => sessionExpired)
 }
 
-const unheard = { reply: { _tag: "SessionExpired" }, departure: { kind: "LockHeld" } } as const
+const sessionExpired = { reply: { _tag: "SessionExpired" }, departure: { kind: "LockHeld" } } as const

@@ -3,7 +3,7 @@
  * them as "the lock is held", so the node's rate-limited log may be the only place that shows the cause.
  */
 import { Clock, Effect, FiberSet } from "effect"
-import { countRefusal } from "./metrics/Traffic.ts"
+import { countRejection } from "./metrics/Traffic.ts"
 
 export interface Rejection {
   /** The name of the rejected command or call, such as `SET`. Used as a metric label. */
@@ -35,7 +35,7 @@ export const makeRejectionLog = Effect.fnUntraced(function*(port: "Redis" | "etc
   let suppressed = 0
 
   return ({ from, message, reason, request }: Rejection): void => {
-    countRefusal(counts, request)
+    countRejection(counts, request)
     const now = Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n)
     if (now >= windowEnd) {
       logged.clear()
@@ -47,9 +47,9 @@ export const makeRejectionLog = Effect.fnUntraced(function*(port: "Redis" | "etc
       return
     }
     logged.add(kind)
-    const facts = { port, request: printable(request), reason, error: printable(message), from, suppressed }
+    const fields = { port, request: printable(request), reason, error: printable(message), from, suppressed }
     suppressed = 0
-    run(Effect.annotateLogs(Effect.logWarning("Rejected a request: see the error for the cause"), facts))
+    run(Effect.annotateLogs(Effect.logWarning("Rejected a request: see the error for the cause"), fields))
   }
 })
 

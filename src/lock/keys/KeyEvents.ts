@@ -15,9 +15,9 @@ const eventsPerPage = 64
 export const keyEvents = (state: LockState, query: KeyEventsQuery): KeyEventPage => {
   const { compactedThrough, isOn } = state.revisions
   if (!isOn) return { events: [], through: 0 }
-  const forgotten = query.from > compactedThrough ? [] : forgottenEvents(state, query)
-  if (forgotten === null) return { events: [], through: compactedThrough, failure: "compacted" }
-  const events = [...forgotten]
+  const compacted = query.from > compactedThrough ? [] : compactedEvents(state, query)
+  if (compacted === null) return { events: [], through: compactedThrough, failure: "compacted" }
+  const events = [...compacted]
   let [through, scanned] = [0, 0]
   for (const change of state.revisions.from(Math.max(query.from, compactedThrough + 1))) {
     const isFull = scanned++ >= changesPerPage || events.length >= eventsPerPage
@@ -60,7 +60,7 @@ const eventsOf = ({ after, before, revision }: Change, { account, range }: KeyEv
  * possible for a single key that existed at the start of the log and has not changed since `from`. That is the usual
  * case for a client that waits for a lock.
  */
-const forgottenEvents = (state: LockState, query: KeyEventsQuery): ReadonlyArray<KeyEvent> | null => {
+const compactedEvents = (state: LockState, query: KeyEventsQuery): ReadonlyArray<KeyEvent> | null => {
   const kv = query.range.end === undefined ? oldestKnown(state, query) : undefined
   if (kv === undefined || kv.modRevision > query.from) return null
   if (kv.modRevision < query.from) return []

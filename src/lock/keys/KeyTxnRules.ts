@@ -4,7 +4,7 @@
  * All checks happen before the write, so a rejected transaction changes nothing.
  */
 import { compareUtf8 } from "../../data/Utf8Order.ts"
-import { noMoreClaims } from "../AccountRules.ts"
+import { checkClaimLimits } from "../AccountRules.ts"
 import { wishOf } from "../AcquireParams.ts"
 import type { Claim } from "../Claim.ts"
 import type { RequestId } from "../Identifiers.ts"
@@ -240,7 +240,7 @@ const prepareCreate = (state: LockState, { lease, range, value }: KeyPut, reques
   const attempt = `${request}/key` as RequestId
   const wish = wishOf({ value: value || undefined })
   const acquire: Acquire = { _tag: "Acquire", request: attempt, lock: name, session: hash, owner, wish, waitMs }
-  const limit = session.use && noMoreClaims(state, session.use, lock, acquire)
+  const limit = session.use && checkClaimLimits(state, session.use, lock, acquire)
   if (limit !== undefined) throw new LimitReached(limit)
   const apply = (): void => {
     const claim = state.enqueue(session, acquire, 1)

@@ -49,7 +49,7 @@ export class Revisions {
     if (this.isOn) return
     this.isOn = true
     this.compactedThrough = this.#state.lastToken
-    this.#draw()
+    this.#nextRevision()
   }
 
   /**
@@ -66,7 +66,7 @@ export class Revisions {
    * a read, and this keeps that revision from being compacted on a node that has just loaded a snapshot.
    */
   endEntry(revisionBefore: number): void {
-    if (this.isOn && this.#state.lastToken !== revisionBefore) this.#draw()
+    if (this.isOn && this.#state.lastToken !== revisionBefore) this.#nextRevision()
   }
 
   /**
@@ -92,7 +92,7 @@ export class Revisions {
     for (const one of [...ahead.toReversed(), claim]) {
       if (one.key?.queuedAt !== undefined) continue
       const { token } = imageOf(one)
-      this.setKey(one, { ...one.key, queuedAt: token ?? this.#draw() })
+      this.setKey(one, { ...one.key, queuedAt: token ?? this.#nextRevision() })
       if (token === undefined) this.#record(undefined, imageOf(one))
     }
   }
@@ -111,7 +111,12 @@ export class Revisions {
     const before = imageOf(claim)
     change()
     const queued = claim.phase === "delayed" ? { queuedAt: before.key.queuedAt ?? before.token! } : undefined
-    this.setKey(claim, { ...before.key, ...queued, changedAt: this.#draw(), changes: (before.key.changes ?? 0) + 1 })
+    this.setKey(claim, {
+      ...before.key,
+      ...queued,
+      changedAt: this.#nextRevision(),
+      changes: (before.key.changes ?? 0) + 1
+    })
     this.#record(before, imageOf(claim))
   }
 
@@ -122,7 +127,7 @@ export class Revisions {
     if (!this.isOn || (claim.phase === "waiting" && claim.key?.queuedAt === undefined)) return
     const { key, lock, next, session } = claim
     const isShared = this.#deletion?.session === session && this.#deletion.revision === this.#state.lastToken
-    if (!isShared || key?.name === undefined) this.#draw()
+    if (!isShared || key?.name === undefined) this.#nextRevision()
     this.#deletion = key?.name === undefined ? undefined : { session, revision: this.#state.lastToken }
     this.#record(imageOf(claim), undefined)
     if (lock.first !== claim || next === undefined || next.phase === "waiting") return
@@ -142,7 +147,7 @@ export class Revisions {
     for (let at = low; at < this.#changes.length; at++) yield this.#changes[at]!
   }
 
-  #draw(): number {
+  #nextRevision(): number {
     return ++this.#state.lastToken
   }
 

@@ -3,7 +3,7 @@
  *
  * A preamble is followed by blocks: length (4 bytes), content, CRC-32 (4 bytes). Each CRC covers everything before it
  * except earlier CRCs, so a corrupt, missing, repeated or misplaced block is detected before use. The first block
- * starts with the header (`Moment`). Records follow in creation order, each prefixed with the difference between its
+ * starts with the `SnapshotHeader`. Records follow in creation order, each prefixed with the difference between its
  * `order` and the previous record's; no record spans blocks. The records end with a difference of 0 and the record
  * count. Then come the number of locks with a history, and those histories. The stream may be split into chunks at any
  * offset.
@@ -79,7 +79,7 @@ export const checksumBytes = 4
  * The snapshot header: the clocks and counters at the start of the snapshot. Records store their times and tokens
  * relative to these values.
  */
-export interface Moment {
+export interface SnapshotHeader {
   readonly time: number
   readonly lastToken: number
   readonly created: number
@@ -88,12 +88,12 @@ export interface Moment {
   readonly historyMax: number
 }
 
-export const writeMoment = (to: ByteWriter, moment: Moment): void => {
+export const writeHeader = (to: ByteWriter, moment: SnapshotHeader): void => {
   const { created, grantsAfter, historyMax, lastToken, time, wallMillis } = moment
   for (const field of [time, lastToken, created, grantsAfter, wallMillis, historyMax]) to.number(field)
 }
 
-export const readMoment = (from: ByteReader): Moment => ({
+export const readHeader = (from: ByteReader): SnapshotHeader => ({
   time: from.number(),
   lastToken: from.count(),
   created: from.count(),
@@ -110,7 +110,7 @@ const notice = { by: Schema.String, reason: Schema.optionalKey(Schema.String) }
  * Extension fields that do not fit a record's fixed layout. In formats 3 and later, they precede the record. Older
  * releases skip unknown fields, so a new field that affects who holds a lock requires a new format.
  */
-const Beyond = Schema.Struct({
+const Extensions = Schema.Struct({
   /** For a claim: its complete acquire parameters. */
   wish: Schema.optionalKey(Wish),
   notice: Schema.optionalKey(Schema.Struct({ ...notice, tells: Schema.optionalKey(Schema.Boolean) })),
@@ -129,8 +129,8 @@ const Beyond = Schema.Struct({
   /** For a session: the lost grants that its client has not acknowledged. */
   lost: Schema.optionalKey(Schema.Array(Schema.Struct({ lock: LockName, token: FencingToken, ...notice })))
 })
-export type Beyond = typeof Beyond.Type
-export const beyond = bySchema(Beyond)
+export type Extensions = typeof Extensions.Type
+export const extensionCodec = bySchema(Extensions)
 
 /** The two lowest bits of a claim's flags are its phase. */
 export const phases: ReadonlyArray<Phase> = ["waiting", "held", "delayed"]

@@ -6,18 +6,18 @@ import { type ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"
 import { endReasons } from "../EndReason.ts"
 import type { FencingToken, LockName } from "../Identifiers.ts"
-import type { LockPast, PastHold } from "../LockHistory.ts"
-import { endReasonMask, type Moment, pastFlags } from "./Format.ts"
+import type { LockHistoryEntry, PastHold } from "../LockHistory.ts"
+import { endReasonMask, pastFlags, type SnapshotHeader } from "./Format.ts"
 
-export type Past = Pick<LockPast, "name" | "holds">
+export type Past = Pick<LockHistoryEntry, "name" | "holds">
 
-export const writePast = (to: ByteWriter, { holds, name }: Past, moment: Moment): void => {
+export const writeHistory = (to: ByteWriter, { holds, name }: Past, moment: SnapshotHeader): void => {
   to.text(name)
   to.number(holds.length)
   for (const hold of holds) writeHold(to, hold, moment)
 }
 
-export const readPast = (from: ByteReader, moment: Moment): Past => {
+export const readHistory = (from: ByteReader, moment: SnapshotHeader): Past => {
   const name = from.text() as LockName
   const holds: Array<PastHold> = []
   for (let left = from.count(); left > 0; left--) holds.push(readHold(from, moment))
@@ -25,7 +25,7 @@ export const readPast = (from: ByteReader, moment: Moment): Past => {
   return { name, holds }
 }
 
-const writeHold = (to: ByteWriter, hold: PastHold, moment: Moment): void => {
+const writeHold = (to: ByteWriter, hold: PastHold, moment: SnapshotHeader): void => {
   const { account, mode, reason } = hold
   const flags = (mode === "shared" ? pastFlags.shared : 0) | (account === undefined ? 0 : pastFlags.account)
   to.byte(endReasons.indexOf(reason) | flags)
@@ -38,7 +38,7 @@ const writeHold = (to: ByteWriter, hold: PastHold, moment: Moment): void => {
   if (account !== undefined) to.text(account)
 }
 
-const readHold = (from: ByteReader, { lastToken, wallMillis }: Moment): PastHold => {
+const readHold = (from: ByteReader, { lastToken, wallMillis }: SnapshotHeader): PastHold => {
   const flags = from.byte()
   const reason = endReasons[flags & endReasonMask]
   if (reason === undefined) throw new MalformedSnapshot("a past grant has an unknown end reason")

@@ -16,36 +16,36 @@ import { addClaim, addLock, addSession } from "../RecordInsertion.ts"
 import { Session } from "../Session.ts"
 import type { Outcome, ReleaseOutcome } from "../SessionDedup.ts"
 import {
-  type Beyond,
-  beyond,
   claimFlags,
-  type Moment,
+  extensionCodec,
+  type Extensions,
   outcomeFlags,
   outcomeKinds,
   outcomeMask,
   phaseMask,
   phases,
   recordKinds,
-  sessionFlags
+  sessionFlags,
+  type SnapshotHeader
 } from "./Format.ts"
 
 export class RecordReader {
   readonly #state: LockState
-  readonly #moment: Moment
+  readonly #moment: SnapshotHeader
   // In creation order, which is also the order in which they are read.
   readonly #sessions: Array<Session> = []
   readonly #locks: Array<Lock> = []
   /** The number of locks read so far that have no holder or waiter yet. */
   #idle = 0
 
-  constructor(state: LockState, moment: Moment) {
+  constructor(state: LockState, moment: SnapshotHeader) {
     this.#state = state
     this.#moment = moment
   }
 
   read(from: ByteReader, order: number): void {
     const first = from.byte()
-    const more = first === kindBySchema ? readBeyond(from) : nothing
+    const more = first === kindBySchema ? readExtensions(from) : nothing
     const kind = first === kindBySchema ? from.byte() : first
     if (kind === recordKinds.claim) this.#readClaim(from, order, more)
     else if (kind === recordKinds.lock) this.#readLock(from, order, more)
@@ -59,7 +59,7 @@ export class RecordReader {
     return this.#locks
   }
 
-  #readLock(from: ByteReader, order: number, { isResized }: Beyond): void {
+  #readLock(from: ByteReader, order: number, { isResized }: Extensions): void {
     const name = from.text() as LockName
     const lock = new Lock(name, from.count(), order)
     const behind = from.count()
@@ -71,7 +71,7 @@ export class RecordReader {
     this.#idle++
   }
 
-  #readSession(from: ByteReader, order: number, { lost = [], takenBack }: Beyond): void {
+  #readSession(from: ByteReader, order: number, { lost = [], takenBack }: Extensions): void {
     const flags = from.byte()
     const hash = from.text() as SessionHash
     const label = from.text()
@@ -104,7 +104,7 @@ export class RecordReader {
     for (let left = from.count(); left > 0; left--) this.#state.noteRelease(session, readRelease(from))
   }
 
-  #readClaim(from: ByteReader, order: number, { key, notice, wish }: Beyond): void {
+  #readClaim(from: ByteReader, order: number, { key, notice, wish }: Extensions): void {
     const long = wish && wishOf(wish)
     const flags = from.byte()
     const phase = phases[flags & phaseMask]
@@ -113,15 +113,15 @@ export class RecordReader {
     const deadline = flags & claimFlags.deadline ? this.#time(from.number()) : Infinity
     if (phase === "delayed" && deadline === Infinity) throw new MalformedSnapshot("a lock-delay has no deadline")
     const claim = phase === "delayed"
-      ? new Claim(lock, ended, { ...unasked, wish: long ?? wishOf({ mode: modeOf(flags) }) }, order, 0)
-      : this.#readAsked(from, lock, order, flags, phase, long)
+      ? new Claim(lock, ended, { ...noRequest, wish: long ?? wishOf({ mode: modeOf(flags) }) }, order, 0)
+      : this.#readActiveClaim(from, lock, order, flags, phase, long)
     claim.phase = phase
     claim.notice = notice
     claim.key = key
     this.#put(claim, deadline)
   }
 
-  #readAsked(from: ByteReader, lock: Lock, order: number, flags: number, phase: Phase, long?: Wish): Claim {
+  #readActiveClaim(from: ByteReader, lock: Lock, order: number, flags: number, phase: Phase, long?: Wish): Claim {
     const token = phase === "held" ? this.#token(from.count()) : undefined
     const session = this.#sessionOf(order - from.count())
     const since = this.#time(-from.number())
@@ -136,8 +136,8 @@ export class RecordReader {
       maxHoldMs: flags & claimFlags.maxHold ? from.number() : undefined
     }
     const seq = flags & claimFlags.seq ? from.count() : undefined
-    const asked = { owner, request, wish: long ?? wishOf(short), seq }
-    const claim = new Claim(lock, session, asked, order, since)
+    const acquire = { owner, request, wish: long ?? wishOf(short), seq }
+    const claim = new Claim(lock, session, acquire, order, since)
     claim.token = token
     claim.grantedWall = grantedWall
     if (flags & claimFlags.older) readOlder(from, claim)
@@ -156,7 +156,7 @@ export class RecordReader {
     if (deadline !== Infinity) this.#state.deadlines.schedule(claim, deadline)
     if (phase === "delayed") lock.noteDelay(deadline)
     if (phase !== "waiting") return
-    this.#state.fronts.begin(claim)
+    this.#state.queueHeads.begin(claim)
     // While a claim waits, its `seq` values map to it.
     for (const seq of claim.seqs) this.#state.note(session, seq, claim)
   }
@@ -191,15 +191,15 @@ export class RecordReader {
 /** A placeholder session for all lock-delays. The real session may have ended, and is no longer needed. */
 const ended = new Session("" as SessionHash, 0, "", 0, undefined)
 
-const unasked = { owner: "", request: "" as RequestId }
+const noRequest = { owner: "", request: "" as RequestId }
 
 const modeOf = (flags: number): LockMode => flags & claimFlags.shared ? "shared" : "exclusive"
 
-const nothing: Beyond = {}
+const nothing: Extensions = {}
 
-const readBeyond = (from: ByteReader): Beyond => {
+const readExtensions = (from: ByteReader): Extensions => {
   try {
-    return beyond.read(from)
+    return extensionCodec.read(from)
   } catch {
     throw new MalformedSnapshot("unreadable record extensions")
   }

@@ -11,30 +11,30 @@ import { Claim } from "../Claim.ts"
 import { Lock } from "../Lock.ts"
 import type { Deadlock } from "../LockReply.ts"
 import { Session } from "../Session.ts"
-import type { Outcome, RequestMemory } from "../SessionDedup.ts"
+import type { Outcome, SessionDedup } from "../SessionDedup.ts"
 import {
-  type Beyond,
-  beyond,
   claimFlags,
-  type Moment,
+  extensionCodec,
+  type Extensions,
   outcomeFlags,
   outcomeKinds,
   phases,
   recordKinds,
-  sessionFlags
+  sessionFlags,
+  type SnapshotHeader
 } from "./Format.ts"
 
-export const writeRecord = (to: ByteWriter, record: Session | Lock | Claim, moment: Moment): void => {
-  const more = beyondOf(record, moment)
-  if (more !== undefined) beyond.write(to, more)
+export const writeRecord = (to: ByteWriter, record: Session | Lock | Claim, moment: SnapshotHeader): void => {
+  const more = extensionsOf(record, moment)
+  if (more !== undefined) extensionCodec.write(to, more)
   if (record instanceof Claim) writeClaim(to, record, moment)
   else if (record instanceof Lock) writeLock(to, record, moment)
   else writeSession(to, record, moment)
 }
 
-const beyondOf = (record: Session | Lock | Claim, moment: Moment): Beyond | undefined => {
+const extensionsOf = (record: Session | Lock | Claim, moment: SnapshotHeader): Extensions | undefined => {
   if (record instanceof Lock) return record.isResized ? { isResized: true } : undefined
-  if (record instanceof Session) return beyondOfSession(record, moment)
+  if (record instanceof Session) return sessionExtensionsOf(record, moment)
   const { key, notice, phase, wish } = record
   const isNoticed = notice !== undefined && phase === "held"
   if (!isNoticed && isShort(wish) && key === undefined) return undefined
@@ -45,24 +45,24 @@ const beyondOf = (record: Session | Lock | Claim, moment: Moment): Beyond | unde
   }
 }
 
-const beyondOfSession = ({ lost, takenBack }: Session, moment: Moment): Beyond | undefined => {
+const sessionExtensionsOf = ({ lost, takenBack }: Session, moment: SnapshotHeader): Extensions | undefined => {
   if (takenBack === undefined && lost.length === 0) return undefined
-  const losses = lost.length === 0 ? undefined : { lost: lost as NonNullable<Beyond["lost"]> }
+  const losses = lost.length === 0 ? undefined : { lost: lost as NonNullable<Extensions["lost"]> }
   if (takenBack === undefined) return losses
   const { until, ...notice } = takenBack
   return { takenBack: { ...notice as Notice, forMs: until - moment.time }, ...losses }
 }
 
-type Notice = NonNullable<Beyond["notice"]>
+type Notice = NonNullable<Extensions["notice"]>
 
-const writeLock = (to: ByteWriter, { lastToken, name, permits }: Lock, moment: Moment): void => {
+const writeLock = (to: ByteWriter, { lastToken, name, permits }: Lock, moment: SnapshotHeader): void => {
   to.byte(recordKinds.lock)
   to.text(name)
   to.number(permits)
   to.number(lastToken === undefined ? 0 : moment.lastToken - lastToken + 1)
 }
 
-const writeClaim = (to: ByteWriter, claim: Claim, moment: Moment): void => {
+const writeClaim = (to: ByteWriter, claim: Claim, moment: SnapshotHeader): void => {
   const flags = flagsOf(claim)
   to.byte(recordKinds.claim)
   to.byte(flags)
@@ -103,7 +103,7 @@ const writeOlder = (to: ByteWriter, { olderSeqs, olderTold }: Claim): void => {
   for (const attempt of olderTold ?? []) to.text(attempt)
 }
 
-const writeSession = (to: ByteWriter, session: Session, moment: Moment): void => {
+const writeSession = (to: ByteWriter, session: Session, moment: SnapshotHeader): void => {
   const { account, boundTo, mintedBy } = session
   const isMinted = boundTo !== undefined && mintedBy !== undefined
   to.byte(recordKinds.session)
@@ -124,7 +124,7 @@ const writeSession = (to: ByteWriter, session: Session, moment: Moment): void =>
   if (session.memory !== undefined) writeMemory(to, session.memory)
 }
 
-const writeMemory = (to: ByteWriter, memory: RequestMemory): void => {
+const writeMemory = (to: ByteWriter, memory: SessionDedup): void => {
   const { outcomes, releases, seqDone } = memory.contents()
   const settled = outcomes.filter((entry): entry is [number, Outcome] => !(entry[1] instanceof Claim))
   to.number(seqDone + 1)

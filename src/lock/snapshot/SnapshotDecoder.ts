@@ -6,24 +6,24 @@
  */
 import { ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
 import { crc32 } from "../../data/Checksum.ts"
-import { holdBack } from "../AfterRestore.ts"
+import { collectDelayedLocks } from "../AfterRestore.ts"
 import { LockState } from "../LockState.ts"
 import {
   blockLengthBytes,
   checksumBytes,
   type FormatVersion,
   formatVersions,
-  type Moment,
   type Part,
   preambleLength,
   preambleOf,
   readAdditions,
-  readMoment
+  readHeader,
+  type SnapshotHeader
 } from "./Format.ts"
-import { readPast } from "./HistoryRecord.ts"
+import { readHistory } from "./HistoryRecord.ts"
 import { RecordReader } from "./RecordReader.ts"
 
-export class Restoring {
+export class SnapshotDecoder {
   readonly #state = new LockState()
   #phase: "preamble" | "moment" | "records" | "pasts" | "complete" | "broken" = "preamble"
   /** The bytes of a block that is not complete yet. */
@@ -33,16 +33,16 @@ export class Restoring {
   #order = 0
   #count = 0
   #checksum = 0
-  #moment: Moment | undefined = undefined
+  #moment: SnapshotHeader | undefined = undefined
   #pastsLeft = 0
   #version: FormatVersion = 2
   /** The snapshot's data for other components. */
   parts: ReadonlyArray<Part> = []
 
   /** Accepts chunks in order, split at any offset. Throws if a chunk is malformed. */
-  add(piece: Uint8Array): void {
+  add(chunk: Uint8Array): void {
     try {
-      this.#read(piece)
+      this.#read(chunk)
     } catch (error) {
       this.#phase = "broken"
       throw error
@@ -57,9 +57,9 @@ export class Restoring {
     return this.#state
   }
 
-  #read(piece: Uint8Array): void {
+  #read(chunk: Uint8Array): void {
     if (this.#phase === "broken") throw new MalformedSnapshot("an earlier chunk was unreadable")
-    let bytes = this.#unread.length === 0 ? piece : joined(this.#unread, piece)
+    let bytes = this.#unread.length === 0 ? chunk : joined(this.#unread, chunk)
     if (this.#phase === "preamble") {
       if (bytes.length < preambleLength) return this.#wait(bytes)
       this.#version = versionOf(bytes)
@@ -95,15 +95,15 @@ export class Restoring {
     if (this.#phase === "complete") throw new MalformedSnapshot("unexpected data after the end")
     if (this.#phase === "moment") this.#begin(block)
     while (!block.isAtEnd && this.#phase === "records") this.#readRecord(block, this.#records!)
-    while (!block.isAtEnd && this.#phase === "pasts") this.#readPast(block, this.#moment!)
+    while (!block.isAtEnd && this.#phase === "pasts") this.#readHistory(block, this.#moment!)
     if (!block.isAtEnd) throw new MalformedSnapshot("unexpected data after the end")
   }
 
   #begin(block: ByteReader): void {
-    const moment = readMoment(block)
+    const moment = readHeader(block)
     const { created, grantsAfter, historyMax, lastToken, time, wallMillis } = moment
     Object.assign(this.#state, { created, grantsAfter, lastToken, time })
-    this.#state.chronicle.heed({ historyMax, wallMillis })
+    this.#state.recorder.applyNote({ historyMax, wallMillis })
     if (this.#version > 2) {
       const { hasRevisions, isNeeded, parts } = readAdditions(block)
       if (hasRevisions) this.#state.revisions.resume()
@@ -127,14 +127,14 @@ export class Restoring {
   #end(block: ByteReader, records: RecordReader): void {
     const count = block.count()
     if (count !== this.#count) throw new MalformedSnapshot(`${this.#count} records of ${count}`)
-    holdBack(this.#state, records.finish())
+    collectDelayedLocks(this.#state, records.finish())
     this.#pastsLeft = block.count()
     this.#phase = this.#pastsLeft === 0 ? "complete" : "pasts"
   }
 
-  #readPast(block: ByteReader, moment: Moment): void {
-    const { holds, name } = readPast(block, moment)
-    if (!this.#state.chronicle.history.restore(name, holds)) throw new MalformedSnapshot("duplicate lock history")
+  #readHistory(block: ByteReader, moment: SnapshotHeader): void {
+    const { holds, name } = readHistory(block, moment)
+    if (!this.#state.recorder.history.restore(name, holds)) throw new MalformedSnapshot("duplicate lock history")
     if (--this.#pastsLeft === 0) this.#phase = "complete"
   }
 }

@@ -15,14 +15,14 @@ import {
   blockLengthBytes,
   checksumBytes,
   type FormatVersion,
-  type Moment,
   type Part,
   preambleLength,
   preambleOf,
+  type SnapshotHeader,
   writeAdditions,
-  writeMoment
+  writeHeader
 } from "./Format.ts"
-import { type Past, writePast } from "./HistoryRecord.ts"
+import { type Past, writeHistory } from "./HistoryRecord.ts"
 import { writeRecord } from "./RecordWriter.ts"
 
 type Record = Session | Lock | Claim
@@ -34,8 +34,8 @@ interface Copy {
 }
 
 /** The inputs of a snapshot, captured at its start. */
-export interface Begun {
-  readonly moment: Moment
+export interface SnapshotInput {
+  readonly moment: SnapshotHeader
   /** The oldest format that can represent the lock state. */
   readonly format: FormatVersion
   readonly hasRevisions: boolean
@@ -45,8 +45,8 @@ export interface Begun {
   readonly blockBytes: number
 }
 
-export class Snapshotting {
-  readonly #moment: Moment
+export class SnapshotEncoder {
+  readonly #moment: SnapshotHeader
   readonly #blockBytes: number
   /**
    * The output buffer, reused for all blocks. A new buffer per block would trigger V8's garbage collector between
@@ -56,8 +56,8 @@ export class Snapshotting {
   readonly #copies = new OrderedIndex<number, Copy>((copy) => copy.order, (left, right) => left - right)
   readonly #copyWriter = new ByteWriter()
   /** The buffer into which record copies are packed. It is garbage-collected once no copy refers to it. */
-  #shelf = new Uint8Array(0)
-  #shelved = 0
+  #arena = new Uint8Array(0)
+  #arenaUsed = 0
   /** The oldest live record that has not been written to the snapshot yet. */
   #next: Record | undefined
   /** The creation sequence number of the last record written to the snapshot. */
@@ -70,7 +70,7 @@ export class Snapshotting {
   /** The remainder of a block that was too long for one chunk. */
   #rest: Uint8Array | undefined = undefined
 
-  constructor({ blockBytes, first, format, hasRevisions, moment, parts, pasts }: Begun) {
+  constructor({ blockBytes, first, format, hasRevisions, moment, parts, pasts }: SnapshotInput) {
     this.#moment = moment
     this.#pasts = pasts
     this.#blockBytes = blockBytes
@@ -78,7 +78,7 @@ export class Snapshotting {
     const written = format === 2 && parts.length > 0 ? 3 : format
     this.#writer.append(preambleOf(written))
     this.#writer.skip(blockLengthBytes)
-    writeMoment(this.#writer, moment)
+    writeHeader(this.#writer, moment)
     if (written > 2) writeAdditions(this.#writer, { isNeeded: format > 2, hasRevisions, parts })
   }
 
@@ -96,8 +96,8 @@ export class Snapshotting {
   next(): Uint8Array | null {
     const rest = this.#rest ?? this.#block()
     if (rest === undefined) return null
-    this.#rest = rest.length > pieceBytesMax ? rest.subarray(pieceBytesMax) : undefined
-    return rest.subarray(0, pieceBytesMax)
+    this.#rest = rest.length > chunkBytesMax ? rest.subarray(chunkBytesMax) : undefined
+    return rest.subarray(0, chunkBytesMax)
   }
 
   #block(): Uint8Array | undefined {
@@ -122,23 +122,23 @@ export class Snapshotting {
   }
 
   #writeNext(): void {
-    if (this.#areRecordsWritten) return writePast(this.#writer, this.#pasts[this.#pastCount++]!, this.#moment)
+    if (this.#areRecordsWritten) return writeHistory(this.#writer, this.#pasts[this.#pastCount++]!, this.#moment)
     const copy = this.#copies.first
-    const living = this.#living()
-    if (copy !== undefined && (living === undefined || copy.order <= living.order)) {
-      if (copy.order === living?.order) this.#next = living.newer
+    const live = this.#nextLive()
+    if (copy !== undefined && (live === undefined || copy.order <= live.order)) {
+      if (copy.order === live?.order) this.#next = live.newer
       this.#advance(copy.order)
       this.#writer.append(copy.bytes)
       this.#copies.remove(copy.order)
-    } else if (living !== undefined) {
-      this.#next = living.newer
-      this.#advance(living.order)
-      writeRecord(this.#writer, living, this.#moment)
+    } else if (live !== undefined) {
+      this.#next = live.newer
+      this.#advance(live.order)
+      writeRecord(this.#writer, live, this.#moment)
     } else this.#end()
   }
 
   /** The next live record, excluding those created after the snapshot began. */
-  #living(): Record | undefined {
+  #nextLive(): Record | undefined {
     return this.#next !== undefined && this.#next.order <= this.#moment.created ? this.#next : undefined
   }
 
@@ -160,15 +160,15 @@ export class Snapshotting {
     this.#copyWriter.length = 0
     writeRecord(this.#copyWriter, record, this.#moment)
     const bytes = this.#copyWriter.since(0)
-    if (this.#shelved + bytes.length > this.#shelf.length) {
-      this.#shelf = new Uint8Array(Math.max(shelfBytes, bytes.length))
-      this.#shelved = 0
+    if (this.#arenaUsed + bytes.length > this.#arena.length) {
+      this.#arena = new Uint8Array(Math.max(arenaBytes, bytes.length))
+      this.#arenaUsed = 0
     }
-    this.#shelf.set(bytes, this.#shelved)
-    this.#shelved += bytes.length
-    return this.#shelf.subarray(this.#shelved - bytes.length, this.#shelved)
+    this.#arena.set(bytes, this.#arenaUsed)
+    this.#arenaUsed += bytes.length
+    return this.#arena.subarray(this.#arenaUsed - bytes.length, this.#arenaUsed)
   }
 }
 
-const shelfBytes = 65_536
-const pieceBytesMax = 262_144
+const arenaBytes = 65_536
+const chunkBytesMax = 262_144

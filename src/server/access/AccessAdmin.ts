@@ -138,9 +138,9 @@ const make = Effect.gen(function*() {
     strangers: Effect.zipWith(
       node.status,
       keys,
-      ({ nodeId }, keys) => strangersView(nodeId, node.access().isClosed, guard.strangers(), keys)
+      ({ nodeId }, keys) => authStatusView(nodeId, node.access().isClosed, guard.strangers(), keys)
     ),
-    acts: Effect.sync(() => ({ acts: node.access().state.acts.map(actView) })),
+    acts: Effect.sync(() => ({ acts: node.access().state.acts.map(accessLogEntryView) })),
     closeAccess: withoutNotFound(enableAuthentication(node, clusterKeys !== null, change)),
     openAccess: withoutNotFound(change({ _tag: "Open" })),
     revoke: (account, key, now) =>
@@ -158,10 +158,15 @@ const makeKeyIssuer = Effect.fnUntraced(function*<E>(
   const clock = yield* Clock.Clock
   const issue = Effect.fnUntraced(function*(request: NewKey, now: number) {
     const key = makeKey(yield* random.randomBytes(keyBytes), pinFor((yield* keys)[0]))
-    const made = makeKeyCommand(key, request, now)
-    yield* change(made)
-    const view = { account: request.account, id: idOf(made), key: format(key), endsAt: wallTime(made.endsAt ?? 0) }
-    return { view, leaderNow: node.access().holderOf(made.hash)?.key.madeAt ?? now }
+    const command = makeKeyCommand(key, request, now)
+    yield* change(command)
+    const view = {
+      account: request.account,
+      id: idOf(command),
+      key: format(key),
+      endsAt: wallTime(command.endsAt ?? 0)
+    }
+    return { view, leaderNow: node.access().holderOf(command.hash)?.key.madeAt ?? now }
   })
   return Effect.fnUntraced(function*(request: NewKey) {
     const { account } = request
@@ -195,7 +200,7 @@ const loggedLimits = (limits: AccountLimits | undefined) => limits && { limits, 
 
 const limitsOf = (account: Account | undefined) => account?.limits && { limits: account.limits }
 
-const strangersView = (
+const authStatusView = (
   nodeId: string,
   closed: boolean,
   seen: UnauthenticatedCallers | null,
@@ -208,7 +213,7 @@ const strangersView = (
   pins: keys.map(({ pin }) => pin)
 })
 
-const actView = ({ at, keys, ...act }: Act): ActView => ({
+const accessLogEntryView = ({ at, keys, ...act }: Act): ActView => ({
   ...act,
   at: wallTime(at),
   keys: keys.map((hash) => idOf({ hash }))

@@ -9,7 +9,7 @@ import { Clock, Effect, Exit, FiberSet, References } from "effect"
 import { anonymous, idOf } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { NotAllowed } from "../../api/VersionedProblems.ts"
-import { countDenial, type RefusalReason, Traffic } from "../metrics/Traffic.ts"
+import { countDenial, type DenialReason, Traffic } from "../metrics/Traffic.ts"
 import { operationNames, permissionNames, problemNames, type ProblemTag } from "../PublicNames.ts"
 import { type Caller, CurrentCaller } from "./Caller.ts"
 import { type Operation, required, type Requirement } from "./RequiredPermissions.ts"
@@ -145,7 +145,7 @@ export const makeDenialLog = Effect.fnUntraced(function*(access: () => AccessTab
   }
 })
 
-const reasonOf = ({ key }: Caller, _tag: NotAllowed["_tag"]): RefusalReason => {
+const reasonOf = ({ key }: Caller, _tag: NotAllowed["_tag"]): DenialReason => {
   if (_tag === "Forbidden") return "no-right"
   return key === null ? "no-key" : "bad-key"
 }

@@ -7,7 +7,7 @@ import type { Permissions } from "../../access/Permissions.ts"
 import type { Freed, LockView } from "../../api/Locks.ts"
 import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/VersionedProblems.ts"
 import { compareUtf8 } from "../../data/Utf8Order.ts"
-import { asMeant } from "../../lock/AcquireParams.ts"
+import { dropZeroGracePeriod } from "../../lock/AcquireParams.ts"
 import type { LockChange } from "../../lock/LockCommand.ts"
 import { type LockPrimitives, Locks, makeLocks } from "../locks/Locks.ts"
 import type { Settle } from "../locks/Propose.ts"
@@ -36,7 +36,7 @@ const guardPerform = (
 ): Perform =>
 (sent, inSession, settle) => {
   const { caller = noCredentials } = inSession
-  const operation = sent._tag === "Acquire" ? asMeant(sent) : sent
+  const operation = sent._tag === "Acquire" ? dropZeroGracePeriod(sent) : sent
   if (guard.isExempt(caller)) return locks.perform(operation, inSession, settle)
   const isForced = operation._tag === "Acquire" && operation.takeBackMs !== undefined
   const error = guard.authorize(caller, operation._tag, "lock" in operation ? operation.lock : undefined) ??
@@ -155,7 +155,7 @@ const mayEndOf = (guard: Guard["Service"], caller: Caller): MayEnd => {
 }
 
 const guardReads = (guard: Guard["Service"], locks: LockPrimitives) => {
-  const callerRights = Effect.map(CurrentCaller, guard.permissionsOf)
+  const callerPermissions = Effect.map(CurrentCaller, guard.permissionsOf)
   return {
     check: (name, token) => allowed(guard, "check", name, locks.check(name, token)),
     holders: (name, consistency) => allowed(guard, "holders", name, locks.holders(name, consistency)),
@@ -167,22 +167,26 @@ const guardReads = (guard: Guard["Service"], locks: LockPrimitives) => {
     readKeys: (txn) => allowed(guard, "readKeys", undefined, locks.readKeys(txn)),
     get: (name, consistency) => allowed(guard, "get", name, locks.get(name, consistency)),
     explain: (name, consistency) => {
-      const redacted = Effect.zipWith(locks.explain(name, consistency), callerRights, (explanation, permissions) => {
-        if (permissions === null) return explanation
-        const { circle, ...visible } = redactWaitingOn(permissions, explanation)
-        return circle === undefined ? visible : { ...visible, circle: redactCycle(permissions, circle) }
-      })
+      const redacted = Effect.zipWith(
+        locks.explain(name, consistency),
+        callerPermissions,
+        (explanation, permissions) => {
+          if (permissions === null) return explanation
+          const { circle, ...visible } = redactWaitingOn(permissions, explanation)
+          return circle === undefined ? visible : { ...visible, circle: redactCycle(permissions, circle) }
+        }
+      )
       return allowed(guard, "explain", name, redacted)
     },
     history: (name, consistency) => allowed(guard, "history", name, locks.history(name, consistency)),
     list: (options) =>
-      Effect.flatMap(callerRights, (permissions) => {
+      Effect.flatMap(callerPermissions, (permissions) => {
         const scopes = permissions?.within("look", options.prefix ?? "") ?? []
         const list = scopes.length === 0 ? locks.list : listWithin(locks.list, scopes)
         return allowed(guard, "list", scopes[0] ?? `${options.prefix ?? ""}*`, list(options))
       }),
     search: (options) =>
-      Effect.flatMap(callerRights, (permissions) => {
+      Effect.flatMap(callerPermissions, (permissions) => {
         const within = permissions?.within("look", options.prefix ?? "") ?? []
         const found = locks.search(permissions === null ? options : { ...options, within })
         const visible = permissions === null ? found : Effect.map(found, ({ cursor, locks }) => ({

@@ -5,7 +5,7 @@
 import { permissionFor } from "../../access/PermissionHints.ts"
 import { type Operation, required } from "./RequiredPermissions.ts"
 
-interface Seen {
+interface CallerRecord {
   /** The permissions that the caller has used, in the syntax of `key new --allow`. */
   readonly permissions: Set<string>
   lastMillis: number
@@ -13,12 +13,12 @@ interface Seen {
 
 /** The maximum number of callers recorded. Together with the limit on permissions per caller, it bounds memory use. */
 const callersMax = 1_000
-const rightsMax = 64
-const pauseMillis = 1_000
+const permissionsMax = 64
+const recordIntervalMillis = 1_000
 
 export class UnauthenticatedCallers {
   /** The recorded callers, keyed by address, with the most recent caller last. */
-  readonly #seen = new Map<string, Seen>()
+  readonly #seen = new Map<string, CallerRecord>()
   readonly #now: () => number
   readonly sinceMillis: number
 
@@ -29,15 +29,15 @@ export class UnauthenticatedCallers {
 
   record(from: string, operation: Operation, name: string | undefined): void {
     if (from === "") return
-    const right = permissionUsed(operation, name)
-    if (right === null) return
+    const permission = permissionUsed(operation, name)
+    if (permission === null) return
     const now = this.#now()
     const seen = this.#seen.get(from) ?? { permissions: new Set(), lastMillis: -Infinity }
     // Repeats are recorded at most once per second, because this runs for every request.
-    const isKnown = seen.permissions.has(right) || seen.permissions.size === rightsMax
-    if (isKnown && now - seen.lastMillis < pauseMillis) return
+    const isKnown = seen.permissions.has(permission) || seen.permissions.size === permissionsMax
+    if (isKnown && now - seen.lastMillis < recordIntervalMillis) return
     seen.lastMillis = now
-    if (seen.permissions.size < rightsMax) seen.permissions.add(right)
+    if (seen.permissions.size < permissionsMax) seen.permissions.add(permission)
     this.#seen.delete(from)
     this.#seen.set(from, seen)
     const [oldest] = this.#seen.keys()
@@ -60,16 +60,16 @@ export class UnauthenticatedCallers {
  * operation or the acquire permission implies it. `admin` is never suggested.
  */
 const permissionUsed = (operation: Operation, name: string | undefined): string | null => {
-  const right = required[operation]
-  switch (right) {
+  const permission = required[operation]
+  switch (permission) {
     case "look":
     case "acquire":
     case "free":
-      return name === undefined ? null : permissionFor(right, name)
+      return name === undefined ? null : permissionFor(permission, name)
     case "see":
     case "backup":
     case "operate":
-      return right
+      return permission
     default:
       return null
   }

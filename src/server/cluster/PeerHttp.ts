@@ -26,11 +26,11 @@ const make = Effect.gen(function*() {
   const keys = (yield* ClusterKeys) ?? Effect.succeed([])
   const { access } = yield* RaftNode
   const plain = yield* VerifiedHttpClient.make()
-  const proven = new WeakMap<ClusterKey, HttpClient.HttpClient>()
+  const tlsClients = new WeakMap<ClusterKey, HttpClient.HttpClient>()
 
   const clientOf = Effect.fnUntraced(function*(key: ClusterKey) {
-    const client = proven.get(key) ?? (yield* VerifiedHttpClient.make(dialerWith(key)))
-    proven.set(key, client)
+    const client = tlsClients.get(key) ?? (yield* VerifiedHttpClient.make(dialerWith(key)))
+    tlsClients.set(key, client)
     return client
   })
 

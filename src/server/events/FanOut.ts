@@ -12,7 +12,7 @@ import { compare, type Position } from "../../node/EventLog.ts"
 import * as Timer from "../../time/Timer.ts"
 import { makeBatchReader } from "./BatchReader.ts"
 import type { Batch } from "./EventBatch.ts"
-import { cutOff, deadlineOf, firstBatch, type Log, nextBatch, type Watcher } from "./Watcher.ts"
+import { deadlineOf, disconnect, firstBatch, type Log, nextBatch, type Watcher } from "./Watcher.ts"
 
 /** The minimum interval between delivery rounds, in milliseconds. With 0, every event is delivered immediately. */
 export const PaceMillis = Context.Reference<number>("server/events/PaceMillis", { defaultValue: () => 50 })
@@ -48,7 +48,7 @@ export class FanOut {
   request(watcher: Watcher, onBatch: OnBatch): () => void {
     watcher.requestedAt = this.#now()
     this.#waiting.set(watcher, onBatch)
-    if (this.#isStopping) this.#deliver(watcher, cutOff(watcher, "stopping"))
+    if (this.#isStopping) this.#deliver(watcher, disconnect(watcher, "stopping"))
     else if (watcher.phase === "new") this.#deliver(watcher, firstBatch(watcher))
     else this.#await(watcher)
     return () => void this.#waiting.delete(watcher)
@@ -57,7 +57,7 @@ export class FanOut {
   /** Notifies all watchers that the node is stopping. */
   end(): void {
     this.#isStopping = true
-    for (const watcher of this.#waiting.keys()) this.#deliver(watcher, cutOff(watcher, "stopping"))
+    for (const watcher of this.#waiting.keys()) this.#deliver(watcher, disconnect(watcher, "stopping"))
   }
 
   readonly round: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
@@ -99,17 +99,17 @@ export class FanOut {
   }
 
   #await(watcher: Watcher): void {
-    this.#beginBy(this.#isBehind(watcher) ? this.#now() : deadlineOf(watcher, this.#log))
-    if (compare(this.#log.end, this.#released) > 0) this.#beginBy(this.#releasedAt + this.#paceMillis)
+    this.#scheduleRoundBy(this.#isBehind(watcher) ? this.#now() : deadlineOf(watcher, this.#log))
+    if (compare(this.#log.end, this.#released) > 0) this.#scheduleRoundBy(this.#releasedAt + this.#paceMillis)
     if (this.#isListening) return
     this.#isListening = true
     this.#log.listen(() => {
       this.#isListening = false
-      this.#beginBy(this.#releasedAt + this.#paceMillis)
+      this.#scheduleRoundBy(this.#releasedAt + this.#paceMillis)
     })
   }
 
-  #beginBy(millis: number): void {
+  #scheduleRoundBy(millis: number): void {
     if (millis < this.#dueAt) this.#set(this.#dueAt = millis)
   }
 }

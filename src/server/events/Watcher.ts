@@ -57,7 +57,7 @@ export const nextBatch = (watcher: Watcher, log: Log, read: BatchReader, now: nu
   if (compare(watcher.position, log.end) > 0) return isDue ? resetToEnd(watcher, log) : null
   const { phase, position } = watcher
   const { batch, gapEnd, missing, upTo } = read(watcher.view(), position)
-  if (missing === "forgotten" && phase === "following") return cutOff(watcher, "too-slow")
+  if (missing === "forgotten" && phase === "following") return disconnect(watcher, "too-slow")
   watcher.phase = "following"
   watcher.position = upTo
   if (missing !== null) return batch.prepend(gap(gapEnd, position, missing))
@@ -66,7 +66,7 @@ export const nextBatch = (watcher: Watcher, log: Log, read: BatchReader, now: nu
 }
 
 /** Ends the watcher, and returns its last batch. */
-export const cutOff = (watcher: Watcher, reason: "too-slow" | "stopping"): Batch => {
+export const disconnect = (watcher: Watcher, reason: "too-slow" | "stopping"): Batch => {
   watcher.phase = "ended"
   return batchOf({ id: idOf(watcher.position), event: "cut-off", data: { reason } })
 }

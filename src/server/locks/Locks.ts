@@ -20,7 +20,7 @@ import type { OpenSession, SessionOpened, SessionPage, SessionPageOptions } from
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { KeyOutcome, KeyTxn } from "../../lock/keys/KeySchema.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
-import type { HolderInside, LockKeys, OwnClaim, SessionInside } from "../../lock/LockView.ts"
+import type { HolderInside, LockKeys, OwnClaim, SessionDetail } from "../../lock/LockView.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import { type AcquireError, type AcquirePrimitives, makeAcquire } from "./Acquire.ts"
 import { awaitReply, type ReplyOf } from "./Propose.ts"
@@ -68,7 +68,7 @@ export interface LockPrimitives extends AcquirePrimitives {
     consistency: Consistency
   ) => Effect.Effect<OwnClaim | null, NodeTooOld | Unreadable>
   /** Returns the session with the given hash, or null. Used by the Redis and etcd ports. */
-  readonly session: (session: SessionHash) => Effect.Effect<SessionInside | null, NodeTooOld | Unreadable>
+  readonly session: (session: SessionHash) => Effect.Effect<SessionDetail | null, NodeTooOld | Unreadable>
   /** Atomically reads the first holder of each of several locks, to prepare a `Transact` command. */
   readonly keys: (
     names: ReadonlyArray<string>,

@@ -7,7 +7,7 @@ import type { Consistency } from "../../api/Fields.ts"
 import type { Explanation, History, Hold } from "../../api/LockInsight.ts"
 import type { NodeTooOld, Unreadable } from "../../api/Problems.ts"
 import { FencingToken, LockName } from "../../lock/Identifiers.ts"
-import type { LockExplained, LockPastAndPresent } from "../../lock/LockDetails.ts"
+import type { LockExplained, LockHolds } from "../../lock/LockDetails.ts"
 import type { LockAnswer, LockQuery } from "../../lock/LockQuery.ts"
 import { first, isSorted, type Ranked, type SearchAnswer, type SearchQuery } from "../../lock/LockSearch.ts"
 import type { RaftNode } from "../../node/RaftNode.ts"
@@ -119,7 +119,7 @@ const toExplanation = ({ circle, notices, queue, view, waitingOn, ...estimate }:
   ...(waitingOn === undefined ? undefined : { waitingOn })
 })
 
-const toHistory = (name: string, { past, present }: LockPastAndPresent): History => ({
+const toHistory = (name: string, { past, present }: LockHolds): History => ({
   name,
   history: [
     ...present.map(({ grantedWall, ...hold }): Hold => ({

@@ -21,17 +21,17 @@ export const restoreMessage = (heldBackMillis: number): string =>
 export const explainRestore =
   (node: Pick<RaftNode["Service"], "heldBackMillis">, perform: Perform): Perform => (operation, inSession, settle) => {
     if (operation._tag !== "Acquire" || node.heldBackMillis() === 0) return perform(operation, inSession, settle)
-    return perform(operation, inSession, (answer) => settle(explained(answer, node.heldBackMillis())))
+    return perform(operation, inSession, (result) => settle(withRestoreDetail(result, node.heldBackMillis())))
   }
 
-type Answer = Parameters<Settle>[0]
+type Result = Parameters<Settle>[0]
 
-const explained = (answer: Answer, heldBackMillis: number): Answer => {
-  if (heldBackMillis === 0) return answer
+const withRestoreDetail = (result: Result, heldBackMillis: number): Result => {
+  if (heldBackMillis === 0) return result
   const detail = restoreMessage(heldBackMillis)
-  if (answer instanceof WaitTimeout) return new WaitTimeout({ detail })
-  if (!(answer instanceof LockHeld) || answer.holders.length > 0) return answer
-  const { holders, lockDelayLeftMs, queueLength } = answer
+  if (result instanceof WaitTimeout) return new WaitTimeout({ detail })
+  if (!(result instanceof LockHeld) || result.holders.length > 0) return result
+  const { holders, lockDelayLeftMs, queueLength } = result
   return new LockHeld({ detail, holders, lockDelayLeftMs, queueLength })
 }
 

@@ -15,11 +15,11 @@ export interface RouteTraffic {
 }
 
 /** The reason for a denied request: no key, an invalid key, or a key whose account lacks the permission. */
-export type RefusalReason = "no-key" | "bad-key" | "no-right"
+export type DenialReason = "no-key" | "bad-key" | "no-right"
 
-interface Refusals {
+interface DenialCount {
   readonly right: Requirement
-  readonly reason: RefusalReason
+  readonly reason: DenialReason
   count: number
 }
 
@@ -40,7 +40,7 @@ export interface Traffic {
   /** HTTP statistics, keyed by method and route template. The number of routes bounds the map's size. */
   readonly http: Map<string, RouteTraffic>
   /** Denied requests, keyed by required permission and reason. */
-  readonly refusals: Map<string, Refusals>
+  readonly refusals: Map<string, DenialCount>
 }
 
 export const makeTraffic = (): Traffic => ({
@@ -58,7 +58,7 @@ export const makeTraffic = (): Traffic => ({
   refusals: new Map()
 })
 
-export const countDenial = ({ refusals }: Traffic, right: Requirement, reason: RefusalReason): void => {
+export const countDenial = ({ refusals }: Traffic, right: Requirement, reason: DenialReason): void => {
   const key = `${right} ${reason}`
   const counts = refusals.get(key) ?? { right, reason, count: 0 }
   counts.count += 1
@@ -68,7 +68,7 @@ export const countDenial = ({ refusals }: Traffic, right: Requirement, reason: R
 /** The maximum number of distinct command labels. Needed because clients can send arbitrary command names. */
 const commandsMax = 100
 
-export const countRefusal = (refusals: Map<string, number>, command: string): void => {
+export const countRejection = (refusals: Map<string, number>, command: string): void => {
   const isKnown = refusals.has(command) || (refusals.size < commandsMax && /^[A-Za-z][A-Za-z ./-]{0,60}$/.test(command))
   const name = isKnown ? command : "other"
   refusals.set(name, (refusals.get(name) ?? 0) + 1)
