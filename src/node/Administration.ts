@@ -61,7 +61,7 @@ export class Administration {
   readonly #deps: Dependencies
   readonly #pending = new Map<string, PendingAdmin>()
   /** When this node last asked the leader to add each joining node. */
-  readonly #sponsoredAt = new Map<NodeId, number>()
+  readonly #joinForwardedAt = new Map<NodeId, number>()
 
   constructor(deps: Dependencies) {
     this.#deps = deps
@@ -123,16 +123,18 @@ export class Administration {
    * A joining node may know only a follower. That follower asks the leader to add the node, as an operator would, and
    * repeats the request periodically until the node is a member. The leader then dials the new node itself.
    */
-  sponsorJoiningNodes(state: RaftState): void {
+  forwardJoinRequests(state: RaftState): void {
     const leader = leaderOf(state)
     if (leader === null || leader === state.self) return
     const now = this.#deps.env.now()
     // Any number of nodes may ask to join, so keep only those that are still within their retry interval.
-    for (const [nodeId, at] of this.#sponsoredAt) if (now >= at + sponsorRetryMillis) this.#sponsoredAt.delete(nodeId)
+    for (const [nodeId, at] of this.#joinForwardedAt) {
+      if (now >= at + joinRetryMillis) this.#joinForwardedAt.delete(nodeId)
+    }
     for (const [nodeId, { joins, storeId }] of state.links) {
       if (joins === null || memberOf(state, nodeId) || wasMember(state, nodeId, storeId)) continue
-      if (this.#sponsoredAt.has(nodeId)) continue
-      this.#sponsoredAt.set(nodeId, now)
+      if (this.#joinForwardedAt.has(nodeId)) continue
+      this.#joinForwardedAt.set(nodeId, now)
       const request = `${state.self}/join/${nodeId}/${storeId}`
       if (this.#pending.has(request)) continue
       this.#enqueue(request, { _tag: "Change", change: { _tag: "AddLearner", nodeId, raft: joins } }, () => {})
@@ -251,4 +253,4 @@ const unknown: AdminOutcome = { _tag: "Unknown" }
 
 const timeoutMillis = 10_000
 const pendingMax = 64
-const sponsorRetryMillis = 1_000
+const joinRetryMillis = 1_000

@@ -48,48 +48,48 @@ export class EventLog {
   /** The ring buffer contains every event after this position. */
   #completeAfter: Position
   /** The position after the latest installed snapshot. */
-  #jumpedTo: Position
+  #snapshotEnd: Position
   /** The index of the last log entry whose events have been added. */
-  #reached: number
+  #lastIndex: number
 
-  constructor(countMax: number, reached: number) {
+  constructor(countMax: number, lastIndex: number) {
     this.#countMax = countMax
-    this.#reached = reached
+    this.#lastIndex = lastIndex
     // Before the first entry of a cluster there are no events that could be missing.
-    this.#jumpedTo = reached === 0 ? { index: 0, n: 0 } : endOf(reached)
-    this.#completeAfter = this.#jumpedTo
+    this.#snapshotEnd = lastIndex === 0 ? { index: 0, n: 0 } : endOf(lastIndex)
+    this.#completeAfter = this.#snapshotEnd
   }
 
   /** The position after the newest event. */
   get end(): Position {
-    return endOf(this.#reached)
+    return endOf(this.#lastIndex)
   }
 
-  add(index: number, happenings: ReadonlyArray<Happening>): void {
-    for (let at = 0; at < happenings.length; at++) {
+  add(index: number, events: ReadonlyArray<Happening>): void {
+    for (let at = 0; at < events.length; at++) {
       if (this.#next - this.#first === this.#countMax) this.#completeAfter = this.#at(this.#first++).position
-      this.#ring[this.#next++ % this.#countMax] = { position: { index, n: at + 1 }, happening: happenings[at]! }
+      this.#ring[this.#next++ % this.#countMax] = { position: { index, n: at + 1 }, happening: events[at]! }
     }
-    this.#reached = index
+    this.#lastIndex = index
   }
 
   /** Skips to `index` after a snapshot is installed. The events of the skipped log entries are unknown. */
   jump(index: number): void {
     this.#first = this.#next
-    this.#reached = index
-    this.#jumpedTo = endOf(index)
-    this.#completeAfter = this.#jumpedTo
+    this.#lastIndex = index
+    this.#snapshotEnd = endOf(index)
+    this.#completeAfter = this.#snapshotEnd
     this.wake()
   }
 
   /** Returns at most `countMax` events that follow the given position. */
   read(after: Position, countMax: number): Read {
-    const { missing, place } = this.#enter(after)
-    const from = this.#firstAfter(place)
+    const { missing, start } = this.#clampToOldest(after)
+    const from = this.#firstAfter(start)
     const to = Math.min(this.#next, from + countMax)
     const events = Array.from({ length: to - from }, (_, at) => this.#at(from + at))
-    const isAll = to === this.#next && compare(place, this.end) < 0
-    return { events, missing, upTo: isAll ? this.end : events.at(-1)?.position ?? place }
+    const isAtEnd = to === this.#next && compare(start, this.end) < 0
+    return { events, missing, upTo: isAtEnd ? this.end : events.at(-1)?.position ?? start }
   }
 
   /** Calls the listener once when there may be new events. Returns an unsubscribe function. */
@@ -106,18 +106,18 @@ export class EventLog {
     for (const listener of listeners) listener()
   }
 
-  #enter(after: Position): { readonly missing: Missing | null; readonly place: Position } {
-    if (compare(after, this.#completeAfter) >= 0) return { missing: null, place: after }
-    const isJump = this.#completeAfter === this.#jumpedTo
-    return { missing: isJump ? "snapshot" : "forgotten", place: this.#completeAfter }
+  #clampToOldest(after: Position): { readonly missing: Missing | null; readonly start: Position } {
+    if (compare(after, this.#completeAfter) >= 0) return { missing: null, start: after }
+    const isSnapshotGap = this.#completeAfter === this.#snapshotEnd
+    return { missing: isSnapshotGap ? "snapshot" : "forgotten", start: this.#completeAfter }
   }
 
-  #firstAfter(place: Position): number {
+  #firstAfter(start: Position): number {
     let low = this.#first
     let high = this.#next
     while (low < high) {
       const middle = Math.floor((low + high) / 2)
-      if (compare(this.#at(middle).position, place) > 0) high = middle
+      if (compare(this.#at(middle).position, start) > 0) high = middle
       else low = middle + 1
     }
     return low

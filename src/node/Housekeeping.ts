@@ -20,7 +20,7 @@ import type { Snapshotter } from "./snapshots/Snapshotter.ts"
 
 interface Dependencies {
   readonly env: Environment
-  readonly administration: Pick<Administration, "sponsorJoiningNodes">
+  readonly administration: Pick<Administration, "forwardJoinRequests">
   readonly dialedPeers: DialedPeers
   readonly outbox: Pick<Outbox, "post">
   readonly peers: Pick<Peers, "get">
@@ -62,7 +62,7 @@ export class Housekeeping {
         this.#nextPeriodicRunMillis = now + env.config.timings.electionMillisMin
         this.#broadcastMarks(state)
       }
-      administration.sponsorJoiningNodes(state)
+      administration.forwardJoinRequests(state)
       yield* dialedPeers.update(state)
       if (isRemoved(state)) yield* removedError(state)
       if (replicators) yield* replicators.update(state)

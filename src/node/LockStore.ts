@@ -86,9 +86,9 @@ export class LockStore extends Context.Service<LockStore, {
     return {
       encode: (commands, note) => {
         const access = commands.filter(isAccess)
-        const ofLocks = access.length === 0 ? commands as ReadonlyArray<LockCommand> : commands.filter(isOfLocks)
+        const lockCommands = access.length === 0 ? commands as ReadonlyArray<LockCommand> : commands.filter(isOfLocks)
         const batch = {
-          commands: renewalsFirst(ofLocks).map((command) => table.addressed(command, accessTable.isClosed)),
+          commands: renewalsFirst(lockCommands).map((command) => table.addressed(command, accessTable.isClosed)),
           note,
           ...(access.length > 0 && { access })
         }
@@ -99,7 +99,7 @@ export class LockStore extends Context.Service<LockStore, {
       apply: (entry) => {
         const { payload, time } = entry
         if (payload._tag === "Config" && founds(entry)) accessTable = new AccessTable(foundedClosed)
-        const { access, commands, note } = payload._tag === "Command" ? decoded(payload.bytes) : nothing
+        const { access, commands, note } = payload._tag === "Command" ? decoded(payload.bytes) : emptyBatch
         // If this entry revokes an account's keys, the entry's other commands grant that account nothing.
         const changed = access && accessTable.applyAll(access, note?.wallMillis ?? 0)
         const settled = table.apply(time, commands, note, changed?.revoked)
@@ -115,7 +115,7 @@ export class LockStore extends Context.Service<LockStore, {
       format: () => table.format === 2 && accessTable.isKept ? 3 : table.format,
       totals: () => table.totals(),
       bytes: () => table.bytes(),
-      noRoomFor: (command, underway, bytesMax) => table.noRoomFor(command, underway, bytesMax),
+      noRoomFor: (command, reservedBytes, bytesMax) => table.noRoomFor(command, reservedBytes, bytesMax),
       access: () => accessTable,
       snapshot: () => table.snapshot(undefined, partsOf(accessTable)),
       restoring: () => {
@@ -154,7 +154,7 @@ export const accessIn = (parts: ReadonlyArray<Part>): AccessTable => {
   return new AccessTable(part === undefined ? undefined : Codec.accessState.decode(part.bytes))
 }
 
-const nothing: Codec.Batch = { commands: [], note: undefined }
+const emptyBatch: Codec.Batch = { commands: [], note: undefined }
 
 const requestsOf = (commands: Codec.Batch["commands"]): ReadonlyArray<string> => {
   const requests: Array<string> = []

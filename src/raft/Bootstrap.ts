@@ -14,12 +14,12 @@ import { type Link, memberOf, type RaftState, type Votes } from "./RaftState.ts"
  */
 export const awaited = (state: RaftState, votes: Votes): ReadonlyArray<NodeId> => {
   const isFirst = state.log.lastIndex === 0
-  if (!isFirst && !isRestored(state)) return nobody
+  if (!isFirst && !isRestored(state)) return noNodes
   const listed = state.initialMembers.flatMap(({ nodeId, voter }) => voter && nodeId !== state.self ? [nodeId] : [])
-  return listed.filter((id) => !(isFirst && votes.has(id)) && !isFree(state, state.links.get(id)))
+  return listed.filter((id) => !(isFirst && votes.has(id)) && !isEmptyJoiner(state, state.links.get(id)))
 }
 
-const nobody: ReadonlyArray<NodeId> = []
+const noNodes: ReadonlyArray<NodeId> = []
 
 /**
  * Whether this node holds a freshly restored backup, with no entries and no vote. In any other single-member cluster,
@@ -30,7 +30,7 @@ const isRestored = ({ configs, log, snapshot, votedFor }: RaftState): boolean =>
   configs.at(-1)?.membership.members.length === 1
 
 /** Whether the peer is connected, has an empty log, and asks to join this cluster and no other. */
-const isFree = (state: RaftState, link: Link | undefined): boolean =>
+const isEmptyJoiner = (state: RaftState, link: Link | undefined): boolean =>
   link !== undefined && !link.hasEntries && link.joins !== null &&
   (link.listed ?? []).every((id) => state.initialMembers.some(({ nodeId }) => nodeId === id))
 

@@ -15,11 +15,11 @@ import type { Leading } from "./RaftState.ts"
 export const isOpen = ({ commitIndex, configs, role }: Leading): boolean =>
   (configs.at(-1)?.index ?? Infinity) <= commitIndex && role.opening <= commitIndex && role.transfer === null
 
-/** Whether a majority of the given voters is reachable and has a recorded store ID, not counting the node `besides`. */
-export const keepsMajority = (state: Leading, members: ReadonlyArray<Member>, besides?: NodeId): boolean => {
+/** Whether a majority of the given voters is reachable and has a recorded store ID, ignoring the node `excluded`. */
+export const keepsMajority = (state: Leading, members: ReadonlyArray<Member>, excluded?: NodeId): boolean => {
   const voters = members.filter(({ voter }) => voter)
-  const sure = voters.filter((member) => member.nodeId !== besides && isReachable(state, member))
-  return sure.length > voters.length / 2
+  const reachable = voters.filter((member) => member.nodeId !== excluded && isReachable(state, member))
+  return reachable.length > voters.length / 2
 }
 
 const isReachable = (state: Leading, { nodeId, storeId }: Member): boolean =>

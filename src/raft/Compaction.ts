@@ -46,17 +46,17 @@ const pastConfigsMax = 16
  */
 const compactableTo = (state: RaftState, covered: LogIndex): LogIndex => {
   const { retainedBytes, retainedEntries } = state.settings
-  const wanted = Math.min(covered - retainedEntries, ...neededBy(state))
+  const wanted = Math.min(covered - retainedEntries, ...followerLastIndexes(state))
   return logIndex(Math.max(wanted, RaftLog.leastWithin(state.log, covered, retainedBytes)))
 }
 
 /**
  * The last index that each connected follower has, or will have once the snapshot in flight is installed.
  */
-const neededBy = (state: RaftState): ReadonlyArray<LogIndex> =>
+const followerLastIndexes = (state: RaftState): ReadonlyArray<LogIndex> =>
   isLeading(state)
-    ? [...state.role.progress].flatMap(([id, one]) => state.links.has(id) ? heldBy(one) : [])
+    ? [...state.role.progress].flatMap(([id, follower]) => state.links.has(id) ? lastIndexOf(follower) : [])
     : []
 
-const heldBy = ({ matchIndex, mode, snapshot }: Progress): ReadonlyArray<LogIndex> =>
+const lastIndexOf = ({ matchIndex, mode, snapshot }: Progress): ReadonlyArray<LogIndex> =>
   snapshot !== null ? [snapshot.index] : mode === "Replicate" ? [matchIndex] : []

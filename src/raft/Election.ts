@@ -50,9 +50,9 @@ export const onTimeoutNow = (state: RaftState, { term }: TimeoutNow): Step =>
   )
 
 /** Why this node requests votes: for a pre-vote, after an election timeout, or for a leadership transfer. */
-type Occasion = "pre-vote" | "timeout" | "transfer"
+type CampaignKind = "pre-vote" | "timeout" | "transfer"
 
-const campaign = (state: RaftState, occasion: Occasion): Step => {
+const campaign = (state: RaftState, kind: CampaignKind): Step => {
   const next: RaftState = {
     ...state,
     term: Term.make(state.term + 1),
@@ -60,7 +60,7 @@ const campaign = (state: RaftState, occasion: Occasion): Step => {
     role: { _tag: "Candidate", votes: ownVote(state), refusals: new Set() }
   }
   const persist = Action.PersistHardState({ hardState: hardStateOf(next) })
-  return andThen(andThen([next, [persist, ...requestVotes(next, occasion)]], (s) => arm(s, "timeout")), decide)
+  return andThen(andThen([next, [persist, ...requestVotes(next, kind)]], (s) => arm(s, "timeout")), decide)
 }
 
 /**
@@ -81,12 +81,12 @@ const decide = (state: RaftState): Step => {
   return role._tag === "PreCandidate" ? campaign(state, "timeout") : Leadership.begin(state, role.votes)
 }
 
-const requestVotes = (state: RaftState, occasion: Occasion): ReadonlyArray<Action> => {
-  const preVote = occasion === "pre-vote"
+const requestVotes = (state: RaftState, kind: CampaignKind): ReadonlyArray<Action> => {
+  const preVote = kind === "pre-vote"
   const message = RaftMessage.cases.RequestVote.make({
     term: preVote ? Term.make(state.term + 1) : state.term,
     preVote,
-    transfer: occasion === "transfer",
+    transfer: kind === "transfer",
     lastLogIndex: state.log.lastIndex,
     lastLogTerm: RaftLog.lastTerm(state.log)
   })
@@ -102,13 +102,14 @@ const requestVotes = (state: RaftState, occasion: Occasion): ReadonlyArray<Actio
  * empty, a configured voter. A voter that is being removed may campaign until its removal is committed (dissertation
  * §4.2.2).
  */
-const mayCampaign = (state: RaftState): boolean => countsVote(state, state.self, state.storeId) || isLeaving(state)
+const mayCampaign = (state: RaftState): boolean =>
+  countsVote(state, state.self, state.storeId) || isRemovalPending(state)
 
 /**
  * Whether this node's removal is appended but not committed. If no other node has the removal entry, only this node can
  * win the election and commit that entry.
  */
-const isLeaving = (state: RaftState): boolean =>
+const isRemovalPending = (state: RaftState): boolean =>
   (state.configs.at(-1)?.index ?? 0) > state.commitIndex &&
   memberOf(state, state.self) === undefined &&
   counts({ ...state, configs: state.configs.slice(0, -1) }, state.self, state.storeId)
@@ -124,16 +125,16 @@ export const onRequestVote = (state: RaftState, from: NodeId, message: RequestVo
   if (message.preVote) return [state, [answerPreVote(state, from, message)]]
   // A follower that is in contact with its leader ignores the request and its term, unless the leader itself asked for
   // the election (dissertation §4.2.3).
-  if (message.term > state.term && !message.transfer && isLeaderHeard(state)) return nothing(state)
+  if (message.term > state.term && !message.transfer && hasLeaderContact(state)) return nothing(state)
   return andThen(adoptTerm(state, message.term), (s) => answerVote(s, from, message))
 }
 
 // This never applies to a leader: if a candidate requests the leader's vote, a majority has already lost contact with
 // the leader.
-const isLeaderHeard = ({ role }: RaftState): boolean => role._tag === "Follower" && role.leaderHeard
+const hasLeaderContact = ({ role }: RaftState): boolean => role._tag === "Follower" && role.leaderHeard
 
 const answerPreVote = (state: RaftState, to: NodeId, message: RequestVote): Action => {
-  const granted = message.term > state.term && state.role._tag !== "Leader" && !isLeaderHeard(state) &&
+  const granted = message.term > state.term && state.role._tag !== "Leader" && !hasLeaderContact(state) &&
     mayWin(state, to, message)
   const term = granted ? message.term : state.term
   return Action.Send({ to, message: RaftMessage.cases.Vote.make({ term, preVote: true, granted }) })
@@ -164,18 +165,18 @@ const mayWin = (state: RaftState, from: NodeId, { lastLogIndex, lastLogTerm }: R
 export const onVote = (state: RaftState, from: NodeId, message: Vote): Step => {
   // Only a rejection carries the voter's own term. A granted pre-vote echoes the requested term, which no node has
   // entered yet.
-  if (!message.granted) return andThen(adoptTerm(state, message.term), (s) => noteRefusal(s, from, message))
+  if (!message.granted) return andThen(adoptTerm(state, message.term), (s) => recordRejection(s, from, message))
   const { role } = state
   if (role._tag !== "PreCandidate" && role._tag !== "Candidate") return nothing(state)
   const asked = role._tag === "PreCandidate" ? state.term + 1 : state.term
-  const isAnswer = message.preVote === (role._tag === "PreCandidate") && message.term === asked
+  const isCurrent = message.preVote === (role._tag === "PreCandidate") && message.term === asked
   // Without a link the vote's store is unknown. It could come from a disk that has since been replaced.
   const storeId = state.links.get(from)?.storeId
-  if (!isAnswer || storeId === undefined || !countsVote(state, from, storeId)) return nothing(state)
+  if (!isCurrent || storeId === undefined || !countsVote(state, from, storeId)) return nothing(state)
   return andThen(decide({ ...state, role: { ...role, votes: new Map([...role.votes, [from, storeId]]) } }), tryAgain)
 }
 
-const noteRefusal = (state: RaftState, from: NodeId, { preVote, term }: Vote): Step => {
+const recordRejection = (state: RaftState, from: NodeId, { preVote, term }: Vote): Step => {
   const { role } = state
   if (role._tag !== "Candidate" || preVote || term !== state.term) return nothing(state)
   return tryAgain({ ...state, role: { ...role, refusals: new Set([...role.refusals, from]) } })
@@ -189,6 +190,6 @@ const tryAgain = (state: RaftState): Step => {
   const { links, role, self } = state
   if (role._tag !== "Candidate" || role.refusals.size === 0) return nothing(state)
   const reachable = membersOf(state).filter(({ nodeId, voter }) => voter && nodeId !== self && links.has(nodeId))
-  const isOver = reachable.every(({ nodeId }) => role.votes.has(nodeId) || role.refusals.has(nodeId))
-  return isOver ? arm(state, "lost-leader") : nothing(state)
+  const haveAllResponded = reachable.every(({ nodeId }) => role.votes.has(nodeId) || role.refusals.has(nodeId))
+  return haveAllResponded ? arm(state, "lost-leader") : nothing(state)
 }

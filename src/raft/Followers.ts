@@ -23,9 +23,9 @@ export const of = (state: RaftState, lastIndex: LogIndex, known: Followers = new
 
 /** Handles a follower's disconnect. A removed follower is dropped, and learns of its removal when it reconnects. */
 export const lost = (state: Leading, peer: NodeId): Leading => {
-  const one = state.role.progress.get(peer)
-  if (!one) return state
-  return memberOf(state, peer) ? withProgress(state, peer, Progress.disconnected(one)) : without(state, peer)
+  const follower = state.role.progress.get(peer)
+  if (!follower) return state
+  return memberOf(state, peer) ? withProgress(state, peer, Progress.disconnected(follower)) : without(state, peer)
 }
 
 /**
@@ -33,16 +33,18 @@ export const lost = (state: Leading, peer: NodeId): Leading => {
  * the follower that the entry is committed.
  */
 export const dismiss = (state: Leading, peer: NodeId): Step => {
-  const one = state.role.progress.get(peer)
+  const follower = state.role.progress.get(peer)
   const { index } = state.configs.at(-1)!
-  if (!one || memberOf(state, peer) || one.matchIndex < index || state.commitIndex < index) return nothing(state)
-  const [, actions] = Replication.beatTo(withProgress(state, peer, Progress.disconnected(one)), [peer])
+  if (!follower || memberOf(state, peer) || follower.matchIndex < index || state.commitIndex < index) {
+    return nothing(state)
+  }
+  const [, actions] = Replication.heartbeatTo(withProgress(state, peer, Progress.disconnected(follower)), [peer])
   return [without(state, peer), actions]
 }
 
-export const withProgress = (state: Leading, peer: NodeId, one: Progress.Progress): Leading => ({
+export const withProgress = (state: Leading, peer: NodeId, follower: Progress.Progress): Leading => ({
   ...state,
-  role: { ...state.role, progress: new Map(state.role.progress).set(peer, one) }
+  role: { ...state.role, progress: new Map(state.role.progress).set(peer, follower) }
 })
 
 const without = (state: Leading, peer: NodeId): Leading => ({

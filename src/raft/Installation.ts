@@ -21,12 +21,12 @@ export const onInstallSnapshot = (state: RaftState, from: NodeId, message: Insta
   if (message.term < state.term) {
     return [state, [Receiver.reject(state, from, { prevLogIndex: index, prevLogTerm: term, round: 0 })]]
   }
-  const taken = andThen(Receiver.follow(state, from, message), (s) => install(s, message.snapshot))
+  const installed = andThen(Receiver.follow(state, from, message), (s) => install(s, message.snapshot))
   const acknowledge = Action.SendAfterSync({
     to: from,
-    message: RaftMessage.cases.Appended.make({ term: taken[0].term, matchIndex: index, round })
+    message: RaftMessage.cases.Appended.make({ term: installed[0].term, matchIndex: index, round })
   })
-  return andThen(taken, (s) => [s, [acknowledge]])
+  return andThen(installed, (s) => [s, [acknowledge]])
 }
 
 /**

@@ -82,12 +82,12 @@ const append = (state: Leading, payload: Payload, time: number): Step => {
     payload
   }
   const uncommittedBytes = state.role.uncommittedBytes + entryBytes(entry)
-  const longer = appendEntries(state, [entry])
+  const appended = appendEntries(state, [entry])
   // If the entry adds a member, it is sent to that node too.
   const progress = payload._tag === "Config"
-    ? Followers.of(longer, state.log.lastIndex, state.role.progress)
+    ? Followers.of(appended, state.log.lastIndex, state.role.progress)
     : state.role.progress
-  const leading: Leading = { ...longer, role: { ...state.role, progress, uncommittedBytes } }
+  const leading: Leading = { ...appended, role: { ...state.role, progress, uncommittedBytes } }
   return andThen([leading, [{ _tag: "PersistEntries", entries: [entry] }]], (s) => replicate(s))
 }
 
@@ -105,14 +105,14 @@ export const persisted = (state: RaftState, index: LogIndex): Step => {
 }
 
 export const onAppended = (state: RaftState, from: NodeId, message: Appended): Step =>
-  hear(state, from, message, (one) => Progress.acknowledged(one, message.matchIndex))
+  handleResponse(state, from, message, (follower) => Progress.acknowledged(follower, message.matchIndex))
 
 export const onAppendRejected = (state: RaftState, from: NodeId, message: AppendRejected): Step =>
-  hear(state, from, message, (one) => {
-    if (!Progress.isCurrentRejection(one, message.prevLogIndex)) return one
+  handleResponse(state, from, message, (follower) => {
+    if (!Progress.isCurrentRejection(follower, message.prevLogIndex)) return follower
     const agreed = RaftLog.lastIndexWithTermAtMost(state.log, message.hintIndex, message.hintTerm)
     // The logs agree only before the start of this log, so the follower needs compacted entries, and gets a snapshot.
-    return Progress.probeFrom(one, agreed === undefined ? state.log.start.index : logIndex(agreed + 1))
+    return Progress.probeFrom(follower, agreed === undefined ? state.log.start.index : logIndex(agreed + 1))
   })
 
 /** Compacts the log after a new snapshot, and sends the snapshot to followers that need the deleted entries. */
@@ -127,24 +127,24 @@ export const snapshotFailed = (state: RaftState, peer: NodeId, index: LogIndex):
  * ReadIndex round. The leader may then send entries, commit entries or confirm reads. Responses from older terms are
  * ignored.
  */
-const hear = (
+const handleResponse = (
   state: RaftState,
   from: NodeId,
   { round, term }: { readonly term: Appended["term"]; readonly round: number },
-  change: (one: Progress.Progress) => Progress.Progress
+  change: (follower: Progress.Progress) => Progress.Progress
 ): Step => {
   if (term > state.term) return adoptTerm(state, term)
-  const one = isLeading(state) && term === state.term ? state.role.progress.get(from) : undefined
-  if (!isLeading(state) || !one) return nothing(state)
-  const progress = new Map(state.role.progress).set(from, Progress.spoke(change(one), round))
-  const heard: Leading = { ...state, role: { ...state.role, progress } }
-  const counted = andThen(Replication.replicateTo(heard, [from]), advanceCommit)
-  const step = heard.role.reads.length === 0 ? counted : andThen(counted, ReadIndex.confirm)
-  return heard.role.transfer === null && memberOf(heard, from) ? step : andThen(step, (s) => answered(s, from))
+  const follower = isLeading(state) && term === state.term ? state.role.progress.get(from) : undefined
+  if (!isLeading(state) || !follower) return nothing(state)
+  const progress = new Map(state.role.progress).set(from, Progress.spoke(change(follower), round))
+  const updated: Leading = { ...state, role: { ...state.role, progress } }
+  const counted = andThen(Replication.replicateTo(updated, [from]), advanceCommit)
+  const step = updated.role.reads.length === 0 ? counted : andThen(counted, ReadIndex.confirm)
+  return updated.role.transfer === null && memberOf(updated, from) ? step : andThen(step, (s) => afterResponse(s, from))
 }
 
 /** After a follower's response, completes a pending leadership transfer or drops the follower if it was removed. */
-const answered = (state: RaftState, from: NodeId): Step =>
+const afterResponse = (state: RaftState, from: NodeId): Step =>
   isLeading(state) ? andThen(Followers.dismiss(state, from), Transfer.handOver) : nothing(state)
 
 /** Commits up to the last entry stored on a majority, if that entry is from the current term (§5.4.2, figure 8). */
@@ -172,7 +172,7 @@ const bytesBetween = ({ log, role }: Leading, from: LogIndex, to: LogIndex): num
 /** Appends the next automatic membership change, if the previous change is committed. */
 export const changeMembers = (state: RaftState): Step => {
   if (!isLeading(state)) return nothing(state)
-  if (hasLeft(state)) return resign(state)
+  if (isRemovalCommitted(state)) return resign(state)
   return ChangeRule.isOpen(state) ? appendMembers(state, StoreRecords.due(state) ?? Joiners.due(state)) : nothing(state)
 }
 
@@ -187,22 +187,22 @@ const appendMembers = (state: Leading, membership: Membership | null): Step =>
     ? nothing(state)
     : append(state, { _tag: "Config", membership }, RaftLog.lastTime(state.log))
 
-const hasLeft = (state: Leading): boolean =>
+const isRemovalCommitted = (state: Leading): boolean =>
   memberOf(state, state.self) === undefined && (state.configs.at(-1)?.index ?? Infinity) <= state.commitIndex
 
 /**
  * A leader that removes itself remains leader, without counting itself, until that entry is committed. It then steps
  * down and asks another voter to campaign at once (dissertation §4.2.2).
  */
-const resign = (state: Leading): Step => andThen(andThen(Replication.beat(state), Transfer.appoint), stepDown)
+const resign = (state: Leading): Step => andThen(andThen(Replication.beat(state), Transfer.pickSuccessor), stepDown)
 
 /** A leader steps down if no quorum has responded within an election timeout (dissertation §6.2). */
 export const checkQuorum = (state: RaftState): Step => {
   if (!isLeading(state)) return nothing(state)
   const { role } = state
-  const isHeard = majorityOf(state, (id) => id === state.self || role.progress.get(id)?.active ? 1 : 0) === 1
-  if (!isHeard) return stepDown(state)
-  const progress = new Map([...role.progress].map(([id, one]) => [id, { ...one, active: false }]))
+  const hasQuorum = majorityOf(state, (id) => id === state.self || role.progress.get(id)?.active ? 1 : 0) === 1
+  if (!hasQuorum) return stepDown(state)
+  const progress = new Map([...role.progress].map(([id, follower]) => [id, { ...follower, active: false }]))
   const checked = Transfer.checked({ ...state, role: { ...role, progress, lastChecked: state.log.lastIndex } })
   return promote(state, checked)
 }

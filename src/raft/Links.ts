@@ -20,7 +20,7 @@ export const connected = (state: RaftState, peer: NodeId, link: Link): Step => {
   if (!one) return Leadership.changeMembers(linked)
   // If the follower has a different disk, it no longer has what the old disk acknowledged.
   const fresh = one.storeId === link.storeId
-    ? SnapshotTransfer.afresh(linked, one)
+    ? SnapshotTransfer.reconnected(linked, one)
     : Progress.initial(linked.log.lastIndex, link.storeId)
   const leading = Followers.withProgress(linked, peer, fresh)
   return andThen(andThen(Replication.replicateTo(leading, [peer]), Leadership.heartbeat), Leadership.changeMembers)
@@ -32,7 +32,7 @@ export const disconnected = (state: RaftState, peer: NodeId): Step => {
   const unlinked = { ...state, links }
   if (isLeading(unlinked)) {
     const leading = Followers.lost(unlinked, peer)
-    return nothing(leading.role.transfer?.to === peer ? Transfer.giveUp(leading) : leading)
+    return nothing(leading.role.transfer?.to === peer ? Transfer.abort(leading) : leading)
   }
   // The leader may have failed, so this node campaigns soon and grants votes to others. If the leader is alive, the
   // other nodes are still in contact with it and reject the pre-vote.

@@ -19,13 +19,13 @@ export const due = (state: Leading): Membership | null => {
   const { index, membership } = state.configs.at(-1)!
   const ready = membership.members.find((member) => !member.voter && hasCaughtUp(state, member, index))
   const members = membership.members.map((member) => member === ready ? { ...member, voter: true } : member)
-  const isSecond = membership.members.filter(({ voter }) => voter).length === 1
-  const besides = isSecond ? undefined : ready?.nodeId
-  return ready && ChangeRule.keepsMajority(state, members, besides) ? { ...membership, members } : null
+  const hasSingleVoter = membership.members.filter(({ voter }) => voter).length === 1
+  const excluded = hasSingleVoter ? undefined : ready?.nodeId
+  return ready && ChangeRule.keepsMajority(state, members, excluded) ? { ...membership, members } : null
 }
 
 const hasCaughtUp = ({ links, role }: Leading, { nodeId, storeId }: Member, latest: LogIndex): boolean => {
-  const one = role.progress.get(nodeId)
-  if (!one || storeId === null || one.storeId !== storeId || !links.has(nodeId)) return false
-  return role.lastChecked !== null && one.matchIndex >= Math.max(role.lastChecked, latest)
+  const follower = role.progress.get(nodeId)
+  if (!follower || storeId === null || follower.storeId !== storeId || !links.has(nodeId)) return false
+  return role.lastChecked !== null && follower.matchIndex >= Math.max(role.lastChecked, latest)
 }

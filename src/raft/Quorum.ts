@@ -10,7 +10,7 @@ import { type Leading, memberOf, membersOf, quorumOf, type RaftState } from "./R
 /** The largest value that a majority of voters has reached. */
 export const majorityOf = (state: Leading, valueOf: (id: NodeId) => number): number =>
   membersOf(state)
-    .map((member) => isCounted(member, storeBehind(state, member.nodeId)) ? valueOf(member.nodeId) : 0)
+    .map((member) => isCounted(member, storeIdOf(state, member.nodeId)) ? valueOf(member.nodeId) : 0)
     .toSorted((a, b) => b - a)[quorumOf(state) - 1] ?? 0
 
 /** Whether the node is a voter with this recorded store ID, so that its votes and acknowledgments count. */
@@ -23,5 +23,5 @@ const isCounted = (member: Member, storeId: StoreId | null): boolean =>
   member.voter && member.storeId !== null && member.storeId === storeId
 
 /** Returns the ID of the data directory from which the leader received this node's acknowledgments. */
-export const storeBehind = (state: Leading, id: NodeId): StoreId | null =>
+export const storeIdOf = (state: Leading, id: NodeId): StoreId | null =>
   id === state.self ? state.storeId : state.role.progress.get(id)?.storeId ?? null

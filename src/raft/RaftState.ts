@@ -225,7 +225,7 @@ export const memberOf = (state: RaftState, id: NodeId): Member | undefined =>
  */
 export const isRemoved = (state: RaftState): boolean => {
   const latest = state.configs.at(-1)
-  const isIn = (config: Config): boolean => names(config, state.self, state.storeId)
+  const isIn = (config: Config): boolean => listsMember(config, state.self, state.storeId)
   if (!latest || isIn(latest)) return false
   const committed = state.configs.filter(({ index }) => index <= state.commitIndex)
   return committed.some(isIn) && !isIn(committed.at(-1)!)
@@ -233,9 +233,9 @@ export const isRemoved = (state: RaftState): boolean => {
 
 /** Whether any retained membership lists the given node with the given store ID. */
 export const wasMember = ({ configs }: RaftState, id: NodeId, store: StoreId): boolean =>
-  configs.some((config) => names(config, id, store))
+  configs.some((config) => listsMember(config, id, store))
 
-const names = ({ membership }: Config, id: NodeId, store: StoreId): boolean =>
+const listsMember = ({ membership }: Config, id: NodeId, store: StoreId): boolean =>
   membership.members.some(({ nodeId, storeId }) => nodeId === id && storeId === store)
 
 /** Returns the quorum size. Voters without a recorded store ID are included in the number of voters. */

@@ -19,8 +19,8 @@ export const request = (state: RaftState, read: number): Step => {
   // Entries of earlier terms may be committed without this leader knowing it yet. All of them are before the entry
   // that opened its term, so a read waits for that entry (§8).
   const index = logIndex(Math.max(state.commitIndex, role.opening))
-  const asking: Leading = { ...state, role: { ...role, round, reads: [...role.reads, { read, index, round }] } }
-  return andThen(Replication.beat(asking), confirm)
+  const next: Leading = { ...state, role: { ...role, round, reads: [...role.reads, { read, index, round }] } }
+  return andThen(Replication.beat(next), confirm)
 }
 
 /** Confirms the reads whose round a quorum has acknowledged. */

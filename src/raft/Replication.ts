@@ -58,10 +58,10 @@ const hasRoom = (state: Leading, one: Progress.Progress): boolean => {
  * Sends each follower a heartbeat: an empty AppendEntries that continues from the last entry sent. The heartbeat keeps
  * the follower from campaigning, and is rejected if an earlier message was lost.
  */
-export const beat = (state: Leading): Step => beatTo(state, [...state.role.progress.keys()])
+export const beat = (state: Leading): Step => heartbeatTo(state, [...state.role.progress.keys()])
 
 /** Sends a heartbeat to the given followers. */
-export const beatTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step => [
+export const heartbeatTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step => [
   state,
   peers.flatMap((to) => {
     const one = state.role.progress.get(to)

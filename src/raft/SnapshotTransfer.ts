@@ -34,7 +34,7 @@ export const prevTerm = ({ log }: Leading, { nextIndex, snapshot }: Progress.Pro
  * Resets the progress of a follower that has reconnected. The follower may have more entries than it has acknowledged,
  * so the leader probes the follower before sending a snapshot.
  */
-export const afresh = (state: RaftState, one: Progress.Progress): Progress.Progress => {
+export const reconnected = (state: RaftState, one: Progress.Progress): Progress.Progress => {
   const known = Progress.disconnected(one)
   return isNeeded(state, known) ? Progress.probeFrom(one, logIndex(state.log.lastIndex + 1)) : known
 }

@@ -13,6 +13,6 @@ export const due = (state: Leading): Membership | null => {
     const link = member.storeId === null ? state.links.get(member.nodeId) : undefined
     return link ? { ...member, storeId: link.storeId, raft: link.joins ?? member.raft } : member
   })
-  const isNews = members.some(({ storeId }, at) => storeId !== latest.membership.members[at]!.storeId)
-  return isNews ? { ...latest.membership, members } : null
+  const hasChanged = members.some(({ storeId }, at) => storeId !== latest.membership.members[at]!.storeId)
+  return hasChanged ? { ...latest.membership, members } : null
 }

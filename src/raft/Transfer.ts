@@ -7,7 +7,7 @@
  */
 import { Action } from "./Action.ts"
 import type { NodeId } from "./Membership.ts"
-import { counts, storeBehind } from "./Quorum.ts"
+import { counts, storeIdOf } from "./Quorum.ts"
 import { RaftMessage } from "./RaftMessage.ts"
 import { isLeading, type Leading, memberOf, membersOf, type RaftState } from "./RaftState.ts"
 import { nothing, type Step } from "./Step.ts"
@@ -18,11 +18,11 @@ export type Refusal = "not-leader" | "in-progress" | "no-such-member" | "not-a-v
 export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => {
   if (!isLeading(state)) return "not-leader"
   if (isRunning(state)) return "in-progress"
-  if (to === null) return nearest(state) === null ? "unreachable" : null
+  if (to === null) return mostUpToDateVoter(state) === null ? "unreachable" : null
   const member = memberOf(state, to)
   if (!member) return "no-such-member"
   if (!member.voter) return "not-a-voter"
-  return to === state.self || mayTakeOver(state, to) ? null : "unreachable"
+  return to === state.self || isEligible(state, to) ? null : "unreachable"
 }
 
 /**
@@ -31,9 +31,9 @@ export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => 
 export const isRunning = (state: RaftState): boolean => isLeading(state) && state.role.transfer !== null
 
 /** Starts a leadership transfer. Does nothing if the target is the leader itself. */
-export const request = (state: RaftState, wanted: NodeId | null): Step => {
-  if (!isLeading(state) || refusal(state, wanted) !== null) return nothing(state)
-  const to = wanted ?? nearest(state)
+export const request = (state: RaftState, target: NodeId | null): Step => {
+  if (!isLeading(state) || refusal(state, target) !== null) return nothing(state)
+  const to = target ?? mostUpToDateVoter(state)
   return to === null || to === state.self ? nothing(state) : handOver(withTransfer(state, { to, checks: 0 }))
 }
 
@@ -43,18 +43,18 @@ export const request = (state: RaftState, wanted: NodeId | null): Step => {
  */
 export const handOver = (state: RaftState): Step => {
   const to = isLeading(state) ? state.role.transfer?.to : undefined
-  if (!isLeading(state) || to === undefined || !mayTakeOver(state, to)) return nothing(state)
+  if (!isLeading(state) || to === undefined || !isEligible(state, to)) return nothing(state)
   if (state.role.progress.get(to)?.matchIndex !== state.log.lastIndex) return nothing(state)
-  return [state, [tell(state, to)]]
+  return [state, [sendTimeoutNow(state, to)]]
 }
 
 /** A leader that steps down voluntarily asks the most up-to-date voter to campaign. */
-export const appoint = (state: RaftState): Step => {
-  const to = isLeading(state) ? nearest(state) : null
-  return to === null ? nothing(state) : [state, [tell(state, to)]]
+export const pickSuccessor = (state: RaftState): Step => {
+  const to = isLeading(state) ? mostUpToDateVoter(state) : null
+  return to === null ? nothing(state) : [state, [sendTimeoutNow(state, to)]]
 }
 
-const tell = ({ term }: RaftState, to: NodeId): Action =>
+const sendTimeoutNow = ({ term }: RaftState, to: NodeId): Action =>
   Action.Send({ to, message: RaftMessage.cases.TimeoutNow.make({ term }) })
 
 /** Aborts a leadership transfer that has lasted two quorum checks. Called after each check. */
@@ -62,10 +62,10 @@ export const checked = (state: Leading): Leading => {
   const { transfer } = state.role
   if (transfer === null) return state
   const checks = transfer.checks + 1
-  return checks < checksMax ? withTransfer(state, { ...transfer, checks }) : giveUp(state)
+  return checks < checksMax ? withTransfer(state, { ...transfer, checks }) : abort(state)
 }
 
-export const giveUp = (state: Leading): Leading => withTransfer(state, null)
+export const abort = (state: Leading): Leading => withTransfer(state, null)
 
 const checksMax = 2
 
@@ -75,14 +75,14 @@ const withTransfer = (state: Leading, transfer: Leading["role"]["transfer"]): Le
 })
 
 /** The most up-to-date voter. */
-const nearest = (state: Leading): NodeId | null => {
+const mostUpToDateVoter = (state: Leading): NodeId | null => {
   const matchOf = (id: NodeId) => state.role.progress.get(id)?.matchIndex ?? 0
   const [first] = membersOf(state)
     .map(({ nodeId }) => nodeId)
-    .filter((id) => id !== state.self && mayTakeOver(state, id))
+    .filter((id) => id !== state.self && isEligible(state, id))
     .toSorted((a, b) => matchOf(b) - matchOf(a))
   return first ?? null
 }
 
-const mayTakeOver = (state: Leading, to: NodeId): boolean =>
-  state.links.has(to) && counts(state, to, storeBehind(state, to))
+const isEligible = (state: Leading, to: NodeId): boolean =>
+  state.links.has(to) && counts(state, to, storeIdOf(state, to))

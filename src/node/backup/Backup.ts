@@ -48,7 +48,7 @@ const decompressors = {
 
 const rejectCompressed = Effect.fnUntraced(function*({ path, read }: Source) {
   const start = Buffer.from(yield* read(0, 4)).toString("hex")
-  const [, tool] = Object.entries(decompressors).find(([mark]) => start.startsWith(mark)) ?? []
+  const [, tool] = Object.entries(decompressors).find(([magic]) => start.startsWith(magic)) ?? []
   if (tool === undefined) return
   return yield* new BackupRefused({
     message: `The backup ${path} is compressed: unpack it first with \`${tool}\`.`

@@ -51,12 +51,12 @@ export const restore = Effect.fnUntraced(function*(backup: Backup, options: Opti
   return { ...facts, clusterId, isClosed: backup.access.isClosed } satisfies Restored
 })
 
-const nothing: Array<string> = []
+const noNames: Array<string> = []
 
 const requireEmpty = Effect.fnUntraced(function*(dataDir: string) {
   const fs = yield* FileSystem.FileSystem
   const names = yield* fs.readDirectory(dataDir).pipe(
-    Effect.catchIf(({ reason }) => reason._tag === "NotFound", () => Effect.succeed(nothing)),
+    Effect.catchIf(({ reason }) => reason._tag === "NotFound", () => Effect.succeed(noNames)),
     Effect.mapError((error) => new BackupRefused({ message: `${dataDir} cannot be used: ${fileFault(error)}` }))
   )
   if (names.includes(RestoreMarker.name)) return

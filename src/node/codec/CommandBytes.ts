@@ -36,78 +36,78 @@ const kinds = { acquire: 1, release: 2, renew: 3 }
 const commandBySchema = bySchema(FlatCommand)
 
 export const writeCommands = (to: ByteWriter, commands: ReadonlyArray<LockCommand>): void => {
-  const known = new Map<string, number>()
+  const interned = new Map<string, number>()
   to.number(commands.length)
-  for (const command of commands) writeCommand(to, known, command)
+  for (const command of commands) writeCommand(to, interned, command)
 }
 
 export const readCommands = (from: ByteReader): ReadonlyArray<LockCommand> => {
-  const known: Array<string> = []
+  const interned: Array<string> = []
   const commands: Array<LockCommand> = []
-  for (let left = from.count(); left > 0; left--) commands.push(readCommand(from, known))
+  for (let left = from.count(); left > 0; left--) commands.push(readCommand(from, interned))
   if (!from.isAtEnd) throw new Error("an entry has unexpected bytes after its commands")
   return commands
 }
 
-const writeCommand = (to: ByteWriter, known: Map<string, number>, command: LockCommand): void => {
+const writeCommand = (to: ByteWriter, interned: Map<string, number>, command: LockCommand): void => {
   switch (command._tag) {
     case "Acquire":
       return isShort(command.wish) && command.mint?.account === undefined
-        ? writeAcquire(to, known, command)
+        ? writeAcquire(to, interned, command)
         : commandBySchema.write(to, flatten(command))
     case "Release":
-      return writeRelease(to, known, command)
+      return writeRelease(to, interned, command)
     case "RenewSession":
       if (command.account !== undefined || !isPlainRenewal(command)) return commandBySchema.write(to, command)
       to.byte(kinds.renew)
-      writeRequest(to, known, command.request)
-      return writeKnown(to, known, command.session)
+      writeRequest(to, interned, command.request)
+      return writeInterned(to, interned, command.session)
     default:
       return commandBySchema.write(to, command)
   }
 }
 
-const readCommand = (from: ByteReader, known: Array<string>): LockCommand => {
+const readCommand = (from: ByteReader, interned: Array<string>): LockCommand => {
   switch (from.byte()) {
     case kindBySchema:
       return gather(commandBySchema.read(from))
     case kinds.acquire:
-      return readAcquire(from, known)
+      return readAcquire(from, interned)
     case kinds.release:
-      return readRelease(from, known)
+      return readRelease(from, interned)
     case kinds.renew: {
-      const request = readRequest(from, known)
-      return { _tag: "RenewSession", request, session: readKnown(from, known) as SessionHash }
+      const request = readRequest(from, interned)
+      return { _tag: "RenewSession", request, session: readInterned(from, interned) as SessionHash }
     }
     default:
       throw new Error("an entry contains a command that this release does not support")
   }
 }
 
-const writeKnown = (to: ByteWriter, known: Map<string, number>, text: string): void => {
-  const place = known.get(text)
-  if (place !== undefined) return to.number(place)
-  known.set(text, known.size + 1)
+const writeInterned = (to: ByteWriter, interned: Map<string, number>, text: string): void => {
+  const index = interned.get(text)
+  if (index !== undefined) return to.number(index)
+  interned.set(text, interned.size + 1)
   to.number(0)
   to.text(text)
 }
 
-const readKnown = (from: ByteReader, known: Array<string>): string => {
-  const place = from.count()
-  if (place === 0) {
+const readInterned = (from: ByteReader, interned: Array<string>): string => {
+  const index = from.count()
+  if (index === 0) {
     const text = from.text()
-    known.push(text)
+    interned.push(text)
     return text
   }
-  const text = known[place - 1]
+  const text = interned[index - 1]
   if (text === undefined) throw new Error("an entry refers to a string that it does not contain")
   return text
 }
 
-const writeRequest = (to: ByteWriter, known: Map<string, number>, request: string): void => {
+const writeRequest = (to: ByteWriter, interned: Map<string, number>, request: string): void => {
   const end = request.lastIndexOf("/")
   const count = end < 0 ? undefined : countFrom(request, end + 1)
-  writeKnown(to, known, count === undefined ? request : request.slice(0, end))
+  writeInterned(to, interned, count === undefined ? request : request.slice(0, end))
   to.number(count === undefined ? 0 : count + 1)
 }
 
@@ -129,22 +129,22 @@ const digitZero = 48
 /** Any number with this many digits is a safe integer. */
 const digitsMax = 15
 
-const readRequest = (from: ByteReader, known: Array<string>): RequestId => {
-  const text = readKnown(from, known)
+const readRequest = (from: ByteReader, interned: Array<string>): RequestId => {
+  const text = readInterned(from, interned)
   const count = from.count()
   return (count === 0 ? text : `${text}/${count - 1}`) as RequestId
 }
 
-const writeAcquire = (to: ByteWriter, known: Map<string, number>, acquire: Acquire): void => {
+const writeAcquire = (to: ByteWriter, interned: Map<string, number>, acquire: Acquire): void => {
   const { mint, seq, seqDone, wish: { lockDelayMs, maxHoldMs, mode, permits, value } } = acquire
   to.byte(kinds.acquire)
-  writeRequest(to, known, acquire.request)
+  writeRequest(to, interned, acquire.request)
   to.byte(
     (maxHoldMs === undefined ? 0 : 1) | (value === undefined ? 0 : 2) | (seq === undefined ? 0 : 4) |
       (seqDone === undefined ? 0 : 8) | (mint === undefined ? 0 : 16) | (mode === "shared" ? 32 : 0)
   )
   to.text(acquire.lock)
-  writeKnown(to, known, acquire.session)
+  writeInterned(to, interned, acquire.session)
   to.text(acquire.owner)
   to.number(permits)
   to.number(acquire.waitMs)
@@ -158,11 +158,11 @@ const writeAcquire = (to: ByteWriter, known: Map<string, number>, acquire: Acqui
   to.text(mint.label)
 }
 
-const readAcquire = (from: ByteReader, known: Array<string>): Acquire => {
-  const request = readRequest(from, known)
+const readAcquire = (from: ByteReader, interned: Array<string>): Acquire => {
+  const request = readRequest(from, interned)
   const flags = from.byte()
   const lock = from.text() as LockName
-  const session = readKnown(from, known) as SessionHash
+  const session = readInterned(from, interned) as SessionHash
   const owner = from.text()
   const permits = from.number()
   const waitMs = from.number()
@@ -186,27 +186,27 @@ const readWish = (from: ByteReader, flags: number, permits: number): Wish => {
   })
 }
 
-const writeRelease = (to: ByteWriter, known: Map<string, number>, release: Release): void => {
+const writeRelease = (to: ByteWriter, interned: Map<string, number>, release: Release): void => {
   const { owner, seq, seqDone } = release
   to.byte(kinds.release)
-  writeRequest(to, known, release.request)
+  writeRequest(to, interned, release.request)
   to.byte((owner === undefined ? 0 : 1) | (seq === undefined ? 0 : 2) | (seqDone === undefined ? 0 : 4))
   to.text(release.lock)
-  writeKnown(to, known, release.session)
+  writeInterned(to, interned, release.session)
   to.number(release.token)
   if (owner !== undefined) to.text(owner)
   if (seq !== undefined) to.number(seq)
   if (seqDone !== undefined) to.number(seqDone)
 }
 
-const readRelease = (from: ByteReader, known: Array<string>): Release => {
-  const request = readRequest(from, known)
+const readRelease = (from: ByteReader, interned: Array<string>): Release => {
+  const request = readRequest(from, interned)
   const flags = from.byte()
   const release: Mutable<Release> = {
     _tag: "Release",
     request,
     lock: from.text() as LockName,
-    session: readKnown(from, known) as SessionHash,
+    session: readInterned(from, interned) as SessionHash,
     token: from.number() as Release["token"]
   }
   if ((flags & 1) !== 0) release.owner = from.text()

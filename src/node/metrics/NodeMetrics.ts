@@ -10,8 +10,8 @@ import type { Settled } from "../../lock/LockReply.ts"
 import { isLeading, leaderOf, type RaftState } from "../../raft/RaftState.ts"
 import { Histogram } from "./Histogram.ts"
 
-const secondsOfWork = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5]
-const secondsOfLocks = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30, 60, 300, 1800, 3600, 21_600, 86_400]
+const latencyBuckets = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5]
+const lockDurationBuckets = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30, 60, 300, 1800, 3600, 21_600, 86_400]
 
 export class NodeMetrics {
   turns = 0
@@ -32,11 +32,11 @@ export class NodeMetrics {
   fencingRejections = 0
   readonly endedHolds = new Map<EndReason, number>()
   readonly endedWaits = new Map<EndReason, number>()
-  readonly turnSeconds = new Histogram(secondsOfWork)
-  readonly appendSeconds = new Histogram(secondsOfWork)
-  readonly commitSeconds = new Histogram(secondsOfWork)
-  readonly waitSeconds = new Histogram(secondsOfLocks)
-  readonly holdSeconds = new Histogram(secondsOfLocks)
+  readonly turnSeconds = new Histogram(latencyBuckets)
+  readonly appendSeconds = new Histogram(latencyBuckets)
+  readonly commitSeconds = new Histogram(latencyBuckets)
+  readonly waitSeconds = new Histogram(lockDurationBuckets)
+  readonly holdSeconds = new Histogram(lockDurationBuckets)
   /** The proposal time of each entry that this leader has not applied yet, by log index. */
   readonly #proposed = new Map<number, number>()
   /** The last log index at startup. Entries up to this index are not counted again. */

@@ -27,13 +27,15 @@ export const restore = Effect.gen(function*() {
   const { entries, hardState, start } = recovered
   if (start.index > (snapshot?.index ?? 0)) return yield* missing(start)
   if (snapshot === null) return { hardState, snapshot, start, entries } satisfies Restored
-  const [ofLog, ofSnapshot] = [clusterIn(entries), snapshot.membership.clusterId]
-  if (ofLog !== undefined && ofLog !== ofSnapshot && !mayBeVain(entries)) return yield* foreign(ofLog, ofSnapshot)
+  const [logCluster, snapshotCluster] = [clusterIdIn(entries), snapshot.membership.clusterId]
+  if (logCluster !== undefined && logCluster !== snapshotCluster && !mayBeVain(entries)) {
+    return yield* clusterMismatch(logCluster, snapshotCluster)
+  }
   yield* load(yield* LockStore, store)
-  if (isIn(recovered, snapshot)) return { hardState, snapshot, start, entries } satisfies Restored
+  if (logContains(recovered, snapshot)) return { hardState, snapshot, start, entries } satisfies Restored
   // The node stopped between the two steps of an installation, so finish the second (figure 13, step 7).
   const reset = { index: snapshot.index, term: snapshot.term, time: snapshot.time }
-  const reached = atLeast(hardState, snapshot)
+  const reached = withSnapshotTerm(hardState, snapshot)
   yield* write({ hardState: reached, reset, entries: [] })
   return { hardState: reached, snapshot, start: reset, entries: [] } satisfies Restored
 })
@@ -42,15 +44,15 @@ export const restore = Effect.gen(function*() {
  * Raises the stored term to the snapshot's term, because a node's term is never older than its log. If the new term was
  * not stored before a crash, the node sent no message in that term and so has not voted in it (§5.2).
  */
-const atLeast = (hardState: HardState, { term }: Snapshot): HardState =>
+const withSnapshotTerm = (hardState: HardState, { term }: Snapshot): HardState =>
   hardState.term < term ? { term, votedFor: null } : hardState
 
 /** Whether the log contains the snapshot's last entry. */
-const isIn = ({ entries, start }: Recovered, { index, term }: Snapshot): boolean =>
+const logContains = ({ entries, start }: Recovered, { index, term }: Snapshot): boolean =>
   (index === start.index ? start : entries[index - start.index - 1])?.term === term
 
 /** The log's cluster id; undefined if the remaining entries contain no membership. */
-const clusterIn = (entries: ReadonlyArray<Entry>): ClusterId | undefined =>
+const clusterIdIn = (entries: ReadonlyArray<Entry>): ClusterId | undefined =>
   entries.flatMap(({ payload }) => payload._tag === "Config" ? [payload.membership.clusterId] : [])[0]
 
 const load = Effect.fnUntraced(function*(lockStore: LockStore["Service"], store: SnapshotStore["Service"]) {
@@ -76,10 +78,10 @@ const missing = ({ index }: Position) =>
       "start the node with --rejoin."
   })
 
-const foreign = (ofLog: ClusterId, ofSnapshot: ClusterId) =>
+const clusterMismatch = (logCluster: ClusterId, snapshotCluster: ClusterId) =>
   new SnapshotStoreError({
     reason: "corrupt",
-    message: `The log in the data directory belongs to cluster ${ofLog}, but the snapshot belongs to cluster ` +
-      `${ofSnapshot}: files from two directories were mixed. Restore the matching files, or start the ` +
+    message: `The log in the data directory belongs to cluster ${logCluster}, but the snapshot belongs to cluster ` +
+      `${snapshotCluster}: files from two directories were mixed. Restore the matching files, or start the ` +
       "node with --rejoin, which moves this data aside and joins as a new member."
   })

@@ -46,11 +46,11 @@ export const samplerOf = (
 /** Returns the sampling threshold for the last 56 bits of a trace ID. The comparison uses hexadecimal strings. */
 const thresholdOf = (ratio: number): string => {
   const digits = BigInt(Math.round((1 - ratio) * 2 ** 56)).toString(16).padStart(14, "0")
-  return digits.length > 14 ? keepsNone : digits
+  return digits.length > 14 ? neverSampled : digits
 }
 
 /** A threshold that samples no trace, because it sorts after every hexadecimal digit. */
-const keepsNone = "g"
+const neverSampled = "g"
 
 export const makeTracer = (
   settings: TraceSettings,

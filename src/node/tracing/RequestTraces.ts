@@ -110,8 +110,8 @@ export class RequestTraces {
         entry.acknowledged.add(node)
         this.#add(entry, "raft.replicate", entry.proposedAt, { "holdfast.node": node })
       }
-      const isEverywhere = entry.isPersisted && entry.acknowledged.size === role.progress.size
-      if (isEverywhere && entry.traces[0]?.appliedAt !== null) this.#entries.delete(index)
+      const isFullyReplicated = entry.isPersisted && entry.acknowledged.size === role.progress.size
+      if (isFullyReplicated && entry.traces[0]?.appliedAt !== null) this.#entries.delete(index)
     }
   }
 
@@ -141,9 +141,9 @@ export class RequestTraces {
   }
 
   /** Ends the spans of forwarded requests when this node steps down. Their senders retry with the next leader. */
-  deposed(foreign: Iterable<Pending>): void {
+  deposed(forwarded: Iterable<Pending>): void {
     this.#entries.clear()
-    for (const { trace } of foreign) this.ended(trace, "not-leader")
+    for (const { trace } of forwarded) this.ended(trace, "not-leader")
   }
 
   #end(trace: RequestTrace | undefined, outcome: string, failure?: string): void {

@@ -61,7 +61,7 @@ export const make = (dataDir: string, path = resolve(dataDir)): void => {
     if (makeOne(path)) return void sync(dirname(path))
   }
   if (!statSync(path).isDirectory()) throw failure("not-writable", dataDir, `${path} is not a directory`)
-  syncName(path)
+  syncParent(path)
 }
 
 /** Creates one directory. Returns false if it exists, because nodes that start together may create the same parent. */
@@ -77,7 +77,7 @@ const makeOne = (path: string): boolean => {
 
 // The process that created the directory may have been killed before it synced the parent. If the parent is not
 // writable, no node created the directory.
-const syncName = (path: string): void => {
+const syncParent = (path: string): void => {
   const parent = dirname(path)
   if (isWritable(parent)) sync(parent)
 }

@@ -18,7 +18,7 @@ const corruptionAdvice =
   "Restore the directory from a copy made after this node last stopped, or start the node with " +
   "--rejoin, which moves this data aside and joins as a new member"
 
-const sentences: Record<Reason, (dataDir: string, detail: string) => string> = {
+const messages: Record<Reason, (dataDir: string, detail: string) => string> = {
   "in-use": (dataDir) =>
     `The data directory ${dataDir} is in use by another process. Stop that process, or choose another directory.`,
   "not-writable": (dataDir, detail) =>
@@ -42,7 +42,7 @@ const sentences: Record<Reason, (dataDir: string, detail: string) => string> = {
 
 /** Builds a `LogStoreError`. `detail` describes the problem, and is inserted into the message. */
 export const failure = (reason: Reason, dataDir: string, detail: string, cause?: unknown): LogStoreError => {
-  const message = sentences[reason](dataDir, detail)
+  const message = messages[reason](dataDir, detail)
   return cause === undefined ? new LogStoreError({ reason, message }) : new LogStoreError({ reason, message, cause })
 }
 
@@ -167,7 +167,7 @@ const fill = (path: string): void => {
   try {
     // An unlinked file is deleted when it is closed, even if this process is killed.
     rmSync(path)
-    const chunk = noise()
+    const chunk = randomChunk()
     for (let at = 0; at < probeChunks * probeChunkBytes;) at += writeSync(file, chunk, 0, probeChunkBytes, at)
   } finally {
     closeSync(file)
@@ -175,7 +175,7 @@ const fill = (path: string): void => {
 }
 
 /** Returns pseudorandom bytes for the disk space probe. Zeros would always fit on a compressing file system. */
-const noise = (): Uint8Array => {
+const randomChunk = (): Uint8Array => {
   let state = 1
   return new Uint8Array(probeChunkBytes).map(() => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0

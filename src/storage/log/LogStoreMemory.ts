@@ -44,7 +44,7 @@ export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError> =>
   Layer.effect(LogStore, Effect.suspend(() => make(options)))
 
 const make = Effect.fnUntraced(function*({ disk = makeDisk(), nodeId }: Options) {
-  yield* take(disk)
+  yield* acquire(disk)
   const contents = disk.contents ?? (yield* makeContents(nodeId))
   if (contents.nodeId !== nodeId) {
     return yield* failure("wrong-node", location, `belongs to node ${contents.nodeId}, and this is node ${nodeId}`)
@@ -56,7 +56,7 @@ const make = Effect.fnUntraced(function*({ disk = makeDisk(), nodeId }: Options)
   return { recovered, ...makeWritePath(view(disk, recovered), toFatal) }
 })
 
-const take = (disk: MemoryDisk) =>
+const acquire = (disk: MemoryDisk) =>
   Effect.acquireRelease(
     Effect.suspend(() => {
       if (disk.isInUse) return Effect.fail(failure("in-use", location, ""))
@@ -70,8 +70,8 @@ const take = (disk: MemoryDisk) =>
   )
 
 const makeContents = Effect.fnUntraced(function*(nodeId: NodeId) {
-  const drawn = yield* Random.nextIntBetween(0, 2 ** 32)
-  return emptyContents(nodeId, StoreId.make(`${nodeId}-${drawn.toString(16)}`))
+  const random = yield* Random.nextIntBetween(0, 2 ** 32)
+  return emptyContents(nodeId, StoreId.make(`${nodeId}-${random.toString(16)}`))
 })
 
 /** The contents of a store that has never been opened. */
@@ -109,7 +109,7 @@ const view = (disk: MemoryDisk, opened: Recovered): Disk => {
       Effect.andThen(
         Effect.suspend(() => disk.room),
         Effect.sync(() => {
-          stored = keep(stored, opened.boots, change)
+          stored = applyChange(stored, opened.boots, change)
           storedCount += 1
         })
       ),
@@ -119,7 +119,7 @@ const view = (disk: MemoryDisk, opened: Recovered): Disk => {
 }
 
 // Copies the arrays and maps, because `recovered` must not change after the store is opened.
-const keep = (before: Recovered, boots: number, { cutAfter, entries, peers, tail }: Change): Recovered => {
+const applyChange = (before: Recovered, boots: number, { cutAfter, entries, peers, tail }: Change): Recovered => {
   const isKept = ({ index }: Entry) => index > tail.start.index
   const old = before.entries.filter((entry) => isKept(entry) && entry.index <= (cutAfter ?? Infinity))
   return {

@@ -103,12 +103,12 @@ const readPeers = (database: DatabaseSync, dataDir: string) => {
 /** Reads the entries after the start of the log. Compacted rows that have not been deleted yet are skipped. */
 const readEntries = (database: DatabaseSync, dataDir: string, start: Position) => {
   const pageAfter = makePager(database)
-  const keep = makeSlab()
+  const copyToSlab = makeSlab()
   const entries: Array<Entry> = []
   let [last, sequence] = [start, 0]
   for (let page = pageAfter(last.index); page.length > 0; page = pageAfter(last.index)) {
     for (const row of page) {
-      const entry = readEntry(dataDir, row, keep)
+      const entry = readEntry(dataDir, row, copyToSlab)
       const violation = checkSuccessor(last, entry) ?? checkWriteOrder(sequence, row)
       if (violation !== undefined) throw failure("corrupt", dataDir, `in table entry, ${violation}`)
       entries.push(entry)
@@ -142,11 +142,11 @@ const makePager = (database: DatabaseSync): (after: number) => ReadonlyArray<Ent
 
 const [pageRowsFirst, pageRowsMax, pageBytes] = [16, 1_024, 1_048_576]
 
-const readEntry = (dataDir: string, row: EntryRow, keep: (bytes: Uint8Array) => Uint8Array): Entry => {
+const readEntry = (dataDir: string, row: EntryRow, copyToSlab: (bytes: Uint8Array) => Uint8Array): Entry => {
   const [index, term, time, kind, bytes, sequence, checksum] = row
   const computed = checksumOfEntry(index, term, time, kind, bytes, sequence)
   if (checksum !== computed) expectChecksum(dataDir, `entry ${index} in table entry`, checksum, computed)
-  const payload = decodePayload(kind, keep(bytes))
+  const payload = decodePayload(kind, copyToSlab(bytes))
   if (payload === undefined) {
     throw failure("unsupported-version", dataDir, `entry ${index} has an unknown payload of kind ${kind}`)
   }
@@ -177,8 +177,8 @@ const makeSlab = (): (bytes: Uint8Array) => Uint8Array => {
     }
     slab.set(bytes, used)
     // Equivalent to `subarray`, and twice as fast.
-    const kept = new Uint8Array(slab.buffer, used, bytes.length)
+    const copy = new Uint8Array(slab.buffer, used, bytes.length)
     used += bytes.length
-    return kept
+    return copy
   }
 }

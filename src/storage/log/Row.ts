@@ -57,7 +57,7 @@ const crcOf = (bytes: Uint8Array, before: number): number =>
 
 const jsBytesMax = 256
 
-const nothing = new Uint8Array(0)
+const emptyBytes = new Uint8Array(0)
 const noop: Payload = { _tag: "Noop" }
 const MembershipJson = Schema.fromJsonString(Membership)
 const encodeMembership = Schema.encodeSync(MembershipJson)
@@ -66,7 +66,7 @@ const decodeMembership = Schema.decodeOption(MembershipJson)
 const encodePayload = (payload: Payload): Uint8Array => {
   switch (payload._tag) {
     case "Noop":
-      return nothing
+      return emptyBytes
     case "Config":
       return new TextEncoder().encode(encodeMembership(payload.membership))
     case "Command":

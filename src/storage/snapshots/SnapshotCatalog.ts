@@ -26,7 +26,7 @@ const readName = (
   return index === undefined || checksum === undefined ? null : { name, index: Number(index), checksum }
 }
 
-const asideSuffix = ".damaged"
+const quarantineSuffix = ".damaged"
 
 export interface OpenSnapshot {
   readonly stored: StoredSnapshot
@@ -57,9 +57,9 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
 })
 
 /** Quarantines a corrupt snapshot file, replacing any previously quarantined file. */
-const renameAside = Effect.fnUntraced(function*(disk: SnapshotDisk, damaged: string) {
-  for (const name of yield* disk.names) if (name.endsWith(asideSuffix)) yield* disk.remove(name)
-  yield* disk.rename(damaged, damaged + asideSuffix)
+const quarantine = Effect.fnUntraced(function*(disk: SnapshotDisk, corrupt: string) {
+  for (const name of yield* disk.names) if (name.endsWith(quarantineSuffix)) yield* disk.remove(name)
+  yield* disk.rename(corrupt, corrupt + quarantineSuffix)
 })
 
 /** Reads a byte range of a snapshot. A truncated file is an error, because the reader would otherwise retry forever. */
@@ -81,7 +81,7 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
   const removeOlder = Effect.fnUntraced(function*() {
     const now = yield* Clock.monotonicTimeNanos
     const isRead = ({ readAtNanos }: OpenSnapshot) => readAtNanos !== null && now - readAtNanos < retentionNanos
-    for (const held of older) if (!isRead(held)) yield* held.file.close
+    for (const entry of older) if (!isRead(entry)) yield* entry.file.close
     older = older.filter(isRead)
     const names = (yield* disk.names).filter((name) => readName(name) !== null)
     for (const name of names) if (latest === null || name !== nameOf(latest.stored)) yield* disk.remove(name)
@@ -104,19 +104,19 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
     return stored
   })
 
-  const setAside = Effect.fnUntraced(function*(damaged: StoredSnapshot) {
-    if (latest?.stored.checksum !== damaged.checksum) return
-    yield* renameAside(disk, nameOf(damaged))
+  const setAside = Effect.fnUntraced(function*(corrupt: StoredSnapshot) {
+    if (latest?.stored.checksum !== corrupt.checksum) return
+    yield* quarantine(disk, nameOf(corrupt))
     const { file } = latest
     latest = null
     yield* Effect.andThen(file.close, disk.sync)
   })
 
   const read = Effect.fnUntraced(function*(wanted: StoredSnapshot, offset: number, length: number) {
-    const held = all().find(({ stored }) => stored.checksum === wanted.checksum)
-    if (held === undefined) return yield* failure("gone", disk.path, nameOf(wanted))
-    held.readAtNanos = yield* Clock.monotonicTimeNanos
-    return yield* readExactly(held, offset, length)
+    const entry = all().find(({ stored }) => stored.checksum === wanted.checksum)
+    if (entry === undefined) return yield* failure("gone", disk.path, nameOf(wanted))
+    entry.readAtNanos = yield* Clock.monotonicTimeNanos
+    return yield* readExactly(entry, offset, length)
   })
 
   return {
@@ -124,7 +124,7 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
     /** Renames a complete, synced file to become the latest snapshot, unless there is a newer one. */
     put: (stored: StoredSnapshot, file: DiskFile, name: string) =>
       Effect.uninterruptible(mutex.withPermit(put(stored, file, name))),
-    setAside: (damaged: StoredSnapshot) => Effect.uninterruptible(mutex.withPermit(setAside(damaged))),
+    setAside: (corrupt: StoredSnapshot) => Effect.uninterruptible(mutex.withPermit(setAside(corrupt))),
     read,
     close: Effect.suspend(() => Effect.forEach(all(), ({ file }) => file.close))
   }

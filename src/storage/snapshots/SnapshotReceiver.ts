@@ -58,7 +58,7 @@ const makeIncoming = Effect.fnUntraced(function*(
     reason === "corrupt" || reason === "io" ? discard : Effect.void
   const source: Source = { ...file, advice }
 
-  const take = Effect.fnUntraced(function*(offset: number, bytes: Uint8Array) {
+  const appendMissing = Effect.fnUntraced(function*(offset: number, bytes: Uint8Array) {
     yield* expectOpen
     const missing = bytes.subarray(file.bytes() - offset, stored.bytes - offset)
     if (offset <= file.bytes() && missing.length > 0) yield* append(missing)
@@ -67,7 +67,7 @@ const makeIncoming = Effect.fnUntraced(function*(
   const verified = Effect.map(file.sync, () => {
     state.isVerified = true
   })
-  const blocks = Stream.unwrap(Effect.andThen(expectOpen, readAnnounced(source, stored))).pipe(
+  const blocks = Stream.unwrap(Effect.andThen(expectOpen, readOffered(source, stored))).pipe(
     Stream.concat(Stream.drain(Stream.fromEffect(verified))),
     Stream.tapError(discardIfLost)
   )
@@ -82,7 +82,7 @@ const makeIncoming = Effect.fnUntraced(function*(
 
   const receiving: IncomingSnapshot = {
     offset: () => file.bytes(),
-    append: (offset, bytes) => Effect.tapError(mutex.withPermit(take(offset, bytes)), discardIfLost),
+    append: (offset, bytes) => Effect.tapError(mutex.withPermit(appendMissing(offset, bytes)), discardIfLost),
     blocks,
     adopt: Effect.gen(function*() {
       yield* expectOpen
@@ -94,7 +94,7 @@ const makeIncoming = Effect.fnUntraced(function*(
 })
 
 /** Streams the blocks, after checking that the header matches the leader's offer. */
-const readAnnounced = Effect.fnUntraced(function*(source: Source, stored: StoredSnapshot) {
+const readOffered = Effect.fnUntraced(function*(source: Source, stored: StoredSnapshot) {
   const { header } = yield* readHeader(source)
   if (isSame(header.snapshot, stored.snapshot)) return readBlocks(source, stored)
   return yield* failure("corrupt", source.path, `its header does not match the offer. ${advice}.`)

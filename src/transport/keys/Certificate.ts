@@ -45,7 +45,7 @@ export const certificateFiles = ({ certFile, keyFile, minVersion }: CertificateF
   parse: (chain = "", privateKey = "") =>
     Result.mapError(
       parse(chain, privateKey, minVersion),
-      (fault) => new TransportError({ message: `the certificate ${certFile} and its key ${keyFile}: ${fault}` })
+      (reason) => new TransportError({ message: `the certificate ${certFile} and its key ${keyFile}: ${reason}` })
     ),
   endsAtMillis: ({ endsAtMillis }) => endsAtMillis,
   refused: Effect.logWarning("Cannot use the new certificate; keeping the previous one")
@@ -61,16 +61,16 @@ export const parse = (
   minVersion: MinVersion = "1.3"
 ): Result.Result<Certificate, string> => {
   const certificates = certificatesIn(chain)
-  const [own] = certificates
-  if (own === undefined) return Result.fail("the certificate file contains no complete PEM certificate")
-  const key = keyIn(privateKey)
+  const [leaf] = certificates
+  if (leaf === undefined) return Result.fail("the certificate file contains no complete PEM certificate")
+  const key = parsePrivateKey(privateKey)
   if (key === null) return Result.fail("the key file contains no complete, unencrypted PEM private key")
-  if (!own.checkPrivateKey(key)) return Result.fail("the key does not match the certificate")
+  if (!leaf.checkPrivateKey(key)) return Result.fail("the key does not match the certificate")
   return Result.try({
     try: () => ({
       context: contextWith(privateKey, chain, minVersion),
-      isFor: (host: string) => isNamed(own, host),
-      endsAtMillis: own.validToDate.getTime(),
+      isFor: (host: string) => coversHost(leaf, host),
+      endsAtMillis: leaf.validToDate.getTime(),
       privateKey,
       chain,
       minVersion
@@ -80,7 +80,7 @@ export const parse = (
 }
 
 /** Whether the certificate covers the host. A malformed name, on which Node.js throws, counts as not covered. */
-const isNamed = (certificate: X509Certificate, host: string): boolean => {
+const coversHost = (certificate: X509Certificate, host: string): boolean => {
   try {
     return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
   } catch {
@@ -99,7 +99,7 @@ export const certificatesIn = (text: string): ReadonlyArray<X509Certificate> => 
   }
 }
 
-const keyIn = (text: string) => {
+const parsePrivateKey = (text: string) => {
   try {
     return createPrivateKey(text)
   } catch {

@@ -31,9 +31,9 @@ export const authorityFiles = (
     }
     const authority = { certificates, operatorNames, peerNames }
     return Result.mapBoth(parse(chain, privateKey), {
-      onSuccess: () => authorities.map((one) => ({ pin: pinOf(one), privateKey, certificate: chain, authority })),
-      onFailure: (fault) =>
-        new TransportError({ message: `the certificate ${certFile} and its key ${keyFile}: ${fault}` })
+      onSuccess: () => authorities.map((ca) => ({ pin: pinOf(ca), privateKey, certificate: chain, authority })),
+      onFailure: (reason) =>
+        new TransportError({ message: `the certificate ${certFile} and its key ${keyFile}: ${reason}` })
     })
   },
   refused: Effect.logWarning("Cannot use the new peer certificates; keeping the previous ones")

@@ -33,7 +33,7 @@ export const keyFile = (path: string): Options<ReadonlyArray<ClusterKey>> => ({
   parse: (text = "") =>
     Result.mapError(
       parse(text),
-      (fault) => new TransportError({ message: `the cluster key file ${path} ${fault}` })
+      (reason) => new TransportError({ message: `the cluster key file ${path} ${reason}` })
     ),
   refused: Effect.logWarning("Cannot use the new cluster key file; keeping the previous keys")
 })

@@ -52,20 +52,20 @@ export const open = Effect.fnUntraced(
     const warnings = makeWarningDedup()
     const state: FileState = { isRefused: false, endsAtMillis: null }
     let content = yield* read(options, null)
-    const take = (next: Content<A>): A => {
+    const setContent = (next: Content<A>): A => {
       content = next
       state.isRefused = false
       state.endsAtMillis = options.endsAtMillis?.(next.value) ?? null
       return next.value
     }
-    take(content)
+    setContent(content)
     const states = yield* FileStates
     states.set(options.what, state)
     const look = Effect.matchEffect(Effect.suspend(() => read(options, content)), {
       onSuccess: (next) =>
         Effect.sync(() => {
           warnings.reset()
-          return take(next)
+          return setContent(next)
         }),
       onFailure: ({ message }) => {
         state.isRefused = true
@@ -81,14 +81,14 @@ export const open = Effect.fnUntraced(
 export const watch = Effect.fnUntraced(
   function*<A>(options: Options<A>): Effect.fn.Return<() => A, TransportError, Scope.Scope> {
     const { look, now } = yield* open(options)
-    const asked = yield* LookNow
-    const pause = Effect.raceFirst(Effect.sleep(pauseMillis), asked)
+    const reloadRequested = yield* LookNow
+    const pause = Effect.raceFirst(Effect.sleep(reloadIntervalMillis), reloadRequested)
     yield* Effect.forkScoped(Effect.forever(Effect.andThen(pause, look)))
     return now
   }
 )
 
-const pauseMillis = 10_000
+const reloadIntervalMillis = 10_000
 
 interface Content<A> {
   readonly texts: ReadonlyArray<string>
