@@ -49,9 +49,9 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   readonly httpPort: number
   readonly raftPort: number
   readonly rpcPort: number
-  /** Null if the Redis port is disabled. */
+  /** The port for Redis clients, or null if it is disabled. */
   readonly redisPort: number | null
-  /** Null if the etcd port is disabled. */
+  /** The port for etcd clients, or null if it is disabled. */
   readonly etcdPort: number | null
   /** The origins that may send state-changing requests from a browser. */
   readonly ownOrigins: ReadonlyArray<string>

@@ -80,13 +80,13 @@ const freeOf = (state: LockState, command: Free): Free => {
   const matching = command.token === undefined ? holders : holders.filter(({ token }) => token === command.token)
   const [holder, another] = matching
   if (holder === undefined || another !== undefined) return { ...command, ...fields }
-  const addressed = { ...command, ...fields, token: holder.token! }
+  const resolved = { ...command, ...fields, token: holder.token! }
   // If the holder's client can learn of the loss only through session expiry, the session's other locks end too. A
   // caller that may not end those must be rejected even for an immediate force-release. Nodes of earlier releases
   // reject it only if `withinMs` is positive.
   const isRefused = command.withinMs === 0 && command.dryRun !== true &&
-    !mayForceRelease(holder, { ...addressed, withinMs: 1 })
-  return isRefused ? { ...addressed, withinMs: 1 } : addressed
+    !mayForceRelease(holder, { ...resolved, withinMs: 1 })
+  return isRefused ? { ...resolved, withinMs: 1 } : resolved
 }
 
 /**

@@ -17,7 +17,7 @@ import { waitingOn, WaitingStep } from "./WaitForChain.ts"
 export const LockOrder = Schema.Literals(["name", "holder", "held", "waiting", "waited"])
 export type LockOrder = typeof LockOrder.Type
 
-/** The cursor: the name of the last lock scanned or, when scanning only queues, the `order` of its first waiter. */
+/** A search cursor: the name of the last lock scanned, or its first waiter's creation number in a scan of queues. */
 const Cursor = Schema.Union([LockName, Count])
 
 export const SearchQuery = {

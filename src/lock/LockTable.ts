@@ -87,7 +87,7 @@ export interface LockTable {
    * the number of bytes that in-flight commands, including this one, will add. Returns undefined if the command fits.
    */
   readonly noRoomFor: (command: LockCommand, inFlight: number, bytesMax: number) => NoRoom | undefined
-  /** The earliest time at which even an empty entry would expire something. */
+  /** Returns the earliest time at which a session, grant, wait or lock-delay is due to end. */
   readonly nextDeadline: () => number | undefined
   /** Returns the state of one lock. An idle or unknown lock is reported as free. */
   readonly lock: (name: LockName, now: number) => LockView

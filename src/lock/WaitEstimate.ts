@@ -88,7 +88,7 @@ class QueueSimulation {
   readonly #permits: number
   #time: number
   #mode: LockMode | undefined
-  /** When each holder finishes, earliest first. */
+  /** The estimated times at which the simulated holders release the lock, earliest first. */
   #ends: Array<number>
 
   constructor({ mode, permits }: Lock, ends: Array<number>, earliest: number) {

@@ -36,7 +36,7 @@ export class SnapshotDecoder {
   #moment: SnapshotHeader | undefined = undefined
   #pastsLeft = 0
   #version: FormatVersion = 2
-  /** The snapshot's data for other components. */
+  /** The data that other state machines, such as the access table, stored in the snapshot. */
   parts: ReadonlyArray<Part> = []
 
   /** Accepts chunks in order, split at any offset. Throws if a chunk is malformed. */
