@@ -58,7 +58,7 @@ export const acquire = Command.make("acquire", flags, (options) =>
       signals.termination,
       (signal) => new ExitWith({ code: codeOf(signal), message: "", signal })
     )
-    const taken = withHttpClient(options.nodes, options.name, (send) => take(send, options))
+    const taken = withHttpClient(options.nodes, options.name, (send) => acquireWithSession(send, options))
     const grant = yield* Effect.raceFirst(taken, request)
     const session = Redacted.value(grant.session)
     const text = options.shell ? exportCommand(grant, session) : textOf(grant, session)
@@ -78,7 +78,7 @@ const ttlMillisDefault = 15_000
 /** The timeout for ending the session after a failed acquire. This is best effort: the session expires anyway. */
 const endMillisMax = 2_000
 
-const take = Effect.fnUntraced(function*(send: Send, options: Options) {
+const acquireWithSession = Effect.fnUntraced(function*(send: Send, options: Options) {
   // A node would interpret an empty ID as "not set".
   if (Option.contains(options.session, "")) return yield* new SessionExpired({})
   if (Option.isSome(options.session)) return yield* acquireIn(send, options, sessionOf(options.session.value))

@@ -82,7 +82,7 @@ const withoutKey = { HOLDFAST_KEY: undefined, HOLDFAST_KEY_FILE: undefined, HOLD
 const noCommand = "the command is missing: holdfast run NAME -- COMMAND"
 
 /** Extends a "not found" error with a hint: in `run NAME --lock OTHER -- COMMAND`, NAME is parsed as the command. */
-const notALock = ({ code, message }: ExitWith) =>
+const withLockFlagHint = ({ code, message }: ExitWith) =>
   new ExitWith({
     code,
     message: `${message}. With --lock, the first argument is the command: name each lock with --lock`
@@ -96,7 +96,7 @@ export const run = Command.make("run", flags, (given) =>
     const signals = yield* makeSignals
     const terminated = Effect.flatMap(signals.termination, (signal) =>
       new ExitWith({ code: codeOf(signal), message: "" }))
-    const [names, [command, ...args]] = splitOf(given)
+    const [names, [command, ...args]] = splitLocksAndCommand(given)
     if (command === undefined) {
       return yield* new UsageError({ message: noCommand })
     }
@@ -119,7 +119,7 @@ export const run = Command.make("run", flags, (given) =>
         const passed = { ...lease, env: noKey ? { ...env, ...withoutKey } : env }
         return runUnderLease(passed, [command, ...args], signals, descriptors, noticeSignal).pipe(
           Effect.mapError((error) =>
-            given.locks.length > 0 && error.code === notFound ? notALock(error) : error
+            given.locks.length > 0 && error.code === notFound ? withLockFlagHint(error) : error
           ),
           Effect.tap((code) =>
             Effect.flatMap(finish, (kept) =>
@@ -165,5 +165,7 @@ const printRetryHint = (names: ReadonlyArray<string>, atLeastMillis: number) =>
   ))
 
 /** Separates lock names from the command. Without `--lock`, the first argument is the lock name. */
-const splitOf = ({ command, locks, name }: Options): readonly [ReadonlyArray<string>, ReadonlyArray<string>] =>
+const splitLocksAndCommand = (
+  { command, locks, name }: Options
+): readonly [ReadonlyArray<string>, ReadonlyArray<string>] =>
   locks.length === 0 ? [[name], command] : [locks, [name, ...command]]

@@ -24,10 +24,12 @@ export const simulate = Command.make(
   "simulate",
   flags,
   Effect.fnUntraced(function*({ hours, nodes, seed }) {
-    if (nodes < 3 || nodes > 7) return yield* wrong("--nodes must be 3 to 7")
-    if (!(hours > 0 && hours <= 24)) return yield* wrong("--hours must be more than 0 and at most 24")
+    if (nodes < 3 || nodes > 7) return yield* new UsageError({ message: "--nodes must be 3 to 7" })
+    if (!(hours > 0 && hours <= 24)) {
+      return yield* new UsageError({ message: "--hours must be more than 0 and at most 24" })
+    }
     const chosen = Option.getOrElse(seed, () => 1 + Math.floor(Math.random() * 1_000_000))
-    if (chosen < 0 || chosen >= 2 ** 32) return yield* wrong("--seed must be 0 to 4294967295")
+    if (chosen < 0 || chosen >= 2 ** 32) return yield* new UsageError({ message: "--seed must be 0 to 4294967295" })
     const commandLine = `holdfast simulate --seed ${chosen} --nodes ${nodes} --hours ${hours}`
     const style = styleFor(process.stdout)
     yield* Console.log(`${nodes} nodes and 4 clients for ${hours} h, seed ${chosen}`)
@@ -56,8 +58,6 @@ const report = (
   } s. To reproduce it: ${commandLine}`
   return Console.log(["", ...lines, took].join("\n"))
 }
-
-const wrong = (message: string) => Effect.fail(new UsageError({ message }))
 
 /** The simulation found a bug in Holdfast. The message says how to reproduce it. */
 class InvariantViolated

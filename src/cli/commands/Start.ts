@@ -105,13 +105,14 @@ const serve = (warnings: ReadonlyArray<string>, untilStdinEnds: boolean) =>
     const reload = ReloadSignal.make(clusterKeyFile !== null || tls.certificate !== null)
     const stopSignal = yield* StopSignal.watch(stopMillisMax, reload.handles)
     const stdinEnd = untilStdinEnds ? awaitStdinEnd : Effect.never
-    const stopped = Effect.flatMap(stopSignal, (signal) => signal === "SIGHUP" ? Effect.fail(hungUp) : Effect.void)
+    const stopped = Effect.flatMap(stopSignal, (signal) =>
+      signal === "SIGHUP" ? Effect.fail(stoppedBySighup) : Effect.void)
     const node = Effect.provide(run(warnings), reload.layer)
     yield* node.pipe(Effect.raceFirst(stopped), Effect.raceFirst(stdinEnd))
   }).pipe(Effect.scoped)
 
 /** The error for a node stopped by SIGHUP. The exit code is nonzero, so that a service manager restarts the node. */
-const hungUp = new ExitWith({
+const stoppedBySighup = new ExitWith({
   code: codeOf("SIGHUP"),
   message: "stopped by SIGHUP. To keep a node running after its terminal closes, start it with nohup or as a service"
 })

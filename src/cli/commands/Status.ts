@@ -48,9 +48,9 @@ const queryAll = (nodes: ReadonlyArray<HostAndPort>) => Effect.forEach(nodes, qu
 /** Returns the RPC addresses of members not yet queried. A member that has never run has no known RPC address. */
 const othersOf = (given: ReadonlyArray<NodeResponse>): ReadonlyArray<HostAndPort> => {
   const ids = new Set(statusesOf(given).map(({ nodeId }) => nodeId))
-  const asked = new Set(given.map(({ address }) => address))
+  const queried = new Set(given.map(({ address }) => address))
   const rpcs = membersOf(given).flatMap(({ nodeId, rpc }) => rpc === null || ids.has(nodeId) ? [] : [rpc])
-  return [...new Set(rpcs)].filter((rpc) => !asked.has(rpc)).flatMap((rpc) => Option.toArray(parseAddress(rpc)))
+  return [...new Set(rpcs)].filter((rpc) => !queried.has(rpc)).flatMap((rpc) => Option.toArray(parseAddress(rpc)))
 }
 
 const statusesOf = (responses: ReadonlyArray<NodeResponse>): ReadonlyArray<Status> =>

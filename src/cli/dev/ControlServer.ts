@@ -12,7 +12,7 @@ export type Action = "stop" | "kill" | "freeze" | "resume" | "start"
 /** The state of a node's process. `elsewhere` means that the node is running but was not started by `holdfast dev`. */
 export type State = "running" | "frozen" | "stopped" | "elsewhere"
 
-export interface Controlled {
+export interface ClusterControl {
   readonly state: () => ReadonlyArray<{ readonly nodeId: string; readonly state: State }>
   /** Performs an action on a node. If the action is not possible, it fails with a message that explains why. */
   readonly act: (nodeId: string, action: Action) => Effect.Effect<void, string>
@@ -25,7 +25,7 @@ export const open = Effect.fnUntraced(function*() {
   const token = randomBytes(24).toString("base64url")
   const context = yield* Effect.context<never>()
   const scope = yield* Effect.scope
-  let controlled: Controlled | null = null
+  let controlled: ClusterControl | null = null
   const server = createServer((request, response) => {
     if (!isAuthorized(request, token)) {
       return sendJson(response, 403, { detail: "Only the nodes of this cluster are authorized." })
@@ -47,7 +47,7 @@ export const open = Effect.fnUntraced(function*() {
     })
   )
   const control: DevControl = { address: `127.0.0.1:${port}`, token }
-  const begin = (what: Controlled): void => {
+  const begin = (what: ClusterControl): void => {
     controlled = what
   }
   return { control, begin }
@@ -59,7 +59,7 @@ const isAuthorized = ({ headers: { authorization = "" } }: IncomingMessage, toke
 }
 
 const respond = Effect.fnUntraced(function*(
-  { act, state }: Controlled,
+  { act, state }: ClusterControl,
   request: IncomingMessage,
   response: ServerResponse
 ) {

@@ -5,7 +5,7 @@
 import { Deferred, Effect, type Scope } from "effect"
 import { statusOf } from "../../client/AdminClient.ts"
 import type { PlannedNode } from "./ClusterPlan.ts"
-import type { Action, Controlled, State } from "./ControlServer.ts"
+import type { Action, ClusterControl, State } from "./ControlServer.ts"
 import type { DevJson } from "./DevJson.ts"
 import type { NodeProcess } from "./NodeProcess.ts"
 
@@ -19,7 +19,7 @@ interface Entry {
   isElsewhere: boolean
 }
 
-export interface RunningNodes extends Controlled {
+export interface RunningNodes extends ClusterControl {
   /** Succeeds once all nodes have exited. */
   readonly allExited: Effect.Effect<void>
   readonly stopAll: Effect.Effect<void>

@@ -30,8 +30,8 @@ const intervalMillis = 1000
 const inPlace = <E, R>(show: Effect.Effect<void, E, R>, console: Console.Console) =>
   Effect.provideService(show, Console.Console, {
     ...console,
-    log: (...printed: ReadonlyArray<unknown>) => console.log(overwriting(printed.join(" ")))
+    log: (...printed: ReadonlyArray<unknown>) => console.log(withScreenReset(printed.join(" ")))
   })
 
 /** Writes from the top of the screen, clearing the rest of each line and everything below the last line. */
-const overwriting = (text: string): string => `\u001b[H${text.replaceAll("\n", "\u001b[K\n")}\u001b[K\n\u001b[J`
+const withScreenReset = (text: string): string => `\u001b[H${text.replaceAll("\n", "\u001b[K\n")}\u001b[K\n\u001b[J`

@@ -54,7 +54,7 @@ export const hold = Effect.fnUntraced(
       const next = acquire({ ...request, options: { ...request.options, holding: [...kept] } }, name, yield* left)
       const lock = yield* Effect.raceFirst(next, anyLost([...held.values()]))
       held.set(name, lock)
-      kept.push({ name, token: yield* Effect.mapError(lock.token, lostAs) })
+      kept.push({ name, token: yield* Effect.mapError(lock.token, toLostExit) })
     }
     const locks = names.map((name) => held.get(name)!)
     const finish = Effect.filter(locks, (lock) => lock.finish, { concurrency: "unbounded" })
@@ -75,7 +75,7 @@ const acquire = (request: HoldRequest, name: string, wait: WorkOptions["wait"]) 
       ? preempt(name, { ...options, takeBack: undefined })
       : acquireToFinish(name, options)
     // A short wait needs no progress message, because its error follows soon.
-    const isLong = !request.quiet && Option.getOrElse(request.wait, () => Infinity) > silentMillis
+    const isLong = !request.quiet && Option.getOrElse(request.wait, () => Infinity) > waitMessageDelayMillis
     const waiting = isLong ? Effect.andThen(printWaitReason(request.nodes, name), Effect.never) : Effect.never
     return yield* Effect.mapError(Effect.raceFirst(acquired, waiting), acquireFailure(name))
   })
@@ -127,12 +127,12 @@ const anyLost = (locks: ReadonlyArray<Lock>): Effect.Effect<never, ExitWith> =>
     ? Effect.never
     : Effect.mapError(
       Effect.raceAllFirst(locks.map(({ lost }) => lost)),
-      lostAs
+      toLostExit
     )
 
-const lostAs = ({ message }: LockLost) => new ExitWith({ code: codes.lost, message })
+const toLostExit = ({ message }: LockLost) => new ExitWith({ code: codes.lost, message })
 
-const silentMillis = 1_000
+const waitMessageDelayMillis = 1_000
 
 /** Suppresses the "lock is held" message for `--quiet`, because a job scheduled on several hosts expects contention. */
 const silenceConflict = (error: ExitWith): ExitWith =>
@@ -142,7 +142,7 @@ const silenceConflict = (error: ExitWith): ExitWith =>
 
 /** After a short delay, prints one line that explains what the command is waiting for. */
 const printWaitReason = Effect.fnUntraced(function*(nodes: Option.Option<string>, name: string) {
-  yield* Effect.sleep(silentMillis)
+  yield* Effect.sleep(waitMessageDelayMillis)
   const explained = yield* withAdminClient(nodes, ({ explainLock }) => explainLock(name)).pipe(
     Effect.timeout("2 seconds"),
     // The lock may have been released meanwhile.
@@ -179,7 +179,7 @@ const leaseOf = Effect.fnUntraced(function*(
   const beats = progressMillis === undefined
     ? null
     : yield* ProgressFile.make(progressMillis, Effect.forEach(locks, ({ beat }) => beat, { discard: true }))
-  const tokens = yield* Effect.mapError(Effect.forEach(locks, ({ token }) => token), lostAs)
+  const tokens = yield* Effect.mapError(Effect.forEach(locks, ({ token }) => token), toLostExit)
   return {
     env: {
       HOLDFAST_LOCK: locks[0]!.name,
@@ -195,7 +195,7 @@ const leaseOf = Effect.fnUntraced(function*(
     why: Effect.gen(function*() {
       if (notices().some(({ endsInMs }) => endsInMs === 0)) return "taken"
       if (notices().length > 0) return "freed"
-      return beats !== null && (yield* beats.isSilent) ? "silent" : "lost"
+      return beats !== null && (yield* beats.isTimedOut) ? "silent" : "lost"
     })
   } satisfies Lease as Lease
 })

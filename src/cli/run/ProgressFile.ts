@@ -10,7 +10,7 @@ import { join } from "node:path"
 export interface ProgressFile {
   readonly path: string
   /** Whether the progress timeout has elapsed since the command last touched the file. */
-  readonly isSilent: Effect.Effect<boolean>
+  readonly isTimedOut: Effect.Effect<boolean>
 }
 
 /** Creates the progress file, and runs `beat` whenever the command touches it. Closing the scope deletes the file. */
@@ -33,7 +33,10 @@ export const make = Effect.fnUntraced(function*(progressMillis: number, beat: Ef
     return beat
   })
   yield* Effect.forkScoped(Effect.repeat(poll, Schedule.spaced(Math.min(pollMillisMax, progressMillis / 10))))
-  return { path, isSilent: Effect.sync(() => now() - beatAt >= progressMillis) } satisfies ProgressFile as ProgressFile
+  return {
+    path,
+    isTimedOut: Effect.sync(() => now() - beatAt >= progressMillis)
+  } satisfies ProgressFile as ProgressFile
 })
 
 const pollMillisMax = 1_000

@@ -27,8 +27,8 @@ export const authenticate = (guard: Guard["Service"], caller: Caller): Effect.Ef
   Effect.matchEffect(guard.catchUpFor(caller), {
     onFailure: () => Effect.fail(new GrpcError("unavailable", "This node is behind its cluster. Nothing was done.")),
     onSuccess: () => {
-      const refusal = guard.authorize(caller, "whoAmI")
-      return refusal === null ? Effect.void : Effect.fail(fromProblem(refusal))
+      const denial = guard.authorize(caller, "whoAmI")
+      return denial === null ? Effect.void : Effect.fail(fromProblem(denial))
     }
   })
 

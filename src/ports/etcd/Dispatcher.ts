@@ -56,7 +56,7 @@ const makeBudgets = (node?: Budgets): Budgets =>
 const publicMessageBytesMax = 4_096
 
 interface Connection {
-  readonly proven: TlsIdentity
+  readonly identity: TlsIdentity
   /** Records whether the most recent call on the connection failed authentication. */
   readonly setUnauthenticated: (isUnauthenticated: boolean) => void
 }
@@ -73,7 +73,7 @@ export const make = Effect.fnUntraced(function*(takeTurn: TakeTurn) {
   const nodeBudgets = makeBudgets()
   const dispatcherFor = (connection: Connection): Dispatch => {
     const own = makeBudgets(nodeBudgets)
-    const { proven } = connection
+    const { identity } = connection
     return (stream, headers) => {
       const path = headers[":path"] ?? ""
       const name = path.slice(path.lastIndexOf(".") + 1).slice(0, 100)
@@ -81,17 +81,17 @@ export const make = Effect.fnUntraced(function*(takeTurn: TakeTurn) {
       const messageBytesMax = method?.isPublic ? publicMessageBytesMax : limits.bodyBytesMax
       const call = new Call(stream, { buffers: own.buffers, messageBytesMax, takeTurn })
       const client: Client = {
-        caller: { ...callerOf(proven, keyIn(headers)), needsKey: noUser },
-        label: labelOf(headers["user-agent"], proven.from, limits.labelBytesMax),
+        caller: { ...callerOf(identity, keyIn(headers)), needsKey: noUser },
+        label: labelOf(headers["user-agent"], identity.from, limits.labelBytesMax),
         timeoutMillis: timeoutIn(headers["grpc-timeout"]),
-        isEncrypted: proven.isEncrypted,
+        isEncrypted: identity.isEncrypted,
         reserveWatch: () => reserve(own.watches),
         onRejected: ({ hint, message, status }) =>
           logRejection({
             request: name,
             reason: status,
             message: hint ? `${message}. ${hint}` : message,
-            from: proven.from
+            from: identity.from
           })
       }
       if (method === undefined) return finish(call, client, unsupportedCall(name))
@@ -101,8 +101,8 @@ export const make = Effect.fnUntraced(function*(takeTurn: TakeTurn) {
         method.isPublic ? Effect.void : authenticated(guard, client, connection, own.buffers),
         Effect.suspend(() => method.serve(call, client))
       )
-      const led = headers["hasleader"] === "true" ? whileLeaderExists(node.status, status, served) : served
-      const fiber = run(Effect.matchCauseEffect(withDeadline(led, client.timeoutMillis), {
+      const guarded = headers["hasleader"] === "true" ? whileLeaderExists(node.status, status, served) : served
+      const fiber = run(Effect.matchCauseEffect(withDeadline(guarded, client.timeoutMillis), {
         onSuccess: () => Effect.sync(() => call.end()),
         onFailure: (cause) => fail(call, client, cause)
       }))
@@ -185,7 +185,7 @@ const whileLeaderExists = (
 }
 
 /** Statuses that are not logged here: normal etcd results, and authentication failures that access control logs. */
-const unreported: ReadonlySet<GrpcError["status"]> = new Set([
+const unloggedStatuses: ReadonlySet<GrpcError["status"]> = new Set([
   "notFound",
   "unknown",
   "deadlineExceeded",
@@ -193,7 +193,7 @@ const unreported: ReadonlySet<GrpcError["status"]> = new Set([
 ])
 
 const finish = (call: Call, client: Client, error: GrpcError): void => {
-  if (!unreported.has(error.status) && error.message !== notEnabledMessage) client.onRejected(error)
+  if (!unloggedStatuses.has(error.status) && error.message !== notEnabledMessage) client.onRejected(error)
   call.end(error)
 }
 

@@ -41,10 +41,10 @@ const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: Connect
     logRejection({ request: "HTTP", reason: "not gRPC", message: notGrpc, from: identityOf(socket).from })
   const serveHttp2 = (socket: Socket): void => {
     const onSession = (session: Http2Session): void => {
-      const setUnauthenticated = (isSo: boolean) => limiter.setUnauthorized(socket, isSo)
+      const setUnauthenticated = (isUnauthenticated: boolean) => limiter.setUnauthorized(socket, isUnauthenticated)
       // Until a call is authenticated, the connection may be evicted near the connection limit.
       setUnauthenticated(true)
-      const dispatch = dispatcherFor({ proven: identityOf(socket), setUnauthenticated })
+      const dispatch = dispatcherFor({ identity: identityOf(socket), setUnauthenticated })
       const inTurn = FairScheduler.perClient(takeTurn, callsPerTurn)
       session.on("stream", (stream: ServerHttp2Stream, headers) => {
         stream.on("error", () => {})

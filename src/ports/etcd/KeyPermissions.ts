@@ -13,32 +13,32 @@ import { prefixOf, queueLockOf, splitKey } from "./KeyRanges.ts"
 
 /** Annotates a range with the locks that the client may read and acquire. Throws if it may not read the range. */
 export const authorizeRange = ({ guard }: Backend, { caller }: Client, range: KeyRange): KeyRange => {
-  const rights = guard?.permissionsOf(caller) ?? null
-  if (rights === null || rights.allowsAll("acquire", "")) return range
-  const acquirable = scopesOf(rights, "acquire", range)
-  if (rights.allowsAll("look", "")) return { ...range, acquirable }
-  const visible = scopesOf(rights, "look", range)
+  const permissions = guard?.permissionsOf(caller) ?? null
+  if (permissions === null || permissions.allowsAll("acquire", "")) return range
+  const acquirable = scopesOf(permissions, "acquire", range)
+  if (permissions.allowsAll("look", "")) return { ...range, acquirable }
+  const visible = scopesOf(permissions, "look", range)
   const [prefix, queue, isSingle] = [prefixOf(range), queueLockOf(range), range.end === undefined]
   const isAllowed = isSingle
     // An account can always reach the keys of its own leases.
     ? visible.length > 0 || range.session !== undefined
-    : rights.allowsAll("look", prefix) || (queue !== null && rights.allows("look", queue))
+    : permissions.allowsAll("look", prefix) || (queue !== null && permissions.allows("look", queue))
   if (!isAllowed) {
-    const refusal = guard!.authorize(caller, "get", isSingle ? prefix : queue ?? `${prefix}*`)
-    throw refusal === null ? hiddenLock() : fromProblem(refusal)
+    const denial = guard!.authorize(caller, "get", isSingle ? prefix : queue ?? `${prefix}*`)
+    throw denial === null ? hiddenLock() : fromProblem(denial)
   }
   return { ...range, visible, acquirable }
 }
 
 /** Returns the lock names and patterns within the range for which the account has the given permission. */
-const scopesOf = (rights: Permissions, kind: LockPermission, range: KeyRange): ReadonlyArray<string> => {
+const scopesOf = (permissions: Permissions, kind: LockPermission, range: KeyRange): ReadonlyArray<string> => {
   const prefix = prefixOf(range)
   const [parent, segment = ""] = splitKey(prefix) ?? []
-  const ofParent = parent !== undefined && rights.allows(kind, parent) ? [parent] : []
-  if (range.end !== undefined) return [...rights.within(kind, prefix), ...ofParent]
+  const ofParent = parent !== undefined && permissions.allows(kind, parent) ? [parent] : []
+  if (range.end !== undefined) return [...permissions.within(kind, prefix), ...ofParent]
   // Any other key under the parent is a lock of its own, and the response would reveal whether that lock is held.
   const isQueueKey = range.session !== undefined || /^holder-\d+$/.test(segment)
-  return [...rights.allows(kind, prefix) ? [prefix] : [], ...isQueueKey ? ofParent : []]
+  return [...permissions.allows(kind, prefix) ? [prefix] : [], ...isQueueKey ? ofParent : []]
 }
 
 export const mayAcquire = ({ guard }: Backend, { caller }: Client, lock: string): boolean =>

@@ -128,10 +128,10 @@ const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effe
     onSuccess: (result) => {
       if (result._tag === "Done") return Effect.succeed(result)
       if (result.reason === "legacy-claim") return Effect.succeed(null)
-      const refusal = result.reason === "may-not-acquire"
+      const denial = result.reason === "may-not-acquire"
         ? backend.guard?.authorize(client.caller, "Acquire", result.detail)
         : null
-      return Effect.fail(refusal ? fromProblem(refusal) : fromRejection(result))
+      return Effect.fail(denial ? fromProblem(denial) : fromRejection(result))
     }
   })
 }

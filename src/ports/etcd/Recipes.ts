@@ -55,7 +55,12 @@ export const acquire = Effect.fnUntraced(function*(
   const wait = Effect.gen(function*() {
     const { createRevision, token } = yield* enqueue(context, client, name, { key, lease, value })
     if (token !== undefined) return { key, lease, createRevision, token }
-    const granted = yield* whileAllowed(context, client, lock, awaitTurn(context, client, name, key, createRevision))
+    const granted = yield* whileAllowed(
+      context,
+      client,
+      lock,
+      awaitFirstInQueue(context, client, name, key, createRevision)
+    )
     // For a waiter on the legacy path, `createRevision` holds the lease ID instead of a revision.
     return { key, lease, createRevision: createRevision === lease ? granted : createRevision, token: granted }
   })
@@ -93,7 +98,7 @@ const enqueue = Effect.fnUntraced(function*(
 })
 
 /** Waits until all older keys have left the queue, and returns the fencing token. Fails if `key` is deleted first. */
-const awaitTurn = Effect.fnUntraced(function*(
+const awaitFirstInQueue = Effect.fnUntraced(function*(
   context: WatchContext,
   client: Client,
   name: Buffer,
@@ -104,7 +109,7 @@ const awaitTurn = Effect.fnUntraced(function*(
     ...byCreation(name, sortOrders.descend),
     maxCreateRevision: createRevision - 1n
   })
-  const turn = Effect.gen(function*() {
+  const granted = Effect.gen(function*() {
     while (true) {
       const { header, kvs: [ahead] = [] } = yield* Kv.range(context, client, request)
       if (ahead === undefined) return header!.revision!
@@ -119,7 +124,7 @@ const awaitTurn = Effect.fnUntraced(function*(
       revision = header!.revision! + 1n
     }
   })
-  return yield* Effect.raceFirst(turn, lost)
+  return yield* Effect.raceFirst(granted, lost)
 })
 
 const whileAllowed = <A>(

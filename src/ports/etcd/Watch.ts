@@ -55,17 +55,17 @@ export const openWatch = Effect.fnUntraced(function*(
     const run = yield* LegacyWatch.open(context, client, { ...request, key })
     return { revision: 1n, run: (deliver) => run(filtered(deliver)), deliveredThrough: () => null }
   }
-  const follower = new Follower(startRevision === 0n ? revision + 1 : Number(startRevision))
+  const watcher = new Follower(startRevision === 0n ? revision + 1 : Number(startRevision))
   return {
     revision: BigInt(revision),
     run: (deliver) =>
       context.hub.follow(
         client,
         range,
-        follower,
+        watcher,
         (events, through) => filtered(deliver)(events.map((event) => toEvent(event, prevKv)), BigInt(through))
       ),
-    deliveredThrough: () => context.hub.deliveredThrough(follower)
+    deliveredThrough: () => context.hub.deliveredThrough(watcher)
   }
 })
 

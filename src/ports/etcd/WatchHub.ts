@@ -57,7 +57,7 @@ export class WatchHub {
   follow<E>(
     client: Client,
     range: KeyRange,
-    follower: Follower,
+    watcher: Follower,
     deliver: (events: ReadonlyArray<KeyEvent>, revision: number) => Effect.Effect<void, E>
   ): Effect.Effect<never, E | Compacted | GrpcError> {
     const backend = this.#backend
@@ -65,23 +65,23 @@ export class WatchHub {
     const step = Effect.gen({ self: this }, function*() {
       const account = backend.node.sessionAccount(client.caller)
       const allowed = yield* validate(() => authorizeRange(backend, client, bare))
-      follower.changedAt = Infinity
-      const page = yield* queryLocal(backend, { _tag: "KeyEvents", range: allowed, from: follower.next, ...account })
+      watcher.changedAt = Infinity
+      const page = yield* queryLocal(backend, { _tag: "KeyEvents", range: allowed, from: watcher.next, ...account })
       if (page.failure === "compacted") return yield* new Compacted({ oldest: page.through + 1 })
       if (page.failure === "hidden") return yield* Effect.fail(hiddenLock())
       if (page.events.length > 0) yield* deliver(page.events, page.through)
-      follower.next = Math.max(follower.next, page.through + 1)
-      return yield* page.more ? FairScheduler.turn(this.#takeTurn) : awaitChange(follower)
+      watcher.next = Math.max(watcher.next, page.through + 1)
+      return yield* page.more ? FairScheduler.turn(this.#takeTurn) : awaitChange(watcher)
     })
     return Effect.acquireUseRelease(
-      Effect.sync(() => this.#add(range, follower)),
+      Effect.sync(() => this.#add(range, watcher)),
       () => Effect.forever(step, { disableYield: true }),
       (remove) => Effect.sync(remove)
     )
   }
 
   /** Registers a watcher, and returns a function that unregisters it. */
-  #add(range: KeyRange, follower: Follower): () => void {
+  #add(range: KeyRange, watcher: Follower): () => void {
     if (this.#stopListening === undefined) {
       this.#revision = this.#touched(null).revision
       this.#listen()
@@ -89,11 +89,11 @@ export class WatchHub {
     const prefix = prefixOf(range)
     const index = range.end === undefined ? this.#byKey : this.#byPrefix.get(prefix.length) ?? new Map()
     if (index !== this.#byKey) this.#byPrefix.set(prefix.length, index)
-    const followers: Set<Follower> = index.get(prefix) ?? new Set()
-    index.set(prefix, followers.add(follower))
+    const watchers: Set<Follower> = index.get(prefix) ?? new Set()
+    index.set(prefix, watchers.add(watcher))
     return () => {
-      followers.delete(follower)
-      if (followers.size === 0) index.delete(prefix)
+      watchers.delete(watcher)
+      if (watchers.size === 0) index.delete(prefix)
       if (index.size === 0 && index !== this.#byKey) this.#byPrefix.delete(prefix.length)
       if (this.#byKey.size + this.#byPrefix.size > 0) return
       this.#stopListening?.()
@@ -110,18 +110,18 @@ export class WatchHub {
     this.#stopListening = this.#backend.node.events.listen(() => {
       const changed = this.#markChanged()
       this.#listen()
-      for (const follower of changed) this.#inTurn(() => follower.wake?.())
+      for (const watcher of changed) this.#inTurn(() => watcher.wake?.())
     })
   }
 
   #markChanged(): ReadonlyArray<Follower> {
     const { revision, touched } = this.#touched(this.#revision)
     const first = new Map<Set<Follower>, number>()
-    const mark = (followers: Set<Follower> | undefined, at: number): void => {
-      if (followers !== undefined && !first.has(followers)) first.set(followers, at)
+    const mark = (watchers: Set<Follower> | undefined, at: number): void => {
+      if (watchers !== undefined && !first.has(watchers)) first.set(watchers, at)
     }
     for (const index of touched === null ? [this.#byKey, ...this.#byPrefix.values()] : []) {
-      for (const followers of index.values()) mark(followers, this.#revision + 1)
+      for (const watchers of index.values()) mark(watchers, this.#revision + 1)
     }
     for (const { keys, revision } of touched ?? []) {
       for (const key of keys) {
@@ -131,10 +131,10 @@ export class WatchHub {
     }
     this.#revision = revision
     const changed: Array<Follower> = []
-    for (const [followers, at] of first) {
-      for (const follower of followers) {
-        if (follower.changedAt === Infinity) changed.push(follower)
-        follower.changedAt = Math.min(follower.changedAt, at)
+    for (const [watchers, at] of first) {
+      for (const watcher of watchers) {
+        if (watcher.changedAt === Infinity) changed.push(watcher)
+        watcher.changedAt = Math.min(watcher.changedAt, at)
       }
     }
     return changed
@@ -142,13 +142,13 @@ export class WatchHub {
 }
 
 /** Waits for a change to the watcher's keys, then skips unrelated revisions so that an idle watch is not compacted. */
-const awaitChange = (follower: Follower): Effect.Effect<void> =>
+const awaitChange = (watcher: Follower): Effect.Effect<void> =>
   Effect.callback((resume) => {
-    follower.wake = () => {
-      if (follower.changedAt === Infinity) return
-      follower.wake = undefined
-      follower.next = Math.max(follower.next, follower.changedAt)
+    watcher.wake = () => {
+      if (watcher.changedAt === Infinity) return
+      watcher.wake = undefined
+      watcher.next = Math.max(watcher.next, watcher.changedAt)
       resume(Effect.void)
     }
-    follower.wake()
+    watcher.wake()
   })

@@ -8,8 +8,8 @@ import { Effect, Layer } from "effect"
 import { HttpRouter, HttpServerRespondable } from "effect/http"
 import { NotFound } from "../../api/Problems.ts"
 import { DevControl } from "../../server/DevControl.ts"
-import * as BrowserFile from "./BrowserFile.ts"
 import { type DashboardFiles, readFiles } from "./DashboardFiles.ts"
+import * as StaticAsset from "./StaticAsset.ts"
 
 export const routes = [
   { method: "GET", path: "/" },
@@ -29,12 +29,12 @@ const libraries: Readonly<Record<string, string>> = {
 }
 
 /** The dashboard's static assets by URL path. Paths are relative, because a proxy may add a path prefix. */
-type Assets = ReadonlyMap<string, BrowserFile.BrowserFile>
+type Assets = ReadonlyMap<string, StaticAsset.StaticAsset>
 
 const assetsOf = ({ libraries, own }: DashboardFiles): Assets => {
   const under = (folder: string, files: Readonly<Record<string, string>>) =>
     Object.entries(files).map(([name, text]) =>
-      [`${folder}/${name}`, BrowserFile.make(name.slice(name.lastIndexOf(".") + 1), text)] as const
+      [`${folder}/${name}`, StaticAsset.make(name.slice(name.lastIndexOf(".") + 1), text)] as const
     )
   return new Map([...under("ui", own), ...under("ui/vendor", libraries)])
 }
@@ -64,7 +64,7 @@ const moduleGraph = (assets: Assets, script: string): ReadonlyArray<string> => {
 
 /** The Content-Security-Policy directives: run only this node's files and the import map, and connect only to it. */
 const policyFor = (importMap: string): ReadonlyArray<string> => [
-  `script-src 'self' ${BrowserFile.sourceOf(importMap)}`,
+  `script-src 'self' ${StaticAsset.sourceOf(importMap)}`,
   "style-src 'self'",
   "img-src 'self'",
   "connect-src 'self'"
@@ -85,7 +85,7 @@ const siteOf = (files: DashboardFiles, isDev: boolean) => {
       .replace("</script>", `$&\n${preloads.join("\n")}`)
       .replace(/IMPORT_MAP|IS_DEV|PAGE_TITLE|PAGE_SCRIPT/g, (name) => placeholders[name]!)
       .replace(/(?<=(?:href|src)=")ui\/[^"]+/g, (path) => hashedUrl(assets, path))
-    return BrowserFile.makePage(html, policyFor(importMap))
+    return StaticAsset.makePage(html, policyFor(importMap))
   }
   return { assets, dashboard: page("Holdfast", "main.js"), reference: page("Holdfast HTTP API", "docs.js") }
 }
@@ -96,10 +96,10 @@ export const layer = Layer.unwrap(Effect.gen(function*() {
   const site = Effect.uninterruptible(
     yield* Effect.cached(Effect.map(Effect.promise(readFiles), (files) => siteOf(files, isDev)))
   )
-  const serve = (select: (from: ReturnType<typeof siteOf>) => BrowserFile.BrowserFile | undefined) =>
+  const serve = (select: (from: ReturnType<typeof siteOf>) => StaticAsset.StaticAsset | undefined) =>
     Effect.flatMap(
       Effect.map(site, select),
-      (file) => file === undefined ? HttpServerRespondable.toResponse(new NotFound()) : BrowserFile.answer(file)
+      (file) => file === undefined ? HttpServerRespondable.toResponse(new NotFound()) : StaticAsset.respond(file)
     )
   const serveFolder = (folder: string) =>
     Effect.flatMap(HttpRouter.params, ({ file = "" }) => serve(({ assets }) => assets.get(`${folder}/${file}`)))

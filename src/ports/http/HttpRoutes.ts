@@ -14,16 +14,16 @@ import { DevControl } from "../../server/DevControl.ts"
 import { Events } from "../../server/events/Events.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import * as AuthMiddleware from "./AuthMiddleware.ts"
-import * as BrowserFile from "./BrowserFile.ts"
 import * as Dashboard from "./Dashboard.ts"
 import * as DevRoutes from "./DevRoutes.ts"
 import * as Handlers from "./Handlers.ts"
 import { HttpConnections } from "./HttpServerNode.ts"
 import * as Learn from "./Learn.ts"
-import { makePaths, type Route, routerConfig } from "./Paths.ts"
 import * as ProblemPages from "./ProblemPages.ts"
 import * as RequestCheck from "./RequestCheck.ts"
 import * as RootMiddleware from "./RootMiddleware.ts"
+import { makePaths, type Route, routerConfig } from "./RouteTable.ts"
+import * as StaticAsset from "./StaticAsset.ts"
 
 const openApi = { method: "GET", path: "/openapi.json" } as const
 
@@ -34,7 +34,7 @@ const routes = Layer.unwrap(Effect.gen(function*() {
     Layer.provide([RequestCheck.layer, AuthMiddleware.layer])
   )
   // Generating this blocks the event loop long enough to trigger an election, so it is done at startup.
-  const description = BrowserFile.make("json", JSON.stringify(OpenApi.fromApi(api)))
+  const description = StaticAsset.make("json", JSON.stringify(OpenApi.fromApi(api)))
   const devRoutes = (yield* DevControl) === null ? [] : DevRoutes.routes
   const paths = makePaths([
     ...endpointsOf(api),
@@ -46,7 +46,7 @@ const routes = Layer.unwrap(Effect.gen(function*() {
   ])
   return Layer.mergeAll(
     endpoints,
-    HttpRouter.add(openApi.method, openApi.path, BrowserFile.answer(description)),
+    HttpRouter.add(openApi.method, openApi.path, StaticAsset.respond(description)),
     DevRoutes.layer,
     Dashboard.layer,
     Learn.layer,
@@ -63,7 +63,7 @@ const gracefulShutdown = Layer.effectDiscard(Effect.gen(function*() {
   const events = yield* Events
   const connections = yield* HttpConnections
   const drain = Effect.andThen(locks.drain, events.drain)
-  yield* Effect.addFinalizer(() => Effect.andThen(drain, connections.letGo))
+  yield* Effect.addFinalizer(() => Effect.andThen(drain, connections.drainConnections))
 }))
 
 export const layer = gracefulShutdown.pipe(

@@ -53,12 +53,12 @@ export const layer = (options: Options) =>
       server.closeIdleConnections()
       return limiter.count === 0
     }
-    const letGo = Effect.andThen(
+    const drainConnections = Effect.andThen(
       Effect.sync(() => server.close()),
       limiter.drain(isDone, options.letGoMillisMax ?? 2000)
     )
     return Context.make(HttpServer.HttpServer, withoutUpgrades(http, server)).pipe(
-      Context.add(HttpConnections, { letGo })
+      Context.add(HttpConnections, { drainConnections })
     )
   })).pipe(Layer.merge(NodeHttpServer.layerHttpServices))
 
@@ -166,5 +166,5 @@ const makeOldTlsWarning = (certificate: (() => Certificate) | null): (from: stri
 /** Lets the routes close the server's connections at shutdown, after the last pending request has its response. */
 export class HttpConnections extends Context.Service<HttpConnections, {
   /** Stops accepting connections, and closes each one once it is idle. Gives up after a short timeout. */
-  readonly letGo: Effect.Effect<void>
+  readonly drainConnections: Effect.Effect<void>
 }>()("server/http/HttpConnections") {}

@@ -12,12 +12,12 @@ export type Sentences = Readonly<Record<Field, string>>
 export const toInvalidRequest = (
   issue: SchemaIssue.Issue,
   sentences: Sentences,
-  textFault: string
+  textError: string
 ): InvalidRequest => {
-  const { field, leaf } = faultOf(issue)
+  const { field, leaf } = firstIssueOf(issue)
   if (leaf._tag === "UnexpectedKey") return unknownField(field, knownFields(leaf))
   const sentence = sentences[field as Field] ?? "valid"
-  const fault = field === "body" ? bodyFault(leaf, textFault) : fieldFault(leaf)
+  const fault = field === "body" ? describeBodyError(leaf, textError) : describeFieldError(leaf)
   return new InvalidRequest({
     field,
     detail: `\`${field}\` ${fault === null ? "" : `${fault}, and `}must be ${sentence}.`
@@ -25,10 +25,10 @@ export const toInvalidRequest = (
 }
 
 // `InvalidValue` at the top level means that the body could not be parsed as JSON.
-const bodyFault = (leaf: SchemaIssue.Issue, textFault: string): string =>
-  leaf._tag === "InvalidValue" || textFault === "is missing" ? textFault : "has the wrong JSON type"
+const describeBodyError = (leaf: SchemaIssue.Issue, textError: string): string =>
+  leaf._tag === "InvalidValue" || textError === "is missing" ? textError : "has the wrong JSON type"
 
-const fieldFault = (leaf: SchemaIssue.Issue): string | null => {
+const describeFieldError = (leaf: SchemaIssue.Issue): string | null => {
   if (leaf._tag === "MissingKey") return "is missing"
   return leaf._tag === "InvalidType" && SchemaAST.isNumber(leaf.ast) ? "is not a number (omit the quotes)" : null
 }
@@ -41,23 +41,23 @@ export const unknownField = (field: string, known: ReadonlyArray<string>): Inval
 
 const unknownFieldLengthMax = 64
 
-interface Fault {
+interface FieldIssue {
   readonly field: string
   readonly leaf: SchemaIssue.Issue
 }
 
 // Finds the first schema issue. An issue that belongs to no particular field is attributed to the body.
-const faultOf = (issue: SchemaIssue.Issue, field?: string): Fault => {
+const firstIssueOf = (issue: SchemaIssue.Issue, field?: string): FieldIssue => {
   switch (issue._tag) {
     case "Filter":
     case "Encoding":
-      return faultOf(issue.issue, field)
+      return firstIssueOf(issue.issue, field)
     case "Pointer":
-      return faultOf(issue.issue, field ?? String(issue.path[0]))
+      return firstIssueOf(issue.issue, field ?? String(issue.path[0]))
     case "Composite":
-      return faultOf(issue.issues[0], field)
+      return firstIssueOf(issue.issues[0], field)
     case "AnyOf": {
-      const faults = issue.issues.map((one) => faultOf(one, field))
+      const faults = issue.issues.map((one) => firstIssueOf(one, field))
       return faults.find((fault) => !isOtherShape(fault)) ?? faults[0] ?? { field: field ?? "body", leaf: issue }
     }
     default:
@@ -66,7 +66,7 @@ const faultOf = (issue: SchemaIssue.Issue, field?: string): Fault => {
 }
 
 // An acquire has two variants, and the first requires `session`. If that is missing, the caller meant the second.
-const isOtherShape = ({ field, leaf }: Fault): boolean => field === "session" && leaf._tag === "MissingKey"
+const isOtherShape = ({ field, leaf }: FieldIssue): boolean => field === "session" && leaf._tag === "MissingKey"
 
 const knownFields = ({ ast }: SchemaIssue.UnexpectedKey): ReadonlyArray<string> =>
   SchemaAST.isObjects(ast) ? ast.propertySignatures.map(({ name }) => String(name)) : []

@@ -4,15 +4,15 @@
  */
 import { Effect, Layer } from "effect"
 import { HttpRouter } from "effect/http"
-import * as BrowserFile from "./BrowserFile.ts"
 import { readLearn } from "./LearnFile.ts"
+import * as StaticAsset from "./StaticAsset.ts"
 
 export const route = { method: "GET", path: "/learn" } as const
 
 const hashOf = (html: string, element: "script" | "style"): string => {
   const start = html.indexOf(">", html.indexOf(`<${element}`)) + 1
   const text = html.slice(start, html.indexOf(`</${element}>`, start))
-  return BrowserFile.sourceOf(text)
+  return StaticAsset.sourceOf(text)
 }
 
 /** The Content-Security-Policy directives: the page may use only its inline script and style, and no network. */
@@ -22,11 +22,11 @@ const policyFor = (html: string): ReadonlyArray<string> => [
   "img-src data:"
 ]
 
-const page = Effect.map(Effect.promise(readLearn), (html) => BrowserFile.makePage(html, policyFor(html)))
+const page = Effect.map(Effect.promise(readLearn), (html) => StaticAsset.makePage(html, policyFor(html)))
 
 export const layer = Layer.unwrap(
   Effect.map(
     Effect.cached(page),
-    (cached) => HttpRouter.add(route.method, route.path, Effect.flatMap(cached, BrowserFile.answer))
+    (cached) => HttpRouter.add(route.method, route.path, Effect.flatMap(cached, StaticAsset.respond))
   )
 )

@@ -15,7 +15,7 @@ import type { Certificate } from "../../transport/keys/Certificate.ts"
 /** The `ownOrigins` setting: origins such as `https://locks.example.com` whose pages may send writes. */
 export class OwnOrigins extends Context.Service<OwnOrigins, ReadonlySet<string>>()("server/http/OwnOrigins") {}
 
-export const isForeign = (
+export const isCrossOriginWrite = (
   origin: string,
   request: HttpServerRequest.HttpServerRequest,
   own: ReadonlySet<string>,

@@ -6,7 +6,7 @@
 import { Effect } from "effect"
 import { HttpRouter, HttpServerRequest, HttpServerRespondable, HttpServerResponse } from "effect/http"
 import { NotFound, problems, type Slug } from "../../api/Problems.ts"
-import * as BrowserFile from "./BrowserFile.ts"
+import * as StaticAsset from "./StaticAsset.ts"
 
 /** The text of one error help page. Text in backticks is rendered as code. */
 interface Page {
@@ -159,7 +159,7 @@ export const layer = HttpRouter.add(
   route.path,
   Effect.flatMap(HttpRouter.params, ({ slug = "" }) => {
     const page = rendered.get(slug)
-    return page === undefined ? unknownSlug : BrowserFile.answer(page)
+    return page === undefined ? unknownSlug : StaticAsset.respond(page)
   })
 )
 
@@ -203,9 +203,9 @@ const render = (slug: Slug, { meaning, remedy }: Page) =>
 <section><h2>What to do</h2><p>${withCodeTags(remedy)}</section>`
   )
 
-const rendered: ReadonlyMap<string, BrowserFile.BrowserFile> = new Map(
+const rendered: ReadonlyMap<string, StaticAsset.StaticAsset> = new Map(
   Object.entries(pages).map(([slug, page]) =>
-    [slug, BrowserFile.make("html", render(slug as Slug, page), { "content-security-policy": policy })] as const
+    [slug, StaticAsset.make("html", render(slug as Slug, page), { "content-security-policy": policy })] as const
   )
 )
 

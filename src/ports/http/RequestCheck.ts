@@ -20,9 +20,9 @@ import { InternalError, InvalidRequest, TooLarge, type Unreadable, UnsupportedMe
 import { unauthenticatedBytesMax } from "../../server/access/Caller.ts"
 import { allowed, Guard } from "../../server/access/Guard.ts"
 import { Authenticate } from "./AuthMiddleware.ts"
-import { encodingFault, syntaxFault, withoutUnsetIn } from "./BodyText.ts"
 import { type Sentences, toInvalidRequest, unknownField } from "./InvalidRequests.ts"
-import { withoutUnset, type Zeros, zerosIn } from "./UnsetFields.ts"
+import { describeEncodingError, describeSyntaxError, removeUnsetFromJson } from "./RequestBody.ts"
+import { type UnsetValues, unsetValuesByField, withoutUnset } from "./UnsetFields.ts"
 
 export const layer = Layer.effect(
   Api.RequestCheck,
@@ -32,8 +32,8 @@ export const layer = Layer.effect(
     const readBody = yield* makeReadBody(limits, sentences)
     return (handle, route) => {
       const { endpoint } = route
-      const zeros = zerosIn([...endpoint.payload.values()].flatMap(({ schemas }) => schemas))
-      const body = endpoint.payload.size === 0 ? HttpServerRequest.HttpServerRequest : readBody(zeros)
+      const unsetValues = unsetValuesByField([...endpoint.payload.values()].flatMap(({ schemas }) => schemas))
+      const body = endpoint.payload.size === 0 ? HttpServerRequest.HttpServerRequest : readBody(unsetValues)
       const handleOrReject = Effect.matchEffect(Effect.zip(checkQuery(route), body), {
         onFailure: rejectBody,
         onSuccess: ([query, request]) =>
@@ -76,7 +76,7 @@ const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sente
     new InvalidRequest({ field: "body", detail: `\`body\` ${fault}, and must be ${sentences.body}, in UTF-8.` })
   const toProblem = ({ reason }: HttpServerError.HttpServerError) =>
     reason._tag === "RequestParseError" && reason.reason === "BodyTooLarge" ? tooLarge : notUtf8("is incomplete")
-  return (zeros: Zeros): Body =>
+  return (unsetValues: UnsetValues): Body =>
     Effect.gen(function*() {
       const request = yield* HttpServerRequest.HttpServerRequest
       // A large body is read only after the caller has been authenticated.
@@ -87,10 +87,10 @@ const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sente
         Effect.provideService(HttpIncomingMessage.MaxBodySize, maxBytes),
         Effect.mapError(toProblem)
       )
-      const fault = encodingFault(new Uint8Array(bytes))
+      const fault = describeEncodingError(new Uint8Array(bytes))
       if (fault !== null) return yield* notUtf8(fault)
       const sent = yield* Effect.orDie(request.text)
-      const text = withoutUnsetIn(sent, zeros)
+      const text = removeUnsetFromJson(sent, unsetValues)
       // The request class cannot replace its body, so override just that property.
       return text === sent ? request : Object.create(request, { text: { value: Effect.succeed(text) } })
     })
@@ -118,13 +118,15 @@ const rejectInvalid = (error: HttpApiError.HttpApiSchemaError, endpoint: HttpApi
     ? failInternally(error.cause, endpoint)
     : Effect.flatMap(
       error.kind === "Payload" ? sentText : Effect.succeed("{}"),
-      (text) => HttpServerRespondable.toResponse(toInvalidRequest(error.cause.issue, sentences, faultOf(text)))
+      (text) =>
+        HttpServerRespondable.toResponse(toInvalidRequest(error.cause.issue, sentences, describeInvalidText(text)))
     )
 
 // The body has already been read; this does not read it again.
 const sentText = Effect.flatMap(HttpServerRequest.HttpServerRequest, ({ text }) => Effect.orDie(text))
 
-const faultOf = (text: string): string => text === "" ? "is missing" : `is not JSON${syntaxFault(text)}`
+const describeInvalidText = (text: string): string =>
+  text === "" ? "is missing" : `is not JSON${describeSyntaxError(text)}`
 
 const failInternally = (defect: unknown, { method, path }: HttpApiEndpoint.Top) =>
   Effect.andThen(
@@ -143,11 +145,11 @@ interface Route {
  */
 const checkQuery = ({ endpoint, group }: Route) => {
   const known = fieldsOf(endpoint)
-  const zeros = zerosIn(endpoint.query === undefined ? [] : [endpoint.query])
+  const unsetValues = unsetValuesByField(endpoint.query === undefined ? [] : [endpoint.query])
   return Effect.flatMap(HttpServerRequest.ParsedSearchParams, (query) => {
     const unknown = Object.keys(query).find((field) => !known.includes(field))
     if (unknown !== undefined && group.identifier !== "health") return Effect.fail(unknownField(unknown, known))
-    return Effect.succeed(known.length === 0 ? query : withoutUnset(query, zeros))
+    return Effect.succeed(known.length === 0 ? query : withoutUnset(query, unsetValues))
   })
 }
 

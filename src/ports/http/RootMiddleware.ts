@@ -13,8 +13,8 @@ import { countResponse, Traffic } from "../../server/metrics/Traffic.ts"
 import { aroundHttp } from "../../server/ServerSpans.ts"
 import { OwnCertificate } from "../../transport/keys/Certificate.ts"
 import { apiVersion } from "./ApiVersion.ts"
-import { isForeign, OwnOrigins } from "./Origin.ts"
-import type { Paths } from "./Paths.ts"
+import { isCrossOriginWrite, OwnOrigins } from "./Origin.ts"
+import type { Paths } from "./RouteTable.ts"
 
 export const layer = (paths: Paths) =>
   HttpRouter.middleware(
@@ -38,7 +38,7 @@ export const layer = (paths: Paths) =>
           const handled = Effect.catchCause(routed, (cause) => respondToFailure(cause, paths, request.method, url))
           const aged = isStale.test(url) ? Effect.flatMap(handled, withAge) : handled
           const traced = tracing === null ? aged : aroundHttp(tracing, request, path, aged)
-          const isRejected = origin !== undefined && isForeign(origin, request, ownOrigins, certificate)
+          const isRejected = origin !== undefined && isCrossOriginWrite(origin, request, ownOrigins, certificate)
           const served = isRejected ? HttpServerRespondable.toResponse(new ForbiddenOrigin()) : traced
           return Effect.map(
             measure(served, traffic, request.method, path, clock),

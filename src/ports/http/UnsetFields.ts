@@ -7,29 +7,29 @@ import { Option, Schema, SchemaAST } from "effect"
 import { neverUnset } from "../../api/OpenApiTransform.ts"
 
 /** The zero values that mean "unset", by field name. */
-export type Zeros = ReadonlyMap<string, ReadonlyArray<unknown>>
+export type UnsetValues = ReadonlyMap<string, ReadonlyArray<unknown>>
 
 /** Finds the values that mean "unset" for each optional field. In a union, any variant can make a field optional. */
-export const zerosIn = (schemas: Iterable<Schema.Top>): Zeros => {
+export const unsetValuesByField = (schemas: Iterable<Schema.Top>): UnsetValues => {
   const optional = [...schemas].flatMap(({ ast }) => fieldsOf(ast)).filter(({ type }) =>
     SchemaAST.isOptional(SchemaAST.toEncoded(type))
   )
   return new Map(optional.flatMap(({ name, type }) => {
     const decode = Schema.decodeUnknownOption(Schema.make<Schema.Codec<unknown>>(type))
-    const zeros = zerosOf(type).filter((zero) => Option.isNone(decode(zero)))
-    return zeros.length === 0 || neverUnset.has(String(name)) ? [] : [[String(name), zeros]]
+    const unsetValues = zerosOf(type).filter((zero) => Option.isNone(decode(zero)))
+    return unsetValues.length === 0 || neverUnset.has(String(name)) ? [] : [[String(name), unsetValues]]
   }))
 }
 
 /** Removes the unset fields from an object. Returns the same object if all fields are set. */
 export const withoutUnset = <Fields extends Readonly<Record<string, unknown>>>(
   fields: Fields,
-  zeros: Zeros
+  unsetValues: UnsetValues
 ): Fields => {
   // A real `seq` is always greater than `seqDone`.
   const isUnnumbered = fields["seq"] === 0 && fields["seqDone"] === 0
   const isSet = ([name, value]: readonly [string, unknown]): boolean =>
-    (value !== null || neverUnset.has(name)) && zeros.get(name)?.includes(value) !== true &&
+    (value !== null || neverUnset.has(name)) && unsetValues.get(name)?.includes(value) !== true &&
     !(isUnnumbered && (name === "seq" || name === "seqDone"))
   const entries = Object.entries(fields)
   return entries.every(isSet) ? fields : Object.fromEntries(entries.filter(isSet)) as Fields

@@ -173,7 +173,7 @@ class ClusterBackend implements Backend {
     const { redlock } = this.#deps
     const value = storedValue(take.value)
     return Effect.tap(
-      this.#acquire(take, session, { waitMs: 0, mint: this.#mint(take) }),
+      this.#acquire(take, session, { waitMs: 0, mint: this.#implicitSession(take) }),
       (tokens) => tokens === null ? redlock.denied(take.name, value) : Effect.sync(() => redlock.granted(value))
     )
   }
@@ -197,7 +197,7 @@ class ClusterBackend implements Backend {
   #wait(take: Take, session: string, until: Effect.Effect<void>): Effect.Effect<Tokens | null, Failure> {
     return Effect.gen({ self: this }, function*() {
       // The lock is known to be held, so reply "held" if the account has reached its limit of waiters.
-      const acquire = this.#acquire(take, session, { waitMs: waitMillis, mint: this.#mint(take) }).pipe(
+      const acquire = this.#acquire(take, session, { waitMs: waitMillis, mint: this.#implicitSession(take) }).pipe(
         Effect.catchTag("Overloaded", () => Effect.succeed(null))
       )
       const waiter = yield* Effect.forkChild(acquire, { startImmediately: true })
@@ -263,7 +263,13 @@ class ClusterBackend implements Backend {
     const lock = LockName.make(change.name)
     return Effect.map(this.#deps.newSession, (newSession): LockChange => {
       if (change._tag === "Take") {
-        return { _tag: "Take", lock, session: newSession, value: storedValue(change.value), ...this.#mint(change) }
+        return {
+          _tag: "Take",
+          lock,
+          session: newSession,
+          value: storedValue(change.value),
+          ...this.#implicitSession(change)
+        }
       }
       const session = SessionHash.make(change.grant.session)
       if (change._tag === "Release") return { _tag: "Release", lock, session }
@@ -279,7 +285,7 @@ class ClusterBackend implements Backend {
     })
   }
 
-  #mint({ ttlMs }: Take) {
+  #implicitSession({ ttlMs }: Take) {
     return { ttlMs: this.#sessionTtl(ttlMs), label: labelOf(this.#client, this.#deps.limits.labelBytesMax) }
   }
 

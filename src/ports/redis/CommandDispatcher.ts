@@ -17,9 +17,9 @@ import {
 } from "./Errors.ts"
 import type { Flush } from "./Flush.ts"
 import { keyCommands, keysOf, unconditionalWrite } from "./KeyCommands.ts"
-import type { Turn } from "./Pipeline.ts"
+import type { CommandTurn } from "./Pipeline.ts"
 import { nullArray, ok, type Pushes, RedisError, type Reply, Status } from "./Reply.ts"
-import { type Command, oversized, type Protocol, type Words } from "./Resp.ts"
+import { type Command, type CommandArgs, oversized, type Protocol } from "./Resp.ts"
 import { runScript } from "./Scripts.ts"
 import {
   checkFlushMode,
@@ -60,7 +60,7 @@ const queuedCommandsMax = 1_000
 const queuedBytesMax = 1024 * 1024
 
 /** Estimates a command's memory usage in bytes. */
-export const sizeOf = (words: Words): number => words.reduce((bytes, word) => bytes + word.length + 24, 0)
+export const sizeOf = (words: CommandArgs): number => words.reduce((bytes, word) => bytes + word.length + 24, 0)
 
 const beforeAuthentication = new Set(["AUTH", "HELLO", "QUIT", "RESET"])
 const inTransaction = new Set(["DISCARD", "EXEC", "MULTI", "QUIT", "RESET", "WATCH"])
@@ -82,7 +82,7 @@ export class CommandDispatcher {
   }
 
   /** Executes one command. A Redis error does not fail the effect: it is returned as the reply. */
-  execute(command: Command, turn: Turn): Effect.Effect<Reply | Pushes> {
+  execute(command: Command, turn: CommandTurn): Effect.Effect<Reply | Pushes> {
     const name = command === oversized ? "other" : command[0]!.toUpperCase()
     const response = Effect.suspend((): Response => {
       try {
@@ -111,7 +111,7 @@ export class CommandDispatcher {
       : new RedisError(`EXECABORT Transaction discarded because of: ${error.message}`)
   }
 
-  #dispatch(name: string, words: Words, turn: Turn): Response {
+  #dispatch(name: string, words: CommandArgs, turn: CommandTurn): Response {
     const { client, needsAuthentication } = this.#context
     if (!beforeAuthentication.has(name) && needsAuthentication()) throw authenticationRequired
     const arity = connectionCommands.get(name)
@@ -129,7 +129,7 @@ export class CommandDispatcher {
     return this.#transact(compiledOnce(compile), turn)
   }
 
-  #control(name: string, args: Words, turn: Turn): Response {
+  #control(name: string, args: CommandArgs, turn: CommandTurn): Response {
     switch (name) {
       case "AUTH":
         // The key identifies the account, so a user name is ignored.
@@ -170,7 +170,7 @@ export class CommandDispatcher {
   }
 
   /** Performs the checks that Redis performs before queuing a command in a transaction. */
-  #validate(name: string, words: Words): Compile {
+  #validate(name: string, words: CommandArgs): Compile {
     const { client } = this.#context
     const args = words.slice(1)
     const keyCommand = keyCommands.get(name)
@@ -204,12 +204,12 @@ export class CommandDispatcher {
     if (target !== null && key !== undefined) throw Topology.moved(key, target)
   }
 
-  #isWatching(keys: Words): boolean {
+  #isWatching(keys: CommandArgs): boolean {
     const keyspace = new Keyspace(new TransactionView(new Map()), this.#context.client.database)
     return this.#transaction !== null && keys.every((key) => this.#watched.has(keyspace.lock(key)))
   }
 
-  #compileScript(name: string, [source = "", count, ...rest]: Words, budget: Budget): Program {
+  #compileScript(name: string, [source = "", count, ...rest]: CommandArgs, budget: Budget): Program {
     const { client: { database }, nowMillis, onRejection, scripts } = this.#context
     const bySha = name.startsWith("EVALSHA")
     // Redis checks the length of a SHA-1 first.
@@ -231,24 +231,24 @@ export class CommandDispatcher {
     return (view) => runScript(new Keyspace(view, database), call)
   }
 
-  #transact(program: Program, turn: Turn): Effect.Effect<Reply, Rejection> {
+  #transact(program: Program, turn: CommandTurn): Effect.Effect<Reply, Rejection> {
     const { backend, pacer } = this.#context
     return transact({ backend, pacer, turn, program })
   }
 
-  #watch(keys: Words, turn: Turn): Response {
+  #watch(keys: CommandArgs, turn: CommandTurn): Response {
     if (this.#transaction !== null) throw new RedisError("ERR WATCH inside MULTI is not allowed")
     this.#redirect(keys[0])
     const keyspace = new Keyspace(new TransactionView(new Map()), this.#context.client.database)
     const names = [...new Set(keys.map((key) => keyspace.lockBehind(key)))].filter((name) => !this.#watched.has(name))
     if (this.#watched.size + names.length > locksMax) throw tooManyLocks
     return Effect.map(this.#transact((view) => names.map((name) => view.version(name)), turn), (versions) => {
-      names.forEach((name, at) => this.#watched.set(name, (versions as Words)[at]!))
+      names.forEach((name, at) => this.#watched.set(name, (versions as CommandArgs)[at]!))
       return ok
     })
   }
 
-  #exec(turn: Turn): Response {
+  #exec(turn: CommandTurn): Response {
     const [transaction, watched] = [this.#transaction, [...this.#watched]]
     if (transaction === null) throw new RedisError("ERR EXEC without MULTI")
     this.#endTransaction()
@@ -272,7 +272,7 @@ export class CommandDispatcher {
     this.#watched = new Map()
   }
 
-  #hello(args: Words): Response {
+  #hello(args: CommandArgs): Response {
     const { authenticate, client, failover, needsAuthentication } = this.#context
     const { key, name = client.name, protocol = client.protocol } = parseHello(args)
     return Effect.flatMap(key === undefined ? Effect.void : authenticate(key), () => {
@@ -327,7 +327,7 @@ const enqueue = (transaction: OpenTransaction, command: Compile, bytes: number):
 
 const queued = new Status("QUEUED")
 
-const parseHello = ([version, ...args]: Words) => {
+const parseHello = ([version, ...args]: CommandArgs) => {
   const hello: { protocol?: Protocol; key?: string; name?: string } = {}
   if (version === undefined) return hello
   const protocol = parseInteger(version)

@@ -20,7 +20,7 @@ const unreadBytesMax = 4 * 1024 * 1024
 const commandSteps = 200
 
 /** Command names that indicate HTTP and close the connection. A web page can make a browser send HTTP to any port. */
-const httpWords = new Set(["POST", "HOST:"])
+const httpCommands = new Set(["POST", "HOST:"])
 
 export interface ConnectionOptions {
   readonly socket: Pick<Socket, "destroy" | "writable" | "writableLength" | "write">
@@ -46,7 +46,7 @@ export class Connection implements MemoryUser {
   readonly #replies: Array<{ text: string | null }> = []
   readonly #stopped = Deferred.makeUnsafe<void>()
   /** The total size of the replies that are queued behind an unfinished command. */
-  #heldBackBytes = 0
+  #pendingReplyBytes = 0
   #isEvicted = false
 
   constructor(options: ConnectionOptions) {
@@ -77,7 +77,7 @@ export class Connection implements MemoryUser {
   bytes(): number {
     if (this.#isEvicted) return 0
     const { dispatcher, socket } = this.#options
-    return this.#parser.bufferedBytes + this.#pipeline.bytes + dispatcher.queuedBytes + this.#heldBackBytes +
+    return this.#parser.bufferedBytes + this.#pipeline.bytes + dispatcher.queuedBytes + this.#pendingReplyBytes +
       socket.writableLength
   }
 
@@ -101,7 +101,7 @@ export class Connection implements MemoryUser {
         memory.update(this)
         for (let command = this.#next(); command !== null; command = this.#next()) {
           const name = command === endOfInput || command === oversized ? "" : command[0]!.toUpperCase()
-          if (command === endOfInput || httpWords.has(name) || this.#isEvicted) return
+          if (command === endOfInput || httpCommands.has(name) || this.#isEvicted) return
           yield* this.#pipeline.ready
           yield* pacer.admit
           this.#start(command, run)
@@ -145,12 +145,12 @@ export class Connection implements MemoryUser {
   #write(slot: { text: string | null }, reply: Reply | Pushes): void {
     const { memory, protocol, socket } = this.#options
     slot.text = encode(reply, protocol())
-    this.#heldBackBytes += slot.text.length
+    this.#pendingReplyBytes += slot.text.length
     const incomplete = this.#replies.findIndex(({ text }) => text === null)
     const ready = this.#replies.splice(0, incomplete < 0 ? Infinity : incomplete).map(({ text }) => text).join("")
-    this.#heldBackBytes -= ready.length
+    this.#pendingReplyBytes -= ready.length
     if (ready !== "" && socket.writable) socket.write(ready, "latin1")
-    if (socket.writableLength + this.#heldBackBytes > unreadBytesMax) this.#close(notReading)
+    if (socket.writableLength + this.#pendingReplyBytes > unreadBytesMax) this.#close(notReading)
     else memory.update(this)
   }
 }

@@ -74,8 +74,8 @@ export class Failover {
     const self = { ...local, id: this.#selfId, isReachable: true }
     if (hasQuorum) return { hasQuorum, self, master: self, peers }
     // If the cluster has a quorum, it is among the peers that this node cannot reach.
-    const beyond = peers.filter(({ isReachable }) => !isReachable)
-    const candidates = beyond.length > 0 ? beyond : peers
+    const unreachable = peers.filter(({ isReachable }) => !isReachable)
+    const candidates = unreachable.length > 0 ? unreachable : peers
     return { hasQuorum, self, master: candidates[this.#rotation % candidates.length] ?? null, peers }
   }
 

@@ -4,7 +4,7 @@
  */
 import { parseInteger, printable, Rejection, syntaxError, unsupported, wrongArity } from "./Errors.ts"
 import { ok, RedisError, type Reply, Status } from "./Reply.ts"
-import type { Words } from "./Resp.ts"
+import type { CommandArgs } from "./Resp.ts"
 import type { Keyspace } from "./TransactionView.ts"
 
 export interface KeyCommand {
@@ -14,11 +14,11 @@ export interface KeyCommand {
   readonly keys: readonly [first: number, last: number, step?: number]
   readonly isReadOnly?: true
   /** Whether the command overwrites keys without a condition, as a cache client does. */
-  readonly isUnconditional?: (args: Words) => boolean
-  readonly run: (keys: Keyspace, args: Words) => Reply
+  readonly isUnconditional?: (args: CommandArgs) => boolean
+  readonly run: (keys: Keyspace, args: CommandArgs) => Reply
 }
 
-export const keysOf = ({ keys: [first, last, step = 1] }: KeyCommand, args: Words): Words =>
+export const keysOf = ({ keys: [first, last, step = 1] }: KeyCommand, args: CommandArgs): CommandArgs =>
   args.slice(first - 1, last < 0 ? undefined : last).filter((_, at) => at % step === 0)
 
 /** Creates the error for an unconditional write outside a script or a transaction that watches the written keys. */
@@ -68,7 +68,7 @@ const checkSupported = (option: string): void => {
   if (option === "IFNE" || option === "IFDEQ" || option === "IFDNE") throw unsupported(option, "Use IFEQ.")
 }
 
-const parseOptions = (groups: OptionGroups, words: Words): Options => {
+const parseOptions = (groups: OptionGroups, words: CommandArgs): Options => {
   const options: Options = {}
   const rest = words.values()
   for (const word of rest) {
@@ -101,7 +101,7 @@ const set: KeyCommand["run"] = (keys, [key = "", value = "", ...words]) => {
   return isMet ? ok : null
 }
 
-const hasCondition = (args: Words): boolean => args.slice(2).some((word) => /^(NX|XX|IF[A-Z]{2,3})$/i.test(word))
+const hasCondition = (args: CommandArgs): boolean => args.slice(2).some((word) => /^(NX|XX|IF[A-Z]{2,3})$/i.test(word))
 
 const setWithTtl = (unitMs: number): KeyCommand => ({
   arity: 4,
@@ -115,7 +115,7 @@ const setWithTtl = (unitMs: number): KeyCommand => ({
 })
 
 /** Sets several keys. Returns false and sets nothing if `onlyIfFree` is true and any of the keys exists. */
-const setAll = (command: string, keys: Keyspace, args: Words, onlyIfFree: boolean): boolean => {
+const setAll = (command: string, keys: Keyspace, args: CommandArgs, onlyIfFree: boolean): boolean => {
   if (args.length % 2 !== 0) throw wrongArity(command)
   const names = args.filter((_, at) => at % 2 === 0).map((key) => keys.lock(key))
   if (onlyIfFree && names.some((name) => keys.view.has(name))) return false

@@ -7,7 +7,7 @@
 import { Deferred, Effect } from "effect"
 
 /** The running command's handle on its connection's command sequence. */
-export interface Turn {
+export interface CommandTurn {
   /** Whether the running command is the only one that the client has sent and is waiting for. */
   readonly isAlone: () => boolean
   /** Succeeds when another command has arrived, or the connection is closing. */
@@ -38,7 +38,7 @@ export class Pipeline {
   }
 
   /** Marks a command as running. The caller must wait for `ready` first. */
-  start(bytes: number): Turn {
+  start(bytes: number): CommandTurn {
     const [successor, completed] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<void>()]
     this.#running = { bytes, successor, completed }
     return {

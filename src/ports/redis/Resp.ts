@@ -6,12 +6,12 @@ import { printable } from "./Errors.ts"
 import { MapReply, nullArray, Pushes, RedisError, type Reply, Status } from "./Reply.ts"
 
 /** A command's name and arguments. */
-export type Words = ReadonlyArray<string>
+export type CommandArgs = ReadonlyArray<string>
 
 /** A command over the size limit. Its bytes were discarded as they arrived. */
 export const oversized = Symbol("oversized")
 
-export type Command = Words | typeof oversized
+export type Command = CommandArgs | typeof oversized
 
 /** Thrown when the input is not valid RESP. Parsing cannot continue, because the next command's start is unknown. */
 export class ProtocolError extends Error {}
@@ -130,7 +130,7 @@ const lengthIn = (line: string, max: number): number => {
 }
 
 /** Splits an inline command. Quoted escapes, which Redis decodes, are rejected so that no argument is misread. */
-const splitInline = (line: string): Words => {
+const splitInline = (line: string): CommandArgs => {
   const word = /[ \t]*(?:"([^"\\]*)"|'([^'\\]*)'|([^ \t"']+))(?:[ \t]+|$)/y
   const words: Array<string> = []
   while (word.lastIndex < line.length) {

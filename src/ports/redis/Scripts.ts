@@ -8,7 +8,7 @@ import { checkArity, orErrorReply, overLimit, parseInteger, type Rejection, Unkn
 import { keyCommands } from "./KeyCommands.ts"
 import { Script } from "./lua/Script.ts"
 import { ok, RedisError, type Reply } from "./Reply.ts"
-import type { Words } from "./Resp.ts"
+import type { CommandArgs } from "./Resp.ts"
 import type { Keyspace } from "./TransactionView.ts"
 
 /** The maximum size of a script's source. A typical lock script is a few hundred bytes. */
@@ -63,8 +63,8 @@ export class ScriptCache {
 
 export interface ScriptCall {
   readonly script: Script
-  readonly keys: Words
-  readonly args: Words
+  readonly keys: CommandArgs
+  readonly args: CommandArgs
   readonly isReadOnly: boolean
   /** The time that `TIME` returns to the script. It stays the same when the script is re-executed. */
   readonly nowMillis: number
@@ -79,7 +79,7 @@ export interface ScriptCall {
 export const runScript = (keyspace: Keyspace, invocation: ScriptCall): Reply => {
   const { args, keys, onHandled, script } = invocation
   let unknown: UnknownCommand | undefined
-  const call = (words: Words): Reply => {
+  const call = (words: CommandArgs): Reply => {
     const name = words[0]!.toUpperCase()
     const arity = keyCommands.get(name)?.arity ?? otherArities.get(name)
     if (arity === undefined) return unknown = new UnknownCommand(words[0]!)
@@ -99,7 +99,7 @@ export const runScript = (keyspace: Keyspace, invocation: ScriptCall): Reply => 
   return reply
 }
 
-const callCommand = (keyspace: Keyspace, name: string, args: Words, invocation: ScriptCall): Reply => {
+const callCommand = (keyspace: Keyspace, name: string, args: CommandArgs, invocation: ScriptCall): Reply => {
   const command = keyCommands.get(name)
   if (name === "TIME") return timeReply(invocation.nowMillis)
   if (command === undefined) {

@@ -8,7 +8,7 @@ import { syntaxError, UnknownCommand, wrongArity } from "./Errors.ts"
 import { defaultMasterName, type Failover, type Layout } from "./Failover.ts"
 import { type KeyCommand, keyCommands } from "./KeyCommands.ts"
 import { MapReply, ok, RedisError, type Reply, Status } from "./Reply.ts"
-import type { Words } from "./Resp.ts"
+import type { CommandArgs } from "./Resp.ts"
 import { parseDatabase, type ScriptCache, timeReply } from "./Scripts.ts"
 import * as Topology from "./Topology.ts"
 
@@ -20,7 +20,7 @@ export interface ServerContext {
 }
 
 /** A command's arity, as in `COMMAND INFO`, and its handler. `args` excludes the command and subcommand names. */
-type ServerCommand = readonly [arity: number, run: (context: ServerContext, args: Words, budget: Budget) => Reply]
+type ServerCommand = readonly [arity: number, run: (context: ServerContext, args: CommandArgs, budget: Budget) => Reply]
 
 const fromLayout = (reply: (layout: Layout) => Reply): ServerCommand[1] => ({ client, failover }) =>
   reply(failover.layout(client.local))
@@ -46,7 +46,7 @@ const setInfo: ServerCommand[1] = ({ client }, [attribute = "", value = ""]) => 
 }
 
 /** Checks the optional `SYNC` or `ASYNC` of a flush command. */
-export const checkFlushMode = (args: Words): void => {
+export const checkFlushMode = (args: CommandArgs): void => {
   if (args.length > 1 || !/^A?SYNC$/i.test(args[0] ?? "SYNC")) throw syntaxError
 }
 
@@ -119,7 +119,7 @@ const containers: ReadonlySet<string> = new Set(
 )
 
 /** Looks up a server command by name and subcommand. Throws if the command is unknown. */
-export const findServerCommand = (words: Words) => {
+export const findServerCommand = (words: CommandArgs) => {
   const name = words[0]!.toUpperCase()
   const nameLength = containers.has(name) && words.length > 1 ? 2 : 1
   const fullName = words.slice(0, nameLength).join(" ")
@@ -148,7 +148,12 @@ export const connectionCommands: ReadonlyMap<string, number> = new Map(Object.en
   WATCH: -2
 }))
 
-const row = (name: string, arity: number, flags: Words, [first, last, step = 1]: KeyCommand["keys"] = [0, 0, 0]) =>
+const row = (
+  name: string,
+  arity: number,
+  flags: CommandArgs,
+  [first, last, step = 1]: KeyCommand["keys"] = [0, 0, 0]
+) =>
   [name, [name.toLowerCase(), arity, flags.map((flag) => new Status(flag)), first, last, step, [], [], [], []]] as const
 
 /** The reply to `COMMAND`. Redis Cluster clients send a command only if this table lists its key positions. */

@@ -3,7 +3,7 @@
  */
 import { overLimit, UnknownCommand } from "./Errors.ts"
 import { Pushes, type Reply } from "./Reply.ts"
-import type { Words } from "./Resp.ts"
+import type { CommandArgs } from "./Resp.ts"
 
 const subscriptionsMax = 32
 
@@ -25,7 +25,7 @@ export class Subscriptions {
   }
 
   /** Executes `SUBSCRIBE` or `PSUBSCRIBE`. */
-  subscribe(command: string, names: Words): Pushes {
+  subscribe(command: string, names: CommandArgs): Pushes {
     if (!names.every(isSentinelChannel)) throw new UnknownCommand(command)
     const subscribed = this.#setFor(command)
     if (this.count + new Set(names.filter((name) => !subscribed.has(name))).size > subscriptionsMax) {
@@ -38,7 +38,7 @@ export class Subscriptions {
   }
 
   /** Executes `UNSUBSCRIBE` or `PUNSUBSCRIBE`. If no names are given, it removes all channels or all patterns. */
-  unsubscribe(command: string, names: Words): Pushes {
+  unsubscribe(command: string, names: CommandArgs): Pushes {
     const subscribed = this.#setFor(command)
     const ended = names.length > 0 ? names : [...subscribed]
     if (ended.length === 0) return new Pushes([[command.toLowerCase(), null, this.count]])

@@ -9,7 +9,7 @@ import { Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
 import type { Pacer } from "./CpuBudget.ts"
 import { orErrorReply, Rejection } from "./Errors.ts"
-import type { Turn } from "./Pipeline.ts"
+import type { CommandTurn } from "./Pipeline.ts"
 import type { Reply } from "./Reply.ts"
 import {
   type Change,
@@ -59,7 +59,7 @@ interface Execution {
 interface Context {
   readonly backend: Backend
   readonly pacer: Pacer
-  readonly turn: Turn
+  readonly turn: CommandTurn
   readonly program: Program
 }
 
@@ -121,13 +121,13 @@ interface Guess {
 }
 
 /** Predicts the change that a single-lock command will make, without querying the leader. Returns null if it cannot. */
-const firstGuess = Effect.fnUntraced(function*(context: Context, blind: Execution) {
-  const [name = "", other] = blind.view.names
-  if (other !== undefined || blind.view.needsRead) return null
-  const take = singleChange(blind.plan)
+const firstGuess = Effect.fnUntraced(function*(context: Context, initialRun: Execution) {
+  const [name = "", other] = initialRun.view.names
+  if (other !== undefined || initialRun.view.needsRead) return null
+  const take = singleChange(initialRun.plan)
   if (take !== undefined) {
     const ifUnavailable = yield* execute(context, new Map([[name, { _tag: "Unavailable" }]]))
-    return { run: blind, change: take, ifUnavailable } as Guess
+    return { run: initialRun, change: take, ifUnavailable } as Guess
   }
   const local = yield* context.backend.readLocal(name)
   if (local._tag !== "Held") return null

@@ -5,10 +5,10 @@
  * make two different owners equal.
  */
 import { isUtf8 } from "node:buffer"
-import { withoutUnset, type Zeros } from "./UnsetFields.ts"
+import { type UnsetValues, withoutUnset } from "./UnsetFields.ts"
 
 /** Describes a request body's encoding error, such as "is UTF-16". Returns null if the bytes are valid UTF-8. */
-export const encodingFault = (bytes: Uint8Array): string | null => {
+export const describeEncodingError = (bytes: Uint8Array): string | null => {
   const [first, second] = bytes
   const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff) ||
     (bytes.length > 1 && (first === 0) !== (second === 0))
@@ -17,11 +17,11 @@ export const encodingFault = (bytes: Uint8Array): string | null => {
 }
 
 /** Removes unset fields from a JSON request body. Invalid JSON is returned unchanged. */
-export const withoutUnsetIn = (text: string, zeros: Zeros): string => {
+export const removeUnsetFromJson = (text: string, unsetValues: UnsetValues): string => {
   if (!/null|""|\b0\b/.test(text)) return text
   const value = parse(text)
   if (typeof value !== "object" || value === null || Array.isArray(value)) return text
-  const set = withoutUnset(value as Readonly<Record<string, unknown>>, zeros)
+  const set = withoutUnset(value as Readonly<Record<string, unknown>>, unsetValues)
   return set === value ? text : JSON.stringify(set)
 }
 
@@ -34,7 +34,7 @@ const parse = (text: string): unknown => {
 }
 
 /** Returns a hint to append to "is not JSON" if the body has a common mistake, or else "". Never echoes the input. */
-export const syntaxFault = (text: string): string => {
+export const describeSyntaxError = (text: string): string => {
   const message = parseErrorOf(text)
   const position = / at position (\d+)/.exec(message)?.[1]
   // For a character that cannot start a value, V8 reports the character but not its position.

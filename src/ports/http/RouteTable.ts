@@ -36,12 +36,12 @@ export const makePaths = (routes: Iterable<Route>): Paths => {
   }
   const find = (method: string, target: string) => router.find(method as HttpMethod.HttpMethod, target)?.handler
   // With POST, `/v1/locks/acquire` is an operation; with GET it is the lock of that name.
-  const here = (target: string) => [...methods].filter((method) => find(method, target) !== undefined)
+  const methodsAt = (target: string) => [...methods].filter((method) => find(method, target) !== undefined)
   return {
     pathOf: (method, target) =>
-      find(method === "HEAD" ? "GET" : method, target) ?? find(here(target)[0] ?? "GET", target),
+      find(method === "HEAD" ? "GET" : method, target) ?? find(methodsAt(target)[0] ?? "GET", target),
     methodsOf: (target) => {
-      const found = here(target)
+      const found = methodsAt(target)
       if (found.length === 0) return []
       return [...found, ...(found.includes("GET") ? ["HEAD"] : []), "OPTIONS"].toSorted()
     }

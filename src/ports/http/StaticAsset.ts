@@ -9,7 +9,7 @@ import { HttpEffect, HttpServerRequest, HttpServerResponse } from "effect/http"
 import { createHash } from "node:crypto"
 import { gzip } from "node:zlib"
 
-export interface BrowserFile {
+export interface StaticAsset {
   readonly text: string
   readonly type: string
   readonly hash: string
@@ -26,7 +26,7 @@ const types: Readonly<Record<string, string>> = {
 }
 
 /** Creates a static asset. Its text is compressed lazily, on the first request. */
-export const make = (kind: string, text: string, headers: BrowserFile["headers"] = {}): BrowserFile => {
+export const make = (kind: string, text: string, headers: StaticAsset["headers"] = {}): StaticAsset => {
   const hash = createHash("sha256").update(JSON.stringify([text, headers])).digest("base64url").slice(0, 12)
   return {
     text,
@@ -38,7 +38,7 @@ export const make = (kind: string, text: string, headers: BrowserFile["headers"]
 }
 
 /** Creates an HTML page whose Content-Security-Policy permits only the `allowed` directives and forbids framing. */
-export const makePage = (html: string, allowed: ReadonlyArray<string>): BrowserFile =>
+export const makePage = (html: string, allowed: ReadonlyArray<string>): StaticAsset =>
   make("html", html, {
     "content-security-policy": [
       "default-src 'none'",
@@ -58,7 +58,7 @@ const compress = (text: string) =>
     gzip(text, { level: 9 }, (error, bytes) => resume(error === null ? Effect.succeed(bytes) : Effect.die(error)))
   )
 
-export const answer = Effect.fnUntraced(function*(file: BrowserFile) {
+export const respond = Effect.fnUntraced(function*(file: StaticAsset) {
   const request = yield* HttpServerRequest.HttpServerRequest
   yield* overrideHeaders({
     "cache-control": request.url.endsWith(`?${file.hash}`) ? "public, max-age=31536000, immutable" : "no-cache",
