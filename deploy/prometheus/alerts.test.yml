@@ -148,7 +148,7 @@ tests:
           - exp_labels: { severity: warning, job: holdfast, right: acquire, reason: no-right }
             exp_annotations:
               summary: "Requests are being denied: no-right for acquire"
-              description: "A client's key is no longer valid, or lacks a permission. `Refused a caller` in the node logs identifies the key and says what to do."
+              description: "A client's key is no longer valid, or lacks a permission. `Denied a request` in the node logs identifies the key and says what to do."
 
   - name: the memory fills
     interval: 15s

@@ -131,4 +131,4 @@ groups:
           severity: warning
         annotations:
           summary: "Requests are being denied: {{ $labels.reason }} for {{ $labels.right }}"
-          description: "A client's key is no longer valid, or lacks a permission. `Refused a caller` in the node logs identifies the key and says what to do."
+          description: "A client's key is no longer valid, or lacks a permission. `Denied a request` in the node logs identifies the key and says what to do."

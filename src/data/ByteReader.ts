@@ -41,7 +41,7 @@ export class ByteReader {
   /** Reads a non-negative integer, such as a count, a length or a sequence number. */
   count(): number {
     const value = this.number()
-    if (!Number.isSafeInteger(value) || value < 0) throw new MalformedSnapshot(`${value} where a count should be`)
+    if (!Number.isSafeInteger(value) || value < 0) throw new MalformedSnapshot(`invalid count ${value}`)
     return value
   }
 
@@ -65,7 +65,7 @@ export class ByteReader {
   }
 
   #long(count: number): number {
-    if (count > longBytesMax) throw new MalformedSnapshot(`a number of ${count} bytes`)
+    if (count > longBytesMax) throw new MalformedSnapshot(`an integer of ${count} bytes is too long`)
     this.#ensure(count)
     let value = 0
     for (let left = count; left > 0; left--) value = value * 0x100 + this.#bytes[this.#at++]!
@@ -97,7 +97,7 @@ export class ByteReader {
   }
 
   #ensure(count: number): void {
-    if (this.#at + count > this.#bytes.length) throw new MalformedSnapshot("a record ends before its time")
+    if (this.#at + count > this.#bytes.length) throw new MalformedSnapshot("truncated record")
   }
 }
 

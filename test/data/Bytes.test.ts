@@ -70,7 +70,7 @@ describe("An encoded string", () => {
       const writer = new ByteWriter()
       writer.text(text)
       const bytes = writer.take()
-      assert.throws(() => new ByteReader(bytes.subarray(0, -1)).text(), "a record ends before its time")
+      assert.throws(() => new ByteReader(bytes.subarray(0, -1)).text(), "truncated record")
     }
   })
 })

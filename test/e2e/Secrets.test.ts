@@ -175,7 +175,7 @@ describe("The output and stored data of a cluster", () => {
         session
       ])
       const places = ["logs", "metrics of node1", "disk of node1", "traces", "ps", "events"]
-      const words = ["Refused a caller", "holdfast_", "by-library", "by-library", "by-run", "by-library"]
+      const words = ["Denied a request", "holdfast_", "by-library", "by-library", "by-run", "by-library"]
       places.forEach((place, at) => assert.include(left[place], words[at]!))
       for (const [place, text] of Object.entries(left)) assert.deepStrictEqual([place, search(text)], [place, []])
     }))

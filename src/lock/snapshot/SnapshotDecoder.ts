@@ -126,7 +126,7 @@ export class SnapshotDecoder {
 
   #end(block: ByteReader, records: RecordReader): void {
     const count = block.count()
-    if (count !== this.#count) throw new MalformedSnapshot(`${this.#count} records of ${count}`)
+    if (count !== this.#count) throw new MalformedSnapshot(`expected ${count} records, found ${this.#count}`)
     collectDelayedLocks(this.#state, records.finish())
     this.#pastsLeft = block.count()
     this.#phase = this.#pastsLeft === 0 ? "complete" : "pasts"

@@ -141,7 +141,7 @@ export const makeDenialLog = Effect.fnUntraced(function*(access: () => AccessTab
       reason: detail,
       right: permissionNames[right]
     }
-    run(logAlways(Effect.annotateLogs(Effect.logWarning("Refused a caller"), { ...denial, ...identity })))
+    run(logAlways(Effect.annotateLogs(Effect.logWarning("Denied a request"), { ...denial, ...identity })))
   }
 })
 

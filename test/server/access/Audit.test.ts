@@ -117,7 +117,7 @@ describe("The audit log", () => {
         yield* Effect.flip(as(ann)((yield* Locks).get("deploy/prod", "stale")))
       }))
       assert.deepInclude(line, {
-        message: "Refused a caller",
+        message: "Denied a request",
         does: "get",
         outcome: "Forbidden",
         right: "look",
