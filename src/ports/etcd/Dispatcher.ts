@@ -205,7 +205,7 @@ const fail = (call: Call, client: Client, cause: Cause.Cause<GrpcError>): Effect
     return Effect.sync(() => finish(call, client, invalid(`The message is malformed: ${error.message}.`)))
   }
   call.end(new GrpcError("internal", "Internal error. See the node's log."))
-  return Effect.logError("A call of an etcd client has failed", cause)
+  return Effect.logError("Internal error in an etcd call", cause)
 }
 
 const millisPerUnit: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 }

@@ -160,7 +160,7 @@ const endOfInput = Symbol("end of input")
 const logDefect = (cause: Cause.Cause<never>): Effect.Effect<Reply> =>
   Cause.hasInterruptsOnly(cause)
     ? Effect.failCause(cause)
-    : Effect.as(Effect.logError("A command of a Redis client has failed", cause), internalError)
+    : Effect.as(Effect.logError("Internal error in a Redis command", cause), internalError)
 
 const internalError = new RedisError("UNCERTAIN Internal error in Holdfast: see the node's log.")
 
