@@ -11,7 +11,7 @@ import type { SearchOptions } from "../api/LockSearch.ts"
 import type { Overview, Past } from "../api/Overview.ts"
 import type { SessionPage } from "../api/Sessions.ts"
 
-/** No response arrived. */
+/** The error for a request that received no HTTP response. */
 export class NetworkError extends Error {}
 
 /** The node, or a proxy in front of it, responded with an error. */
@@ -40,7 +40,7 @@ export interface Query<A> {
 
 export const readTimeoutMs = 5000
 
-/** A node may need this long to start, or to fail to start. */
+/** The timeout of a command. It is long because starting a node can take this long to succeed or fail. */
 const writeTimeoutMs = 20_000
 
 const unauthenticatedListeners = new Set<() => void>()
@@ -51,15 +51,15 @@ export const onUnauthenticated = (listener: () => void): () => void => {
   return () => unauthenticatedListeners.delete(listener)
 }
 
-/** Of the last node that responded. Behind a proxy it may be older than the node that served the page. */
+/** The API version of the last node that responded. Behind a proxy, that node may be older than this page. */
 let apiVersion = 2
 
 /** The query parameter that opts in to newer enum values, if the node supports it. */
 export const enumVersionParam = (): string => apiVersion < 2 ? "" : "&words=2"
 
 /**
- * The only place where JSON gets its type. The node encodes it with the same schemas; decoding it again would add
- * Effect to the page. Returns null for other content, such as the error or login page of a proxy.
+ * Parses a JSON response without validating it: the node encodes it with the same schemas, and validation would add
+ * Effect to the bundle. Returns null if the text is not JSON, such as the error or login page of a proxy.
  */
 export const parseJson = <A>(text: string): A | null => {
   try {
@@ -114,11 +114,11 @@ export type ProcessAction = "start" | "stop" | "kill" | "freeze" | "resume"
 
 /** The `dev/` routes exist only under `holdfast dev` and are not part of `api/`. */
 interface DevState {
-  /** `elsewhere`: the node is running, but another process started it. */
+  /** The process state of each node. `elsewhere` means that the node is running but was started by another process. */
   readonly nodes: ReadonlyArray<{ nodeId: string; state: "running" | "frozen" | "stopped" | "elsewhere" }>
 }
 
-/** Reads are stale, so that every node can serve them, with or without a leader. */
+/** The dashboard's read requests. They use stale consistency, so that any node can serve them without a leader. */
 export const queries = {
   whoAmI: get<WhoAmI>("access/whoami"),
   status: get<Status>("cluster/status"),

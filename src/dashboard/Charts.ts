@@ -15,7 +15,7 @@ interface ChartSpec {
   readonly unit: Unit
   readonly series: ReadonlyArray<{
     readonly label: string
-    /** A CSS custom property. */
+    /** The name of the CSS custom property that holds the line color. */
     readonly color: string
     readonly value: (sample: Sample) => number | null | undefined
   }>
@@ -114,20 +114,23 @@ const format = (value: number | null | undefined, unit: Unit) => {
   return unit === "" ? count(value) : `${count(Number(value.toPrecision(3)))} ${unit}`
 }
 
-/** A value without neighbors has no line, so it is drawn as a point. In a quiet cluster most values are. */
+/**
+ * Returns the indexes of values that have no neighbors, which must be drawn as points instead of lines. Most values in
+ * a quiet cluster are isolated.
+ */
 const isolatedPoints = ({ data }: uPlot, seriesIndex: number) => {
   const hasValue = (index: number) => typeof data[seriesIndex]?.[index] === "number"
   return [...data[0].keys()].filter((index) => hasValue(index) && !hasValue(index - 1) && !hasValue(index + 1))
 }
 
-/** A narrower time axis has no room for labels. */
+/** The minimum span of the time axis. A shorter span would have no tick labels. */
 const spanSecondsMin = 30
 
 const timeTicks = [1, 5, 10, 15, 30, 60, 120, 300]
 
 const countTicks = Array.from({ length: 8 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat()
 
-/** In milliseconds: round numbers of seconds, minutes, hours and days. */
+/** The tick spacings for a duration axis, in milliseconds: round numbers of seconds, minutes, hours and days. */
 const durationTicks = [0.0001, 0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30]
   .concat([60, 120, 300, 600, 1800, 3600, 7200, 21_600, 86_400, 864_000]).map((seconds) => seconds * 1000)
 

@@ -45,10 +45,10 @@ export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { 
 
 const topLockCount = 5
 
-/** Shorter waits are routine, and would make the list flicker. */
+/** The minimum wait for a lock to appear in the list of longest waits. Shorter waits would make the list flicker. */
 const longWaitMsMin = 2000
 
-/** The locks with the longest waits or, if there are none, those held longest. */
+/** Lists the locks with the longest waits or, if no client has waited long, the locks that have been held longest. */
 const TopLocks = ({ isLoggedIn, newest }: { readonly newest: View | undefined; readonly isLoggedIn: boolean }) => {
   const waits = usePolling(queries.locks({ order: "waited", limit: topLockCount }), 1000)
   const longWaits = waits.data?.locks.filter(({ longestWaitMs = 0 }) => longestWaitMs >= longWaitMsMin)
@@ -77,7 +77,7 @@ const TopLocks = ({ isLoggedIn, newest }: { readonly newest: View | undefined; r
   </section>`
 }
 
-/** Names the client that blocks every waiter, if there is one. */
+/** Summarizes the number of waiters. If one client blocks all listed locks, the summary names that client. */
 const waitSummary = (waitingCount: number, locks: ReadonlyArray<LockView>) => {
   const blockers = new Set(locks.map(({ holders, waitingOn }) => clientName(waitingOn?.at(-1) ?? holders[0] ?? {})))
   const listedCount = locks.reduce((sum, { queueLength }) => sum + queueLength, 0)

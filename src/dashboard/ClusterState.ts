@@ -16,7 +16,7 @@ export interface ClusterState {
 /** All members, as the serving node last reported them. */
 export const MembersContext = createContext<Members>([])
 
-/** Sends no requests unless `isPermitted`. */
+/** Polls the cluster overview and records its history. Sends no requests unless `isPermitted` is true. */
 export const useClusterState = (isPermitted: boolean): ClusterState => {
   const polled = usePolling(isPermitted ? queries.overview : null, 1000)
   const previous = useRef<Members>([])

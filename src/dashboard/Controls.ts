@@ -5,7 +5,7 @@ import { html } from "htm/preact"
 import { type ComponentChildren, h } from "preact"
 import { useEffect, useRef, useState } from "preact/hooks"
 
-/** Uses `aria-disabled`, so that a button keeps the keyboard focus when it becomes disabled. */
+/** Renders a button. It uses `aria-disabled`, so that it keeps the keyboard focus when it becomes disabled. */
 export const button = (label: ComponentChildren, onClick: () => unknown, isEnabled = true): ComponentChildren =>
   html`<button type="button" aria-disabled=${isEnabled ? undefined : "true"} onClick=${
     isEnabled ? onClick : undefined

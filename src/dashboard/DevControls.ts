@@ -11,7 +11,7 @@ import { leaderOf, type Member, type Members, quorumOf } from "./Health.ts"
 import { usePolling } from "./Polling.ts"
 import { FallbackLinks } from "./Staleness.ts"
 
-/** Whether `holdfast dev` runs this node. The node writes the value into the page. */
+/** Whether this node was started by `holdfast dev`. The node sets this flag in a `meta` tag of the page. */
 export const isDev = document.querySelector("meta[name=holdfast-dev]")?.getAttribute("content") === "true"
 
 export interface ActionContext {
@@ -39,7 +39,7 @@ export const StartButton = ({ nodeId }: { readonly nodeId: string }) => {
   return html`${button(`Start ${nodeId}`, start)}<span class="bad" role="alert">${failure}</span>`
 }
 
-/** The buttons keep their positions in every state of the node. `children` are additional buttons. */
+/** The buttons that start, stop, kill and freeze a node, followed by `children`. Their positions never change. */
 export const ProcessControls = (
   { children, confirm, nodeId, nodes, run }: ActionContext & { nodeId: string; children?: ComponentChildren }
 ) => {

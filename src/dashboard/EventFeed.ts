@@ -48,10 +48,10 @@ export const useEvents = (prefix: string, capacity: number): EventWindow => {
   return current
 }
 
-/** The events of all locks. A separate component, so that events do not render the rest of the page. */
+/** The event feed for all locks. It is a separate component so that new events do not rerender the whole page. */
 export const ClusterEventFeed = () => h(EventFeed, useEvents("", 100))
 
-/** The list pauses while it has the pointer or the focus. */
+/** The live event list. Updates pause while the list is hovered or has the keyboard focus. */
 export const EventFeed = ({ events, perSecond }: EventWindow) => {
   const [paused, setPaused] = useState<ReadonlyArray<FeedEvent> | null>(null)
   const pause = () => setPaused((before) => before ?? events)
@@ -73,7 +73,7 @@ const rateList = (perSecond: Readonly<Record<string, number>>) =>
     )
   }</dl>${note("Too many events to list. Only rare ones are shown.")}`
 
-/** Only events that need attention have a color. */
+/** The highlight color of each event kind that needs attention. */
 const tones: Partial<Record<EventKind, string>> = {
   expired: "bad",
   gap: "bad",

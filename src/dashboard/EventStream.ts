@@ -10,7 +10,7 @@
 import { enumVersionParam } from "./Api.ts"
 import { eventKinds, type RawEvent } from "./EventWindow.ts"
 
-/** Jittered, so that pages do not all reconnect at once. */
+/** The delay before reconnecting, with jitter so that open pages do not all reconnect at once. */
 const retryDelayMs = () => 1000 + 2000 * Math.random()
 
 /** Delivers the events of locks whose names start with `prefix`. Returns a function that unsubscribes. */

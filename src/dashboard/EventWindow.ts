@@ -1,6 +1,6 @@
 /**
- * Reduces the event stream to what a person can follow: every event while there are few, and otherwise a rate per kind
- * plus the rare events. An event that will not be shown is not even parsed.
+ * Reduces the event stream to a readable amount. At low rates, every event is listed. At high rates, only rare events
+ * are listed, along with a rate for each event kind. Events that will not be shown are not parsed.
  */
 import type { WatchEvent } from "../api/Events.ts"
 import { parseJson } from "./Api.ts"
@@ -22,22 +22,22 @@ export type EventKind = typeof eventKinds[number]
 export interface RawEvent {
   readonly kind: EventKind
   readonly id: string
-  /** JSON. */
+  /** The event's payload as unparsed JSON. */
   readonly data: string
 }
 
 export type FeedEvent = Extract<WatchEvent, { event: EventKind }> & { readonly receivedAt: number }
 
 export interface EventWindow {
-  /** Newest first. */
+  /** The events to display, newest first. */
   readonly events: ReadonlyArray<FeedEvent>
-  /** Null while every event is listed. */
+  /** The rate of each event kind, or null while traffic is low enough to list every event. */
   readonly perSecond: Readonly<Record<string, number>> | null
 }
 
 export const emptyWindow: EventWindow = { events: [], perSecond: null }
 
-/** Events per second at which the summary starts and ends. The difference prevents flicker. */
+/** The event rates (per second) at which the feed switches to a summary and back. They differ to prevent flicker. */
 const summaryStartRate = 20
 const summaryEndRate = 15
 

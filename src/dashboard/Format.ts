@@ -6,12 +6,12 @@ import type { Holder } from "../api/Holder.ts"
 // `toLocaleString` creates a formatter on every call, which costs far more than the formatting.
 const numberFormat = new Intl.NumberFormat("en")
 
-/** With thousands separators. Not for identifiers such as fencing tokens, which people paste into log searches. */
+/** Formats a number with thousands separators. Do not use it for fencing tokens, which users paste into searches. */
 export const count = (value: number): string => numberFormat.format(value)
 
 export const plural = (value: number, noun: string): string => `${count(value)} ${noun}${value === 1 ? "" : "s"}`
 
-/** For detail views: precise to the second below one hour. */
+/** Formats a duration for detail views. Durations under one hour are precise to the second. */
 export const duration = (millis: number): string => {
   if (millis < 1000) return `${Math.round(millis)} ms`
   const seconds = Math.floor(millis / 1000)
@@ -19,7 +19,7 @@ export const duration = (millis: number): string => {
   return shortDuration(millis)
 }
 
-/** For lists: fits on one line and rarely changes. */
+/** Formats a duration for lists, with low precision so that the text is short and rarely changes. */
 export const shortDuration = (millis: number): string => {
   const minutes = Math.floor(millis / 60_000)
   if (minutes < 1) return `${Math.max(0, Math.floor(millis / 1000))} s`
@@ -28,7 +28,7 @@ export const shortDuration = (millis: number): string => {
   return `${Math.floor(minutes / 1440)} d ${Math.floor((minutes % 1440) / 60)} h`
 }
 
-/** When a lease ends. A bare countdown would suggest that waiting helps, although a live client keeps renewing. */
+/** Describes when a lease ends. A plain countdown would be misleading, because a live client keeps renewing. */
 export const expiry = (
   { expires, expiresInMs, holdEndsInMs, kept }: Pick<Holder, "expires" | "expiresInMs" | "holdEndsInMs" | "kept">
 ): string => {
@@ -46,19 +46,19 @@ export const timeOfDay = (time: string | number): string => {
   return [date.getHours(), date.getMinutes(), date.getSeconds()].map(pad).join(":")
 }
 
-/** Independent of the locale. Omits today's date. */
+/** Formats a date and time independently of the locale. The date is omitted if it is today. */
 export const dateTime = (time: string | number | null): string => {
   if (time === null) return "unknown"
   const date = isoDate(new Date(time))
   return date === isoDate(new Date()) ? timeOfDay(time) : `${date} ${timeOfDay(time)}`
 }
 
-/** The owner distinguishes clients that share a label. Empty for a generated owner, which means nothing to people. */
+/** Returns the owner ID to display next to a client label, or an empty string if the ID was auto-generated. */
 export const visibleOwner = (owner = ""): string => /^[a-z0-9]{5}-[a-z0-9]+$/.test(owner) ? "" : owner
 
 export const clientName = ({ label = "", owner }: Partial<Pick<Holder, "label" | "owner">>): string =>
   [label, visibleOwner(owner)].filter((part) => part !== "").join(" / ") || "no label"
 
-/** `a`, `a and b`, `a, b and c`. */
+/** Joins names into an English list, such as "a, b and c". */
 export const enumerate = (names: ReadonlyArray<string>): string =>
   names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`

@@ -37,7 +37,10 @@ export const FirstLock = ({ needsKey }: { readonly needsKey: boolean }) => {
   </div>`
 }
 
-/** Three clients contend for one lock. More waiters would exhaust the browser's six connections. */
+/**
+ * The clients that generate sample traffic. Only three share a lock, because each waiter uses one of the browser's six
+ * connections.
+ */
 const sampleClients = [
   { label: "deploy-1", lock: "sample/deploy", holdMs: 2500 },
   { label: "deploy-2", lock: "sample/deploy", holdMs: 2500 },
@@ -47,7 +50,7 @@ const sampleClients = [
 
 const sleep = (millis: number) => new Promise((resolve) => setTimeout(resolve, millis))
 
-/** Module state, so that the traffic continues while the user visits other pages. It ends when the tab closes. */
+/** Controls the running sample traffic. It is module state so that traffic continues when the user switches pages. */
 let traffic: AbortController | null = null
 
 const errors = new EventTarget()
@@ -67,7 +70,7 @@ const runClient = async (client: typeof sampleClients[number], signal: AbortSign
   if (!signal.aborted) setTimeout(runClient, 100, client, signal)
 }
 
-/** Offered while the cluster is idle, and visible for as long as the traffic runs. */
+/** The button that starts and stops sample traffic. It is shown while the cluster is idle or the traffic is running. */
 export const SampleTraffic = ({ isIdle }: { readonly isIdle: boolean }) => {
   const [isRunning, setRunning] = useState(traffic !== null)
   const [failure, setFailure] = useState("")

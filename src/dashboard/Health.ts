@@ -17,7 +17,7 @@ export interface Member extends NodeInOverview {
 
 export type Members = ReadonlyArray<Member>
 
-/** When a condition began. If `isExact` is false, no node witnessed the start, and it may have been earlier. */
+/** The time at which a condition began. If `isExact` is false, no node observed the start, and it may be earlier. */
 interface Onset {
   readonly at: number
   readonly isExact: boolean
@@ -38,8 +38,9 @@ export interface Health {
 }
 
 /**
- * Nodes report durations, so a time derived from each response would jitter with its latency. This fixes the start time
- * of each node instead, and revises it only for a much faster response, a restart or a clock change.
+ * Adds each node's start time to the overview. Nodes report only their uptime, so a start time computed from every
+ * response would jitter with latency. The previous estimate is therefore kept, except after a much faster response, a
+ * restart or a clock change.
  */
 export const withStartTimes = (nodes: ReadonlyArray<NodeInOverview>, receivedAt: number, previous: Members): Members =>
   nodes.map(({ view, ...node }) => {
@@ -90,8 +91,8 @@ const disconnectedAt = (nodes: Members, nodeId: string): Onset | undefined => {
 }
 
 /**
- * How many entries of the leader's log the node lacks. A new leader counts its whole log until the node acknowledges
- * something, so the node's own commit index is a second upper bound.
+ * Returns how many entries the node is behind the leader. A new leader reports its whole log as lag until the node's
+ * first acknowledgment, so the result is also capped using the node's own commit index.
  */
 export const lagOf = (nodes: Members, view: View): number | undefined => {
   const leader = leaderOf(nodes)
@@ -106,7 +107,7 @@ const absences: Readonly<Record<string, string>> = {
   "has not connected yet": "not connected yet"
 }
 
-/** Why a member has no view. */
+/** Describes why the overview has no data for a member, such as "down" or "unreachable". */
 export const describeAbsence = ({ silence }: Member): string => absences[silence ?? ""] ?? String(silence)
 
 const describeWrongLeader = ({ leaderId, nodeId }: View) => {
@@ -114,7 +115,7 @@ const describeWrongLeader = ({ leaderId, nodeId }: View) => {
   return leaderId === nodeId ? `${nodeId} is a stale leader` : `${nodeId} still follows ${leaderId}`
 }
 
-/** Lists each cause once: a partition or a full disk also explains the node's links and its leader. */
+/** Lists the cluster's faults. Faults that merely result from a partition or a full disk are omitted. */
 const faultsOf = (nodes: Members, leader: View | undefined): ReadonlyArray<Fault> => {
   const fault = (kind: Fault["kind"], nodeId: string, summary: string, onset?: Onset): Fault => (
     { kind, nodeId, summary, onset }
@@ -166,7 +167,7 @@ const describeQuorum = (nodes: Members, faults: ReadonlyArray<Fault>) => {
 const onsetSentence = (onset: Onset | undefined) =>
   onset === undefined ? "" : `${since(onset).replace(/^./, (first) => first.toUpperCase())}.`
 
-/** Further faults are only counted in the headline. */
+/** The maximum number of faults that the headline names. With more, it names the first and counts the rest. */
 const headlineFaultsMax = 2
 
 export const healthOf = (nodes: Members): Health => {
@@ -203,7 +204,9 @@ export const healthOf = (nodes: Members): Health => {
   }
 }
 
-/** Under load a follower is always slightly behind. */
+/**
+ * The largest lag, in entries, that is still shown as "up to date". Under load a follower is always slightly behind.
+ */
 const normalLagMax = 1_000
 
 /** The state of a node in a few words. */
@@ -224,8 +227,8 @@ export const describeNode = (nodes: Members, node: Member): string => {
 }
 
 /**
- * The nodes to suggest when the serving node fails: those that last responded, or else those that only timed out and
- * may be reachable from the browser. Never a node that is down.
+ * Returns the nodes to suggest if the node that serves the page fails. Nodes that responded to the last poll are
+ * preferred. The fallback is nodes that timed out, which the browser may still reach. Nodes that are down are excluded.
  */
 export const fallbackNodes = (nodes: Members): Members => {
   const others = nodes.filter(({ http, self, silence }) => !self && http !== null && silence !== "is away")

@@ -17,10 +17,10 @@ interface Props {
   readonly overview: Polled<Members>
 }
 
-/** The overview is polled every second, and a healthy node responds immediately. */
+/** The age at which the cluster overview counts as stale. It is polled every second, and normally arrives at once. */
 const freshMsMax = 5000
 
-/** Stale data is never green, and states its age. */
+/** Builds the health headline. If the data is stale, the headline is never green and shows the age of the data. */
 const headlineOf = (
   { data, error, isUnreachable, receivedAt }: Polled<Members>,
   now: number
@@ -41,8 +41,8 @@ const headlineOf = (
 }
 
 /**
- * The banner often grows because the user has just pressed a button below it. This keeps that button in place. Browsers
- * do the same by scroll anchoring, but not at the top of a page.
+ * Scrolls the page when the banner grows, so that the button that the user has just pressed stays in place. The
+ * browser's own scroll anchoring does not work at the top of a page.
  */
 const useScrollAnchor = () => {
   const ref = useRef<HTMLElement>(null)

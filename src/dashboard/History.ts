@@ -1,43 +1,43 @@
 /**
- * The recent history of the cluster as a series of samples: the role of each node, and operation rates. It starts with
- * the samples that the nodes have recorded and continues with the page's own.
+ * The recent history of the cluster as a series of samples with node roles and operation rates. The series starts with
+ * the samples that the nodes have recorded, and continues with samples that the page polls.
  */
 import type { NodePast, NodeView } from "../api/Overview.ts"
 
 type Recorded = NodePast["samples"][number]
 
-/** What recorded samples and live views have in common. */
+/** The status fields of one node that are present in both recorded samples and live responses. */
 type Reading = Omit<Recorded, "agoMs" | "linked">
 
-/** `STALE_LEADER`: the node considers itself the leader, but a later term already has one. */
+/** A node's role. `STALE_LEADER` means that the node considers itself the leader, but a later term has a leader. */
 export type Role = NodeView["state"] | "STALE_LEADER" | "DOWN" | "UNKNOWN"
 
-/** Counts are per second; times are means. */
+/** Operation rates per second, and mean latencies in milliseconds. */
 export type Rates = Readonly<
   Record<"grants" | "releases" | "expiries" | "waitMs" | "commitMs" | "appendMs", number | null>
 >
 
 export interface Sample {
-  /** In seconds since the epoch. */
+  /** The time of the sample, in seconds since the Unix epoch. */
   readonly at: number
   readonly roles: Readonly<Record<string, Role>>
   readonly term: number
   readonly readings: ReadonlyMap<string, Reading>
-  /** The reading of the node that has applied the most entries. */
+  /** The status of the node that has applied the most entries. */
   readonly newest: Reading | undefined
   readonly rates: Rates
   /** Marks the start of a period without data. */
   readonly isGap: boolean
 }
 
-/** Nodes record at this interval, but not at the same moments. */
+/** The interval at which nodes record samples. Different nodes record at different moments. */
 const stepSeconds = 5
 
 const retentionSeconds = 900
 
 const noRates: Rates = { grants: null, releases: null, expiries: null, waitMs: null, commitMs: null, appendMs: null }
 
-/** The leader of the highest term in which any node knows one. */
+/** Returns the node status with the highest term among those that name a leader. */
 const leadershipIn = (readings: Iterable<Reading>) =>
   [...readings].filter(({ leaderId }) => leaderId !== null).toSorted((a, b) => b.term - a.term)[0]
 
@@ -94,8 +94,8 @@ const sampleOf = (nodes: ReadonlyArray<Observation>, previous: Sample | undefine
 }
 
 /**
- * A node loses its samples when it stops, so its role is inferred from those of its peers. If it was recording but
- * missed a sample while peers were connected to it, it was stalled and its role is unknown.
+ * Infers the role of a node that has no sample from the samples of its peers, because a node loses its samples when it
+ * stops. If the node skipped a sample while it was running and connected, it was stalled and its role is unknown.
  */
 const inferRole = (nodeId: string, wasRecording: boolean, peers: ReadonlyArray<Recorded>): Role => {
   if (peers.length === 0) return "UNKNOWN"
@@ -105,7 +105,7 @@ const inferRole = (nodeId: string, wasRecording: boolean, peers: ReadonlyArray<R
   return leaderId === nodeId ? "LEADER" : "FOLLOWER"
 }
 
-/** Aligns the samples that the nodes have recorded to common steps. `now` is in seconds. */
+/** Merges the samples that the nodes have recorded onto a common five-second grid. `now` is in seconds. */
 export const fromRecorded = (nodes: ReadonlyArray<NodePast>, now: number): ReadonlyArray<Sample> => {
   const oldest = Math.max(0, ...nodes.flatMap(({ samples }) => samples.map(({ agoMs }) => agoMs / 1000)))
   const all: Array<Sample> = []
@@ -142,7 +142,7 @@ export const append = (
   return [...samples, ...gap, sample].filter((kept) => kept.at > at - retentionSeconds)
 }
 
-/** One sample per step, so that charts draw live and recorded samples at the same resolution. */
+/** Keeps one sample per five seconds, so that charts draw live and recorded samples at the same resolution. */
 export const downsample = (samples: ReadonlyArray<Sample>): ReadonlyArray<Sample> =>
   samples.filter(({ at, isGap }, index) =>
     isGap || Math.floor(at / stepSeconds) > Math.floor((samples[index - 1]?.at ?? 0) / stepSeconds)

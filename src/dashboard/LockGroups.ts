@@ -19,7 +19,7 @@ export interface LockListing {
   readonly hasMore: boolean
 }
 
-/** Smaller groups are listed lock by lock. */
+/** The minimum number of locks that collapse into one row. Locks in smaller groups are listed individually. */
 const groupSizeMin = 6
 
 /** A group is skipped once this many of its locks have been read. */
@@ -33,7 +33,7 @@ const prefixOf = (name: string, parent: string) => {
   return index === -1 ? undefined : name.slice(0, parent.length + index + 1)
 }
 
-/** A cursor of the lock list is the base64url of a name. This one sorts after the names in the group. */
+/** Builds a lock list cursor that skips all names with this prefix. A cursor is a lock name in base64url. */
 const cursorAfter = (prefix: string) =>
   btoa(String.fromCodePoint(...new TextEncoder().encode(`${prefix}\u{10FFFF}`)))
     .replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "")

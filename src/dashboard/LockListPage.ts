@@ -18,7 +18,7 @@ import { Staleness } from "./Staleness.ts"
 
 const initialLimit = 100
 
-/** Beyond this, searching is quicker than reading. */
+/** The maximum number of rows to show. Users must search to find further locks. */
 const limitMax = 1000
 
 interface Filter {

@@ -77,7 +77,7 @@ const blockers = ({ circle, waitingOn }: Explanation) => [
   waitingOn && html`<p class="warn chain">The holder ${waitChain(waitingOn, true)}.</p>`
 ]
 
-/** A lock's value is often the URL of the job that holds it. */
+/** Renders a lock's value. A URL becomes a link, since the value often points to the job that holds the lock. */
 const lockValue = (value: string) =>
   /^https?:\/\/\S+$/.test(value)
     ? html`<br/><a href=${value} target="_blank" rel="noreferrer">${value}</a>`

@@ -29,7 +29,7 @@ interface Props {
   readonly id: string
   readonly rows: LockListing["rows"]
   readonly forceRelease: ForceReleaseButton
-  /** Turns the column headers into buttons. */
+  /** The current sort order and its change handler. If set, the column headers become sort buttons. */
   readonly sort?: { readonly order: LockOrder; readonly onChange: (order: LockOrder) => void }
 }
 
@@ -68,7 +68,7 @@ const lockRow = (lock: LockView, forceRelease: ForceReleaseButton) => {
   </tr>`
 }
 
-/** Totals are shown only for a group that was read completely. */
+/** Renders the row of a lock group. Totals are shown only if all locks in the group were loaded. */
 const groupRow = ({ isComplete, locks, prefix }: LockGroup) =>
   html`<tr role="row" class="group" key=${`group ${prefix}`}>
     <td role="cell" class="name"><a href=${routeHref("/locks", { prefix })}><code>${prefix}*</code></a></td>
@@ -80,14 +80,14 @@ const groupRow = ({ isComplete, locks, prefix }: LockGroup) =>
     <td role="cell" class="right action"></td>
   </tr>`
 
-/** The name is null for a lock that the user may not read. */
+/** Renders a link to a lock's page. `name` is null if the user lacks permission to read the lock. */
 export const lockLink = (name: string | null): ComponentChildren =>
   name === null ? "a lock that you cannot view" : html`<a href=${lockHref(name)}><code>${name}</code></a>`
 
 export const permitsTaken = (holders: ReadonlyArray<Holder>): number =>
   holders.reduce((sum, { take = 1 }) => sum + take, 0)
 
-/** Distinguishes a live holder from a dead one. A lock can remain held for a while after its client has left. */
+/** Describes whether a holder is alive: when it last renewed, or that its client has left and the lock will expire. */
 const liveness = ({ expiresInMs, kept, renewedMs }: Holder) => {
   if (kept) return `client has left, expires in ${shortDuration(expiresInMs)}`
   return renewedMs === undefined ? "" : `renewed ${shortDuration(renewedMs)} ago`
@@ -111,7 +111,7 @@ const holderCell = ({ holders, lockDelayLeftMs, mode, permits, waitingOn }: Lock
     waitingOn === undefined ? details : waitChain(waitingOn, waitingOn.length > 1)}</small>`
 }
 
-/** A holder or waiter, linked to its sessions by label because session IDs are secret. */
+/** Renders the name of a holder or waiter. The link finds its sessions by label, because session IDs are secret. */
 export const ClientLink = ({ label, owner }: Pick<Holder, "label" | "owner">) => {
   const canSeeSessions = usePermissions().has("see")
   if (label === "") return html`${clientName({ label, owner })}`

@@ -12,12 +12,12 @@ import { usePolling } from "./Polling.ts"
 export type User = Pick<WhoAmI, "account" | "may">
 
 export interface Identity {
-  /** Undefined until the node has responded, and null if the user must log in. */
+  /** The current user. Undefined until the node has responded, and null if the user must log in. */
   readonly user: User | null | undefined
   readonly refresh: () => void
 }
 
-/** The permissions in a cluster that does not require authentication, or whose release has none. */
+/** The user to assume if the cluster does not require authentication, or runs a release that does not support it. */
 const anonymous: User = { account: null, may: ["free:*", "operate"] }
 
 export const useIdentity = (): Identity => {
@@ -33,7 +33,7 @@ export const useIdentity = (): Identity => {
   return { user: user.current, refresh }
 }
 
-/** The account with a logout button, or a login link if a key would allow more. */
+/** Shows the account name with a logout button, or a login link if logging in could add permissions. */
 export const AccountMenu = ({ refresh, user }: Identity) => {
   if (user === null || user === undefined) return null
   if (user.account === null) {
@@ -48,7 +48,7 @@ export const AccountMenu = ({ refresh, user }: Identity) => {
   return html`<span class="account"><span class="quiet">${user.account}</span> ${button("Log out", logOut)}</span>`
 }
 
-/** Returns an error message, which is empty on success. */
+/** Logs in with an access key. Returns an error message, or an empty string on success. */
 const logIn = async (key: string): Promise<string> => {
   if (!/^hfk_[\w-]{48}$/.test(key)) return "Invalid access key: expected hfk_ followed by 48 characters."
   try {

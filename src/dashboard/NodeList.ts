@@ -78,7 +78,7 @@ const actions = (context: ActionContext, node: Member) => {
   }</div>${removal}`
 }
 
-/** For a node that was started manually alongside nodes of `holdfast dev`. */
+/** On a manually started node in a `holdfast dev` cluster, links to the dashboards that can stop nodes. */
 const devHint = (nodes: Members) => {
   const managed = nodes.filter(({ view }) => view?.dev)
   return managed.length > 0 &&

@@ -4,7 +4,7 @@
 import { createContext } from "preact"
 import { useContext } from "preact/hooks"
 
-/** In both lists, each permission includes those before it. */
+/** The permission levels for the cluster and for locks, in ascending order. Each level includes the lower ones. */
 const clusterLevels = ["see", "operate", "admin"]
 const lockLevels = ["look", "acquire", "free"]
 

@@ -26,10 +26,10 @@ const pending: Polled<never> = {
   isUnreachable: false
 }
 
-/** A slow node is polled less often: it gets four times the response time for its other work. */
+/** The delay until the next poll: at least four times the last response time, so that a slow node gets less load. */
 const delayAfter = (elapsedMs: number, intervalMs: number) => Math.max(intervalMs, 4 * elapsedMs)
 
-/** A null `query` sends nothing. A change of `refreshKey` triggers an immediate request. */
+/** Polls a query at an interval, unless `query` is null. Changing `refreshKey` triggers an immediate request. */
 export const usePolling = <A>(query: Query<A> | null, intervalMs: number, refreshKey?: unknown): Polled<A> => {
   const key = query?.key
   const [state, setState] = useState<Polled<A> & { readonly key: string | undefined }>({ ...pending, key })

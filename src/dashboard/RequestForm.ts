@@ -8,16 +8,16 @@ import { parseJson } from "./Api.ts"
 import { onValue } from "./Controls.ts"
 import { bodyOf, type Operation } from "./OpenApi.ts"
 
-/** Empty if the user has entered no key. */
+/** The access key that the user has entered in the API reference, or an empty string. */
 export const AccessKeyContext = createContext("")
 
-/** Downloads and endless streams cannot be displayed. */
+/** Whether the form can display the operation's response. File downloads and endless streams cannot be displayed. */
 const hasTextResponse = ({ responses }: Operation) =>
   Object.keys(responses["200"]?.content ?? {}).every((type) => type === "application/json" || type === "text/plain")
 
 type Values = Readonly<Record<string, string>>
 
-/** Relative to the page, which may be served under a path prefix by a proxy. */
+/** Builds the request URL. It is relative to the page, because a proxy may serve the page under a path prefix. */
 const urlOf = ({ parameters, path }: Operation, values: Values) => {
   const filled = path.slice(1).replace(/\{(\w+)\}/g, (_, name: string) => encodeURIComponent(values[name] ?? ""))
   const query = new URLSearchParams(

@@ -10,14 +10,14 @@ import { duration, timeOfDay } from "./Format.ts"
 import { fallbackNodes, type Member } from "./Health.ts"
 import { type Polled, useNow } from "./Polling.ts"
 
-/** Behind a proxy the paths of other nodes are unknown, and their own addresses may not be reachable. */
+/** Whether the page is served through a proxy. If so, the URLs of other nodes are unknown or may be unreachable. */
 const isBehindProxy = location.pathname !== "/"
 
 /** The name of a node, linked to its dashboard where possible. */
 export const nodeLink = ({ http, nodeId }: Member, hash = ""): ComponentChildren =>
   http === null || isBehindProxy ? nodeId : html`<a href=${`${location.protocol}//${http}/${hash}`}>${nodeId}</a>`
 
-/** Links to the current page on other nodes. The page may only query its own node, so this uses its last overview. */
+/** Links to the same page on other nodes. The addresses come from the last overview that this node returned. */
 export const FallbackLinks = ({ prompt }: { readonly prompt: string }) => {
   const links = fallbackNodes(useContext(MembersContext)).map((node, index) =>
     html`${index === 0 ? "" : " or "}${nodeLink(node, location.hash)}`
@@ -25,10 +25,10 @@ export const FallbackLinks = ({ prompt }: { readonly prompt: string }) => {
   return links.length === 0 ? null : html`${prompt} ${links}.`
 }
 
-/** An election takes less than this. */
+/** How long a node may be without a leader before its data is marked stale. A normal election takes less time. */
 const leaderlessMsMax = 3000
 
-/** A busy node may take seconds to respond, and some queries run only every ten seconds. */
+/** The age at which a response is marked stale. It allows for busy nodes and for queries that run every 10 seconds. */
 const responseAgeMsMax = 20_000
 
 const stalenessOf = (ageMs: number, sinceReceivedMs: number) => {
@@ -39,7 +39,7 @@ const stalenessOf = (ageMs: number, sinceReceivedMs: number) => {
 
 interface Props {
   readonly source: Polled<unknown>
-  /** Omits the warning, because the page already shows it. */
+  /** If true, the stale-data warning is omitted because the page already shows it elsewhere. */
   readonly isQuiet?: boolean
   readonly children?: ComponentChildren
 }

@@ -7,19 +7,19 @@ import { useState } from "preact/hooks"
 
 export interface Column<Item> {
   readonly name: string
-  /** Aligns right, and sorts in descending order first. */
+  /** If true, the column is right-aligned, and the first click on its header sorts in descending order. */
   readonly isNumeric?: boolean
   readonly cell: (item: Item) => ComponentChildren
-  /** Makes the column sortable. */
+  /** Returns the value to sort by. A column without this function is not sortable. */
   readonly sortKey?: (item: Item) => string | number
 }
 
 interface Props<Item> {
   readonly id: string
-  /** The first column is the title of a card. */
+  /** The table's columns. On a narrow screen, the first column becomes the title of each row's card. */
   readonly columns: ReadonlyArray<Column<Item>>
   readonly items: ReadonlyArray<Item>
-  /** Identifies a row; also its `data-key` attribute. The default is its index. */
+  /** Returns a row's unique key, which is also its `data-key` attribute. The default is the row index. */
   readonly keyOf?: (item: Item) => string | number
 }
 

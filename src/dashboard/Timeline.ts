@@ -9,7 +9,7 @@ import { type Role, type Sample, termChanges } from "./History.ts"
 
 type Samples = ReadonlyArray<Sample>
 
-/** A fixed minimum, so that the bars of a new cluster visibly grow. */
+/** The minimum time span of the chart, so that the bars of a new cluster visibly grow. */
 const spanSecondsMin = 120
 const nameWidth = 64
 const rowHeight = 26
@@ -61,7 +61,7 @@ export const Timeline = ({ nodes, samples }: { readonly nodes: Members; readonly
     </div></section>`
 }
 
-/** Whole minutes, at most `countMax` of them. */
+/** Returns at most `countMax` tick positions for the time axis, all on whole minutes. */
 const ticksOf = (from: number, to: number, countMax: number) => {
   const step = [60, 120, 300, 600].find((seconds) => (to - from) / seconds <= countMax) ?? 900
   const ticks: Array<number> = []
@@ -69,7 +69,7 @@ const ticksOf = (from: number, to: number, countMax: number) => {
   return ticks
 }
 
-/** Each sample applies until the next one. Periods with an unknown role stay blank. */
+/** Merges consecutive samples into periods in which a node had the same role. Unknown roles are omitted. */
 const spansOf = (samples: Samples, nodeId: string) => {
   const spans: Array<{ readonly role: Role; readonly from: number; to: number }> = []
   for (const [index, { at, roles }] of samples.entries()) {

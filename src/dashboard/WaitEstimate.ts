@@ -8,19 +8,19 @@ export type Waiter = Explanation["queue"][number]
 
 type Basis = Pick<Explanation, "estimate" | "circle" | "waitingOn">
 
-/** The median of fewer holds says little about the next one. */
+/** The minimum number of past holds of a lock that is needed to show a wait estimate. */
 const holdsSeenMin = 3
 
-/** A client that waits indefinitely renews its request long before this much time is left. */
+/** Longer remaining waits are shown as having no timeout: a client that waits indefinitely keeps extending its wait. */
 const realTimeoutMsMax = 600_000
 
-/** Past holds predict nothing if the lock is deadlocked or its holder is itself waiting. */
+/** Whether past hold times predict the wait. They do not if the lock is deadlocked or its holder is itself waiting. */
 const isPredictable = ({ circle, estimate, waitingOn }: Basis) =>
   estimate.holdsSeen >= holdsSeenMin && circle === undefined && waitingOn === undefined
 
 const approximately = (millis: number) => millis < 1000 ? "under 1 s" : `about ${shortDuration(millis)}`
 
-/** For a new exclusive request. `atMostMs` is a guarantee, so it needs no history. */
+/** Describes how long a new exclusive request would wait. The upper bound `atMostMs` needs no past hold times. */
 export const newcomerEstimate = (lock: Basis): string => {
   const { atMostMs, waitMs } = lock.estimate
   if (waitMs === 0 && atMostMs === 0) return "none"

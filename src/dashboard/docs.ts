@@ -64,7 +64,7 @@ const Reference = (api: OpenApiDocument) => {
   )
 }
 
-/** Initially open if the URL fragment names the operation. */
+/** The collapsible documentation of one API operation. It starts open if the URL fragment names the operation. */
 const OperationPanel = ({ operation, schemas }: { readonly operation: Operation; readonly schemas: Schemas }) => {
   const { method, operationId, path, summary } = operation
   const panel = useRef<HTMLDetailsElement>(null)
@@ -123,7 +123,7 @@ const requestSection = (operation: Operation, schemas: Schemas) => {
   }`
 }
 
-/** The type of a problem is the path of the page that documents it. */
+/** Renders links to an operation's error types. Each problem `type` is the path of its documentation page. */
 const problemLinks = ({ content = {}, description }: ResponseSpec, schemas: Schemas): ComponentChildren => {
   const schema = Object.values(content)[0]?.schema ?? {}
   const names = description.split(" | ")

@@ -8,7 +8,7 @@
 import { Deferred, Effect, Schema, type Scope } from "effect"
 
 /**
- * A higher token has already been used, so the holder of this one has lost the lock.
+ * The error for a fencing token that is lower than one already used. The holder of the token has lost the lock.
  *
  * @example
  * ```ts
@@ -54,7 +54,7 @@ export class StaleToken extends Schema.TaggedError<StaleToken>()("StaleToken", {
  * ```
  */
 export interface Fence {
-  /** Enters the fence with this token, and stays inside until the scope closes. */
+  /** Admits the token, or fails with `StaleToken`. Callers with higher tokens wait until this scope closes. */
   readonly enter: (resource: string, token: number) => Effect.Effect<void, StaleToken, Scope.Scope>
 }
 
@@ -76,7 +76,7 @@ export interface FenceOptions {
 
 interface ResourceState {
   highest: number
-  /** How many callers are inside, and how many of those have a token below the highest. */
+  /** The number of admitted callers that are still running. `older` counts those with a token below `highest`. */
   inside: number
   older: number
   readonly waiting: Set<Deferred.Deferred<void>>
@@ -99,7 +99,7 @@ interface ResourceState {
 export const makeFence = ({ resourcesMax = 100_000 }: FenceOptions = {}): Fence => {
   const cache = new ResourceCache(resourcesMax)
 
-  /** Succeeds once the caller is inside. Interruptible only while it waits. */
+  /** Admits the caller once all callers with lower tokens have finished. Only the wait is interruptible. */
   const pass = (resource: string, token: number, restore: Restore): Effect.Effect<void, StaleToken> =>
     Effect.suspend(() => {
       const state = cache.of(resource)
@@ -142,7 +142,7 @@ type Restore = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, 
 
 class ResourceCache {
   readonly #resourcesMax: number
-  /** Ordered from least to most recently used. */
+  /** The state of each resource, ordered from least to most recently used. */
   readonly #resources = new Map<string, ResourceState>()
   /** The highest token of all evicted resources. */
   #highestEvicted = 0

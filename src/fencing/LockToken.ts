@@ -63,14 +63,14 @@ export const unchecked: Rejection = {
   detail: "The lock service did not respond. Nothing was changed."
 }
 
-/** In an untyped program, the `lock` option can read a parameter that the route does not have. */
+/** The response when the `lock` option returns no name, as when untyped code reads a missing route parameter. */
 export const unnamed: Rejection = {
   status: 500,
   title: "The lock has no name",
   detail: "The `lock` option returned no name for this request. This is a server bug. Nothing was changed."
 }
 
-/** The middleware or its `lock` option threw an exception. */
+/** The response when the middleware or its `lock` option throws an exception. */
 export const defect: Rejection = {
   status: 500,
   title: "The lock token could not be processed",

@@ -24,14 +24,14 @@ import { type LockTokenOptions, makeAdmission } from "./TokenAdmission.ts"
 export type CheckPromise = (lock: string, token: number) => PromiseLike<boolean>
 
 /**
- * The middleware returned by `requireLockToken`. Wrap a handler in it, or put it before one.
+ * The middleware returned by `requireLockToken`. It can wrap a handler, or be placed before the handler in a route.
  *
  * **Wrapping a handler** (`needsToken(handler)`): the handler is done when its promise settles, and only then do the
  * next holder's requests start.
  *
- * **Before a handler** (`app.put(path, needsToken, handler)`): the middleware sees the promise only if `next` returns
- * it, which Express and Connect do not. There a handler is done when it ends its response, so it must do nothing
- * afterward. If the client disconnects and the response never ends, the handler is considered done after five minutes.
+ * **Before a handler** (`app.put(path, needsToken, handler)`): Express and Connect do not pass the handler's promise to
+ * the middleware. The handler is then considered done when it ends its response, so it must do nothing afterward. If
+ * the client disconnects and the response never ends, the handler is considered done after five minutes.
  *
  * @example
  * ```ts
@@ -118,7 +118,7 @@ export const requireLockToken = <
 
 type Handler<Request, Response> = (request: Request, response: Response, next: Next) => unknown
 
-/** Passes errors to `next` if there is one, because Express 4 ignores promises. */
+/** Calls the handler and passes its errors to `next`, if given, because Express 4 ignores rejected promises. */
 const handle = <Request, Response>(
   handler: Handler<Request, Response>,
   request: Request,
@@ -140,8 +140,8 @@ const isPromise = (value: unknown): value is PromiseLike<unknown> =>
   typeof value === "object" && value !== null && "then" in value && typeof value.then === "function"
 
 /**
- * Leaves the fence when the handler is done: when its promise settles or, without a promise, when the response ends. A
- * client disconnect says nothing about the handler.
+ * Runs the handler and calls `leave` when it is done: when its promise settles or, without a promise, when the response
+ * ends. A client disconnect does not count, because the handler may still be running.
  */
 const runToCompletion = (response: ServerResponse, handle: () => unknown, leave: () => void): void => {
   const ended = endOf(response)
@@ -161,21 +161,22 @@ const runToCompletion = (response: ServerResponse, handle: () => unknown, leave:
 }
 
 /**
- * Whether this server closed the connection, as Express does when a handler fails in the middle of its response. A
- * client disconnect leaves an end of stream or an error, and a server timeout says nothing about the handler.
+ * Whether the server itself closed the connection, as Express does when a handler fails in the middle of a response.
+ * Client disconnects (end of stream or a socket error) and server timeouts are excluded, because the handler may still
+ * be running after them.
  */
 const isClosedHere = (socket: Socket | null): boolean =>
   socket !== null && socket.errored === null && !socket.readableEnded && !socket.timeout
 
 /**
- * A stream piped into a response does not end the response if the client disconnects. Without this timeout, one such
- * client would block later holders forever.
+ * Limits the wait for a handler whose client has disconnected. A stream piped into such a response never ends it, so
+ * without this timeout one client could block later lock holders forever.
  */
 const idleTimeout = () => new Promise<void>((resolve) => setTimeout(resolve, idleMillisMax).unref())
 
 const idleMillisMax = 300_000
 
-/** Resolves when `end` is called. Node has no event for this that still fires after the client has disconnected. */
+/** Resolves when `response.end` is called. Node.js emits no event for that call once the client has disconnected. */
 const endOf = (response: ServerResponse) =>
   new Promise<void>((resolve) => {
     response.end = new Proxy(response.end, {

@@ -2,8 +2,8 @@
  * Fencing for PostgreSQL: a table of the highest token for each resource, and a function to call first in every
  * transaction that changes a protected resource.
  *
- * The function locks the resource's row until the transaction ends, so a transaction with a newer token waits for an
- * admitted one with an older token, and sees its changes.
+ * The function locks the resource's row until the transaction ends. A transaction with a newer token therefore waits
+ * for a running transaction with an older token, and sees its changes.
  */
 
 /**

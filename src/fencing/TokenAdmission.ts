@@ -1,6 +1,7 @@
 /**
- * Decides whether to admit a request based on its lock token, and keeps it inside the fence until it completes. The
- * node:http and Effect middlewares share this logic, and differ only in how they read requests and send responses.
+ * Decides whether to admit an HTTP request based on its lock token, and blocks newer tokens until the request
+ * completes. The node:http and Effect middlewares share this logic, and differ only in how they read requests and send
+ * responses.
  */
 import { Duration, Effect, type Scope } from "effect"
 import { type Fence, makeFence } from "./Fence.ts"
@@ -80,7 +81,10 @@ export interface RequestInfo {
 
 const mutatingMethods: ReadonlyArray<string> = ["POST", "PUT", "PATCH", "DELETE"]
 
-/** Fails with the response to send. An admitted request stays inside the fence until the scope closes. */
+/**
+ * Creates the token check for requests. The check fails with the error response to send. After it succeeds, requests
+ * with higher tokens wait until the scope closes.
+ */
 export const makeAdmission = <Request, Route extends Array<unknown>>(
   options: LockTokenOptions<Request, unknown, Route>,
   check: CheckEffect | undefined,
@@ -106,7 +110,7 @@ export const makeAdmission = <Request, Route extends Array<unknown>>(
   })
 }
 
-/** After waiting this long for a previous holder, the token may be stale and is checked again. */
+/** If a request has waited this long for a previous holder, its token may be stale and is checked again. */
 const recheckMillis = 100
 
 const enter = (fence: Fence, lock: string, token: number, waitMillisMax: number) =>

@@ -56,7 +56,7 @@ export const write = (draft: Draft, name: string): void => {
   if (token > 0) send(draft, { from: name, to: storageName, message: { _tag: "Write", token } })
 }
 
-/** If its node is down, the connection is closed: the client sends nothing until a new leader announces itself. */
+/** Sends a request to the client's node. If that node is down, the client waits for a new leader's announcement. */
 const sendRequest = (draft: Draft, name: string, op: "acquire" | "renew" | "release"): void => {
   const { contact, hasResponse, sessions, unansweredSince, token } = clientOf(draft, name)!
   const { now } = draft
@@ -121,7 +121,7 @@ export const onMessage = (draft: Draft, { from, to: name }: Arrival, message: Cl
   }
 }
 
-/** Fencing only needs to store one number and compare against it. */
+/** Applies the fencing check to a write: the storage keeps the highest token seen and rejects lower tokens. */
 const fence = ({ highest, writes }: Storage, at: number, by: string, token: number): Storage => {
   const isRejected = token < highest
   return { highest: Math.max(highest, token), writes: [...writes, { at, by, token, isRejected }].slice(-6) }

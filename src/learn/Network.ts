@@ -40,14 +40,14 @@ export const send = (
   })
 }
 
-/** Messages on one link arrive in order. */
+/** The arrival time of the last in-flight message on a connection, used to deliver messages in order. */
 const lastArrival = ({ scheduled }: Draft, from: string, to: string): number =>
   scheduled.reduce(
     (last, { at, task }) => task._tag === "Arrival" && task.from === from && task.to === to ? at : last,
     0
   )
 
-/** The fraction of its path at which a message is dropped, or null if it will arrive. */
+/** Returns how far along its path (0 to 1) a message is dropped, or null if the message will arrive. */
 export const lossPoint = (world: World, { from, isLost, to }: Arrival): number | null =>
   isLost || isCut(world, from, to) ? 0.5 : null
 

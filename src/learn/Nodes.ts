@@ -16,7 +16,7 @@ import { respond } from "./Responses.ts"
 import * as StateMachine from "./StateMachine.ts"
 import { changeNode, type Draft, logEvent, type Node, nodeOf, schedule, type Task, timings } from "./World.ts"
 
-/** Tiny limits, so that a snapshot visibly shortens the log and each entry travels in its own message. */
+/** Raft settings with tiny limits, so that a snapshot visibly shortens the log and each message has one entry. */
 const settings = { ...defaultSettings, retainedEntries: 1, entriesBytesMax: 1 }
 
 export const makeNode = (id: NodeId, members: ReadonlyArray<Member>, now: number): Node => ({
@@ -40,7 +40,7 @@ export const makeNode = (id: NodeId, members: ReadonlyArray<Member>, now: number
   pendingRequests: new Map()
 })
 
-/** After a crash, a node has only its persisted state. */
+/** Restarts a crashed node from its persisted state. */
 export const restarted = (node: Node, now: number): Node => {
   const { log, self, storeId, term, votedFor } = node.state
   return {
@@ -99,7 +99,7 @@ export const step = (
   if (wrote && isLeading(after)) step(draft, id, Event.Persisted({ term: after.term, index: after.log.lastIndex }))
 }
 
-/** A node that applies its own removal stops. */
+/** Stops a node that has applied its own removal from the cluster. */
 const stop = (draft: Draft, id: string): void => {
   logEvent(draft, "log", `${id} applies its own removal and stops`)
   changeNode(draft, id, { isUp: false })
@@ -113,7 +113,7 @@ const begin = (draft: Draft, { id }: Node, { log, term }: RaftState): void => {
   announce(draft, id, term)
 }
 
-/** Reschedules a leader's periodic timers for as long as it leads. */
+/** Reschedules a heartbeat or quorum-check timer if the node is still the leader. */
 export const repeat = (draft: Draft, id: string, event: Event): void => {
   const { state } = nodeOf(draft, id)!
   if (event._tag !== "HeartbeatDue" && event._tag !== "QuorumCheckDue") return

@@ -20,7 +20,7 @@ export const blockedReason = (world: World): string | null => {
   return most < needed ? `A quorum needs ${needed} nodes, but only ${most} can reach each other.` : null
 }
 
-/** What will happen next without any user action, or null. */
+/** Describes what the cluster will do next without any user action, or returns null if nothing is pending. */
 export const waitReason = (world: World): string | null => {
   const leader = leadersOf(world).find((node) => isRunning(node) && hasMajority(world, node))
   return leader === undefined ? waitReasonWithoutLeader(world) : waitReasonWithLeader(world, leader)
@@ -31,7 +31,7 @@ const hasMajority = (world: World, node: Node): boolean => {
   return reached >= needed
 }
 
-/** There is no leader that can reach a quorum. */
+/** Describes what the cluster is waiting for while no leader can reach a quorum. */
 const waitReasonWithoutLeader = (world: World): string => {
   const running = world.nodes.filter((node) => isRunning(node) && hasMajority(world, node))
   const candidate = running.find(({ state: { role } }) => role._tag === "Candidate" || role._tag === "PreCandidate")
@@ -67,13 +67,13 @@ const waitReasonWithLeader = (world: World, leader: Node): string | null => {
 const leftUntil = ({ scheduled, now }: World, { id }: Node, event: string): number =>
   (scheduled.find(({ task }) => task._tag === "Timer" && task.to === id && task.event._tag === event)?.at ?? now) - now
 
-/** Rounded up to 10 ms, because a number that changes on every frame is unreadable. */
+/** Formats a remaining time, rounded up to 10 ms because a number that changes on every frame is unreadable. */
 const inMillis = (left: number): string => `in ${Math.max(10, Math.ceil(left / 10) * 10)} ms`
 
 /** Simulated milliseconds per real millisecond. */
 const rates = { notable: 0.014, routine: 0.025, idle: 0.075, waiting: 0.11 }
 
-/** `isSlowed` right after a user action, when another one may follow. */
+/** Returns the playback speed. `isSlowed` is set just after a user action, to leave time for another click. */
 export const rateOf = (world: World, isSlowed = false): number => {
   if (isSlowed) return rates.notable
   const arrivals = world.scheduled.filter((scheduled): scheduled is ScheduledTask & { readonly task: Arrival } =>
@@ -103,7 +103,7 @@ const isNotableMessage = (world: World, { message }: Arrival): boolean => {
 
 const known = new WeakMap<Entry, boolean>()
 
-/** Every entry except session renewals and clock ticks. */
+/** Whether an entry is worth showing slowly. That is true of all entries except session renewals and clock ticks. */
 const isNotable = (entry: Entry): boolean => {
   const before = known.get(entry)
   if (before !== undefined) return before

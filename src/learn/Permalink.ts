@@ -14,7 +14,7 @@ export interface Scenario {
 export const encode = ({ script, seed, time }: Scenario): string =>
   [seed, time, script.map(({ at, action }) => [at, ...action].join("-")).join("_")].join("/")
 
-/** Null if the text is malformed, or describes a scenario that would take too long to replay. */
+/** Decodes a permalink. Returns null if it is malformed or its scenario would take too long to replay. */
 export const decode = (text: string): Scenario | null => {
   const [seed = "", time = "", script = ""] = text.split("/")
   if (!/^\d{1,9}$/.test(seed) || !isTime(time)) return null

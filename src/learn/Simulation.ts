@@ -22,7 +22,7 @@ import {
   type World
 } from "./World.ts"
 
-/** Five newly started nodes and three clients. */
+/** Creates the initial state: five newly started nodes and three clients. */
 export const begin = (seed: number): World => {
   const ids = ["node1", "node2", "node3", "node4", "node5"].map((id) => NodeId.make(id))
   const members = ids.map((nodeId): Member => ({ nodeId, raft: `${nodeId}:9081`, voter: true, storeId: null }))
@@ -68,7 +68,7 @@ export const advance = (world: World, until: number): World => {
   return draft
 }
 
-/** Tasks for a frozen node or client are queued in its backlog. */
+/** Runs a task, or adds it to the backlog of its node or client if that recipient is frozen. */
 export const runTask = (draft: Draft, task: Task): void => {
   const node = nodeOf(draft, task.to)
   const client = clientOf(draft, task.to)
@@ -128,7 +128,7 @@ const arrive = (draft: Draft, arrival: Arrival): void => {
   }
 }
 
-/** Has no effect if the peer has become reachable again. */
+/** Times out a node's connection to a peer, unless the peer has become reachable again. */
 const unlink = (draft: Draft, id: string, peer: NodeId): void => {
   const isUnreachable = nodeOf(draft, peer)?.isUp !== true ||
     draft.cuts.some((cut) => cut.split(" ").includes(id) && cut.split(" ").includes(peer))

@@ -61,7 +61,7 @@ export const apply = (machine: StateMachine, entries: ReadonlyArray<Entry>): App
 
 const tables = new WeakMap<StateMachine, LockTable>()
 
-/** The table is cached and shared, so it must not be modified. */
+/** Returns the lock table for reading. The table is cached and shared, so the caller must not modify it. */
 export const read = (machine: StateMachine): LockTable => {
   const table = tables.get(machine) ?? deserialize(machine)
   tables.set(machine, table)

@@ -7,7 +7,7 @@ import { perform, type UserAction } from "./UserActions.ts"
 import type { World } from "./World.ts"
 
 export interface TimedAction {
-  /** In simulated milliseconds, rounded to tenths so that a permalink is exact. */
+  /** The time of the action in simulated milliseconds, rounded to tenths so that a permalink is exact. */
   readonly at: number
   readonly action: UserAction
 }
@@ -19,7 +19,7 @@ const tenths = (time: number): number => Math.round(time * 10) / 10
 export class Timeline {
   readonly seed: number
   readonly script: ReadonlyArray<TimedAction>
-  /** The states at 0, 50, 100 ms and so on, as far as computed. Each includes the actions at that instant. */
+  /** The cached states at 0, 50, 100 ms and so on. Each state includes the user actions at that instant. */
   readonly #checkpoints: Array<World>
   #latest: World
 
@@ -76,7 +76,7 @@ export class Timeline {
     return this.#after(world, world.now, until)
   }
 
-  /** Advances a state that already includes all actions up to `since`. */
+  /** Advances the simulation to `until`, and performs the user actions that are scheduled after `since`. */
   #after(world: World, since: number, until: number): World {
     let now = world
     for (const { at, action } of this.script) {

@@ -134,7 +134,10 @@ const clusterActions: Readonly<Record<string, (draft: Draft, argument: string) =
     draft.nodes = [...draft.nodes, makeNode(id, [], draft.now)]
     join(draft, id)
   },
-  /** Expires two election timers at once. Drops in-flight messages from a dead leader, which would reset them. */
+  /**
+   * Expires two election timers at once to cause a split vote. In-flight messages from a dead leader are dropped,
+   * because they would reset the timers.
+   */
   tie: (draft) => {
     draft.scheduled = draft.scheduled.filter(({ task }) =>
       task._tag !== "Arrival" || nodeOf(draft, task.from)?.isUp !== false

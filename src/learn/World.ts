@@ -21,7 +21,7 @@ export interface Node {
   readonly id: NodeId
   readonly isUp: boolean
   readonly isFrozen: boolean
-  /** While the node is down, this is its persisted state. */
+  /** The node's Raft state. While the node is down, this field represents the state on its disk. */
   readonly state: RaftState
   readonly machine: StateMachine
   /** The latest snapshot on disk, with its contents. */
@@ -64,11 +64,11 @@ export type Task =
     readonly machine: StateMachine | null
     readonly isLost: boolean
   }
-  /** A timed event for the Raft core. */
+  /** A timer event for the node's Raft core. */
   | { readonly _tag: "Timer"; readonly to: string; readonly event: Event }
   /** The leader checks whether a session or a wait has expired. */
   | { readonly _tag: "Deadline"; readonly to: string }
-  /** The client retries or renews, unless it has sent another request since. */
+  /** A timer at which the client retries or renews, unless it has sent another request in the meantime. */
   | { readonly _tag: "RequestCheck"; readonly to: string; readonly requestedAt: number }
   /** A resumed node runs the next task in its backlog. */
   | { readonly _tag: "CatchUp"; readonly to: string }
@@ -89,18 +89,18 @@ export interface Client {
   readonly wantsLock: boolean
   /** The token of the grant that the client believes it holds, or 0. */
   readonly token: number
-  /** How many sessions it has opened. It opens one for each acquire. */
+  /** The number of sessions that the client has opened. Each acquire opens a new session. */
   readonly sessions: number
   readonly isFrozen: boolean
-  /** The latest leader that it knows of, which receives its requests. Null if that node is no longer the leader. */
+  /** The leader to which the client sends its requests, or null if the client knows of no current leader. */
   readonly contact: string | null
   readonly contactTerm: number
-  /** When it first requested the lock. */
+  /** The time at which the client first requested the lock. */
   readonly waitingSince: number
-  /** When it sent its last request, and whether a response has arrived. */
+  /** The time at which the client sent its last request. `hasResponse` is set once the response has arrived. */
   readonly requestedAt: number
   readonly hasResponse: boolean
-  /** When it sent its oldest unanswered request. */
+  /** The time at which the client sent its oldest unanswered request. */
   readonly unansweredSince: number
   readonly backlog: ReadonlyArray<Task>
 }
@@ -128,10 +128,10 @@ export interface LogLine {
 export interface World {
   readonly seed: number
   readonly now: number
-  /** How many random numbers have been drawn, and how many sequence numbers assigned. */
+  /** The number of random numbers drawn so far. `sequence` counts the assigned task and request numbers. */
   readonly randomCount: number
   readonly sequence: number
-  /** Counts changes, so that the page can skip rendering. */
+  /** A counter of state changes. The page skips rendering while it stays the same. */
   readonly changes: number
   readonly nodes: ReadonlyArray<Node>
   readonly scheduled: ReadonlyArray<ScheduledTask>
@@ -146,7 +146,7 @@ export interface World {
   readonly events: ReadonlyArray<LogLine>
 }
 
-/** A world under construction. Its fields are replaced, never mutated, so earlier states stay intact. */
+/** A mutable shallow copy of `World`. Its fields are replaced, never mutated, so earlier states stay intact. */
 export type Draft = { -readonly [Key in keyof World]: World[Key] }
 
 export const timings = {
@@ -162,7 +162,10 @@ export const timings = {
   /** The backoff after a split vote in which all voters have responded. */
   retryMin: 20,
   retryMax: 120,
-  /** At least twice the length of an election, so that a partitioned leader is still in office when one ends. */
+  /**
+   * The interval of the leader's quorum check. It is at least twice the length of an election, so that a partitioned
+   * leader has not stepped down yet when its successor is elected.
+   */
   quorumCheck: 300,
   /** How long after a node dies its peers drop the connection. */
   unlink: 200,

@@ -28,7 +28,7 @@ export const down = ({ nodes }: World): ReadonlyArray<Node> => nodes.filter(({ i
 
 export const holds = (world: World, name: string): boolean => clientOf(world, name)!.token > 0
 
-/** The lock according to the node that has applied the most entries. */
+/** Returns the state of the lock on the running node that has applied the most entries. */
 export const lockOf = ({ nodes }: World): LockExplained | undefined => {
   const mostAdvanced = nodes.filter(({ isUp }) => isUp).toSorted((a, b) => b.machine.index - a.machine.index)[0]
   return mostAdvanced && read(mostAdvanced.machine).explain(LockName.make(lockName), 0)

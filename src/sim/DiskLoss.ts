@@ -6,9 +6,9 @@ import type { Membership, NodeId } from "../raft/Membership.ts"
 import { majorityOf, type ObservedNode, type World } from "./World.ts"
 
 /**
- * A disk without Raft state may always be lost. Any other disk may be lost if the remaining recorded stores form a
- * quorum in every membership that may be in effect. The node restarts without a member list, so it cannot bootstrap a
- * cluster.
+ * Whether the simulator may wipe this node's disk. A disk without Raft state may always be wiped. Any other disk may be
+ * wiped if the remaining disks form a quorum in every membership that may be in effect. The node restarts without a
+ * member list, so it cannot bootstrap a second cluster.
  */
 export const mayLose = (world: World, node: ObservedNode): boolean => {
   const others = world.nodes.filter((other) => other !== node)
@@ -24,7 +24,7 @@ export const mayLose = (world: World, node: ObservedNode): boolean => {
 
 export const hasRaftState = ({ disk }: ObservedNode): boolean => disk.log.lastIndex > 0 || disk.hardState.term > 0
 
-/** Whether all stores of the effective memberships still exist, ignoring one node. If so, that node may be removed. */
+/** Whether every member other than `but` still has its recorded disk. If so, `but` can safely be removed. */
 export const hasAllStores = (world: World, but: NodeId): boolean =>
   effectiveMemberships(world).every(({ members }) =>
     members.every(({ nodeId, storeId }) =>
@@ -41,7 +41,7 @@ const withAllVoting = (membership: Membership): Membership => ({
   members: membership.members.map((member) => ({ ...member, voter: true }))
 })
 
-/** The latest committed membership, and every later one that any node has. */
+/** The memberships that may be in effect: the latest committed one, and all later ones in any node's log. */
 const effectiveMemberships = ({ configs, nodes }: World): ReadonlyArray<Membership> => {
   const latest = configs.at(-1)
   const later = nodes.flatMap(({ disk, state }) => [

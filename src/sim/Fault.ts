@@ -52,7 +52,7 @@ export const drawFaults = (
   }
 }
 
-/** Three decimal places keep stored scenarios readable. */
+/** Returns a random fraction from 0 to 1, with three decimal places to keep stored scenarios readable. */
 const share = (rng: Rng): number => rng.between(0, 999) / 1000
 
 /** Selects an element by a fraction from 0 to 1. */

@@ -1,8 +1,8 @@
 /**
  * Checks mutual exclusion from the clients' point of view. A client holds a lock from the time it receives the grant
- * until it starts to release it or its local deadline passes. Conflicting holdings must never overlap, and of two
- * exclusive holdings the later one must have the greater token. This is checked only if all clocks are within the
- * documented drift bound.
+ * until it starts to release the lock or its local deadline passes. Conflicting holds must never overlap, and
+ * successive exclusive holds must have increasing tokens. The checks apply only if all clocks are within the documented
+ * drift bound.
  */
 import type { LockName } from "../lock/Identifiers.ts"
 import { fail } from "./World.ts"
@@ -15,13 +15,13 @@ export interface Holding {
   readonly permits: number
   readonly token: number
   readonly take?: number
-  /** The client's local deadline, in real time. Renewals extend it. */
+  /** The client's local deadline, converted to global simulation time. Renewals extend the deadline. */
   readonly until: () => number
   isOver: boolean
 }
 
 export class Holdings {
-  /** The lock and token of the most recent holding. */
+  /** The lock name and fencing token of the most recent grant that a client received. */
   latest: readonly [string, number] | readonly [undefined, 0] = [undefined, 0]
   readonly #now: () => number
   readonly #isStrict: boolean

@@ -18,12 +18,12 @@ export interface Scenario {
   readonly learners: number
   readonly settings: Settings
   readonly timings: Timings
-  /** Nodes that start without a member list or, with `hasLongLists`, with a longer one than the initial voters. */
+  /** The number of extra nodes. They start with no member list or, with `hasLongLists`, a list that includes them. */
   readonly spares: number
   readonly hasLongLists: boolean
   /** The interval between membership changes or leadership transfers; 0 disables them. */
   readonly changeMillis: number
-  /** Network. */
+  /** The probability that a message between nodes is lost. */
   readonly lossRate: number
   readonly duplicateRate: number
   readonly delayMillisMax: number
@@ -63,7 +63,7 @@ export interface Scenario {
   readonly clockSpread: number
 }
 
-/** In milliseconds of the node's own clock. */
+/** Raft timeouts and intervals, in milliseconds on the node's own clock. */
 export interface Timings {
   readonly electionMillisMin: number
   readonly electionMillisMax: number
@@ -98,18 +98,18 @@ export interface Clients {
   readonly powerRate: number
   /** Whether some clients force-release without a grace period. Then only the fencing token protects a resource. */
   readonly takesAtOnce: boolean
-  /** These apply between clients and nodes, in both directions. */
+  /** The probabilities that a message between a client and a node, in either direction, is lost or duplicated. */
   readonly lossRate: number
   readonly duplicateRate: number
 }
 
-/** The faults that a run may omit. Every run includes `heal`. */
+/** The fault kinds that a run enables at random. `heal` is excluded because every run has it. */
 const kinds: ReadonlyArray<FaultKind> = faultKinds.filter((kind) => kind !== "heal")
 
-/** Logs diverge most when leaders fail in quick succession. */
+/** A fault mix that targets only leaders, because logs diverge most when leaders fail in quick succession. */
 const onlyLeaders: ReadonlyArray<FaultKind> = ["crash-leader", "isolate-leader", "isolate-leader", "heal", "heal"]
 
-/** Shorter than in production, to fit more events into a run. */
+/** Timeouts that are shorter than in production, to fit more events into a run. */
 const fast: Timings = {
   electionMillisMin: 120,
   electionMillisMax: 240,
@@ -128,15 +128,15 @@ export const production: Timings = {
 }
 
 /**
- * The timing guarantees hold up to this clock drift: a client gives up a lock at 90% of the TTL on its local clock, and
- * 0.9 / 0.95 is less than 1 / 1.05.
+ * The largest clock drift at which the timing guarantees hold. A client gives up a lock at 90% of the TTL on its local
+ * clock, and 0.9 / 0.95 is less than 1 / 1.05.
  */
 export const clockSpreadMax = 0.05
 
 /** The rate of the slowest clock. */
 export const slowestRate = ({ clockSpread }: Pick<Scenario, "clockSpread">): number => Math.max(0.5, 1 - clockSpread)
 
-/** Draws the rate of one clock. */
+/** Picks a random clock rate within the scenario's drift range. */
 export const drawRate = (scenario: Pick<Scenario, "clockSpread">, rng: Rng): number => {
   const slowest = slowestRate(scenario)
   return slowest + (1 + scenario.clockSpread - slowest) * rng.next()
@@ -192,7 +192,8 @@ const drawSize = (rng: Rng) => {
 }
 
 /**
- * A sole voter commits without waiting for followers. With small batches, its learners would never catch up under load.
+ * Forces large batches in a single-voter cluster. Its leader commits without waiting for followers, so with small
+ * batches the learners would never catch up under load.
  */
 const batchesFor = (voters: number, settings: Settings): Settings => voters === 1 ? many : settings
 
@@ -236,7 +237,7 @@ const drawClients = (rng: Rng, scale: number): Clients =>
     takesAtOnce: rng.chance(0.2)
   })
 
-/** A holder learns of an immediate force-release from its next renewal, so it must hold the lock that long. */
+/** Lengthens lock holds in runs with immediate force-releases, so that a holder renews and learns of its loss. */
 const withLongHolds = (clients: Clients): Clients =>
   takesAtOnce({ clients }) ? { ...clients, holdMillisMax: 2 * clients.ttlMillis } : clients
 

@@ -10,7 +10,7 @@ interface Task {
 export class Schedule {
   now = 0
   readonly #heap: Array<Task> = []
-  /** Tasks without a delay bypass the heap. The first `#taken` of them have run. */
+  /** A FIFO queue of tasks without a delay, which bypass the heap. `#taken` counts those that have already run. */
   readonly #soon: Array<() => void> = []
   #taken = 0
   #count = 0

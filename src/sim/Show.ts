@@ -46,7 +46,7 @@ export const show = (options: ShowOptions, paint: Paint, print: (line: string) =
   }
 }
 
-/** Production timings, with one fault at a time. Most faults end on their own. */
+/** Builds the demo scenario: production timings, and one fault at a time. Most faults end on their own. */
 const scenarioOf = ({ hours, nodes, seed }: ShowOptions): Scenario => {
   const faultyMillis = Math.round(hours * 3_600_000)
   return {
@@ -119,7 +119,7 @@ const kinds: ReadonlyArray<FaultKind> = [
 
 const onLinks: ReadonlySet<FaultKind> = new Set(["partition", "isolate-leader", "cut-link", "cut-one-way", "flap"])
 
-/** About 60 faults per hour, more frequent at the start. */
+/** Generates about 60 faults per simulated hour, with shorter gaps at the start of the run. */
 const drawDemoFaults = (rng: Rng, untilMillis: number): ReadonlyArray<Fault> => {
   const faults: Array<Fault> = []
   let atMillis = 5000

@@ -35,7 +35,7 @@ export interface SimRecorder {
 
 export const noRecorder: SimRecorder = { note: () => {}, isEnabled: false }
 
-/** Records what a turn changed: leadership, membership, and installed snapshots. */
+/** Records the leadership changes, membership changes and snapshot installations of one node step. */
 export const recordTurn = (
   recorder: SimRecorder,
   { actions, after, before, node: { at, id } }: Turn<ObservedNode & { readonly at: number }>

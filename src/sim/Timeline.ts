@@ -50,12 +50,12 @@ export class Timeline {
   readonly #nodes: Array<Mark>
   readonly #pausedUntil: Array<number>
   #term = 0
-  /** Frequent events are printed individually until this time, up to this number of lines. */
+  /** The time until which frequent events are printed individually. `#linesLeft` limits the number of such lines. */
   #verboseUntil = 20_000
   #linesLeft = 20
   #sum = { grants: 0, lost: 0, first: "", last: "", fromMillis: 0 }
 
-  /** With `isVerbose`, nothing is summarized. */
+  /** If `isVerbose` is set, the timeline prints every event instead of summarizing frequent ones. */
   constructor(nodes: number, paint: Paint, print: (line: string) => void, isVerbose = false) {
     if (isVerbose) {
       this.#verboseUntil = Infinity
@@ -133,7 +133,7 @@ export class Timeline {
   }
 }
 
-/** Hours, minutes, seconds and milliseconds. */
+/** Formats a simulation time as `h:mm:ss.mmm`. */
 const clock = (millis: number): string => {
   const seconds = Math.floor(millis / 1000)
   const two = (number: number) => String(number).padStart(2, "0")

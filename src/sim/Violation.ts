@@ -28,8 +28,8 @@ export const checked = (name: string, check: () => void): void => {
 }
 
 /**
- * Runs the same check on each invariant. A single `try` covers all of them, because more than ten run after every step
- * of every node.
+ * Runs a check on each invariant, and prefixes any error with that invariant's name. One `try` covers the whole loop
+ * for speed, because more than ten invariants run after every step of every node.
  */
 export const checkedAll = <I extends { readonly name: string }>(
   all: ReadonlyArray<I>,

@@ -1,6 +1,6 @@
 /**
- * The global state that the invariants inspect in both harnesses: every node with its disk, and every entry that was
- * ever committed.
+ * The global simulation state that the invariants inspect: every node with its disk, and every entry that was ever
+ * committed. The core simulation and the node simulation share this interface.
  */
 import type { LockCommand } from "../lock/LockCommand.ts"
 import type { Action, HardState } from "../raft/Action.ts"
@@ -22,22 +22,22 @@ export interface Disk {
 
 export interface ObservedNode {
   readonly id: NodeId
-  /** The node's incarnation number. */
+  /** The node's incarnation number, which changes whenever the node restarts. */
   readonly incarnation: number
   /** The member list that the node was started with. */
   readonly members: ReadonlyArray<Member>
   readonly disk: Disk
-  /** Undefined while the node is down. */
+  /** The node's Raft state, or undefined while the node is down. */
   readonly state: RaftState | undefined
 }
 
 export interface World {
   readonly nodes: ReadonlyArray<ObservedNode>
-  /** The committed history, with entry i + 1 at position i. An entry is added when the first node commits it. */
+  /** All committed entries, in log order, starting with entry 1. An entry is added when the first node commits it. */
   readonly committed: Array<Entry>
-  /** The entries of the history that changed the membership. */
+  /** The committed entries that changed the membership. */
   readonly configs: Array<Config>
-  /** Real time. */
+  /** The global simulation time, which is unaffected by the clock drift of nodes. */
   readonly now: () => number
   /** Returns one canonical object for all copies of an entry, so that invariants can compare entries by identity. */
   readonly canonical: (entry: Entry) => Entry
@@ -54,17 +54,17 @@ export interface Turn<Node extends ObservedNode = ObservedNode> {
 /** One safety property. Its hooks observe a run, and throw if the property is violated. */
 export interface Invariant<Node extends ObservedNode = ObservedNode> {
   readonly name: string
-  /** After every step of any node. */
+  /** Called after every step of any node. */
   readonly turned?: (turn: Turn<Node>) => void
-  /** When a message leaves its node. */
+  /** Called when a node sends a message. */
   readonly sends?: (node: Node, to: NodeId, message: RaftMessage) => void
-  /** When the first node commits an entry, in log order. */
+  /** Called once for each entry, in log order, when the first node commits it. */
   readonly committed?: (entry: Entry, node: Node) => void
-  /** When a node starts from its disk. */
+  /** Called when a node starts from its disk. */
   readonly restarted?: (node: Node) => void
 }
 
-/** The entry at an index, taken from the history if the log has compacted it. */
+/** Returns the log's entry at an index. A compacted entry is looked up in the list of all committed entries. */
 export const entryIn = ({ committed, canonical }: World, log: RaftLog.RaftLog, index: number): Entry | undefined => {
   if (index <= log.start.index) return committed[index - 1]
   const entry = RaftLog.entryAt(log, index as LogIndex)

@@ -19,7 +19,9 @@ const reached = (state: State, account: string, limit: keyof Limits, has: number
 export const noMoreSessions = (state: State, account: string | undefined): LimitReached | undefined =>
   account === undefined ? undefined : reached(state, account, "sessions", sessionsOf(state, account).length)
 
-/** A new claim counts as a waiter only if it would have to wait. */
+/**
+ * Returns the account limit that a new acquire would exceed. The waiter limit applies only if the acquire must wait.
+ */
 export const noMoreClaims = (state: State, { account }: Session, asked: Acquire): LimitReached | undefined => {
   if (account === undefined) return undefined
   const claims = sessionsOf(state, account).flatMap((session) => session.claims)
@@ -35,7 +37,7 @@ const isFree = ({ grantsAfter, locks, time }: State, asked: Acquire): boolean =>
   return !isWaitedFor && (lock === undefined || fits(lock, takenOf(lock), { asked }))
 }
 
-/** Removes the account's waiters and stops renewing its sessions. Its locks pass to others when their TTL elapses. */
+/** Removes a revoked account's waiters and stops renewing its sessions. The account's locks expire with their TTL. */
 export const revoke = (state: State, { account, by, isNow }: Revoked): void => {
   for (const session of sessionsOf(state, account)) {
     session.takenBack = { by, reason: "revoked", until: 0 }

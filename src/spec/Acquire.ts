@@ -1,8 +1,8 @@
 /**
- * Rules for `Acquire`. The command is a duplicate, a retry, a conflict or a new claim, and is granted, queued or
- * rejected.
+ * The rules for `Acquire`. The command either repeats an earlier request or creates a claim (a holder or waiter).
  *
- * A new claim joins the queue, eligible waiters are granted, and a non-blocking claim that was not granted is removed.
+ * A new claim joins the queue, and the lock is then granted to eligible waiters. A non-blocking claim that was not
+ * granted is removed again.
  */
 import { noMoreClaims, noMoreSessions } from "./Accounts.ts"
 import type { Acquire, Deadlock, ModeConflict } from "./Commands.ts"
@@ -39,7 +39,7 @@ export const acquire = (state: State, asked: Acquire): void => {
   if (asked.mint !== undefined && session.claims.length === 0) endSession(state, session, "closed")
 }
 
-/** An ended session is unknown and is never revived. An implicit session is valid only for its own lock. */
+/** Returns the acquire's session, or undefined if the session has ended or is an implicit session of another lock. */
 const sessionFor = (state: State, asked: Acquire): Session | undefined => {
   const session = state.sessions.get(asked.session)
   if (asked.mint === undefined) {
@@ -77,7 +77,7 @@ const acquireIn = (state: State, session: Session, asked: Acquire): void => {
   if (entered.phase === "waiting") waitOrLeave(state, entered, asked)
 }
 
-/** A repeated `seq` gets its original outcome. While the grant is still held, it is handled as an ordinary retry. */
+/** Replays the original outcome for a repeated sequence number. If the grant is still held, this is a normal retry. */
 const again = (state: State, { claim, outcome }: Remembered, asked: Acquire): void => {
   if (outcome === "Granted" && claim!.phase === "held") return retry(state, claim!, asked)
   if (outcome === "Granted") return settle(state, asked.request, grantedBeforeFact(claim!))
@@ -87,9 +87,10 @@ const again = (state: State, { claim, outcome }: Remembered, asked: Acquire): vo
 }
 
 /**
- * The permit limit that applies to this acquire, if any. It is the lock's limit if the two are equal, or if the lock
- * was resized and both exceed 1. It is the acquire's limit if the lock is idle or the acquire sets `resize`. A limit of
- * 1 never changes.
+ * Returns the permit limit that applies to this acquire, or undefined if its limit conflicts with the lock's.
+ *
+ * The acquire's limit applies if the lock is idle or has the same limit, or if the acquire sets `resize`. Otherwise the
+ * lock's limit applies if the lock was resized. A limit never changes from or to 1.
  */
 const limitFor = (state: State, claim: Claim | undefined, asked: Acquire): number | undefined => {
   const lock = state.locks.get(asked.lock)
@@ -119,7 +120,7 @@ const conflictOf = (
   return { _tag: "ModeConflict", mode: present.asked.wish.mode, permits: lock?.permits ?? limit! }
 }
 
-/** Holders keep their permits. Waiters whose `take` exceeds the new limit are rejected immediately. */
+/** Changes a semaphore's limit. Holders keep their permits, and waiters that need more than the limit are rejected. */
 const resize = (state: State, name: string, permits: number): void => {
   const lock = state.locks.get(name)
   if (lock === undefined || permits === 1) return
@@ -135,7 +136,10 @@ const resize = (state: State, name: string, permits: number): void => {
   wake(state)
 }
 
-/** The claim keeps its queue position and original parameters. Only the attempt, deadline and `holding` change. */
+/**
+ * Handles a retried acquire. The claim keeps its queue position and parameters; only the attempt ID, the wait deadline
+ * and `holding` are updated.
+ */
 const retry = (state: State, claim: Claim, asked: Acquire): void => {
   const isCopy = latestAttempt(claim) === asked.request
   if (isCopy && claim.phase === "waiting") return
@@ -145,7 +149,7 @@ const retry = (state: State, claim: Claim, asked: Acquire): void => {
   waitOrLeave(state, claim, asked)
 }
 
-/** A newer attempt supersedes a waiter's attempt, or shares an existing grant. */
+/** Adds a retry to an existing claim. The retry replaces a waiting attempt, or receives the existing grant. */
 const join = (state: State, claim: Claim, asked: Acquire): void => {
   if (claim.phase === "waiting") {
     settlePlain(state, latestAttempt(claim), "Superseded")

@@ -24,13 +24,13 @@ export interface OfSession {
   readonly _tag: "RenewSession" | "EndSession"
   readonly request: string
   readonly session: string
-  /** Assigns the renewed session to this account, if it has none. */
+  /** The account to assign the session to. Ignored if the session already has an account. */
   readonly account?: string
-  /** The new TTL, unless it would break a guarantee given for other locks or to a revoking caller. */
+  /** The new TTL. Ignored if it would shorten the session's other locks or extend a session that is being revoked. */
   readonly ttlMs?: number
   /** Starts a minimum hold: the client has finished, and the locks stay taken until the TTL elapses. */
   readonly leaves?: boolean
-  /** For a renewal with `ttlMs` or `leaves`: identifies a delayed duplicate, which only restarts the TTL. */
+  /** The sequence number of a renewal with `ttlMs` or `leaves`. A delayed duplicate only restarts the TTL. */
   readonly seq?: number
   readonly seqDone?: number
 }
@@ -67,7 +67,7 @@ export interface Acquire {
   readonly hearing?: ReadonlyArray<number>
   /** The other locks that a force-release may end, as names or as prefixes ending in `*`. */
   readonly mayEnd?: ReadonlyArray<string>
-  /** A holder that loses its lock to this command is notified until it acknowledges the loss. */
+  /** If true, renewals notify a holder that loses its lock to this command until the holder acknowledges the loss. */
   readonly tells?: boolean
 }
 
@@ -117,7 +117,7 @@ export interface Free {
   /** The tokens of the holders whose clients support notices, if the leader has added them. */
   readonly hearing?: ReadonlyArray<number>
   readonly mayEnd?: ReadonlyArray<string>
-  /** A holder that loses its lock to this command is notified until it acknowledges the loss. */
+  /** If true, renewals notify a holder that loses its lock to this command until the holder acknowledges the loss. */
   readonly tells?: boolean
 }
 
@@ -135,7 +135,7 @@ export type LockChange =
     | { readonly _tag: "Release" }
   )
 
-/** Changes several locks if each expected lock has this first holder, whose session has this deadline. */
+/** An atomic change of several locks. It applies only if each lock in `expect` has the given holder and deadline. */
 export interface Transact {
   readonly _tag: "Transact"
   readonly request: string
@@ -183,25 +183,25 @@ type KeyOutcome =
   }
   | { readonly _tag: "Rejected"; readonly reason: string; readonly detail: string }
 
-/** Only advances time. */
+/** A command whose only effect is to advance time. */
 export interface Tick {
   readonly _tag: "Tick"
 }
 
 export type Command = OpenSession | OfSession | Acquire | Release | SetValue | Abandon | Free | Transact | KeyTxn | Tick
 
-/** An account whose keys an entry has revoked. */
+/** An account whose access keys were revoked by a log entry. */
 export interface Revoked {
   readonly account: string
   readonly by: string
-  /** Ends its sessions immediately, rather than when their TTL elapses. */
+  /** If true, the account's sessions end immediately rather than when their TTL elapses. */
   readonly isNow: boolean
 }
 
 /** Limits on all sessions of an account combined. An absent field means unlimited. */
 export interface Limits {
   readonly sessions?: number
-  /** Grants and waiters together. */
+  /** The maximum number of holders and waiters combined. */
   readonly locks?: number
   readonly waiters?: number
 }
@@ -248,8 +248,8 @@ export interface ModeConflict {
 }
 
 /**
- * One step of a wait-for cycle. This client holds the lock (or waits for it, if `token` is null) and is blocked by the
- * next step.
+ * One step of a wait-for cycle: a client that holds the named lock, or waits for it if `token` is null. The client is
+ * blocked by the client in the next step.
  */
 export interface InCircle {
   readonly name: string
@@ -287,7 +287,10 @@ export interface LimitReached {
   readonly max: number
 }
 
-/** `ended` is true if this request ended the grant, and false if an earlier one did. Absent for a duplicate. */
+/**
+ * The reply to a release. `ended` is true if this request ended the grant, false if an earlier request did, and absent
+ * if this request is a duplicate.
+ */
 export interface Released {
   readonly _tag: "Released"
   readonly ended?: boolean
@@ -325,7 +328,7 @@ export type Reply =
   | { readonly _tag: "SessionExpired"; readonly lives: "for-another-lock" | "taken-back" }
   | Plain
 
-/** The reply to the current command, or to an earlier one that was waiting. */
+/** A reply with the ID of its request, which is either the current command or an earlier acquire that was waiting. */
 export interface Settled {
   readonly request: string
   readonly reply: Reply

@@ -1,8 +1,8 @@
 /**
  * Deadlock detection: whether a waiter can ever be granted its lock without a timeout.
  *
- * The rules simulate the future until nothing changes. Each holder releases its lock, unless its caller keeps the lock
- * while waiting for another acquire that has not been granted. A claim still waiting at the end is deadlocked.
+ * The algorithm simulates the future. It assumes that each holder releases its lock, unless that holder is itself
+ * blocked on another acquire. Waiters that are still blocked when nothing changes anymore are deadlocked.
  */
 import type { InCircle } from "./Commands.ts"
 import { fits } from "./Grants.ts"
@@ -21,8 +21,8 @@ export const circleOf = (state: State, waiter: Claim): ReadonlyArray<InCircle> |
 }
 
 /**
- * The first waiter, up to and including this one, that conflicts with the remaining grants, and the oldest of those
- * grants.
+ * Finds what blocks a waiter: the first waiter at or ahead of its position that conflicts with grants that will never
+ * be released, and the oldest of these grants.
  */
 const obstacleOf = (claim: Claim, stuck: ReadonlyArray<Claim>) => {
   const { lock } = claim
@@ -32,7 +32,7 @@ const obstacleOf = (claim: Claim, stuck: ReadonlyArray<Claim>) => {
   return blocked && { blocked, holder: left[0]! }
 }
 
-/** A grant that is being force-released ends on its own. */
+/** Whether the grant lasts until its holder releases it, that is, whether it is not being force-released. */
 const isForEver = ({ notice, phase, session: { takenBack } }: Claim): boolean =>
   phase === "held" && notice === undefined && takenBack === undefined
 

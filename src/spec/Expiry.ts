@@ -1,8 +1,8 @@
 /**
- * How claims and sessions end: by expiry, at the client's request, or by a disconnect.
+ * The rules for ending sessions and claims (holders and waiters): by expiry, on request, or after a disconnect.
  *
- * Nothing ends early, and nothing that has ended is revived. Claims that end together all end before any of their locks
- * is granted again.
+ * Nothing ends early, and nothing that has ended is revived. If several claims end together, all are removed before any
+ * of their locks is granted again.
  */
 import { lose } from "./LossNotifications.ts"
 import { forget, tellOutcome } from "./RequestDedup.ts"
@@ -72,7 +72,7 @@ export const expire = (state: State, claim: Claim): void => {
   claim.deadline = state.time + claim.asked.wish.lockDelayMs
 }
 
-/** Removes a claim of any phase. `wake` then grants the lock to its waiters. */
+/** Removes a holder, waiter or lock-delay from its lock. A later call of `wake` grants the lock to its waiters. */
 export const free = (state: State, claim: Claim): void => {
   removed(state, claim)
   detach(state, claim)
@@ -81,7 +81,10 @@ export const free = (state: State, claim: Claim): void => {
   state.left.push(claim.lock)
 }
 
-/** A session without expiry, or whose client has left, ends with its last claim. */
+/**
+ * Removes a claim from its session. If it was the last claim, a session that has no TTL or whose client has left ends
+ * too.
+ */
 const detach = ({ sessions }: State, claim: Claim): void => {
   const { session } = claim
   if (!session.claims.includes(claim)) return
@@ -89,13 +92,16 @@ const detach = ({ sessions }: State, claim: Claim): void => {
   if ((session.ttlMs === Infinity || session.isLeft) && session.claims.length === 0) sessions.delete(session.id)
 }
 
-/** Removes a waiter without a grant. */
+/** Removes a waiter from the queue without granting the lock, and records the outcome for duplicate requests. */
 export const leave = (state: State, claim: Claim, outcome: Exclude<Outcome, "Granted">): void => {
   tellOutcome(claim, outcome)
   withdraw(state, claim)
 }
 
-/** Removes the waiters, whose grants no client would use. Removing the first may end the session and the others. */
+/**
+ * Removes all waiters of a session, because no client would use their grants. Removing the first waiter may end the
+ * session, and with it the other waiters.
+ */
 export const leaveQueues = (state: State, session: Session): void => {
   for (const claim of session.claims.filter(({ phase }) => phase === "waiting")) {
     if (claim.phase !== "waiting") continue
@@ -104,7 +110,9 @@ export const leaveQueues = (state: State, session: Session): void => {
   }
 }
 
-/** If the withdrawn attempt created the session, the session ends too: its client never learns the ID. */
+/**
+ * Removes a claim. If its attempt opened an implicit session, that session ends too: the client never learns its ID.
+ */
 const withdraw = (state: State, claim: Claim): void => {
   free(state, claim)
   if (isMinting(claim)) endSession(state, claim.session, "closed")
@@ -121,9 +129,9 @@ export const endSession = (state: State, session: Session, how: "expired" | "clo
 }
 
 /**
- * Withdraws one attempt after a disconnect. A waiter leaves if this is its latest attempt. A grant ends only if no
- * other attempt was answered with it, because that attempt's client may rely on it. Returns whether the claim was
- * removed, in which case it leaves no trace.
+ * Withdraws one acquire attempt after its client has disconnected. A waiter leaves the queue if this was its latest
+ * attempt. A grant ends only if no other attempt received it, because a client may rely on that response. Returns true
+ * if the claim was removed; its requests are then forgotten too.
  */
 export const takeBack = (state: State, claim: Claim, attempt: string): boolean => {
   const others = claim.attempts.filter((other) => other !== attempt)
@@ -138,5 +146,5 @@ export const takeBack = (state: State, claim: Claim, attempt: string): boolean =
   return true
 }
 
-/** No request has this ID. */
+/** A placeholder attempt ID that matches no request. */
 const nobody = ""

@@ -1,10 +1,10 @@
 /**
- * Force-releasing a lock.
+ * The rules for force-releasing a lock.
  *
- * Unless `withinMs` is 0, no other client gets a lock that its holder may still rely on. A client that supports
- * revocation notices loses only this lock. Otherwise its whole session is revoked by rejecting renewals. Regardless of
- * the grace period, every renewal after the end reports the loss until the client releases the lock. A lock in its
- * minimum hold ends immediately, because no client relies on it.
+ * Unless `withinMs` is 0, the lock is not granted again while its holder may still rely on it. A client that supports
+ * revocation notices loses only this lock. Any other client loses its whole session, because its renewals are rejected.
+ * After the grant has ended, every renewal reports the loss until the client releases the lock. A lock in its minimum
+ * hold ends immediately, because no client relies on it.
  */
 import type { Free, Notice } from "./Commands.ts"
 import { endSession, expire } from "./Expiry.ts"
@@ -45,7 +45,7 @@ const isTold = ({ session, token }: Claim, { hearing }: Taking): boolean => hear
 const holdersOf = (state: State, name: string): ReadonlyArray<Claim> =>
   state.locks.get(name)?.claims.filter(({ phase }) => phase === "held") ?? []
 
-/** A caller cannot revoke a session that holds another lock which the caller may not force-release. */
+/** Checks permissions: a force-release that ends a whole session needs permission for every lock of that session. */
 const mayTake = (holder: Claim, asked: Taking): boolean => {
   const { mayEnd = ["*"], wholeSession, withinMs } = asked
   if (wholeSession !== true && (withinMs === 0 || isTold(holder, asked))) return true
@@ -55,8 +55,8 @@ const mayTake = (holder: Claim, asked: Taking): boolean => {
 }
 
 /**
- * Force-releases as many grants as block the acquire, oldest first, unless the acquire would not wait for them to end.
- * Returns false if the caller lacks permission.
+ * Force-releases the grants that block an acquire, oldest first, until enough permits are free. Does nothing for a
+ * non-blocking acquire with a grace period. Returns false if the caller lacks permission.
  */
 export const takeBackFor = (state: State, claim: Claim): boolean => {
   const { asked: { hearing, mayEnd, tells = false, waitMs, wish: { mode, takeBackMs: withinMs } }, lock, session } =
@@ -119,7 +119,7 @@ const otherLocksOf = ({ claims }: Session, name: string): ReadonlyArray<string> 
   return [...names].filter((other) => other !== name)
 }
 
-/** The notices to include in a renewal reply. */
+/** Returns the revocation notices to include in the reply to a session renewal. */
 export const noticesTo = ({ time }: State, { claims, lost, takenBack }: Session): ReadonlyArray<Notice> => [
   ...claims.filter(({ notice, phase }) => phase === "held" && (takenBack ?? notice) !== undefined)
     .map(({ deadline, lock, notice, token }) => {

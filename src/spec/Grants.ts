@@ -1,5 +1,5 @@
 /**
- * How a claim is created and granted.
+ * The rules for queueing an acquire and granting the lock.
  *
  * Locks are granted only here, so this module contains all rules for mutual exclusion, ordering and tokens.
  */
@@ -19,7 +19,7 @@ import {
 } from "./State.ts"
 import { grantedFact } from "./Views.ts"
 
-/** A new claim always joins the end of the queue. If the lock was idle, the claim sets its limit. */
+/** Adds a claim to the end of the lock's queue. If the lock was idle, the acquire sets the lock's permit limit. */
 export const enqueue = (state: State, session: Session, asked: Acquire): Claim => {
   const lock = state.locks.get(asked.lock) ?? newLock(state, asked)
   const claim: Claim = {
@@ -51,7 +51,7 @@ const newLock = (state: State, asked: Acquire): Lock => {
   return lock
 }
 
-/** FIFO: grants the lock from the head of the queue, as long as the first waiter fits. No claim overtakes another. */
+/** Grants the lock to waiters in FIFO order, and stops at the first waiter that conflicts with the current holders. */
 export const grant = (state: State, lock: Lock): void => {
   if (state.time < state.grantsAfter) return
   for (const claim of lock.claims.filter(({ phase }) => phase === "waiting")) {
@@ -73,7 +73,7 @@ export const fits = ({ permits }: Lock, taken: ReadonlyArray<Claim>, claim: Pick
   return isOfOneMode && (taken.length === 0 || mode === "shared" || permitsTaken + takeOf(claim) <= permits)
 }
 
-/** Tokens come from a single counter, which is incremented for each grant of any lock and never decreases. */
+/** Makes a waiter a holder. Its fencing token comes from a single counter that all locks share. */
 const hold = (state: State, claim: Claim): void => {
   claim.phase = "held"
   claim.token = ++state.lastToken
@@ -86,7 +86,7 @@ const hold = (state: State, claim: Claim): void => {
   settle(state, latestAttempt(claim), grantedFact(claim, state.time))
 }
 
-/** No lost wake-ups: a lock that a claim has left is granted to its waiters, or removed if it is idle. */
+/** Grants every lock that has just lost a holder or waiter, so that no wakeup is lost. Idle locks are deleted. */
 export const wake = (state: State): void => {
   for (const lock of state.left) {
     grant(state, lock)
@@ -95,7 +95,7 @@ export const wake = (state: State): void => {
   state.left = []
 }
 
-/** After a restore, grants the free locks that have waiters, in creation order and in one batch per entry. */
+/** Grants the locks whose waiters were blocked by the delay after a restore: one batch per entry, oldest first. */
 export const wakeHeldBack = (state: State): void => {
   if (state.time < state.grantsAfter) return
   for (const lock of heldBack(state).slice(0, wokenMax)) grant(state, lock)

@@ -1,9 +1,8 @@
 /**
- * What the transactions of etcd's mutex and election recipes do to locks: compare the create revision of a queue key,
- * then create, update or delete that key.
+ * The effect of etcd's mutex and election transactions on locks. Each transaction compares the create revision of a
+ * queue key, and then creates, updates or deletes that key.
  *
- * For everything else, including what a transaction reads, the specification is etcd itself: the differential test
- * compares the two.
+ * All other etcd behavior, including the results of reads, is checked by a differential test against etcd itself.
  */
 import { noMoreClaims } from "./Accounts.ts"
 import type { Acquire, KeyPut, KeyTxn, Reply } from "./Commands.ts"
@@ -29,7 +28,7 @@ export const keyTxn = (state: State, { request, txn }: KeyTxn): void => {
   settle(state, request, rejection ?? { _tag: "KeyTxnDone", outcome })
 }
 
-/** The product's replies without what key transactions have read, for comparison with those of the specification. */
+/** Removes the read results of etcd transactions from the product's replies, since the specification omits them. */
 export const withoutReads = (
   settled: ReadonlyArray<{ readonly request: string; readonly reply: { readonly _tag: string } }>
 ): ReadonlyArray<unknown> =>

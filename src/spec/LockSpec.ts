@@ -28,9 +28,7 @@ export interface Restored {
 export class LockSpec {
   readonly #state: State
 
-  /**
-   * A new cluster, or one restored from a backup, with no sessions or locks. The caller supplies the account limits.
-   */
+  /** Creates an empty state for a new or restored cluster. `limitsOf` returns the limits of an account. */
   constructor(
     { grantsAfter, lastToken, time }: Restored = { time: 0, lastToken: 0, grantsAfter: 0 },
     limitsOf: (account: string) => Limits = () => ({})
@@ -40,9 +38,11 @@ export class LockSpec {
   }
 
   /**
-   * Applies one log entry. Time advances, and never decreases. Everything due expires, and eligible waiters are
-   * granted. Revoked accounts lose their waiters. Then the commands run in order, each followed by the grants that it
-   * enables. Returns all replies that settle now, in order.
+   * Applies one log entry and returns the resulting replies in order.
+   *
+   * First, time advances (it never decreases), overdue sessions and claims expire, and eligible waiters are granted.
+   * Next, the waiters of revoked accounts are removed. Finally the commands run in order, and free locks are granted
+   * after each command.
    */
   apply(time: number, commands: ReadonlyArray<Command>, revoked: ReadonlyArray<Revoked> = []): ReadonlyArray<Settled> {
     const state = this.#state
@@ -76,7 +76,7 @@ export class LockSpec {
     return this.#state.sessions.size > 0
   }
 
-  /** The earliest time at which an entry would change something, even without commands. */
+  /** The earliest time at which an empty log entry would change the state, for example by expiring a session. */
   nextDeadline(): number | undefined {
     const { grantsAfter, time } = this.#state
     const grants = heldBack(this.#state).length > 0 ? Math.max(grantsAfter, time + 1) : Infinity
@@ -93,7 +93,7 @@ export class LockSpec {
     return [...this.#state.locks.keys()]
   }
 
-  /** In creation order. */
+  /** Lists all sessions in creation order. */
   sessions(now = this.time): ReadonlyArray<SessionView> {
     return viewSessions(this.#state, now)
   }

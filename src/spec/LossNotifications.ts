@@ -6,7 +6,7 @@ import type { Claim, Session, State } from "./State.ts"
 
 const lossesMax = 1_000
 
-/** Records a lost grant. With too many unacknowledged losses, the session itself is irrevocably lost. */
+/** Records a force-released grant. If a session has too many unacknowledged losses, the session is lost for good. */
 export const lose = (state: State, { lock, notice, session, tells, token }: Claim): void => {
   if (!tells || notice === undefined || !state.sessions.has(session.id) || session.lost.length > lossesMax) return
   session.lost.push({ lock: lock.name, token, ...notice })
@@ -18,7 +18,7 @@ export const answer = (session: Session, lock: string, token: number): void => {
 }
 
 /**
- * Whether the client can learn of its losses only through session expiry. Its renewals are then rejected, and the
- * leader does not log them, so its other locks expire.
+ * Whether the session must expire because its client cannot be notified of its lost grants in any other way. Renewals
+ * of such a session are rejected and not logged, so its other locks expire too.
  */
 export const isDisowned = ({ hears, lost }: Session): boolean => lost.length > (hears ? lossesMax : 0)

@@ -1,5 +1,6 @@
 /**
- * Releases, which are remembered, and withdrawals after a disconnect, which leave no trace.
+ * The rules for releasing a lock, changing its value, and withdrawing an acquire after a disconnect. Releases are
+ * recorded for deduplication; withdrawals are not.
  *
  * A release ends only the grant that matches its session, token and, if given, owner.
  */
@@ -37,7 +38,10 @@ const releaseIn = (state: State, session: Session, asked: Release): Reply => {
   return outcome === "Released" ? { _tag: outcome, ended: held !== undefined } : nothingFor(asked)
 }
 
-/** A release without a token targets its owner's grant. The leader adds the token if there is such a grant. */
+/**
+ * The reply to a release that matches no grant. Token 0 means "the owner's grant, if any", so that release succeeds. If
+ * the owner had a grant, the leader would have filled in its token.
+ */
 const nothingFor = ({ token }: Release): Reply =>
   token === 0 ? { _tag: "Released", ended: false } : { _tag: "NotHolder" }
 
@@ -50,7 +54,7 @@ export const abandon = (state: State, asked: Abandon): void => {
   settle(state, asked.request, { _tag: "Abandoned", withdrawn })
 }
 
-/** Only the session that holds the lock changes its value. */
+/** Changes the value of a grant. Only the session that holds the lock may do so. */
 export const setValue = (state: State, { lock, request, session, token, value }: SetValue): void => {
   const holder = state.sessions.get(session)?.claims.find((claim) =>
     claim.phase === "held" && claim.lock.name === lock && claim.token === token

@@ -1,9 +1,9 @@
 /**
  * Exactly-once execution: per-session request deduplication.
  *
- * A repeated `seq` gets its original outcome. A request has no effect if its `seq` is at or below the highest
- * `seqDone`, or was used for another request. A session stores at most 4,096 outcomes, and recognizes its last 128
- * releases even without a `seq`.
+ * A request with a repeated sequence number (`seq`) gets its original outcome. A request has no effect if its `seq` is
+ * at or below the highest `seqDone`, or was used for a different request. A session stores at most 4,096 outcomes, and
+ * recognizes its last 128 releases even without a `seq`.
  */
 import type { Acquire, Release } from "./Commands.ts"
 import type { Claim, Outcome, Remembered, Session } from "./State.ts"
@@ -11,7 +11,7 @@ import type { Claim, Outcome, Remembered, Session } from "./State.ts"
 const outcomesMax = 4_096
 const releasesMax = 128
 
-/** Whether the client no longer needs a reply to this request. If it still does, applies the request's `seqDone`. */
+/** Whether the client has already marked this request as done. If not, discards the outcomes up to `seqDone`. */
 export const isStale = (
   { memory }: Session,
   { seq, seqDone = -1 }: Pick<Acquire, "seq" | "seqDone">
@@ -22,7 +22,7 @@ export const isStale = (
   return false
 }
 
-/** The first step of each request: returns the stored state of its `seq`, or the reason for rejecting it. */
+/** Looks up a request by sequence number. Returns its stored record, a rejection reason, or undefined if it is new. */
 export const recall = (
   session: Session,
   asked: Acquire | Release
@@ -36,7 +36,7 @@ export const recall = (
   return memory.requests.size < outcomesMax ? undefined : "TooManyOutcomes"
 }
 
-/** Two requests with the same `seq` are duplicates only if they request the same thing. */
+/** Identifies what a request does. Requests with the same sequence number are duplicates only if this matches too. */
 const meaning = (asked: Acquire | Release): string =>
   JSON.stringify([asked._tag, asked.lock, asked._tag === "Acquire" ? asked.owner : asked.token])
 
@@ -51,7 +51,7 @@ export const tellOutcome = (claim: Claim, outcome: Outcome): void => {
   }
 }
 
-/** Forgets a withdrawn attempt, as if it had never been made. */
+/** Deletes the deduplication records of a withdrawn acquire, so that a retry is treated as a new request. */
 export const forget = (claim: Claim): void => {
   const { requests } = claim.session.memory
   for (const [seq, remembered] of requests) if (remembered.claim === claim) requests.delete(seq)

@@ -1,15 +1,18 @@
 /**
- * Revisions share the token counter. After the first key transaction, every change that an etcd client can see draws a
- * number, so the tokens of later grants depend on it.
+ * etcd revisions, which share a counter with fencing tokens. After the first etcd transaction, every change that is
+ * visible to etcd clients increments the counter, and so affects the tokens of later grants.
  */
 import type { Claim, State } from "./State.ts"
 
-/** A value has changed, or a lock-delay has begun. */
+/** Consumes a revision when a grant's value changes or a lock-delay begins. */
 export const modified = (state: State): void => {
   if (state.hasRevisions) state.lastToken++
 }
 
-/** A waiter without a key is invisible. The keys of one session that end together share a revision. */
+/**
+ * Consumes a revision when a holder or waiter is removed. A waiter without an etcd revision consumes none. Keys of one
+ * session that are deleted together share one revision.
+ */
 export const removed = (state: State, claim: Claim): void => {
   if (!state.hasRevisions || (claim.phase === "waiting" && claim.queuedAt === undefined)) return
   const { deletion } = state

@@ -38,7 +38,7 @@ export const openSession = (
   return session
 }
 
-/** If the session already exists, the command is a duplicate and changes nothing. */
+/** Opens a session. If the session already exists, the command is a duplicate and changes nothing. */
 export const open = (state: State, asked: OpenSession): void => {
   const living = state.sessions.get(asked.session)
   const refusal = living === undefined ? noMoreSessions(state, asked.account) : undefined
@@ -77,7 +77,10 @@ const prolong = (state: State, session: Session, asked: OfSession): void => {
   session.deadline = state.time + session.ttlMs
 }
 
-/** The effective TTL. A session with several claims cannot shorten it, and a revoked session cannot extend it. */
+/**
+ * Returns the TTL that results from a requested change. A session with several holders or waiters cannot shorten its
+ * TTL, and a revoked session cannot extend it.
+ */
 export const ttlFor = (session: Session, ttlMs: number): number => {
   if (ttlMs === Infinity && session.claims.length === 0) return session.ttlMs
   const isShorter = ttlMs < session.ttlMs
@@ -95,7 +98,7 @@ export const refuse = (state: State, request: string, session: Session | undefin
   settle(state, request, { _tag: "SessionExpired", lives })
 }
 
-/** Idempotent: the reply is the same if the session has already ended. */
+/** Ends a session. The command is idempotent: the reply is the same if the session has already ended. */
 export const end = (state: State, { request, session: id }: OfSession): void => {
   const session = state.sessions.get(id)
   if (session !== undefined) endSession(state, session, "closed")

@@ -18,7 +18,7 @@ export interface Lost extends Taker {
   readonly token: number
 }
 
-/** A client's lease. All its claims end with it. */
+/** A client's lease. When the session ends, so do all of its holders and waiters. */
 export interface Session {
   id: string
   readonly born: number
@@ -27,7 +27,7 @@ export interface Session {
   account: string | undefined
   /** Whether the client supports revocation notices. */
   readonly hears: boolean
-  /** Set if the whole session is revoked. Renewals are accepted up to `until`. */
+  /** Set if the whole session is being revoked. Renewals are accepted only up to the time `until`. */
   takenBack: (Taker & { readonly until: number }) | undefined
   /** Whether the client has finished, so that its locks are kept only for their minimum hold. */
   isLeft: boolean
@@ -36,20 +36,20 @@ export interface Session {
   /** The acquire that created this session, if it is implicit. The session is then valid only for that lock. */
   readonly mint: Acquire | undefined
   deadline: number
-  /** The waiting and held claims, the oldest first. */
+  /** The session's holders and waiters, oldest first. */
   claims: Array<Claim>
   readonly memory: Memory
 }
 
 /** A session's deduplication state: a duplicate gets the original outcome and is not applied again. */
 export interface Memory {
-  /** The client no longer needs outcomes up to this `seq`. */
+  /** The highest sequence number whose outcome the client no longer needs. */
   seqDone: number
   readonly requests: Map<number, Remembered>
   readonly released: Array<{ readonly lock: string; readonly owner: string; readonly token: number }>
 }
 
-/** A request with a `seq`: the claim that it created or joined, and its outcome once known. */
+/** The deduplication record of one request: the claim that it created or joined, and its outcome once known. */
 export interface Remembered {
   readonly asked: Acquire | Release
   readonly claim: Claim | undefined
@@ -58,11 +58,13 @@ export interface Remembered {
 
 export type Outcome = "Granted" | "LockHeld" | "WaitTimedOut" | "Released" | "NotHolder" | ModeConflict | Deadlock
 
-/** A lock that is in use. All other locks are free and indistinguishable. */
+/** A lock that is in use. Free locks are not stored. */
 export interface Lock {
   readonly name: string
   permits: number
-  /** Whether the limit was changed while in use. If so, acquires with another limit get the current one. */
+  /**
+   * Whether the permit limit was changed while the lock was in use. If so, acquires with another limit use this one.
+   */
   isResized: boolean
   /** Held and delayed claims first, then waiters in arrival order. */
   claims: Array<Claim>
@@ -70,32 +72,32 @@ export interface Lock {
 }
 
 /**
- * The claim of one (session, owner) pair on one lock. It waits, then holds the lock, and after expiry blocks it for the
- * lock-delay. It never returns to an earlier phase.
+ * A holder or waiter: one (session, owner) pair on one lock. A claim first waits, then holds the lock, and after expiry
+ * blocks the lock for the lock-delay. It never returns to an earlier phase.
  */
 export interface Claim {
   readonly born: number
-  /** The first attempt, which created the claim. */
+  /** The acquire command that created the claim. */
   readonly asked: Acquire
   readonly lock: Lock
   readonly session: Session
   phase: "waiting" | "held" | "delayed" | "over"
-  /** Waiting: the one attempt that waits. Held: all attempts that were answered with the grant, the latest last. */
+  /** The request ID of the waiting attempt or, for a holder, of all attempts that received the grant, oldest first. */
   attempts: Array<string>
-  /** Too many attempts were answered with the grant to track them all, so no disconnect can end it. */
+  /** Set if too many attempts received the grant to track them all. A disconnect can then no longer end the grant. */
   isPinned: boolean
   since: number
   /** The end of the wait, of the hold, or of the lock-delay. */
   deadline: number
   token: number
   value: string | undefined
-  /** Set if the grant is being force-released. It then ends at the deadline, for this reason. */
+  /** The caller and reason of a pending force-release. If set, the grant ends at `deadline`. */
   notice: Taker | undefined
-  /** Whether the notice is repeated until the client acknowledges it, even after the grant has ended. */
+  /** Whether the revocation notice is repeated until the client acknowledges it, even after the grant has ended. */
   tells: boolean
-  /** The locks that the caller keeps while waiting, as declared by the latest attempt. */
+  /** The other locks that the caller holds while it waits, as listed by its latest attempt. */
   keeps: NonNullable<Wish["holding"]>
-  /** The key with which an etcd client created it, and its create revision in the queue. */
+  /** The etcd key that created this claim, and (in `queuedAt`) the create revision of that key. */
   key?: string
   queuedAt?: number
 }
@@ -103,18 +105,18 @@ export interface Claim {
 export interface State {
   /** The timestamp of the latest entry. */
   time: number
-  /** A single counter for all locks. */
+  /** The last fencing token issued. All locks share this counter. */
   lastToken: number
   /** No lock is granted before this time: see `StartupRecovery`. */
   readonly grantsAfter: number
-  /** Whether changes other than grants draw from the counter too, and the latest deletion: see `Revisions.ts`. */
+  /** Set once etcd revisions share the token counter. `deletion` is the latest key deletion. See `Revisions.ts`. */
   hasRevisions?: true
   deletion?: { readonly session: Session; readonly revision: number } | undefined
   births: number
   sessions: Map<string, Session>
   readonly locks: Map<string, Lock>
   readonly limitsOf: (account: string) => Limits
-  /** Locks that a claim has left since the last `wake`. */
+  /** The locks that have lost a holder or waiter since the last call of `wake`. */
   left: Array<Lock>
   settled: Array<Settled>
 }
@@ -129,7 +131,7 @@ export const settlePlain = (state: State, request: string, _tag: Plain["_tag"]):
 /** The claims that hold the lock, or block it in a lock-delay. */
 export const takenOf = (lock: Lock): ReadonlyArray<Claim> => lock.claims.filter(({ phase }) => phase !== "waiting")
 
-/** The claim of this session and owner, waiting or held. */
+/** Returns the holder or waiter of a lock with this session and owner, if any. */
 export const claimOf = (session: Session, lock: string, owner: string): Claim | undefined =>
   session.claims.find((claim) => claim.lock.name === lock && claim.asked.owner === owner)
 
@@ -140,5 +142,5 @@ export const isMinting = (claim: Claim): boolean => claim.session.mint?.request 
 
 export const takeOf = ({ asked: { wish: { take = 1 } } }: Pick<Claim, "asked">): number => take
 
-/** `shared` mode has no permit limit. It counts as a limit of 1, like a lock with a single writer. */
+/** The permit limit that an acquire requests. Shared mode has no limit, and counts as 1 like an exclusive lock. */
 export const limitOf = ({ mode, permits }: Wish): number => mode === "shared" ? 1 : permits

@@ -33,7 +33,7 @@ const firstHolder = (state: State, lock: string): Claim | undefined =>
 const sessionsOf = (change: LockChange): ReadonlyArray<string> =>
   change._tag === "Update" && change.newSession !== undefined ? [change.session, change.newSession] : [change.session]
 
-/** The changes of one transaction concern different locks and sessions. */
+/** Whether a change can be applied. Each change in a transaction must use a different lock and different sessions. */
 const isPossible = (state: State, change: LockChange, earlier: ReadonlyArray<LockChange>): boolean => {
   const sessions = sessionsOf(change)
   if (earlier.some((one) => one.lock === change.lock || sessionsOf(one).some((id) => sessions.includes(id)))) {
@@ -63,7 +63,7 @@ const isRevoked = (state: State, change: LockChange): boolean => {
   return session.isLeft || isOver(state, session) || isDisowned(session) || ttlFor(session, change.ttlMs) < change.ttlMs
 }
 
-/** Returns the token of a `Take`. */
+/** Applies one change of a transaction. Returns the new fencing token for a `Take`, and an empty array otherwise. */
 const apply = (state: State, change: LockChange, request: string): ReadonlyArray<number> => {
   if (change._tag === "Take") {
     const { _tag, lock, session, value, ...mint } = change

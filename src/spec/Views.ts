@@ -1,14 +1,14 @@
 /**
  * Derives replies and views from the current sessions and locks.
  *
- * A read changes nothing. A claim past its deadline shows 0 ms left until an entry ends it.
+ * Reads have no side effects. A holder whose deadline has passed shows 0 ms remaining until a log entry expires it.
  */
 import type { Granted, Holder, LockHeld, LockView, SessionView } from "./Commands.ts"
 import { type Claim, type Lock, type Session, type State, takenOf, takeOf } from "./State.ts"
 
 const left = (deadline: number, now: number): number => Math.max(0, deadline - now)
 
-/** Represents "no expiry" where a number is required. */
+/** The duration that is reported for a grant or session that never expires. */
 const endlessMs = 2_147_483_647
 
 const endOf = (deadline: number, now: number) => ({
@@ -39,7 +39,7 @@ export const grantedFact = (claim: Claim, now: number): Granted => ({
   ...holdOf(claim, now)
 })
 
-/** The reply to a repeated `seq` whose grant has ended: the same fields, with no time left. */
+/** The reply to a duplicate acquire whose grant has already ended: the original grant, with `expiresInMs` 0. */
 export const grantedBeforeFact = ({ asked: { owner, wish: { mode } }, session, token }: Claim): Granted => ({
   _tag: "Granted",
   mode,
@@ -83,7 +83,7 @@ const holderOf = (claim: Claim, now: number): Holder => ({
   ...keptBy(claim.session)
 })
 
-/** The time until the lock's last lock-delay ends, or until the delay that applies to all locks after a restore. */
+/** The time until the lock can be granted again after a lock-delay, or after the cluster-wide delay of a restore. */
 const delayLeft = (state: State, lock: Lock | undefined, now: number): number => {
   const delays = lock?.claims.filter(({ phase }) => phase === "delayed") ?? []
   return left(Math.max(state.grantsAfter, ...delays.map(({ deadline }) => deadline)), now)

@@ -11,7 +11,7 @@ export class HeldLocks {
   readonly #endSession: (session: SessionId) => void
   readonly #locks = new Map<string, Set<HeldLock>>()
 
-  /** `endSession` must end the session in the cluster synchronously. */
+  /** The `endSession` callback must end the session in the cluster synchronously. */
   constructor(endSession: (session: SessionId) => void) {
     this.#endSession = endSession
   }
@@ -37,7 +37,10 @@ export class HeldLocks {
     return [...locks]
   }
 
-  /** Returns whether the client held the lock. The client sees the loss before the cluster can grant the lock again. */
+  /**
+   * Makes the client lose a lock, and returns false if it did not hold the lock. The client sees the loss before the
+   * cluster can grant the lock again.
+   */
   lose(name: string): boolean {
     const held = this.of(name)
     for (const { grant: { session } } of held) {
@@ -49,8 +52,8 @@ export class HeldLocks {
   }
 
   /**
-   * Runs an effect and loses the lock at the `nth` await under it: the `nth` time that one of the effect's fibers
-   * starts or resumes.
+   * Runs an effect and makes the client lose the lock at the effect's `nth` await while the lock is held. An await is
+   * each time that one of the effect's fibers starts or resumes.
    */
   losingAtAwait<A, E, R>(name: string, nth: number, effect: Effect.Effect<A, E, R>) {
     return Effect.gen({ self: this }, function*() {

@@ -1,6 +1,6 @@
 /**
- * The shared core of the Effect and promise test clusters: an in-memory node, the real guard and client streams, and
- * for each client an engine over a connection that the test controls.
+ * The shared implementation of the Effect and promise test clusters. It combines an in-memory node with the real
+ * authorization and RPC stream code, and connects each client through a connection that the test controls.
  */
 import { Clock, Context, Effect, Layer, References } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -43,7 +43,7 @@ export interface ClientControls {
 export class MemoryCluster extends Context.Service<MemoryCluster, {
   readonly addClient: (options: EngineOptions) => ClientControls
   readonly get: (name: string) => Effect.Effect<LockView>
-  /** Like `get`, including the waiters. */
+  /** Returns the state of a lock, including its waiters. */
   readonly explain: (name: string) => Effect.Effect<Explanation>
   /** Waits until the lock's state satisfies the condition, which is checked again after every event. */
   readonly until: (name: string, condition: (lock: Explanation) => boolean) => Effect.Effect<Explanation>
@@ -62,7 +62,7 @@ const countedBytes = () => {
   })
 }
 
-/** Denials are returned to the program, and would only clutter the test's log. */
+/** The lock service with authorization checks. Logging is off, because the program already gets permission errors. */
 const guardedLocks = Layer.effect(Locks, GuardedLocks.make).pipe(
   Layer.provide(Guard.layer),
   Layer.provide([ClusterKeys.layerNone, layerTraffic]),
@@ -100,7 +100,7 @@ const services = Layer.mergeAll(Layer.provide(ClientStreams.layer, guardedLocks)
 
 type EventSource = Pick<EventLog, "end" | "listen" | "read">
 
-/** Repeats `read` after each event until its result satisfies the condition. It needs no time to pass. */
+/** Repeats `read` after each lock event until the result satisfies the condition. The clock need not advance. */
 const until = <A>(events: EventSource, read: Effect.Effect<A>, condition: (value: A) => boolean): Effect.Effect<A> =>
   Effect.suspend(() => {
     const retry = Effect.andThen(eventAfter(events, events.end), until(events, read, condition))
@@ -124,7 +124,7 @@ const make = Effect.gen(function*() {
   const locks = yield* Locks
   const conversations = yield* ClientStreams
   const events = yield* Events
-  /** The session may have been opened before the client got its key. */
+  /** Ends a session under both possible owners, since it may have been opened before the client got its access key. */
   const endSessionOf = ({ account }: TestKey): ConstructorParameters<typeof HeldLocks>[0] => (id) => {
     for (const owner of [null, account]) {
       node.propose((request) => ({ _tag: "EndSession", request, session: hashOf(id, owner) }), 0, () => {})

@@ -25,12 +25,12 @@ export class ProcessPause {
     }
   }
 
-  /** Makes later sleeps return without the clock advancing, because no time passes after a test has ended. */
+  /** Makes all later sleeps return without waiting for the clock, which no longer advances after the test has ended. */
   end(): void {
     this.#isOver = true
   }
 
-  /** Pauses the process while `time` runs. The caller resumes before anything else in the process. */
+  /** Pauses the client's process while the effect `time` runs. The caller resumes before the client's other fibers. */
   during<E, R>(time: Effect.Effect<void, E, R>): Effect.Effect<void, E, R> {
     const stop = Effect.sync(() => {
       this.#running.closeUnsafe()
@@ -46,5 +46,5 @@ export class ProcessPause {
   }
 }
 
-/** Succeeds once all work that needs no time has run. */
+/** Yields repeatedly, so that all fibers that are not waiting for the clock can finish their work. */
 const soon = Effect.asVoid(Effect.replicateEffect(Effect.yieldNow, 100, { discard: true }))

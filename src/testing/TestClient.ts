@@ -9,10 +9,10 @@ import type { ProcessPause } from "./ProcessPause.ts"
 import type { TestConnection } from "./TestConnection.ts"
 import type { TestKey } from "./TestKey.ts"
 
-/** How an effect ended, and whether it lost its lock first. */
+/** The exit of an effect that was run with `loseAtAwait`, and whether the lock was lost during the run. */
 export interface LossRun<A, E> {
   readonly exit: Exit.Exit<A, E>
-  /** False if the effect had fewer awaits under the lock, and so ran undisturbed. */
+  /** False if the effect awaited fewer than `nth` times while it held the lock, so that the lock was never lost. */
   readonly isLost: boolean
 }
 
@@ -46,8 +46,8 @@ export class TestClient extends Context.Service<TestClient, {
    */
   readonly lose: (name: string) => Effect.Effect<void>
   /**
-   * Runs an effect and loses the lock at the `nth` await under it, counting from 1. An await is each time that one of
-   * the effect's fibers starts or resumes. See `loseAtEveryAwait`.
+   * Runs an effect and loses the lock at the effect's `nth` await while the lock is held, counting from 1. An await is
+   * each time that one of the effect's fibers starts or resumes. See `loseAtEveryAwait`.
    */
   readonly loseAtAwait: (
     name: string,
@@ -71,8 +71,8 @@ export class TestClient extends Context.Service<TestClient, {
   /** Drops the next `count` responses, each with its connection. The cluster still applies the requests. */
   readonly loseAnswers: (count: number) => Effect.Effect<void>
   /**
-   * Runs an acquire and interrupts it in the same turn as the grant. `first` selects which of the two happens first.
-   * Dies if the lock is not free.
+   * Runs an acquire and interrupts it in the same event-loop turn in which the grant arrives. `first` selects whether
+   * the grant or the interruption comes first. Dies if the lock is not free.
    */
   readonly raceGrantWithCancel: <A, E, R>(
     acquire: Effect.Effect<A, E, R>,

@@ -14,7 +14,8 @@ import { make as makeTestClient, TestClient } from "./TestClient.ts"
 
 /**
  * An in-memory cluster on the test clock, with a `LockClient` for the program and a `TestClient` for the test. Provide
- * the clock after the cluster, as in this example. If both are in one list, the cluster uses the real clock.
+ * the `TestClock` layer after the cluster layer, as in this example. If both layers are provided in one array, the
+ * cluster uses the real clock.
  *
  * @example
  * ```ts

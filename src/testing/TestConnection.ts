@@ -18,7 +18,7 @@ const address = "the in-memory cluster"
 
 /** The connection of one client. */
 export class TestConnection {
-  /** Closed while the client's requests are held back. */
+  /** A latch that blocks the client's outgoing requests while it is closed. */
   readonly sending = Latch.makeUnsafe(true)
   isCut = false
   /** How many of the next responses are dropped. */
@@ -65,7 +65,7 @@ export class TestConnection {
     return undefined
   }
 
-  /** Ends all links. */
+  /** Closes the client's open connections and rejects new ones. */
   cut(): void {
     this.isCut = true
     for (const link of this.#links) this.#end(link, "disconnected")

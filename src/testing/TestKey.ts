@@ -1,6 +1,6 @@
 /**
- * The access key of a test client. The client has no key until a test sets its permissions. From then on the real guard
- * authorizes each of its operations.
+ * The access key of a test client. The client has no key until a test sets its permissions. From then on, the
+ * production authorization code checks each of its operations.
  */
 import { Effect, Result } from "effect"
 import type { AccessCommand } from "../access/AccessCommand.ts"
@@ -11,7 +11,7 @@ import type { Caller } from "../server/access/Caller.ts"
 export class TestKey {
   /** The client's account, which is created when it first gets permissions. */
   readonly account: string
-  /** The client's identity for the guard. It reflects later changes of the key. */
+  /** The identity with which the client's requests are authorized. It reflects later changes of the key. */
   readonly caller: Caller
   readonly #node: Pick<RaftNode["Service"], "access" | "changeAccess">
   #hash: string | null = null
@@ -30,7 +30,7 @@ export class TestKey {
     }
   }
 
-  /** An empty list of permissions makes the key invalid. */
+  /** Sets the permissions of the client's access key. An empty list makes the key invalid. */
   allow(may: ReadonlyArray<string>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       for (const right of may) {

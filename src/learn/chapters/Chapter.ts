@@ -13,7 +13,7 @@ export interface Step {
   readonly isFromStart?: boolean
   readonly showMe: (world: World) => ReadonlyArray<UserAction>
   readonly isDone: (world: World) => boolean
-  /** Shown once the step is complete. */
+  /** The text that is shown once the step is complete. */
   readonly explanation: string
 }
 
@@ -30,11 +30,11 @@ export interface Chapter {
   readonly rules: ReadonlyArray<Rule>
 }
 
-/** For a step in which the user only waits. */
+/** The action list of a step in which the user only waits. */
 export const noActions = (): ReadonlyArray<UserAction> => []
 
 export const first = (nodes: ReadonlyArray<Node>, verb: string, count = 1): ReadonlyArray<UserAction> =>
   nodes.slice(0, Math.max(0, count)).map(({ id }) => [verb, id])
 
-/** node5 has been elected leader of term 1. */
+/** The starting point of most chapters: node5 has just been elected leader of term 1. */
 export const elected: Scenario = { seed: 1, time: 330, script: [] }

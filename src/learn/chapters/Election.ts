@@ -4,7 +4,7 @@ import { down, isLeader, leaderOf, leadersOf } from "../WorldQueries.ts"
 import { type Chapter, elected, first, noActions } from "./Chapter.ts"
 import { rules } from "./Rules.ts"
 
-/** Two nodes are candidates in the same term, and every running node has voted. */
+/** Detects a split vote: at least two nodes are candidates in the same term, and every running node has voted. */
 const isSplit = ({ nodes }: World): boolean => {
   const running = nodes.filter(({ isUp }) => isUp)
   const candidates = running.filter(({ state }) => state.role._tag === "Candidate")

@@ -8,7 +8,7 @@ import { holds, isFullyReplicated, leaderOf, nodesWithEntry } from "../WorldQuer
 import type { Chapter } from "./Chapter.ts"
 import { rules } from "./Rules.ts"
 
-/** The history in the figure, where S1 is node1 and S5 is node5. */
+/** The user actions that reproduce Figure 8 of the Raft paper, where S1 is node1 and S5 is node5. */
 const before: ReadonlyArray<readonly [at: number, ...actions: ReadonlyArray<UserAction>]> = [
   // (a) node1 leads term 1 and replicates ann's entry only to node2.
   [15, ["timeout", "node1"]],

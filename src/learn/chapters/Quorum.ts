@@ -4,7 +4,7 @@ import { down, holds, isFullyReplicated, isQueued, leaderOf, runningFollowers, u
 import { type Chapter, elected, first } from "./Chapter.ts"
 import { rules } from "./Rules.ts"
 
-/** Round trips to the leader and to its followers, plus time to notice that no response is coming. */
+/** How long a request must go unanswered before the user can tell that it is stuck: two round trips, plus a margin. */
 const responseMillis = 5 * timings.delay
 
 export const quorum: Chapter = {

@@ -6,7 +6,7 @@ export interface Rule {
   /** Section of the Raft paper, or of the dissertation. */
   readonly section: string
   readonly link: string
-  /** As `File.function`, in `src/`. */
+  /** The function that implements the rule, as `path/File.function` relative to `src/`. */
   readonly implementedBy: string
 }
 

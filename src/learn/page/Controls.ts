@@ -35,7 +35,7 @@ export interface HotspotsProps {
   readonly act: Act
 }
 
-/** The buttons that overlay the diagram. The selected one is followed by its panel. */
+/** The buttons that overlay the nodes and clients in the diagram. The selected button opens a panel of actions. */
 export const Hotspots = ({ act, layout, select, selected, world }: HotspotsProps) => {
   const all = [
     ...world.nodes.map((node) => ({
@@ -76,7 +76,9 @@ interface PanelProps {
   readonly children: (act: Act) => unknown
 }
 
-/** Closes after an action or on Escape, and returns the focus to the button that opened it. */
+/**
+ * The action panel of a node or client. It closes after an action or on Escape, and returns the focus to its button.
+ */
 const Panel = ({ act, children, close, name, position, status, side }: PanelProps) => {
   const panel = useRef<HTMLElement>(null)
   useLayoutEffect(() => panel.current!.querySelector("button")?.focus({ preventScroll: true }), [])
@@ -115,7 +117,7 @@ const nodeControls = (node: Node, world: World) => (act: Act) => {
   }</div></details>`
 }
 
-/** Cycles a link through healthy, slow and cut. */
+/** A button that cycles the connection between two nodes through healthy, slow and cut. */
 const linkControl = (world: World, id: string, other: string) => (act: Act) => {
   const isSlow = world.slow.includes(linkOf(id, other))
   const state = isCut(world, id, other) ? "cut" : isSlow ? "slow" : "healthy"

@@ -59,7 +59,7 @@ const links = ({ cuts, nodes, slow }: World, { positions }: Layout) =>
     })
   )
 
-/** A line from each client that holds or awaits the lock to the node that it uses. */
+/** Draws a line from each client that holds or awaits the lock to the node that receives its requests. */
 const contacts = ({ clients }: World, { positions }: Layout) =>
   clients.map(({ contact, name, wantsLock }) => {
     const [from, to] = [positions.get(name), positions.get(contact ?? "")]
@@ -100,7 +100,7 @@ const NodeMark = ({ node, now, position: { x, y }, radius }: NodeProps) => {
   </g>`
 }
 
-/** One dot per voter, filled for each vote received. */
+/** Draws a candidate's votes: one dot per voter, and one filled dot for each vote received. */
 const Votes = ({ node: { isUp, state }, radius }: { readonly node: Node; readonly radius: number }) => {
   const { role } = state
   if (!isUp || (role._tag !== "Candidate" && role._tag !== "PreCandidate")) return null
@@ -116,7 +116,7 @@ const Votes = ({ node: { isUp, state }, radius }: { readonly node: Node; readonl
 interface ClientBoxProps {
   readonly client: Client
   readonly position: Point
-  /** Tokens are shown only in scenes with the storage that checks them. */
+  /** Whether to show the client's fencing token, which matters only in scenes that include the storage. */
   readonly hasToken: boolean
 }
 

@@ -25,7 +25,7 @@ interface Frame {
   readonly storage: Point
 }
 
-/** Centers the whole scene, with or without clients beside the ring. */
+/** The diagram's dimensions on a wide screen. The scene is centered, whether or not it includes clients. */
 const wide = (scene: Scene): Frame => {
   const left = { nodes: 390, logs: 390, clients: 262, storage: 218 }[scene]
   return {
@@ -49,7 +49,7 @@ const narrow = (scene: Scene): Frame => ({
   storage: { x: 195, y: 522 }
 })
 
-/** Anything that the scene omits has no position. */
+/** Computes the position of each node, client and the storage. Elements that the scene omits get no position. */
 export const layoutOf = ({ clients, nodes }: World, scene: Scene, isNarrow: boolean): Layout => {
   const frame = isNarrow ? narrow(scene) : wide(scene)
   const positions = new Map<string, Point>()
@@ -69,7 +69,7 @@ export const layoutOf = ({ clients, nodes }: World, scene: Scene, isNarrow: bool
   return { width: frame.width, height: frame.height, nodeRadius: frame.nodeRadius, positions }
 }
 
-/** A point between the edges of two shapes, so that a message never covers their labels. */
+/** Returns a message's position on its way between two shapes. It keeps `gap` away so that labels stay visible. */
 export const between = (from: Point, to: Point, part: number, gap: number): Point => {
   const [x, y] = [to.x - from.x, to.y - from.y]
   const length = Math.hypot(x, y)

@@ -48,9 +48,9 @@ interface StepButtonProps extends Props {
 }
 
 /**
- * One button serves the whole chapter, so that it keeps the keyboard focus. It is disabled until the step completes,
- * because a second press would kill or freeze another node. If the step never completes, for example after unrelated
- * user actions, the button offers to restart the chapter.
+ * The button that performs the current step. The same element serves the whole chapter, so that it keeps the keyboard
+ * focus. It is disabled until the step completes, because a second press would kill or freeze another node. If the step
+ * never completes, for example after unrelated user actions, the button offers to restart the chapter.
  */
 const StepButton = ({ restart, chapter, open, player, step }: StepButtonProps) => {
   const [started, setStarted] = useState<{ readonly step: Step; readonly at: number } | null>(null)
@@ -94,7 +94,7 @@ const End = () =>
         dashboard</li>
     </ul></section>`
 
-/** Replaces the chapter when the page is opened from a permalink. */
+/** The introduction that is shown instead of a chapter when the page is opened from a permalink. */
 export const SharedScenario = ({ player }: { readonly player: Player }) => {
   const watch = () => {
     player.go(Math.max(0, (player.timeline.script[0]?.at ?? 0) - 20))

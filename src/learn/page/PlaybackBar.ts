@@ -58,7 +58,7 @@ const Marks = ({ player: { end, timeline, world } }: { readonly player: Player }
   return html`<div class="marks" aria-hidden="true">${marks}</div>`
 }
 
-/** The clipboard is unavailable over plain HTTP, so the link is also put in the address bar. */
+/** A button that copies a permalink. The link also goes into the address bar, since plain HTTP has no clipboard API. */
 const Share = ({ player: { timeline, time } }: { readonly player: Player }) => {
   const [feedback, setFeedback] = useState("")
   const share = () => {

@@ -25,7 +25,7 @@ export interface Player {
   readonly back: () => void
   /** Performs the user's own actions. Playback then slows down briefly, to leave time for another click. */
   readonly do: (...actions: ReadonlyArray<UserAction>) => void
-  /** Performs the actions of "Show me", all at the same instant. */
+  /** Performs the actions of the "Show me" button, all at the same simulated time. */
   readonly show: (actionsFor: (world: World) => ReadonlyArray<UserAction>) => void
   readonly open: (scenario: Scenario, isPlaying: boolean) => void
 }
@@ -92,7 +92,7 @@ export const usePlayer = (first: Scenario): Player => {
 
 const at = (moment: Moment, time: number): Moment => ({ ...moment, time, end: Math.max(moment.end, time) })
 
-/** The new action changes the future, so everything after this time is discarded. */
+/** Adds a user action at the current time, and discards the part of the timeline that comes after it. */
 const withAction = ({ timeline, time }: Moment, action: UserAction): Moment => {
   const now = Math.ceil(time * 10) / 10
   return { timeline: timeline.do(now, action), time: now, end: now }

@@ -18,7 +18,7 @@ import { Logs } from "./LogTable.ts"
 import { TimeBar } from "./PlaybackBar.ts"
 import { type Player, usePlayer } from "./Player.ts"
 
-/** The URL fragment is either a chapter ID or a permalink. */
+/** Parses the URL fragment, which is either a chapter ID or a permalink. */
 const fromUrl = () => {
   const text = location.hash.slice(1)
   const scenario = text.startsWith("/") ? Permalink.decode(text.slice(1)) : null

@@ -4,7 +4,10 @@
  */
 import { type Flags, flagsInWord, isFlag, type Part, tokenize } from "../../cli/flags/Tokenizer.ts"
 
-/** Never extend this list: a new flag would be taken from commands that receive it today, as in `run db grep -E x`. */
+/**
+ * The flags of release 0.1.0. Never add to this list: `holdfast run` would then intercept a flag that the user's
+ * command receives today, as in `run db grep -E x`.
+ */
 const releasedNames: ReadonlySet<string> = new Set([
   "nodes",
   "lock",
@@ -23,11 +26,14 @@ const releasedNames: ReadonlySet<string> = new Set([
   "no-key"
 ])
 
-/** The flags of `run` that 0.1.0 had. */
+/** Selects the `holdfast run` flags that already existed in release 0.1.0. */
 export const releasedFlags = (flags: Flags): Flags =>
   new Map([...flags].filter(([, { name }]) => releasedNames.has(name)))
 
-/** Splits the command into the words that 0.1.0 took and those that it left. Takes none if 0.1.0 rejected the call. */
+/**
+ * Splits the arguments into those that release 0.1.0 parsed as its own flags and those that it passed to the command.
+ * The first list is empty if 0.1.0 rejected this command line.
+ */
 export const splitAsReleased = (command: ReadonlyArray<string>, flags: Flags) => {
   const end = command.indexOf("--")
   const parts = tokenize(end === -1 ? command : command.slice(0, end), flags)

@@ -15,7 +15,7 @@ export const renewSession = ({ client, version }: NodeClient, session: SessionId
     client.sessions.renew({ params: { session } })
   )
 
-/** With `ttlMs`, the renewal changes the session's TTL, and the response reports the TTL in effect. */
+/** Renews a session. If `ttlMs` is set, the renewal changes the TTL and the outcome reports the effective TTL. */
 export const renewalOutcome = (
   node: NodeClient,
   inSession: InSession,

@@ -2,7 +2,8 @@
  * Tracks the API version of the nodes behind a URL, from the `Holdfast-Api` response header. Nodes of the first release
  * omit the header. They address locks only by path and do not support long polling.
  *
- * Behind a load balancer, the next node may be older. If it rejects a request as unknown, the older form is sent.
+ * Behind a load balancer, the next request may reach an older node. If that node does not recognize the request, the
+ * client resends it in the older form.
  */
 import { Context, Effect } from "effect"
 import { HttpClient } from "effect/http"
@@ -12,12 +13,12 @@ interface ResponseInfo {
   readonly version: number
 }
 
-/** Called for each response to a request that runs in its context. */
+/** The callback that receives the status and API version of each HTTP response in the current Effect context. */
 const Listener = Context.Reference<(response: ResponseInfo) => void>("client/transport/Listener", {
   defaultValue: () => () => {}
 })
 
-/** Wraps a client so that it reports each response to the listener. */
+/** Wraps an HTTP client so that it reports the status and API version of each response to `Listener`. */
 export const withVersionListener = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
   HttpClient.transform(
     client,
@@ -30,14 +31,14 @@ export const withVersionListener = (client: HttpClient.HttpClient): HttpClient.H
 export class NodeVersion {
   #latest = 1
 
-  /** Records the version of each response. */
+  /** Runs the request and records the API version of its response. */
   note<A, E>(request: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.provideService(request, Listener, ({ version }) => {
       this.#latest = version
     })
   }
 
-  /** Sends the newer form, introduced in version `since`, if the last node that responded supports it. */
+  /** Sends the `newer` request if the last node that responded has API version `since` or later, else `older`. */
   either<A, E, F = E>(newer: Effect.Effect<A, E>, older: Effect.Effect<A, F>, since = 2): Effect.Effect<A, E | F> {
     return Effect.suspend(() => {
       if (this.#latest < since) return this.note(older)
@@ -51,5 +52,5 @@ export class NodeVersion {
   }
 }
 
-/** The statuses for an unknown path, method or field. */
+/** The HTTP status codes with which an older node rejects an unknown path, method or field. */
 const unknownStatus = new Set([400, 404, 405])

@@ -24,10 +24,10 @@ export const toLegacyBatch = (
   return older.filter(({ operations }) => operations.length > 0)
 }
 
-/** Without this field an acquire behaves the same, but fewer deadlocks are detected. */
+/** An acquire field that can be dropped for an older node. The only effect is that fewer deadlocks are detected. */
 const hint = "holding"
 
-/** Returns null if a node of the first release supports the operation. */
+/** Returns a `NodeTooOld` error if the first release does not support the operation, and null otherwise. */
 export const tooOld = (operation: Operation, node?: string): NodeTooOld | null => {
   const field = unknownTo(operation)
   return field === null ? null : unsupportedField(field, node)

@@ -1,7 +1,7 @@
 /**
- * Detects an abandoned bootstrap. In the first release, a majority could bootstrap a cluster. A first leader that
- * crashed early may therefore hold the first entry of a cluster that no other node knows, while the others have
- * bootstrapped another. Such a log contains nothing of value, and is replaced by theirs.
+ * Detects an abandoned bootstrap. In the first release, a majority could bootstrap a cluster. If the first leader
+ * crashed before replicating entry 1, the other nodes may have bootstrapped a second cluster. The crashed node's log
+ * then contains nothing of value, and is replaced by the log of the second cluster.
  */
 import type { Entry } from "../../raft/Entry.ts"
 

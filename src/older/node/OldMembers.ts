@@ -27,13 +27,13 @@ const oldestByFormat = { 2: 0, 3: oldestThatReads, 4: 4, 5: 5 } as const satisfi
   Record<FormatVersion, number>
 >
 
-/** The first protocol version that supports everything in the command, or 0 if all versions do. */
+/** Returns the oldest protocol version that supports the command, or 0 if every version does. */
 const oldestFor = (command: Command): number => {
   if (!isAccess(command)) return oldestByFormat[formatFor(command)]
   return "may" in command && command.may?.includes("backup") ? oldestWithBackup : oldestThatReads
 }
 
-/** The first protocol version that knows each query that was added after the first release. */
+/** The minimum protocol version for each query type that was added after the first release. */
 const oldestByQuery: Partial<Record<Query["_tag"], number>> = {
   Holders: 4,
   Claim: 4,
@@ -44,8 +44,8 @@ const oldestByQuery: Partial<Record<Query["_tag"], number>> = {
 }
 
 /**
- * The response to a query that a remote leader does not support and would never answer, or null if it supports the
- * query. A leader that does not support accounts has made no changes to them.
+ * Returns a local response to a query that the leader is too old to answer, or null if the leader supports the query.
+ * If the leader predates accounts, the number of account changes is 0.
  */
 export const answerFor = (
   { versions }: Cluster,
@@ -60,9 +60,10 @@ export const answerFor = (
 type NodeTooOld = Extract<Reply, { readonly _tag: "NodeTooOld" }>
 
 /**
- * Returns a node that could not read this command, or null. A leader checks all members. A member that has not
- * connected since the leader started may run any release, unless the log already contains such a command. A non-leader
- * checks only the leader, which would misread the command.
+ * Returns a node that is too old to read this command, or null.
+ *
+ * The leader checks all members. It assumes that a member that has not connected yet is too old, unless the log already
+ * contains such a command. A follower checks only the leader, which would misread the forwarded command.
  */
 export const unableToRead = (
   { lockStore, versions }: Cluster,
@@ -81,7 +82,7 @@ export const unableToRead = (
 
 type Readable = { readonly command: Command } | { readonly tooOld: NodeId }
 
-/** Returns the command in a form that all members can read, or a node that cannot read any form of it. */
+/** Returns the command in a form that all members can read. If there is none, returns a node that is too old. */
 export const readable = (
   cluster: Cluster,
   state: RaftState,
@@ -95,8 +96,8 @@ export const readable = (
 }
 
 /**
- * The client automatically adds the locks that its caller holds, for deadlock detection. Without this field an acquire
- * still waits normally, so it should not fail just because a node is old or down.
+ * Removes `holding` from an acquire, or returns null if it is absent. The client adds this field automatically, and
+ * only for deadlock detection, so the acquire should not fail just because a node is old or down.
  */
 const withoutHint = (command: Command): Command | null =>
   command._tag === "Acquire" && command.wish.holding !== undefined

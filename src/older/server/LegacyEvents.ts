@@ -4,7 +4,7 @@
 import type { WatchEvent } from "../../api/Events.ts"
 import type { History } from "../../api/LockInsight.ts"
 
-/** To these clients, a force-released lock has reached its `maxHold`. */
+/** Reports a force-release as `max-hold`, because clients of the first release do not know the reason `freed`. */
 const known = <Reason>(reason: Reason): Reason | "max-hold" => reason === "freed" ? "max-hold" : reason
 
 export const toLegacyEvent = (event: WatchEvent): ReadonlyArray<WatchEvent> => {

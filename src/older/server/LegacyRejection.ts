@@ -1,6 +1,6 @@
 /**
- * Denies a request from an RPC client that cannot decode a denial. The node closes the connection, which the client
- * reports, and logs the reason.
+ * Rejects an unauthorized request from an RPC client that is too old to decode the permission error. The node logs the
+ * reason and closes the connection, so the client reports a connection failure instead.
  */
 import { Effect } from "effect"
 import { isNotAllowed, type NotAllowed } from "../../api/VersionedProblems.ts"

@@ -57,8 +57,8 @@ export class ClientLink {
   }
 
   /**
-   * A node may eventually notice that it could not send its response, and cancel the attempt. By then the client may
-   * have received a response to another attempt.
+   * Simulates a node that notices, after a delay, that its response was not delivered, and cancels the attempt. By then
+   * the client may have received a response to another attempt.
    */
   #cancelAttempt(node: SimNode, make: (request: RequestId) => LockCommand): void {
     if (!this.#rng.chance(0.5)) return
@@ -68,7 +68,7 @@ export class ClientLink {
     })
   }
 
-  /** Returns false if the message is lost. */
+  /** Delivers a message after a random delay. Returns false if the message is lost. */
   #transmit(run: () => void): boolean {
     const { clients: { lossRate }, delayMillisMax } = this.#scenario
     if (!this.isPerfect && this.#rng.chance(lossRate)) return false

@@ -63,7 +63,7 @@ export class Faults {
     }
   }
 
-  /** A leader that crashes right after its election leaves entries on only a few disks. */
+  /** Sometimes crashes or isolates a newly elected leader, which leaves its entries on only a few disks. */
   elected(node: SimNode): void {
     const { scenario: { delayMillisMax, huntsLeaders }, schedule } = this.#context
     if (!huntsLeaders || this.#isOver || !this.#rng.chance(0.6)) return
@@ -74,7 +74,7 @@ export class Faults {
     })
   }
 
-  /** A crash during snapshot installation leaves the new snapshot next to the old log. */
+  /** Sometimes crashes a node during snapshot installation, which leaves the new snapshot next to the old log. */
   installing(node: SimNode): void {
     if (this.#isOver || !this.#rng.chance(this.#context.scenario.installCrashRate)) return
     this.#context.schedule.after(this.#rng.next() * node.syncMillisMax, () => {
@@ -200,7 +200,7 @@ export class Faults {
     recorder.note("cut", `${names(some)} ${bothWays ? "partitioned from" : "cannot reach"} ${names(others)}`)
   }
 
-  /** A link that breaks and heals several times. */
+  /** Cuts and restores the connection between two nodes several times. */
   #flap(a: SimNode, b: SimNode, times: number, millis: number): void {
     if (times === 0 || this.#isOver || a === b) return
     const { network, schedule } = this.#context

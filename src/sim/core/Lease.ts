@@ -10,9 +10,9 @@ const clientShare = 0.9
 
 export class Lease {
   readonly session: SessionHash
-  /** The shortest TTL that the client has requested, because a delayed duplicate of that request may still apply. */
+  /** The shortest TTL that the client has ever requested. A delayed duplicate of that request may still take effect. */
   ttlMillis: number
-  /** In real time. */
+  /** The time at which the client gives up the session, in global simulation time rather than on its own clock. */
   deadline: number
   /** The client has given up the session, or a node has reported it expired. */
   isOver = false
@@ -21,7 +21,7 @@ export class Lease {
   /** Whether the session receives revocation notices. */
   readonly receivesNotices: boolean
   readonly #rate: number
-  /** The end of each revoked grant, by token. The notice may arrive before the grant. */
+  /** The deadline of each revoked grant, by fencing token. A revocation notice may arrive before its grant. */
   readonly #ends = new Map<number, number>()
   #seq = 0
   readonly #open = new Set<number>()
@@ -39,7 +39,7 @@ export class Lease {
     return sentAt + (clientShare * millis) / this.#rate
   }
 
-  /** Records a requested TTL, if any, and returns it. The session may have that TTL from now on. */
+  /** Records that the client is requesting a new TTL, which may take effect at any time. Returns `requested`. */
   requestTtl<Ttl extends { readonly ttlMs: number } | undefined>(requested: Ttl, now: number): Ttl {
     if (requested === undefined || requested.ttlMs >= this.ttlMillis) return requested
     this.ttlMillis = requested.ttlMs
@@ -77,7 +77,7 @@ export class Lease {
     this.#open.delete(seq)
   }
 
-  /** Every request up to this sequence number is complete or abandoned. */
+  /** The highest sequence number up to which every request is complete or abandoned. */
   get seqDone(): number {
     let lowest = this.#seq + 1
     for (const seq of this.#open) lowest = Math.min(lowest, seq)

@@ -49,12 +49,12 @@ export class Operator {
     })
   }
 
-  /** Stops removing nodes. From now on, every node that requests to join must be admitted. */
+  /** Stops membership changes. From now on, every node that requests to join must be admitted. */
   end(): void {
     this.#isOver = true
   }
 
-  /** Handles a node's removal after the node has performed the actions of this turn. */
+  /** Called after each node step. If the node has learned that it was removed, schedules its shutdown. */
   turned({ id, incarnation, state }: SimNode): void {
     if (!state || !isRemoved(state)) return
     this.#schedule.after(this.#rng.next(), () => {
@@ -63,7 +63,7 @@ export class Operator {
     })
   }
 
-  /** Stops a removed node and restarts it on an empty disk, once the cluster can tolerate losing the old one. */
+  /** Restarts a removed node with an empty disk, provided that the cluster can tolerate losing the node's old disk. */
   removed(node: SimNode): void {
     if (!node.isUp || !mayLose(this.#world, node)) return
     this.removals += 1
@@ -74,7 +74,7 @@ export class Operator {
     this.#schedule.after(this.#rng.between(1, this.#scenario.restartMillisMax), () => node.start())
   }
 
-  /** Whether a removal may be in flight. A paused leader can take this long to receive the request. */
+  /** Whether a member removal was requested in the last second. A paused leader may not have received it yet. */
   isRemoving(): boolean {
     return this.#schedule.now < this.#removedAt + 1000
   }

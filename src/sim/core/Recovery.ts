@@ -52,13 +52,16 @@ const servedMillisMax = (scenario: Scenario): number => {
   return longest / slowestRate(scenario) + 1000
 }
 
-/** One TTL on the slowest clock, plus a tick, an election and a lock-delay. */
+/** The longest time until a lease expires: one TTL on the slowest clock, plus a tick, an election and a lock-delay. */
 const leaseMillisMax = (scenario: Scenario): number => {
   const { clients: { ttlMillis }, timings } = scenario
   return ttlMillis / slowestRate(scenario) + 2 * timings.clockTickMillis + timings.electionMillisMax + 500
 }
 
-/** Whether a member has committed past the healing, and a joining node has become a voter unless that is unsafe. */
+/**
+ * Whether a node has recovered. A member must have committed an entry that was written after the faults were healed. A
+ * joining node must have become a voter, unless promoting it is unsafe.
+ */
 const isSettled = (world: SimWorld, { requestsJoin, disk, id, members, state }: SimNode, healedAt: number): boolean => {
   const known = world.configs.at(-1)?.membership.members ?? []
   const member = known.find(({ nodeId }) => nodeId === id)
@@ -67,7 +70,7 @@ const isSettled = (world: SimWorld, { requestsJoin, disk, id, members, state }: 
   return !member || (state?.commitIndex ?? 0) > healedAt
 }
 
-/** Whether, with one more voter, the existing voters that still have their disks would not form a majority. */
+/** Whether promoting another voter is unsafe, because the voters with intact disks would no longer be a majority. */
 const isTooMany = ({ nodes }: SimWorld, members: ReadonlyArray<Member>): boolean => {
   const voters = members.filter(({ voter }) => voter)
   const here = voters.filter(({ nodeId, storeId }) =>

@@ -1,6 +1,6 @@
 /**
- * The statistics of a run. They expose vacuous runs: a simulation without elections, crashes and commits proves
- * nothing. A hash of all steps distinguishes runs.
+ * Counts the events of a simulation run. The counts expose vacuous runs: a run without elections, crashes and commits
+ * proves nothing. A hash of all steps shows whether two runs were identical.
  */
 import type { Action } from "../../raft/Action.ts"
 import type { Entry } from "../../raft/Entry.ts"
@@ -15,12 +15,12 @@ import type { SimNode } from "./SimNode.ts"
 export class RunStats {
   turns = 0
   elections = 0
-  /** Leaders that stepped down while they were up. */
+  /** The number of times that a running leader stepped down. */
   depositions = 0
   commits = 0
   reads = 0
   truncations = 0
-  /** Stores that were recorded after entry 1. */
+  /** The number of membership entries after the bootstrap that only recorded the store ID of a member's disk. */
   records = 0
   crashes = 0
   wipes = 0
@@ -28,7 +28,7 @@ export class RunStats {
   pauses = 0
   diskFaults = 0
   clockSteps = 0
-  /** Client activity and outcomes. */
+  /** Counters of client requests, their outcomes, and client faults. */
   sessions = 0
   grants = 0
   releases = 0
@@ -40,7 +40,7 @@ export class RunStats {
   notices = 0
   deadlocks = 0
   /**
-   * Membership changes by kind, nodes that learned of their removal, leadership transfers, and the resulting elections.
+   * Counters of membership changes, nodes that learned of their removal, and leadership transfers with their elections.
    */
   additions = 0
   promotions = 0
@@ -51,7 +51,7 @@ export class RunStats {
   handovers = 0
   lost = 0
   repeated = 0
-  /** Snapshots that nodes took, sent, failed to send and installed, with the log kept or dropped. */
+  /** Counters of snapshots that were taken, sent, lost in transfer, and installed with or without keeping the log. */
   snapshots = 0
   snapshotsSent = 0
   transfersLost = 0
@@ -133,7 +133,7 @@ export class RunStats {
     this.#mix(other.hash)
   }
 
-  /** The counters that are still 0. A set of runs has full coverage only if there are none. */
+  /** Returns the names of the counters that are still 0. A set of runs has full coverage only if the list is empty. */
   missing(kinds: ReadonlyArray<Counted> = counted): ReadonlyArray<Counted> {
     return kinds.filter((key) => this[key] === 0)
   }

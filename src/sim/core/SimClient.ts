@@ -1,7 +1,7 @@
 /**
- * The simulated clients of the core harness. A client opens a session, renews it, and repeatedly acquires, holds and
- * releases locks. Occasionally it cancels, pauses, force-releases, ends its session, or crashes. It stops relying on
- * its locks at its local deadline; until then, the service must honor its guarantees.
+ * The clients of the Raft core simulation. A client opens a session, renews it, and repeatedly acquires, holds and
+ * releases locks. Occasionally it cancels, pauses, force-releases, ends its session, or crashes. A client relies on its
+ * locks until its local deadline, so the service must honor its guarantees until then.
  */
 import { type Wish as Asked, wishOf } from "../../lock/AcquireParams.ts"
 import { FencingToken, LockName, type SessionHash } from "../../lock/Identifiers.ts"
@@ -320,7 +320,7 @@ export class SimClient {
 }
 
 /**
- * A release of a lock that the client does not hold: another client's grant, or an expired one. It must have no effect.
+ * Builds a release request for a grant that has expired or belongs to another client. The request must have no effect.
  */
 const bogusRelease = ({ holdings: { latest: [lock, token] } }: ClientContext, { session }: Lease): RequestSpec => {
   let attempts = 0
@@ -337,7 +337,7 @@ const bogusRelease = ({ holdings: { latest: [lock, token] } }: ClientContext, { 
   }
 }
 
-/** A force-release. It is never retried, because a duplicate could revoke the next holder's grant. */
+/** Builds a force-release request. It is never retried, because a duplicate could revoke the next holder's grant. */
 const forceRelease = (context: ClientContext, rng: Rng, by: string, lock: LockName): RequestSpec => {
   const { recorder, counts, holdings, scenario: { clients } } = context
   const [latest, token] = holdings.latest

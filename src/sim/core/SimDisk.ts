@@ -33,8 +33,8 @@ export const emptyDisk = (storeId: StoreId): SimDisk => ({
 })
 
 /**
- * The successive disk states during one turn: first the installed snapshot is written, then the term, vote and log in
- * one transaction. A crash leaves one of these states.
+ * Returns the successive disk states of one write. A received snapshot is written first, followed by the term, vote and
+ * log in one transaction. A crash can leave the disk in any of these states.
  */
 const stages = (disk: SimDisk, stored: Stored | null, write: LogWrite | null): ReadonlyArray<SimDisk> => {
   const installed = stored === null ? disk : { ...disk, stored }
@@ -53,7 +53,7 @@ const after = (
   return { log, hardState: hardState ?? disk.hardState }
 }
 
-/** Keeps a local snapshot only if it is newer than one that the leader sent in the meantime. */
+/** Stores a snapshot that the node took itself, unless the disk already has a snapshot that is at least as new. */
 const withNewer = (disk: SimDisk, taken: Stored | undefined): SimDisk =>
   taken && taken.snapshot.index > (disk.stored?.snapshot.index ?? 0) ? { ...disk, stored: taken } : disk
 
@@ -97,7 +97,7 @@ const startingAfter = ({ index, term, time }: Snapshot): RaftLog.RaftLog => Raft
 export class SimWrites {
   /** The state that is guaranteed to survive a crash. */
   disk: SimDisk
-  /** The pending states, and the number of states reached so far. */
+  /** The disk states that writes in flight will produce, in order. `#reached` counts the completed states. */
   #pending: ReadonlyArray<SimDisk> = []
   #reached = 0
 
@@ -105,7 +105,7 @@ export class SimWrites {
     this.disk = disk
   }
 
-  /** Returns a function to call when the write has reached the disk. */
+  /** Starts a write. Returns a function to call when the write has reached the disk. */
   begin(stored: Stored | null, write: LogWrite | null): () => void {
     this.#pending = [...this.#pending, ...stages(this.#pending.at(-1) ?? this.disk, stored, write)]
     const end = this.#reached + this.#pending.length

@@ -1,6 +1,6 @@
 /**
- * The state machine of a simulated node: the lock table, and a hash of all its replies that distinguishes histories. An
- * image holds the bytes of a real snapshot, which are read while later entries are applied.
+ * The state machine of a simulated node: the lock table, and a hash of all replies that detects diverging nodes.
+ * Snapshots use the real encoding, and are read while later entries are being applied.
  */
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { LockCommand } from "../../lock/LockCommand.ts"
@@ -16,7 +16,7 @@ export interface Image {
   readonly chunks: ReadonlyArray<Uint8Array>
 }
 
-/** Commands are not serialized here. The node harness tests their encoding. */
+/** Maps placeholder entry bytes to their commands. The core simulation skips encoding; the node simulation tests it. */
 const batches = new WeakMap<Uint8Array, ReadonlyArray<LockCommand>>()
 
 export const encode = (commands: ReadonlyArray<LockCommand>): Uint8Array<ArrayBuffer> => {
@@ -57,7 +57,7 @@ export class SimMachine {
     return settled
   }
 
-  /** Starts an image of the current state. Call the returned function later to read its chunks. */
+  /** Starts a snapshot of the current state. Call the returned function later to read the snapshot's chunks. */
   beginImage(): () => Image {
     const { hash, index } = this
     const digest = this.table.digest()

@@ -2,9 +2,9 @@
  * The simulated network between nodes, with message loss, duplication, delay and reordering, and with one-way or
  * two-way partitions that close the connection or leave it half-open.
  *
- * It is weaker than TCP: it reorders and duplicates within a connection, and delivers messages of earlier connections.
- * It keeps one guarantee of the real transport: once a node has connected with a new disk, nothing that it sent with
- * the old disk arrives.
+ * The network is weaker than TCP: it reorders and duplicates messages within a connection, and delivers messages from
+ * earlier connections. It keeps one guarantee of the real transport: once a node has connected with a new disk,
+ * messages that it sent with its old disk are dropped.
  */
 import { isVoter } from "../../node/peers/Admission.ts"
 import { Event } from "../../raft/Event.ts"
@@ -18,7 +18,7 @@ import type { SimNode } from "./SimNode.ts"
 
 type InstallSnapshot = Extract<RaftMessage, { _tag: "InstallSnapshot" }>
 
-/** Two nodes, and their link if there is one. */
+/** Two nodes and the connection between them, if any. */
 interface Pair {
   readonly a: SimNode
   readonly b: SimNode
@@ -26,11 +26,11 @@ interface Pair {
 }
 
 interface Link {
-  /** The ends that requested to join. */
+  /** The nodes of this connection that requested to join the cluster. */
   readonly joining: ReadonlySet<SimNode>
   /**
-   * The memberships under which both ends were last found to be members. Admission is not rechecked until one of them
-   * changes.
+   * Each node's membership list at the time when both nodes were last confirmed as members. Peer admission is checked
+   * again only when either list changes.
    */
   settled: readonly [RaftState["configs"], RaftState["configs"]] | undefined
 }
@@ -43,14 +43,14 @@ export class SimNetwork {
   isPerfect = false
   readonly #nodes: ReadonlyArray<SimNode>
   readonly #byId: ReadonlyMap<NodeId, SimNode>
-  /** In the order in which the nodes dial. */
+  /** All pairs of nodes, in the order in which they connect. */
   readonly #pairs: ReadonlyArray<Pair>
   readonly #scenario: Scenario
   readonly #schedule: Schedule
   readonly #rng: Rng
   /** Called when a node learns from a peer that it was removed. */
   readonly #dismissed: (node: SimNode) => void
-  /** Each end's view: its current link, and the peer's last known store. */
+  /** The connection that each node believes it has to each peer. `#stores` has the last store ID that the peer sent. */
   readonly #seen = new Map<number, Link>()
   readonly #stores = new Map<number, StoreId>()
   readonly #cuts = new Set<number>()
@@ -110,7 +110,7 @@ export class SimNetwork {
     this.#deliver(from, storeId, peer, message)
   }
 
-  /** A snapshot transfer takes longer than a message, and the sender is notified if it fails. */
+  /** Transfers a snapshot, which takes longer than a message. The sender is notified if the transfer fails. */
   sendSnapshot(from: SimNode, to: NodeId, message: InstallSnapshot): void {
     const peer = this.#byId.get(to)!
     const { incarnation } = from
@@ -168,7 +168,7 @@ export class SimNetwork {
     })
   }
 
-  /** Once the new disk is connected, nothing that was sent from the old one arrives. */
+  /** Whether to deliver a message. It is dropped if the sender has since reconnected with a different disk. */
   #acceptsStore(self: SimNode, peer: SimNode, storeId: StoreId): boolean {
     return (this.#stores.get(directionKey(self, peer)) ?? storeId) === storeId
   }
@@ -218,7 +218,7 @@ export class SimNetwork {
     return members.length === 0 ? cluster : members.map(({ nodeId }) => nodeId)
   }
 
-  /** The two ends detect the disconnection at different times. */
+  /** Closes a connection. The two nodes detect the disconnection at different times. */
   #break(pair: Pair, first: SimNode): void {
     const { link } = pair
     pair.link = undefined
@@ -235,10 +235,10 @@ export class SimNetwork {
   }
 }
 
-/** Long enough for a message to arrive several terms later. */
+/** The maximum delay of a late message, long enough for it to arrive several terms later. */
 const lateMillisMax = 1000
 
-/** Greater than the number of nodes. */
+/** The multiplier that combines two node indexes into one map key. It must exceed the number of nodes. */
 const stride = 64
 const isSettled = ({ a, b, link }: Pair): boolean =>
   link?.settled !== undefined && link.settled[0] === a.state?.configs && link.settled[1] === b.state?.configs
@@ -246,8 +246,8 @@ const isSettled = ({ a, b, link }: Pair): boolean =>
 const directionKey = (from: SimNode, to: SimNode): number => from.at * stride + to.at
 
 /**
- * Mirrors the real node's peer admission: it admits members, nodes that request to join, and nodes that a later
- * membership may include. Unlike the real node, it admits a member with any store.
+ * Decides whether a node accepts a peer connection. Like a real node, it admits members, joining nodes, and nodes that
+ * a later membership may include. Unlike a real node, it does not check a member's store ID.
  */
 const admissionOf = (self: RaftState, peer: SimNode, isJoining: boolean): "admitted" | "unknown" | "removed" => {
   const { disk: { storeId }, id, state } = peer
@@ -261,7 +261,7 @@ const admissionOf = (self: RaftState, peer: SimNode, isJoining: boolean): "admit
   return lastIndex === 0 ? "unknown" : "removed"
 }
 
-/** Whether a node requests to join. It does so until its log lists it as a voter with its current store. */
+/** Whether a node is requesting to join. It keeps doing so until its log lists it as a voter with its current disk. */
 const joins = ({ requestsJoin, members, state }: SimNode): boolean =>
   requestsJoin && members.length === 0 && !(state && isVoter(state))
 

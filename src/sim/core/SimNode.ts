@@ -1,6 +1,6 @@
 /**
- * One simulated node: the production turn logic (`node/Turn.ts`) with a simulated disk, clock and inbox. It performs
- * the tasks of each turn in order, and writes take time. A crash loses unsynced data.
+ * A simulated node: the production main loop (`node/Turn.ts`) with a simulated disk, clock and inbox. The node performs
+ * the tasks of each loop iteration in order. Disk writes take time, and a crash loses unsynced data.
  */
 import { Queue } from "effect"
 import { RequestId } from "../../lock/Identifiers.ts"
@@ -26,7 +26,7 @@ import { type Answer, makeReplica, refuseUnsent, submit, takeAll } from "./SimRe
 import { SimSnapshotter } from "./SimSnapshotter.ts"
 import { Timers } from "./Timers.ts"
 
-/** Receives a node's activity, for the invariants, the statistics and the network. */
+/** Callbacks that report a node's activity to the invariants, the statistics and the network. */
 export interface Listener {
   readonly turned: (node: SimNode, before: RaftState, actions: ReadonlyArray<Action>) => void
   readonly sends: (node: SimNode, action: Extract<Action, { _tag: "Send" | "SendAfterSync" }>) => void
@@ -51,10 +51,10 @@ type InstallSnapshot = Extract<RaftMessage, { _tag: "InstallSnapshot" }>
 
 export class SimNode {
   readonly id: NodeId
-  /** Its index among the nodes. */
+  /** The node's index in the list of all nodes. */
   readonly at: number
   machine = new SimMachine()
-  /** Undefined while the node is down. */
+  /** The node's Raft state, or undefined while the node is down. */
   state: RaftState | undefined
   wipes = 0
   /** The initial member list. A node that starts without one may request to join. */
@@ -76,11 +76,11 @@ export class SimNode {
   readonly #clockRate: number
   #clockBack = 0
   #replica: Replica | undefined
-  /** The turn in progress, and the requests submitted in it. */
+  /** The current main-loop iteration, as a generator of tasks. `#submitted` has the requests that it received. */
   #tasks: ReturnType<typeof turn> | undefined
   #submitted: ReadonlyArray<Pending> = []
   #requests = 0
-  /** The processing time of the current turn so far, on the node's clock. */
+  /** The processing time of the current main-loop iteration so far, on the node's clock. */
   #workedMillis = 0
   #isBusy = false
   #isWoken = false
@@ -146,7 +146,7 @@ export class SimNode {
     this.#context.listener.restarted(this)
   }
 
-  /** A write in flight is persisted completely, partially, or not at all. */
+  /** Crashes the node. A write in flight is persisted completely, partially, or not at all. */
   crash(): void {
     this.#writes.crash(this.#rng)
     this.state = undefined
@@ -168,7 +168,7 @@ export class SimNode {
     this.#later(millis, () => this.#wake())
   }
 
-  /** A monotonic clock should never go backward, but a faulty one must not compromise safety. */
+  /** Steps the node's clock backward. A monotonic clock should never do this, but safety must not depend on that. */
   setClockBack(millis: number): void {
     this.#clockBack += millis
   }
@@ -231,7 +231,7 @@ export class SimNode {
     this.#resume()
   }
 
-  /** Performs tasks until one has to wait or the turn ends. */
+  /** Performs the tasks of the current main-loop iteration until all are done or one must wait for a disk write. */
   #resume(): void {
     let endsLater = false
     for (let next = this.#tasks!.next(); next.done !== true; next = this.#tasks!.next(endsLater)) {
@@ -271,7 +271,7 @@ export class SimNode {
     })
   }
 
-  /** Writes in the background while this turn and later ones continue. */
+  /** Starts a disk write without blocking the node's main loop. */
   #writeInBackground({ write }: WriteTask): void {
     const { index, term } = write!.entries.at(-1)!
     // Slowed down so that followers often persist the entry first.
@@ -301,7 +301,7 @@ export class SimNode {
     this.#wake()
   }
 
-  /** Applying an entry is usually instantaneous, but occasionally exceeds the time budget of a turn. */
+  /** Simulates the cost of applying an entry: usually zero, but sometimes over the budget of a main-loop iteration. */
   #work(): void {
     if (this.#rng.chance(0.02)) this.#workedMillis += 11
   }

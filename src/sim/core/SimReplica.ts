@@ -1,6 +1,6 @@
 /**
- * A production replica without links or stores, using the simulation's clock and state machine. That is all that a turn
- * needs: `SimNode` runs the turns and performs their tasks.
+ * Builds a production `Replica` with the simulation's clock and state machine, and without peer connections or storage.
+ * The replica's main loop needs nothing more, because `SimNode` drives the loop and performs its I/O.
  */
 import { Effect, Queue } from "effect"
 import type { NodeConfig } from "../../config/NodeConfig.ts"
@@ -51,7 +51,7 @@ export const makeReplica = (place: ReplicaContext, state: RaftState, snapshot: S
   return Replica.make(options, state, snapshot)
 }
 
-/** The settings that a turn reads. */
+/** Builds the subset of the node configuration that the main loop reads. */
 const configOf = ({ settings: { retainedEntries }, timings }: Scenario, { self }: RaftState): NodeConfig["Service"] => {
   const config: Partial<NodeConfig["Service"]> = {
     nodeId: self,
@@ -89,12 +89,12 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   restoring: unsupported
 })
 
-/** The simulation sends only client commands, and takes its own snapshots. */
+/** A stub for operations that the simulation never calls: it sends only client commands and takes its own snapshots. */
 const unsupported = () => {
   throw new Error("not supported by a simulated node")
 }
 
-/** The reply, or the reason why the node rejected the request. */
+/** A node's response to a client: the lock reply, or `NotLeader`. */
 export type Answer = LockReply | { readonly _tag: "NotLeader" }
 
 export const submit = (
@@ -113,7 +113,7 @@ export const submit = (
   Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })
 }
 
-/** Simulated nodes do not forward requests: a client finds the leader by itself. */
+/** Fails the requests that were not proposed. Simulated nodes do not forward requests; clients find the leader. */
 export const refuseUnsent = (requests: Requests, submitted: ReadonlyArray<Pending>): void => {
   for (const pending of submitted) {
     if (!requests.isUnsent(pending)) continue

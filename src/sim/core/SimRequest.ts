@@ -9,7 +9,7 @@ import type { Abandon, Call, ClientLink } from "./ClientLink.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { Answer } from "./SimReplica.ts"
 
-/** What a request needs from its client. */
+/** The client's network, clock and timeout, which a request uses to send and retry its attempts. */
 export interface RequestContext {
   readonly nodes: ReadonlyArray<SimNode>
   readonly link: ClientLink
@@ -28,7 +28,7 @@ export interface RequestSpec {
   readonly onResponse: (reply: LockReply, sentAt: number) => void
   /** Whether the response is no longer needed. */
   readonly isOver: () => boolean
-  /** Cancels an attempt, for requests that support it. */
+  /** Builds the command that cancels an attempt. Absent if the request cannot be canceled. */
   readonly abandon?: Abandon
 }
 

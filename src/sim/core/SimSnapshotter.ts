@@ -10,7 +10,7 @@ import type { Stored } from "./SimDisk.ts"
 import type { SimMachine } from "./SimMachine.ts"
 
 interface Node {
-  /** Undefined while the node is down. */
+  /** The node's Raft state, or undefined while the node is down. */
   readonly state: RaftState | undefined
   readonly machine: SimMachine
   readonly syncMillisMax: number
@@ -22,10 +22,10 @@ export class SimSnapshotter {
   readonly #everyMillis: number
   readonly #rng: Rng
   readonly #later: (millis: number, run: () => void) => void
-  /** A completed snapshot that the core has not been notified of yet. */
+  /** A completed snapshot that has not been reported to the Raft core yet. */
   #taken: Stored | undefined
 
-  /** `later` must drop its callback if the node crashes. An `everyMillis` of 0 disables snapshots. */
+  /** Snapshots are disabled if `everyMillis` is 0. The `later` function must drop its callback if the node crashes. */
   constructor(node: Node, everyMillis: number, rng: Rng, later: (millis: number, run: () => void) => void) {
     this.#node = node
     this.#everyMillis = everyMillis

@@ -1,6 +1,6 @@
 /**
- * The global state of the core harness. It extends `World` with what is needed to decide which disks may be lost, and
- * with the reference state machine.
+ * The global state of the Raft core simulation. It extends `World` with a reference state machine, and with the data
+ * needed to decide which disks may be wiped.
  */
 import type { World } from "../World.ts"
 import type { SimMachine } from "./SimMachine.ts"
@@ -10,7 +10,7 @@ export interface SimWorld extends World {
   readonly nodes: ReadonlyArray<SimNode>
   /** The number of empty nodes that bootstrap the cluster. */
   readonly founders: number
-  /** Whether a removal may be in flight, in which case losing a disk as well could cost the quorum. */
+  /** Whether a member removal may be in flight. Wiping a disk at the same time could lose the quorum. */
   readonly isShrinking: () => boolean
   /** A lock table that has applied the whole history. */
   readonly reference: SimMachine

@@ -1,6 +1,6 @@
 /**
- * The core harness: one run of a cluster of Raft cores with lock tables and clients, under the scenario's faults, with
- * every invariant checked after every step. Then all faults are healed, and the cluster must recover and respond to
+ * Runs one simulation of a cluster of Raft cores with lock tables and clients. The scenario's faults are injected, and
+ * every invariant is checked after every step. Then all faults are healed, and the cluster must recover and respond to
  * every waiting client.
  *
  * A run is deterministic: the same scenario always produces the same steps.
@@ -137,7 +137,7 @@ const watch = (world: SimWorld, scenario: Scenario, stats: RunStats, recorder: S
   }
 }
 
-/** Far more than the busiest correct run sends. */
+/** The message count above which a run is considered a livelock. The busiest correct run sends far fewer. */
 const messagesMax = ({ faultyMillis }: Scenario): number => 40 * (faultyMillis + 10_000)
 
 const clientsOf = (
@@ -169,9 +169,9 @@ const clientsOf = (
 }
 
 /**
- * Only voters bootstrap the cluster. Learners start without a member list and request to join. So do half of the
- * spares, unless `hasLongLists` gives them a list of all voters and spares, as if only their configuration had been
- * updated.
+ * Creates the simulated nodes. Voters bootstrap the cluster. Learners and half of the spare nodes start without a
+ * member list and request to join. With `hasLongLists`, spares instead start with a list of all voters and spares, as
+ * if only their own configuration had been updated.
  */
 const nodesOf = (context: Omit<NodeContext, "members" | "requestsJoin" | "rng">, rng: Rng): ReadonlyArray<SimNode> => {
   const { hasLongLists, learners, spares, voters } = context.scenario

@@ -11,7 +11,7 @@ import type { SimWorld } from "./SimWorld.ts"
 
 export const make = ({ reference }: SimWorld): Invariant<SimNode> => {
   const spec = new LockSpec()
-  /** The hash after each entry, of a machine that applies the whole history entry by entry. */
+  /** The expected reply hash at each log index, computed by the reference state machine. */
   const history: Array<number> = [new SimMachine().hash]
   const check = ({ disk: { stored }, id, machine }: SimNode): void => {
     if (history[machine.index] !== machine.hash) {

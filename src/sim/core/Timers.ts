@@ -7,7 +7,7 @@ import { Event } from "../../raft/Event.ts"
 import type { Rng } from "../Rng.ts"
 import type { Timings } from "../Scenario.ts"
 
-/** What the timers need from their node. */
+/** The node's clock and event inbox, as used by its timers. */
 export interface TimerHost {
   readonly offer: (event: Event) => void
   readonly tickDue: () => void
@@ -60,7 +60,7 @@ export class Timers {
     this.#every(term, this.#timings.electionMillisMin, Event.QuorumCheckDue({ term }))
   }
 
-  /** Schedules the tick. Infinity cancels it. */
+  /** Schedules the next tick of the replicated clock. A delay of Infinity cancels the tick. */
   setTick(millis: number): void {
     this.#tick.set(millis)
   }
@@ -75,8 +75,8 @@ export class Timers {
 }
 
 /**
- * A timer that is reset far more often than it fires. A reset only moves `#dueAt`, which is checked when the earlier
- * deadline arrives.
+ * A timer optimized for frequent resets. A reset only updates `#dueAt`; the timer checks that field when its previous
+ * deadline arrives, and reschedules itself if necessary.
  */
 class LazyTimer {
   readonly #node: TimerHost

@@ -36,7 +36,7 @@ export const drawAcquire = (rng: Rng, { clients, seed }: Scenario, visit: number
 
 const kinds = ["exclusive", "rw", "semaphore"] as const
 
-/** The largest limit that any semaphore gets. */
+/** The largest permit limit of any semaphore in the simulation. */
 export const permitsMax = 4
 
 /**
@@ -63,10 +63,10 @@ const drawAdvancedOptions = (
   }
 }
 
-/** The grace period of a force-release. With 0, the holder may not notice that it has lost the lock. */
+/** Picks a random grace period for a force-release. With 0, the holder may not notice that it has lost the lock. */
 export const drawGraceMillis = (rng: Rng, { takesAtOnce, ttlMillis }: Clients): number =>
   takesAtOnce && rng.chance(0.3) ? 0 : rng.between(1, Math.floor(1.5 * ttlMillis))
 
-/** Some renewals change the TTL, but never to more than the session's initial TTL. */
+/** Picks a new TTL for some renewals. The new TTL never exceeds the session's initial TTL. */
 export const drawTtl = (rng: Rng, { powerRate, ttlMillis }: Clients): { readonly ttlMs: number } | undefined =>
   powerRate > 0 && rng.chance(0.2) ? { ttlMs: rng.pick([Math.ceil(ttlMillis / 2), ttlMillis]) } : undefined

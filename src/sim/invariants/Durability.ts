@@ -9,7 +9,7 @@ import { entryIn, fail, type Invariant, isOnDisk, type ObservedNode, type World 
 
 export const make = (world: World): Invariant => {
   const votes = new Map<string, NodeId>()
-  /** The log of each term's leader, which only grows. */
+  /** The latest log of each term's leader, by term. */
   const logs = new Map<number, RaftLog.RaftLog>()
 
   const voted = ({ disk, id }: ObservedNode, term: number, candidate: NodeId): void => {

@@ -6,7 +6,7 @@ import type { RaftState } from "../../raft/RaftState.ts"
 import { entryIn, fail, type Invariant, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {
-  /** The term in which each entry of the history was committed. It never decreases. */
+  /** The term in which each entry was committed, in log order. The terms never decrease. */
   const terms: Array<number> = []
   /** The log that each term's leader was elected with. */
   const elected = new Map<number, RaftState>()

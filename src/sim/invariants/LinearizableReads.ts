@@ -5,7 +5,7 @@
 import { fail, type Invariant, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {
-  /** The index that each read must cover: everything committed before the turn that requested it. */
+  /** The minimum index of each pending read: the highest index that was committed before the read was requested. */
   const floors = new Map<string, number>()
   let committedBefore = 0
   return {

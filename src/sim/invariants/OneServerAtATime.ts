@@ -30,8 +30,8 @@ const check = (id: string, state: RaftState, index: number): void => {
 }
 
 /**
- * The voters of `one` that are not voters of `other`. Recording a store for the first time is not a change of voter: it
- * could not vote before.
+ * Returns the voters of membership `one` that are not voters of membership `other`. Recording a voter's store ID for
+ * the first time does not count as a change, because that voter could not vote before.
  */
 const lost = (one: Membership, other: Membership): ReadonlyArray<string> =>
   one.members.filter((member) =>

@@ -1,8 +1,7 @@
 /**
- * The replicated clock never runs faster than the fastest monotonic clock, because a leader advances it in short steps.
- * Rounding down can put two timestamps less than one millisecond further apart than real time. Therefore no lease ends
- * early, even by a fraction of a millisecond: a lease of n ms ends only at a timestamp at least n + 1 after that of its
- * last renewal.
+ * Checks that the replicated clock never runs faster than the fastest node clock. This holds because a leader advances
+ * it in short steps. Rounding can add just under 1 ms to the difference between two timestamps, but a lease of n ms
+ * ends only when the timestamp has advanced by n + 1. A lease therefore never ends early.
  */
 import type { Entry } from "../../raft/Entry.ts"
 import { fail, type Invariant, type World } from "../World.ts"
@@ -13,8 +12,9 @@ export interface ReplicatedClock extends Invariant {
 }
 
 /**
- * Timestamps have millisecond resolution and the underlying clocks microsecond resolution, so each leader may be ahead
- * by one unit. A harness with a coarser real time passes a larger `roundingMillis`.
+ * Creates the invariant. `roundingMillis` is the tolerance for rounding: timestamps have millisecond resolution and
+ * node clocks microsecond resolution, so each leader may be ahead by one unit. A simulation with a coarser clock passes
+ * a larger value.
  */
 export const make = (
   { commandsOf, now, canonical }: World,
@@ -23,7 +23,7 @@ export const make = (
 ): ReplicatedClock => {
   const rate = 1 + clockSpread
   const made = new WeakMap<Entry, number>()
-  /** The smallest lead of any timestamp over real time at the fastest clock rate. No later timestamp may exceed it. */
+  /** The minimum so far of (timestamp - time on the fastest clock). Later entries must not exceed this offset. */
   let ahead = Infinity
   return {
     name: "the replicated clock",

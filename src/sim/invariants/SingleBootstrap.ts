@@ -1,6 +1,6 @@
 /**
- * Only one cluster is bootstrapped: a node must not bootstrap while any node that it or one of its voters lists already
- * has log entries.
+ * Checks that only one cluster is bootstrapped. A node must not bootstrap if a node in its member list, or in the list
+ * of one of those members, already has log entries.
  */
 import type { Member } from "../../raft/Membership.ts"
 import { fail, type Invariant, type ObservedNode, type World } from "../World.ts"

@@ -69,7 +69,7 @@ const starts = ({ committed }: World, id: string, { log: { start }, snapshot }: 
   }
 }
 
-/** The core must use the latest membership in its log, or that of the history if the log has none. */
+/** Checks that the node uses the latest membership in its log, including the compacted part of the log. */
 const knowsMembers = (world: World, id: string, { configs, log }: RaftState): void => {
   const expected = latestConfig(world, log)
   const known = configs.at(-1)
@@ -78,7 +78,7 @@ const knowsMembers = (world: World, id: string, { configs, log }: RaftState): vo
   }
 }
 
-/** The latest membership in a log, taken from the history if it was compacted. */
+/** Returns the latest membership in a log. A compacted membership is looked up in the committed entries. */
 const latestConfig = (world: World, log: RaftLog.RaftLog): Config | undefined => {
   for (let index = log.lastIndex; index > log.start.index; index = LogIndex.make(index - 1)) {
     const payload = RaftLog.entryAt(log, index)?.payload
@@ -87,6 +87,6 @@ const latestConfig = (world: World, log: RaftLog.RaftLog): Config | undefined =>
   return committedConfig(world, log.start.index)
 }
 
-/** The latest membership of the history up to an index. */
+/** Returns the latest committed membership at or before index `last`. */
 const committedConfig = ({ configs }: World, last: number): Config | undefined =>
   configs.findLast(({ index }) => index <= last)

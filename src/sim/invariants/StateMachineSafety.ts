@@ -35,9 +35,9 @@ export const make = (world: World, committed: (entry: Entry, node: ObservedNode)
 })
 
 /**
- * Counts disks against the leader's latest membership. If the leader appended a membership in this turn, it may have
- * committed before or after doing so, and either membership is accepted. A disk that has since been lost may have been
- * part of the majority.
+ * Checks that a newly committed entry is on the disks of a majority of the leader's latest membership. If the
+ * membership changed in the same step, a majority of the old or the new membership is accepted. A disk that has since
+ * been wiped is assumed to have had the entry.
  */
 const onDisks = (world: World, { after, before, node }: Turn, entry: Entry): void => {
   const isNew = after.configs.at(-1)?.index !== before.configs.at(-1)?.index

@@ -1,5 +1,5 @@
 /**
- * The invariants that both harnesses check, and the hooks through which a harness reports what its nodes do.
+ * The invariants that the core and node simulations both check, and the hooks that report node activity to them.
  */
 import type { Entry } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -25,7 +25,7 @@ export interface InvariantChecker<Node extends ObservedNode> {
   readonly restarted: (node: Node) => void
 }
 
-/** `own` are the invariants that only the calling harness can check. */
+/** Creates a checker for all shared invariants, plus the invariants in `own` that only this simulation can check. */
 export const checkerOf = <Node extends ObservedNode>(
   world: World,
   own: ReadonlyArray<Invariant<Node>>

@@ -74,7 +74,7 @@ export interface TestLockInfo extends LockInfo {
     readonly label: string
     /** Distinguishes waiters within one client. */
     readonly owner: string
-    /** The requested mode. */
+    /** The lock mode that the waiter requested. */
     readonly mode: LockMode
     /** Milliseconds spent waiting so far. */
     readonly waitedMs: number

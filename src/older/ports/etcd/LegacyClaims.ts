@@ -1,10 +1,10 @@
 /**
- * The keys of release 5a4fc2e's etcd port, and how they map to claims. That release stores no keys and has no ordered
- * revisions. A holder's create revision is its token, a waiter is given its lease in its place, and a mod revision is a
- * hash of the token and the value.
+ * Maps the etcd keys of release 5a4fc2e to claims (lock holders and waiters). That release stores no keys and has no
+ * ordered revisions. The create revision is the fencing token for a holder, and the lease ID for a waiter. The mod
+ * revision is a hash of the token and the value.
  *
- * A node answers in this way while any member runs that release, because a client may send its next request there, and
- * afterwards for the claims that were created then.
+ * A node uses this mapping while any member runs that release, because a client may send its next request to that
+ * member. After the upgrade, the mapping still applies to claims that were created before it.
  */
 import { Effect } from "effect"
 import { hash } from "node:crypto"
@@ -21,9 +21,11 @@ import type * as Messages from "../../../ports/etcd/Messages.ts"
 import { decodeValue } from "../../../server/locks/ValueBytes.ts"
 
 export type Key =
-  /** `NAME/LEASE` is the claim of a lease. `NAME/before-LEASE` exists while that claim waits. */
+  /**
+   * The key `NAME/LEASE` represents a lease that holds or awaits the lock. `NAME/before-LEASE` exists while it waits.
+   */
   | { readonly _tag: "Claim" | "Before"; readonly lock: string; readonly lease: bigint }
-  /** `NAME/holder-TOKEN`. */
+  /** The key `NAME/holder-TOKEN`, which represents the grant with that fencing token. */
   | { readonly _tag: "Grant"; readonly lock: string; readonly token: number }
   | { readonly _tag: "Lock"; readonly lock: string }
 
@@ -40,10 +42,10 @@ export const holderKey = (lock: string, token: number): Buffer => Buffer.from(`$
 
 export const beforeKey = (lock: string, lease: bigint): Buffer => Buffer.from(`${lock}/before-${lease.toString(16)}`)
 
-/** Whether a holder acquired its lock through a plain key. */
+/** Whether the holder acquired its lock by creating a plain etcd key rather than a key in a lock queue. */
 export const isPlainOwner = (owner: string): boolean => /^etcd [0-9a-f]{12}$/.test(owner)
 
-/** Mod revisions lie between tokens and leases. */
+/** The smallest mod revision. Mod revisions are greater than all fencing tokens and less than all lease IDs. */
 export const modRevisionMin = 1n << 60n
 
 export type KeyValue = { readonly [Field in keyof Messages.KeyValue]-?: NonNullable<Messages.KeyValue[Field]> }
@@ -93,7 +95,7 @@ export const readKey = (backend: Backend, client: Client, bytes: Buffer): Effect
   })
 }
 
-/** Returns the claim's token once it holds the lock. Fails when the claim is gone. */
+/** Waits until the lock is granted and returns the fencing token. Fails if the waiter has left the queue. */
 export const awaitGrant = (backend: Backend, client: Client, claim: Claim): Effect.Effect<number, GrpcError> =>
   pollOnEvents(
     backend,
@@ -104,13 +106,13 @@ export const awaitGrant = (backend: Backend, client: Client, claim: Claim): Effe
     )
   )
 
-/** One claim, or without an owner the whole lock. */
+/** Selects the lock events to watch: those of one owner or, if `owner` is absent, all events of the lock. */
 interface Subject {
   readonly lock: string
   readonly owner?: string
 }
 
-/** Runs `poll` now and after each event of the subject on this node, until it returns a value. */
+/** Runs `poll` immediately and again after each matching lock event on this node, until the result is not null. */
 export const pollOnEvents = <A, E>({ node }: Backend, subject: Subject, poll: Effect.Effect<A | null, E>) =>
   Effect.gen(function*() {
     let after = node.events.end

@@ -1,6 +1,7 @@
 /**
- * The KV requests of release 5a4fc2e, built from commands that it knows: see `LegacyClaims.ts`. It supports what the
- * lock recipes send, and rejects the rest until every member is upgraded.
+ * Serves etcd KV requests as release 5a4fc2e did, using only log commands that this older release supports (see
+ * `LegacyClaims.ts`). Only the requests of etcd's lock recipes work. Other requests are rejected until every member is
+ * upgraded.
  */
 import { Effect } from "effect"
 import { LockHeld, NotHolder } from "../../../api/Problems.ts"
@@ -33,7 +34,7 @@ import {
 export const needsUpgrade = (): GrpcError =>
   unsupported("This request needs every member to be upgraded, and a lock that was acquired after that.")
 
-/** A waiter asks for the keys that were created before its lease. */
+/** Whether the range request comes from a legacy waiter, which uses its lease ID as its create revision. */
 export const isLegacyRange = ({ maxCreateRevision, ...request }: Messages.RangeRequest): boolean =>
   maxCreateRevision >= leaseMin - 1n && maxCreateRevision < (1n << 63n) - 1n && lockOf(request) !== null
 
@@ -55,7 +56,7 @@ const placeholder = (lock: string, lease: bigint): Messages.KeyValue => ({
   version: 1
 })
 
-/** Many proxies end a call after 60 seconds without data. */
+/** The maximum duration of a long poll. Many proxies end a call after 60 seconds without data. */
 const longPollMillisMax = 20_000
 
 export const range = Effect.fnUntraced(function*(
@@ -70,7 +71,8 @@ export const range = Effect.fnUntraced(function*(
   if (lock === null) return yield* Effect.fail(needsUpgrade())
   const own = maxCreateRevision + 1n
   if (own >= leaseMin) {
-    // "No key is ahead" follows only from a grant. If that takes long, the client gets a key to watch.
+    // An empty result tells the client that it holds the lock, so wait for the grant. On timeout, return a placeholder
+    // key for the client to watch.
     const duration = Math.min(longPollMillisMax, client.timeoutMillis / 2)
     const granted = Effect.map(awaitGrant(backend, client, claimOf(backend, client, lock, own)), BigInt)
     return yield* Effect.timeoutOrElse(Effect.map(granted, (token) => found(token, [])), {
@@ -87,7 +89,10 @@ export const range = Effect.fnUntraced(function*(
   return found(kvs[0]?.modRevision ?? 1n, kvs)
 })
 
-/** The response would omit them. An account without a permission under the prefix cannot have created any. */
+/**
+ * Fails if locks exist under `lock/`, because a legacy response would omit them. The check is skipped for an account
+ * that has no permission under that prefix, since it cannot have created such locks.
+ */
 export const rejectNestedLocks = (backend: Backend, client: Client, lock: string): Effect.Effect<void, GrpcError> =>
   backend.guard?.permissionsOf(client.caller)?.within("look", `${lock}/`).length === 0
     ? Effect.void
@@ -133,7 +138,7 @@ export const txn = Effect.fnUntraced(function*(
   }
 })
 
-/** The keys of one transaction, each read once, so that its comparisons and reads agree. */
+/** Caches the keys that one transaction reads, so that its comparisons and reads see the same values. */
 class View {
   readonly backend: Backend
   readonly client: Client
@@ -196,7 +201,7 @@ const respond = Effect.fnUntraced(
   }
 )
 
-/** The queue shows the client's own key as the first one only if it holds the lock. */
+/** Runs a range read in a transaction. The client's own key is listed first only if the client holds the lock. */
 const read = (view: View, request: Messages.RangeRequest): Effect.Effect<Messages.RangeResponse, GrpcError> => {
   if (request.rangeEnd.length === 0) return Effect.map(view.get(request.key), foundKey)
   const lock = lockOf(request)
@@ -207,7 +212,7 @@ const read = (view: View, request: Messages.RangeRequest): Effect.Effect<Message
   )
 }
 
-/** A waiter stays as long as its lease. */
+/** An effectively unlimited wait (ten years): an etcd waiter stays in the queue until its lease ends. */
 const waitMs = 3_650 * 86_400_000
 
 const acquire = (backend: Backend, client: Client, { lock, owner, session }: Claim, waitMs: number, value?: Buffer) => {
@@ -221,7 +226,10 @@ const acquire = (backend: Backend, client: Client, { lock, owner, session }: Cla
   return Effect.map(perform<"Granted">(backend, client, session, operation), ({ token }) => BigInt(token))
 }
 
-/** Returns false if another client holds the lock of a plain key. Either way, the view then has the key. */
+/**
+ * Creates a key by acquiring its lock, and caches the resulting key in `view`. Returns false if the key is a plain key
+ * whose lock is held by another client.
+ */
 const create = Effect.fnUntraced(function*(view: View, { key: bytes, lease, value }: Messages.PutRequest) {
   const { backend, client } = view
   const key = parseKey(bytes)
@@ -232,7 +240,7 @@ const create = Effect.fnUntraced(function*(view: View, { key: bytes, lease, valu
     view.set(bytes, keyValue(bytes, yield* Effect.raceFirst(granted, queued), value, lease))
     return true
   }
-  // That release would give each client a lock of its own for a key that has the lease elsewhere.
+  // If the lease ID appears elsewhere in the key, release 5a4fc2e would give each client a separate lock.
   const hasLease = [16, 10].some((radix) => bytes.toString().toLowerCase().includes(lease.toString(radix)))
   if (key._tag !== "Lock" || hasLease) return yield* Effect.fail(needsUpgrade())
   // Tasks may share a lease, so each attempt needs its own owner.
@@ -245,7 +253,10 @@ const create = Effect.fnUntraced(function*(view: View, { key: bytes, lease, valu
   return outcome._tag === "Success"
 })
 
-/** This node may be behind and see an earlier claim of the same lease, so the leader confirms it. */
+/**
+ * Waits until the client is in the lock's queue. The leader confirms the result, because a lagging node may still see
+ * an earlier waiter with the same lease.
+ */
 const awaitQueued = (backend: Backend, client: Client, claim: Claim): Effect.Effect<true, GrpcError> => {
   const waits = (consistency: "linearizable" | "stale") =>
     Effect.map(readClaim(backend, client, claim, consistency), (own) => own?.token === null || null)
@@ -256,7 +267,7 @@ const awaitQueued = (backend: Backend, client: Client, claim: Claim): Effect.Eff
   )
 }
 
-/** A waiter that retries without a wait leaves the queue. Returns the token if it has the lock by now. */
+/** Leaves the queue by repeating the acquire with `waitMs` 0. Returns the token if the lock was granted meanwhile. */
 const leave = (backend: Backend, client: Client, claim: Claim): Effect.Effect<bigint | null, GrpcError> =>
   acquire(backend, client, claim, 0).pipe(
     Effect.catch((problem) => problem instanceof LockHeld ? Effect.succeed(null) : Effect.fail(fromProblem(problem)))
@@ -299,7 +310,7 @@ const remove = Effect.fnUntraced(function*({ backend, client }: View, kv: KeyVal
   return yield* Effect.fail(fromRejection({ _tag: "Rejected", reason: "other-client", detail: key.lock }))
 })
 
-/** Only a grant has a value that can change, so a waiter's proclamation waits for the grant. */
+/** Updates a key's value. Only a holder's value can change, so a waiter's update blocks until the lock is granted. */
 const update = Effect.fnUntraced(function*({ backend, client }: View, kv: KeyValue, put: Messages.PutRequest) {
   const key = parseKey(kv.key)
   if (key._tag !== "Claim" || put.lease !== key.lease) return yield* Effect.fail(needsUpgrade())

@@ -1,6 +1,7 @@
 /**
- * The watches of release 5a4fc2e: see `LegacyClaims.ts`. Without a history, a watch reports how one key, or the holder
- * of one lock, differs from what the client has seen. A mod revision identifies that state.
+ * Serves etcd watches as release 5a4fc2e did (see `LegacyClaims.ts`). That release has no revision history. A watch
+ * therefore compares the current state of one key, or the holder of one lock, with the state that the client last saw,
+ * which is identified by its mod revision.
  */
 import { Effect, Schedule } from "effect"
 import type { Backend, Client } from "../../../ports/etcd/Backend.ts"
@@ -56,7 +57,7 @@ export const open = (backend: Backend, client: Client, request: Messages.WatchCr
 
 const put = (kv: KeyValue): Messages.Event => ({ type: Messages.eventTypes.put, kv })
 
-/** The client resumes at revision 2, which stands for "no key". */
+/** Builds a delete event with revision 1. A client that resumes at revision 2 thus knows that the key is absent. */
 const deleted = (key: Buffer): Messages.Event => ({ type: Messages.eventTypes.delete, kv: { key, modRevision: 1n } })
 
 const sinceStart = (

@@ -1,7 +1,7 @@
 /**
- * Multi-lock Redis commands during a rolling upgrade, while a member cannot read `Keys` and `Transact`. They run as a
- * sequence of single operations, as in the release that such a member runs: conditional on each grant, but not on its
- * TTL, and not isolated from other clients. This module may be removed in 0.3.
+ * Runs multi-lock Redis commands during a rolling upgrade, while some member cannot read `Keys` and `Transact`. As in
+ * the older release, a command runs as a sequence of single-lock operations. Each operation checks the lock's grant but
+ * not its TTL, and the sequence is not isolated from other clients. This module may be removed in 0.3.
  */
 import { Effect } from "effect"
 import type { Tokens } from "../../../ports/redis/Transaction.ts"
@@ -21,7 +21,10 @@ interface Steps<E> {
   readonly apply: (change: Change) => Effect.Effect<Tokens | null, E>
 }
 
-/** Acquires come first, because only they can be undone, and releases come last. Returns null after a conflict. */
+/**
+ * Applies the planned changes one at a time, and returns null on a conflict. Acquires run first because only they can
+ * be undone. Releases run last.
+ */
 export const commitInSteps = <E>(plan: Plan, steps: Steps<E>): Effect.Effect<Tokens | null, E> =>
   Effect.suspend(() => {
     const tokens = new Map<string, number>()
