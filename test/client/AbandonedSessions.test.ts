@@ -14,7 +14,7 @@ const lost = (client: ReturnType<typeof makeManualEngine>) => {
 }
 
 describe("An abandoned session", () => {
-  it("is ended when all its locks are released, and not before", () => {
+  it("the client ends an abandoned session only after all of the session's locks are released", () => {
     const client = makeManualEngine()
     const [one, two] = [client.acquire("a"), client.acquire("b")]
     client.settle()
@@ -29,7 +29,7 @@ describe("An abandoned session", () => {
     assert.deepStrictEqual([client.holders("a"), client.holders("b")], [[], []])
   })
 
-  it("is ended if its holder releases the lock from the loss notification", () => {
+  it("the client ends an abandoned session if the holder releases the lock inside onLost", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
@@ -41,7 +41,7 @@ describe("An abandoned session", () => {
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
-  it("does not make a non-blocking acquire of the same client fail while it is being ended", () => {
+  it("a non-blocking acquire succeeds while the same client is ending the session that held the lock", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
@@ -61,7 +61,7 @@ describe("An abandoned session", () => {
     assert.strictEqual(again.lock?.state, "held")
   })
 
-  it("delays a non-blocking acquire only briefly if its EndSession gets no response", () => {
+  it("an unanswered EndSession delays a non-blocking acquire only briefly", () => {
     const client = makeManualEngine()
     const ttlMillis = 600_000
     const held = client.acquire("a", { ttlMillis })
@@ -80,7 +80,7 @@ describe("An abandoned session", () => {
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
-  it("is ended immediately if its only grant never reached the client", () => {
+  it("the client ends an abandoned session immediately if its only grant was never delivered", () => {
     const client = makeManualEngine()
     const kept = client.acquire("b")
     client.settle()
@@ -99,7 +99,7 @@ describe("An abandoned session", () => {
   it.each([
     { when: "with the response", check: () => {} },
     { when: "before it", check: (lock: HeldLock) => assert.strictEqual(lock.state, "lost") }
-  ])("releases an undelivered grant while another lock is unreleased, if the loss is noticed $when", ({ check }) => {
+  ])("the client releases an undelivered grant of a session that it finds expired $when", ({ check }) => {
     const client = makeManualEngine()
     const unreleased = client.acquire("b")
     client.settle()
@@ -115,7 +115,7 @@ describe("An abandoned session", () => {
     assert.lengthOf(client.holders("b"), 1)
   })
 
-  it("blocks its own client until the TTL expires if the program does not release the lock", () => {
+  it("an unreleased lost lock blocks new acquires by the same client until the TTL expires", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
@@ -130,7 +130,7 @@ describe("An abandoned session", () => {
     assert.strictEqual(last.lock?.state, "held")
   })
 
-  it("is ended when the client closes, even if the program has not released its locks", () => {
+  it("closing the client ends an abandoned session even if its locks were not released", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()

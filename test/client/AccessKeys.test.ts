@@ -64,13 +64,13 @@ const listening = Effect.gen(function*() {
 })
 
 layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (it) => {
-  it.effect("connects to a node that has the cluster key pinned in the access key, current or previous", () =>
+  it.effect("a client connects to a node whose current or previous cluster key the access key pins", () =>
     Effect.gen(function*() {
       const node = `127.0.0.1:${yield* RpcTestServer.port}`
       for (const key of [present, older]) assert.strictEqual((yield* get(node, keyFor(key))).name, "a")
     }))
 
-  it.effect("calls the `key` function for each connection", () =>
+  it.effect("a client calls its `key` function for each connection", () =>
     Effect.gen(function*() {
       const node = `127.0.0.1:${yield* RpcTestServer.port}`
       const asked: Array<string> = []
@@ -80,7 +80,7 @@ layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (
       assert.isAtLeast(asked.length, 2)
     }))
 
-  it.effect("fails with Forbidden, without retrying, if it lacks a permission", () =>
+  it.effect("tryAcquire fails with Forbidden, without retrying, if the access key lacks the permission", () =>
     Effect.gen(function*() {
       const nodes = [`127.0.0.1:${yield* RpcTestServer.port}`]
       const acquired = Effect.flatMap(LockClient, (client) => client.tryAcquire("forbidden")).pipe(
@@ -90,7 +90,7 @@ layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (
       assert.instanceOf(yield* Effect.flip(acquired), Forbidden)
     }))
 
-  it.effect("reports that a node belongs to another cluster", () =>
+  it.effect("the connection error says that the node belongs to another cluster if the pin differs", () =>
     Effect.gen(function*() {
       const pins = `the key expects ${foreign.pin.slice(0, 4)}…, but it presented ${older.pin.slice(0, 4)}…`
       assert.strictEqual(
@@ -101,7 +101,7 @@ layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (
 })
 
 describe("A client with a key", () => {
-  it.live("never sends the key to a node that does not use TLS", () =>
+  it.live("a client never sends its access key to a node that does not use TLS", () =>
     Effect.gen(function*() {
       const { heard, port } = yield* listening
       assert.strictEqual(
@@ -121,15 +121,18 @@ describe("A client with a key", () => {
     ]
   ]
 
-  it.live.each(refusals)("rejects %s for %j immediately", ([key, nodes, detail]) =>
-    Effect.gen(function*() {
-      const refused = yield* Effect.flip(Layer.build(LockClient.layerRpc({ key, nodes })))
-      assert.deepInclude(refused, { field: "key", detail })
-    }))
+  it.live.each(refusals)(
+    "creating a client fails immediately for the key %s with the nodes %j",
+    ([key, nodes, detail]) =>
+      Effect.gen(function*() {
+        const refused = yield* Effect.flip(Layer.build(LockClient.layerRpc({ key, nodes })))
+        assert.deepInclude(refused, { field: "key", detail })
+      })
+  )
 })
 
 layer(Layer.provide(HttpTestServer.layer(), keys), live)("A client with a key, over HTTP", (it) => {
-  it.effect("uses the first cluster key that the node matches, and explains a mismatch", () =>
+  it.effect("an HTTP client tries each of its cluster keys, and explains the error if none matches", () =>
     Effect.gen(function*() {
       const baseUrl = `https://127.0.0.1:${yield* HttpTestServer.port}`
       const proofOf = ({ certificate, pin, privateKey }: ClusterKey): Credentials => ({
@@ -145,7 +148,7 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("A client with a key, o
       assert.include(describeHttpError(yield* Effect.flip(status(foreign))), "does not belong to this key's cluster")
     }))
 
-  it.effect("connects to a node that has the cluster key pinned in the access key", () =>
+  it.effect("a client connects to a node whose current or previous cluster key the access key pins", () =>
     Effect.gen(function*() {
       const node = `https://127.0.0.1:${yield* HttpTestServer.port}`
       for (const key of [present, older]) assert.strictEqual((yield* get(node, keyFor(key))).name, "a")

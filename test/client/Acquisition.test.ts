@@ -9,7 +9,7 @@ import { callWithoutSession } from "../../src/client/engine/Client.ts"
 import { makeManualEngine } from "./ManualEngine.ts"
 
 describe("An acquire", () => {
-  it("fails with the node's WaitTimeout, not an earlier NoLeader, once it has joined the queue", () => {
+  it("a queued acquire that times out fails with WaitTimeout, not with an earlier NoLeader", () => {
     const client = makeManualEngine()
     client.acquire("a")
     client.settle()
@@ -26,7 +26,7 @@ describe("An acquire", () => {
     assert.strictEqual(waiting.error, "WaitTimeout")
   })
 
-  it("is retried in the same session if its grant ended before the response arrived", () => {
+  it("an acquire is retried in the same session if its grant ended before the response arrived", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
@@ -42,7 +42,7 @@ describe("An acquire", () => {
     assert.deepStrictEqual(client.holders("b"), [asked.lock!.token])
   })
 
-  it("times out shortly after its wait and holds nothing if the maxHold confirmation gets no response", () => {
+  it("an acquire fails with Unavailable and holds nothing if confirming its maxHold times out", () => {
     const client = makeManualEngine()
     const first = client.acquire("a")
     client.settle()
@@ -63,7 +63,7 @@ describe("An acquire", () => {
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
-  it("holds nothing if it is canceled while confirming its maxHold", () => {
+  it("an acquire that is canceled while it confirms its maxHold leaves the lock free", () => {
     const client = makeManualEngine()
     const first = client.acquire("a")
     client.settle()
@@ -80,7 +80,7 @@ describe("An acquire", () => {
 })
 
 describe("A client at the limit of pending calls", () => {
-  it("rejects new calls with Overloaded, and recovers when the pending calls end", () => {
+  it("a client with too many pending calls rejects new calls with Overloaded until they end", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
@@ -101,7 +101,7 @@ describe("A client at the limit of pending calls", () => {
 })
 
 describe("A lock with a maxHold", () => {
-  it("expires in time for a caller that shares the grant but did not set maxHold", () => {
+  it("a shared grant's maxHold also applies to a caller that did not set maxHold", () => {
     const client = makeManualEngine()
     client.acquire("a", { owner: "me", params: { maxHoldMs: 2000 } })
     client.settle()
@@ -126,7 +126,7 @@ describe("The expiry of a lock", () => {
     return { client, reasons }
   }
 
-  it("is reported even if its timer fires slightly early", () => {
+  it("a lock's expiry is reported even if the expiry timer fires slightly early", () => {
     const { client, reasons } = observeLoss({ params: { maxHoldMs: 2000 } }, 1799.5)
     assert.deepStrictEqual(reasons, [])
     client.pass(0.5)
@@ -140,7 +140,7 @@ describe("The expiry of a lock", () => {
 })
 
 describe("A grant whose maxHold is almost over", () => {
-  it("is released, and its owner gets a new grant", () => {
+  it("an owner that acquires again just before its maxHold ends gets a new grant", () => {
     const client = makeManualEngine()
     const first = client.acquire("a", { owner: "me", params: { maxHoldMs: 2000 } })
     client.settle()
@@ -155,7 +155,7 @@ describe("A grant whose maxHold is almost over", () => {
 })
 
 describe("Acquires with the same owner", () => {
-  it("all lose the lock when one releases it, and the others are notified", () => {
+  it("releasing a shared grant notifies the owner's other handles that the lock is lost", () => {
     const client = makeManualEngine()
     const [one, two] = [client.acquire("a", { owner: "me" }), client.acquire("a", { owner: "me" })]
     client.settle()
@@ -175,7 +175,7 @@ describe("Acquires with the same owner", () => {
     assert.strictEqual(again.lock?.state, "held")
   })
 
-  it("keep the grant when one of them is canceled, whether its response is lost, late or delivered", () => {
+  it("canceling an acquire does not release the grant that the same owner already holds", () => {
     for (const answer of ["lost", "late", "delivered"]) {
       const client = makeManualEngine()
       const first = client.acquire("a", { owner: "me" })
@@ -193,7 +193,7 @@ describe("Acquires with the same owner", () => {
     }
   })
 
-  it("do not reuse the grant of an acquire that was withdrawn while the cluster had no leader", () => {
+  it("an acquire does not reuse the grant of an earlier acquire whose withdrawal awaits a leader", () => {
     const client = makeManualEngine()
     const other = client.acquire("a")
     client.settle()
@@ -210,7 +210,7 @@ describe("Acquires with the same owner", () => {
     assert.deepStrictEqual(client.holders("a"), [second.lock!.token])
   })
 
-  it("do not reuse a grant whose release is waiting for a leader", () => {
+  it("an acquire does not reuse its owner's grant while the release of that grant awaits a leader", () => {
     const client = makeManualEngine()
     const first = client.acquire("a", { owner: "me" })
     client.settle()
@@ -222,7 +222,7 @@ describe("Acquires with the same owner", () => {
     assert.deepStrictEqual(client.holders("a"), [second.lock!.token])
   })
 
-  it("share one queue position, which remains when one of them is canceled", () => {
+  it("acquires with the same owner share one queue position, which survives canceling one of them", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
@@ -239,7 +239,7 @@ describe("Acquires with the same owner", () => {
     assert.deepStrictEqual([two.lock?.state, behind.lock], ["held", null])
   })
 
-  it("keep their queue position until the longest wait ends, in either order", () => {
+  it("acquires with the same owner keep their queue position until the longest wait ends", () => {
     for (const [first, second] of [[3000, 60_000], [60_000, 3000]] as const) {
       const client = makeManualEngine()
       const held = client.acquire("a")
@@ -260,7 +260,7 @@ describe("Acquires with the same owner", () => {
     }
   })
 
-  it("leave the queue at the shorter deadline if the longer wait is canceled", () => {
+  it("an owner leaves the queue at its shorter deadline if its longer wait is canceled", () => {
     const client = makeManualEngine()
     client.acquire("a")
     client.settle()
@@ -273,7 +273,7 @@ describe("Acquires with the same owner", () => {
     assert.deepStrictEqual([short.error, client.queueLength("a")], ["WaitTimeout", 0])
   })
 
-  it("fail with LockHeld if non-blocking, without removing a waiting one from the queue", () => {
+  it("a non-blocking acquire fails with LockHeld and leaves the same owner's waiter in the queue", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
@@ -287,7 +287,7 @@ describe("Acquires with the same owner", () => {
     assert.strictEqual(waiting.lock?.state, "held")
   })
 
-  it("never share a grant with an acquire that has no owner, whatever the owner is called", () => {
+  it("an acquire with an owner never shares the grant of an acquire without an owner", () => {
     const client = makeManualEngine()
     const first = client.acquire("a")
     client.settle()

@@ -1,6 +1,6 @@
 /**
  * The admin client finds a working node among nodes that fail in different ways. If the response to a change is lost,
- * the outcome is unknown.
+ * the client reports the outcome as unknown.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
@@ -40,7 +40,7 @@ const listen = (onConnection: (socket: Socket) => void) =>
 const refusing = Effect.map(Effect.scoped(listen(() => {})), ({ port }) => port)
 
 describe("AdminClient", { concurrent: true }, () => {
-  it.live("uses the first node that responds", () =>
+  it.live("AdminClient uses the first node that responds", () =>
     Effect.gen(function*() {
       const dead = yield* refusing
       const port = yield* RpcTestServer.port
@@ -50,7 +50,7 @@ describe("AdminClient", { concurrent: true }, () => {
       assert.strictEqual((yield* statusOf(at(port))).nodeId, "node1")
     }).pipe(Effect.provide(RpcTestServer.layer())))
 
-  it.live("reports the reason for each unreachable node", () =>
+  it.live("AdminClient reports the reason for each unreachable node", () =>
     Effect.gen(function*() {
       const dead = yield* refusing
       const http = yield* HttpTestServer.port
@@ -67,7 +67,7 @@ describe("AdminClient", { concurrent: true }, () => {
       )
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("tries the next node if one accepts the connection but never responds", () =>
+  it.live("AdminClient tries the next node if one accepts the connection but never responds", () =>
     Effect.gen(function*() {
       const { port: mute } = yield* listen(() => {})
       const port = yield* RpcTestServer.port
@@ -76,7 +76,7 @@ describe("AdminClient", { concurrent: true }, () => {
       assert.include(error.message, "(no response within 3 s)")
     }).pipe(Effect.provide(RpcTestServer.layer())))
 
-  it.live("reports an unknown host", () =>
+  it.live("AdminClient reports an unknown host", () =>
     Effect.gen(function*() {
       const error = yield* Effect.flip(statusOf({ host: "no-such-host.invalid", port: 7081 }))
       assert.strictEqual(error.address, "no-such-host.invalid:7081")
@@ -84,7 +84,7 @@ describe("AdminClient", { concurrent: true }, () => {
     }))
 })
 
-describe("AdminClient, when its connection is lost,", { concurrent: true }, () => {
+describe("AdminClient after a lost connection", { concurrent: true }, () => {
   /** A relay to a server, which disconnects on demand. */
   const relayed = Effect.gen(function*() {
     const { createConnection } = yield* Effect.promise(() => import("node:net"))
@@ -95,7 +95,7 @@ describe("AdminClient, when its connection is lost,", { concurrent: true }, () =
     return { hangUp: Effect.sync(relay.close), admin: yield* connect(relay.port) }
   })
 
-  it.live("fails a change with OutcomeUnknown", () =>
+  it.live("a membership change fails with OutcomeUnknown if the connection is lost", () =>
     Effect.gen(function*() {
       const { admin, hangUp } = yield* relayed
       const nodeId = NodeId.make("node4")
@@ -105,7 +105,7 @@ describe("AdminClient, when its connection is lost,", { concurrent: true }, () =
       assert.include(error.message, "list the members before you retry")
     }).pipe(Effect.provide(RpcTestServer.layer({ admin: { addMember: () => Effect.never } }))))
 
-  it.live("fails a read or a snapshot download with NodeLost", () =>
+  it.live("taking or downloading a snapshot fails with NodeLost if the connection is lost", () =>
     Effect.gen(function*() {
       const { admin, hangUp } = yield* relayed
       const download = Effect.flip(Stream.runDrain(admin.downloadSnapshot))

@@ -55,7 +55,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An untype
           await assertions(client as unknown as Untyped, rpc)
         })))
 
-  test("gets an error that names the invalid argument, before anything is locked", async (client) => {
+  test("a call with an invalid argument fails with an error that names it, and locks nothing", async (client) => {
     const fields = wrongCalls.map(([, call]) =>
       call(client, "wrong").then(() => "done", (error) => error instanceof InvalidRequest ? error.field : error)
     )
@@ -63,7 +63,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An untype
     assert.deepInclude(await client.get("wrong"), { holders: [] })
   })
 
-  test("gets either a lock or a descriptive error for every nonsensical option value", async (client) => {
+  test("tryAcquire either succeeds or fails with InvalidRequest for every malformed option value", async (client) => {
     const asked = options.flatMap((option) => mistakes.map((mistake) => ({ option, mistake })))
     const answers = asked.map(async ({ mistake, option }, at) => {
       const error = await client.tryAcquire(`nonsense/${at}`, { [option]: mistake }).then(
@@ -75,7 +75,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An untype
     assert.deepStrictEqual((await Promise.all(answers)).flat(), [])
   })
 
-  test("gets an error that describes a conflicting mode or number of permits", async (client) => {
+  test("the error for a conflicting mode or number of permits states both values", async (client) => {
     const messageOf = (call: Promise<unknown>) => call.then(() => "done", ({ message }: Error) => message)
     await client.semaphore("pool", 3)
     await client.readLock("book", { owner: "ann" })
@@ -88,7 +88,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An untype
     )
   })
 
-  test("gets an error that names the missing client option", async () => {
+  test("createClient without valid options fails with an error that names the missing option", async () => {
     const made = [undefined, null, "127.0.0.1:7081", ["127.0.0.1:7081"], {}]
       .map((given) =>
         (createClient as (given: unknown) => Promise<Client>)(given).then(() => "made", ({ field }) => field)
@@ -96,7 +96,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("An untype
     assert.deepStrictEqual(await Promise.all(made), ["nodes", "options", "options", "options", "nodes"])
   })
 
-  test("gets one warning with a suggestion for each unknown option", async (client, rpc) => {
+  test("each unknown option causes one warning, which suggests a similar option", async (client, rpc) => {
     const warnings: Array<string> = []
     const hear = ({ message, name }: Error) => void (name === "HoldfastWarning" && warnings.push(message))
     process.on("warning", hear)

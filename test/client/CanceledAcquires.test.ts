@@ -1,13 +1,13 @@
 /**
- * Acquires that are canceled in the same turn, or while the dispatcher iterates over its calls. No waiter or grant may
- * remain for a caller that has left.
+ * Acquires that are canceled in the same event-loop turn, or while the dispatcher iterates over its calls. No waiter or
+ * grant may remain for a canceled caller.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { NoLeader } from "../../src/api/Problems.ts"
 import { makeManualEngine } from "./ManualEngine.ts"
 
-describe("An owner's claim", () => {
-  it("leaves the queue when all its acquires are canceled in one turn, in either order", () => {
+describe("Canceled acquires with the same owner", () => {
+  it("an owner leaves the queue when all of its acquires are canceled at the same time", () => {
     for (const order of ["first", "last"]) {
       const client = makeManualEngine()
       const held = client.acquire("a")
@@ -25,7 +25,7 @@ describe("An owner's claim", () => {
     }
   })
 
-  it("is removed when its last acquire times out while the client is disconnected", () => {
+  it("an owner leaves the queue if its last acquire times out while the client is disconnected", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
@@ -48,7 +48,7 @@ describe("An owner's claim", () => {
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
-  it("is released when its acquires are canceled while a release by the same owner is in flight", () => {
+  it("no grant remains if acquires are canceled while the same owner's release is in flight", () => {
     for (const followers of [1, 2]) {
       const client = makeManualEngine()
       const held = client.acquire("a", { owner: "me" })
@@ -68,7 +68,7 @@ describe("An owner's claim", () => {
     }
   })
 
-  it("stays removed if its first request reaches the cluster after the withdrawal", () => {
+  it("a canceled acquire leaves no grant or waiter if its request arrives after the withdrawal", () => {
     const client = makeManualEngine()
     const older = client.acquire("b")
     client.settle()
@@ -84,7 +84,7 @@ describe("An owner's claim", () => {
     assert.deepStrictEqual([client.holders("a"), client.queueLength("a")], [[], 0])
   })
 
-  it("is not withdrawn if it was never sent", () => {
+  it("the client sends no withdrawal for a canceled acquire that was never sent", () => {
     const client = makeManualEngine()
     client.acquire("a")
     client.settle()
@@ -97,7 +97,7 @@ describe("An owner's claim", () => {
 })
 
 describe("A non-blocking acquire by an owner that holds the lock", () => {
-  it("sends nothing while another acquire of that owner is in flight, and then gets the same grant", () => {
+  it("a non-blocking acquire waits for the same owner's in-flight acquire and gets the same grant", () => {
     const client = makeManualEngine()
     const first = client.acquire("a", { owner: "me" })
     client.settle()
@@ -113,7 +113,7 @@ describe("A non-blocking acquire by an owner that holds the lock", () => {
 })
 
 describe("A late release of a handle whose maxHold has elapsed", () => {
-  it("also ends the grant of a later acquire by the same owner, delivered or not", () => {
+  it("releasing a handle after its maxHold also ends a later grant to the same owner", () => {
     for (const isDelivered of [true, false]) {
       const client = makeManualEngine()
       const first = client.acquire("a", { owner: "me", params: { maxHoldMs: 4000 } })
@@ -134,7 +134,7 @@ describe("A late release of a handle whose maxHold has elapsed", () => {
 })
 
 describe("An acquire that is canceled from another call's callback", () => {
-  it("is not retried when the session of both calls expires", () => {
+  it("an acquire canceled from another call's callback is not retried after the session expires", () => {
     const client = makeManualEngine()
     const [held, other] = [client.acquire("a"), client.acquire("b")]
     client.settle()
@@ -149,7 +149,7 @@ describe("An acquire that is canceled from another call's callback", () => {
     assert.deepStrictEqual([client.holders("b"), client.queueLength("b")], [[], 0])
   })
 
-  it("is withdrawn only once when both calls time out", () => {
+  it("an acquire canceled from another call's timeout callback is withdrawn only once", () => {
     const client = makeManualEngine()
     const [held] = [client.acquire("a"), client.acquire("b")]
     client.settle()

@@ -10,13 +10,13 @@ describe("A signal from checkOnRead", () => {
     return checkOnRead(controller.signal, () => controller.abort(new Error("late")))
   }
 
-  it("reflects an abort by the check in `aborted`, `reason` and `throwIfAborted`", () => {
+  it("reading `aborted`, `reason` or `throwIfAborted` runs the check, which can abort the signal", () => {
     assert.isTrue(late().aborted)
     assert.strictEqual(late().reason.message, "late")
     assert.throws(() => late().throwIfAborted(), "late")
   })
 
-  it("is not aborted if the check does nothing", () => {
+  it("the signal stays unaborted if the check does not abort it", () => {
     const signal = checkOnRead(new AbortController().signal, () => {})
     assert.isFalse(signal.aborted)
     assert.isUndefined(signal.reason)

@@ -1,6 +1,6 @@
 /**
  * The client against an in-process cluster on the test clock: the real client and the nodes' real client streams, with
- * in-memory links that a test can cut, silence or refuse.
+ * in-memory connections on which a test can inject faults.
  */
 import { type Cause, Clock, Context, Deferred, Effect, Layer, Queue, Stream } from "effect"
 import type { SessionId } from "../../src/api/Fields.ts"

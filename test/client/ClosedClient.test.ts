@@ -30,7 +30,7 @@ const makeClient = Effect.gen(function*() {
 })
 
 describe("A closed client", () => {
-  inCluster("fails `lead` instead of campaigning again", function*() {
+  inCluster("closing the client makes `lead` fail instead of campaigning again", function*() {
     const { close, locks, look } = yield* makeClient
     let terms = 0
     const work = Effect.andThen(Effect.sync(() => void (terms += 1)), Effect.never)
@@ -43,7 +43,7 @@ describe("A closed client", () => {
     assert.deepStrictEqual((yield* look("a")).holders, [])
   })
 
-  inCluster("rejects all further calls", function*() {
+  inCluster("a closed client rejects all further calls", function*() {
     const { close, locks, look } = yield* makeClient
     yield* close
     const asked = [
@@ -57,7 +57,7 @@ describe("A closed client", () => {
     assert.deepStrictEqual((yield* look("a")).holders, [])
   })
 
-  inCluster("fails the pending calls that no node has responded to", function*() {
+  inCluster("closing the client fails all pending calls with Unavailable", function*() {
     const { close, disconnect, locks } = yield* makeClient
     yield* disconnect
     const asked = [
@@ -71,7 +71,7 @@ describe("A closed client", () => {
     assert.deepStrictEqual(refusals, asked.map(() => closedError))
   })
 
-  inCluster("frees locks that were lost earlier, whether unreleased or being released", function*() {
+  inCluster("closing the client does not hang on locks that are lost or still being released", function*() {
     const { close, disconnect, locks } = yield* makeClient
     const [late, later] = [yield* Scope.make(), yield* Scope.make()]
     const over = yield* locks.acquire("a", { maxHold: "2 seconds" }).pipe(Scope.provide(late))

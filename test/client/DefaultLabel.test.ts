@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { labelOf } from "../../src/client/DefaultLabel.ts"
 
 describe("The default label", () => {
-  it("is well-formed and within a node's size limit", () => {
+  it("the default label is well-formed Unicode of at most 100 bytes, even for a long host name", () => {
     assert.strictEqual(labelOf("ann", "web1"), "ann@web1")
     for (const character of ["a", "é", "語", "\u{1f512}"]) {
       const label = labelOf("ann", character.repeat(200))

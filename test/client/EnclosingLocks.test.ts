@@ -5,7 +5,7 @@
 import { assert, it } from "@effect/vitest"
 import type * as Keeping from "../../src/client/EnclosingLocks.ts"
 
-it("sees the enclosing locks that another copy of the library holds", async () => {
+it("enclosingLocks returns the locks held through another copy of the library", async () => {
   const [one, other]: ReadonlyArray<typeof Keeping> = await Promise.all([
     import("../../src/client/EnclosingLocks.ts"),
     // @ts-expect-error: a different URL loads a separate module instance

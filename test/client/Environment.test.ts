@@ -1,5 +1,6 @@
 /**
- * The promise client in a program without Effect: fake timers do not stop it, and it emits process warnings.
+ * The promise client in a program without Effect: fake timers do not stop the client, and its warnings are process
+ * warnings.
  */
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
@@ -11,7 +12,7 @@ import { freePorts } from "../e2e/harness/FreePorts.ts"
 describe("The promise client", () => {
   afterEach(() => void vi.useRealTimers())
 
-  it("keeps using the real timers when a test installs fake ones", async () => {
+  it("the promise client keeps using the real timers when a test installs fake ones", async () => {
     const [port] = await Effect.runPromise(freePorts(1))
     vi.useFakeTimers()
     await using client = await createClient({ nodes: [`127.0.0.1:${port}`] })
@@ -19,7 +20,7 @@ describe("The promise client", () => {
     assert.match(String(error), /no node responded in time at .* \(connection refused\)/)
   })
 
-  it("logs warnings as process warnings", async () => {
+  it("the promise client logs warnings as process warnings", async () => {
     const warned = once(process, "warning")
     await Effect.runPromiseWith(defaultEnvironment)(Effect.logWarning("no node is reachable"))
     const [{ message, name }] = await warned as [Error]

@@ -84,7 +84,7 @@ const withKey = ConfigProvider.layer(ConfigProvider.fromEnv({ env: { HOLDFAST_KE
 const withNone = ConfigProvider.layer(ConfigProvider.fromEnv({ env: {} }))
 
 describe("A client without a `key` option", () => {
-  it.effect("uses the environment's key for all requests once the cluster requires authentication", () =>
+  it.effect("a client uses HOLDFAST_KEY for all requests once the cluster requires authentication", () =>
     Effect.gen(function*() {
       for (
         const [address, asked] of [["127.0.0.1:7081", look], [untrusted.address, look], [
@@ -98,14 +98,14 @@ describe("A client without a `key` option", () => {
       }
     }))
 
-  it.effect("never sends the key to a cluster that has authentication disabled", () =>
+  it.effect("a client never sends HOLDFAST_KEY to a cluster that has authentication disabled", () =>
     Effect.gen(function*() {
       const { presented, client } = cluster("127.0.0.1:7081", true)
       yield* Effect.andThen(look, watch).pipe(Effect.provide(client), Effect.provide(withKey))
       assert.deepStrictEqual(new Set(presented), new Set([null]))
     }))
 
-  it.effect("is rejected if the environment has no key or the connection is not encrypted", () =>
+  it.effect("requests fail with Unauthenticated if HOLDFAST_KEY is unset or the connection lacks TLS", () =>
     Effect.gen(function*() {
       for (const [address, variables] of [["127.0.0.1:7081", withNone], ["http://127.0.0.1:8081", withKey]] as const) {
         for (const asked of [look, watch]) {
@@ -134,7 +134,7 @@ describe("A client whose HOLDFAST_KEY_FILE is empty", () => {
   }, Effect.provide(NodeFileSystem.layer))
 
   it.effect.each(["", "\n"])(
-    "fails with Unauthenticated immediately until the file %j is filled",
+    "requests fail immediately with Unauthenticated while the key file contains only %j",
     (contents) =>
       Effect.gen(function*() {
         const { path, run, warnings, write } = yield* start(contents)
@@ -146,7 +146,7 @@ describe("A client whose HOLDFAST_KEY_FILE is empty", () => {
       })
   )
 
-  it.effect("keeps retrying if the file is empty only during a key rotation", () =>
+  it.effect("a client keeps retrying if its key file is briefly empty during a key rotation", () =>
     Effect.gen(function*() {
       const { accepted, path, run, write } = yield* start(key)
       yield* run(look)

@@ -24,7 +24,7 @@ const tag = <A, E extends { readonly _tag: string }, R>(effect: Effect.Effect<A,
 const once = (client: Client, name: string) => Effect.scoped(Effect.flatMap(client.acquire(name), ({ token }) => token))
 
 describe("A client", () => {
-  clusterTest("keeps its locks and continues with the next leader when its node crashes", function*() {
+  clusterTest("a client keeps its locks and continues with the next leader when its node crashes", function*() {
     const { client, cluster, crash, linkedTo } = yield* makeClientCluster()
     const one = yield* client({ ttl: "5 seconds" })
     const lock = yield* during(one.acquire("a"))
@@ -42,7 +42,7 @@ describe("A client", () => {
     assert.isAbove(yield* during(Fiber.join(waiting)), token)
   })
 
-  clusterTest("switches nodes when its node accepts connections but never responds", function*() {
+  clusterTest("a client switches nodes when its node accepts connections but never responds", function*() {
     const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
     const leader = yield* cluster.leader
     faults.silent.add(leader!)
@@ -61,7 +61,7 @@ describe("A client", () => {
     yield* lock.assertHeld
   })
 
-  clusterTest("keeps its locks, even those with a short TTL, when its node stops responding", function*() {
+  clusterTest("a client keeps its locks, even those with a short TTL, when its node stops responding", function*() {
     const { client, faults, linkedTo } = yield* makeClientCluster()
     const one = yield* client({ ttl: "2 seconds" })
     const lock = yield* during(one.acquire("a"))
@@ -71,7 +71,7 @@ describe("A client", () => {
     yield* lock.assertHeld
   })
 
-  clusterTest("retries and gets a single grant when its node's responses are lost", function*() {
+  clusterTest("a client retries and gets a single grant when its node's responses are lost", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const one = yield* client()
     const before = yield* during(once(one, "a"))
@@ -89,7 +89,7 @@ describe("A client", () => {
 })
 
 describe("A client that can reach no node", () => {
-  clusterTest("logs one warning after a few seconds and keeps retrying", function*() {
+  clusterTest("a client that can reach no node logs one warning after a few seconds and keeps retrying", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const told: Array<string> = []
     const logger = Logger.make(({ message }) => void told.push(String(message)))
@@ -108,7 +108,7 @@ describe("A client that can reach no node", () => {
     yield* during(Fiber.join(waiting))
   })
 
-  clusterTest("fails at its deadline, and not before", function*() {
+  clusterTest("calls fail with Unavailable at their deadline if no node is reachable", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     for (const id of cluster.ids) faults.refusing.add(id)
     const one = yield* client()
@@ -128,7 +128,7 @@ describe("A client that can reach no node", () => {
     yield* during(once(one, "a"))
   })
 
-  clusterTest("withdraws its timed-out request when a node responds again", function*() {
+  clusterTest("a client withdraws its timed-out acquire as soon as a node responds again", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const [one, two] = [yield* client(), yield* client()]
     const lock = yield* during(one.acquire("a"))
@@ -146,24 +146,27 @@ describe("A client that can reach no node", () => {
 })
 
 describe("A lock", () => {
-  clusterTest("is lost on first access after a system suspend, before any timer fires", function*() {
-    const { client, faults } = yield* makeClientCluster()
-    const one = yield* client({ ttl: "5 seconds" })
-    const lock = yield* during(one.acquire("a"))
-    const { signal } = lock
-    faults.asleepMillis += 3000
-    yield* lock.assertHeld
-    assert.isFalse(signal.aborted)
-    faults.asleepMillis += 3000
-    assert.isTrue(signal.aborted)
-    assert.strictEqual(yield* tag(lock.token), "LockLost")
-    assert.strictEqual(yield* lock.state, "lost")
-    yield* during(lock.release)
-    yield* lock.release
-    yield* during(once(one, "b"))
-  })
+  clusterTest(
+    "a lock is reported lost on first access after a long system suspend, before any timer fires",
+    function*() {
+      const { client, faults } = yield* makeClientCluster()
+      const one = yield* client({ ttl: "5 seconds" })
+      const lock = yield* during(one.acquire("a"))
+      const { signal } = lock
+      faults.asleepMillis += 3000
+      yield* lock.assertHeld
+      assert.isFalse(signal.aborted)
+      faults.asleepMillis += 3000
+      assert.isTrue(signal.aborted)
+      assert.strictEqual(yield* tag(lock.token), "LockLost")
+      assert.strictEqual(yield* lock.state, "lost")
+      yield* during(lock.release)
+      yield* lock.release
+      yield* during(once(one, "b"))
+    }
+  )
 
-  clusterTest("interrupts its work soon after a system suspend, however distant its timers are", function*() {
+  clusterTest("withLock interrupts its work soon after a system suspend outlasts the TTL or maxHold", function*() {
     const { client, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "1 minute" })
     const two = yield* client({ ttl: "1 hour" })
@@ -185,7 +188,7 @@ describe("A lock", () => {
     assert.deepStrictEqual(ended, ["ttl", "hold"])
   })
 
-  clusterTest("enters jeopardy, and is held again if a node responds in time", function*() {
+  clusterTest("a lock in jeopardy returns to the held state if a node responds in time", function*() {
     const { client, cluster, endLinks, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "9 seconds" })
     const lock = yield* during(one.acquire("a"))
@@ -202,7 +205,7 @@ describe("A lock", () => {
     assert.strictEqual(yield* lock.state, "held")
   })
 
-  clusterTest("interrupts its work and reports the reason when its session is ended", function*() {
+  clusterTest("withLock interrupts its work and reports `session-ended` when the session is ended", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "6 seconds" })
     const working = yield* fork(Effect.flip(one.withLock("a")(Effect.never)))
@@ -216,7 +219,7 @@ describe("A lock", () => {
     yield* during(once(one, "a"))
   })
 
-  clusterTest("is lost after 90% of its maxHold, measured from the grant", function*() {
+  clusterTest("a lock is lost after 90% of its maxHold, measured from the grant", function*() {
     const { client } = yield* makeClientCluster()
     const [one, two] = [yield* client(), yield* client()]
     const first = yield* during(one.acquire("a"))
@@ -233,7 +236,7 @@ describe("A lock", () => {
 })
 
 describe("A canceled caller", () => {
-  clusterTest("leaves the queue without affecting other waiters", function*() {
+  clusterTest("an interrupted acquire leaves the queue without affecting other waiters", function*() {
     const { client } = yield* makeClientCluster()
     const one = yield* client()
     const lock = yield* during(one.acquire("a"))
@@ -247,7 +250,7 @@ describe("A canceled caller", () => {
     yield* during(Fiber.join(second))
   })
 
-  clusterTest("holds nothing if its grant was in transit", function*() {
+  clusterTest("an interrupted acquire releases a grant whose response was in transit", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const one = yield* client()
     yield* during(once(one, "a"))
@@ -262,7 +265,7 @@ describe("A canceled caller", () => {
     assert.lengthOf((yield* during(one.get("a"))).holders, 0)
   })
 
-  clusterTest("ends its sessions when the client's scope closes", function*() {
+  clusterTest("a client ends its sessions when its scope closes", function*() {
     const { client, cluster } = yield* makeClientCluster()
     const scope = yield* Scope.make()
     const one = yield* client().pipe(Scope.provide(scope))

@@ -12,7 +12,7 @@ import { inCluster } from "../testing/inCluster.ts"
 
 describe("A force-release", () => {
   inCluster(
-    "notifies the holder immediately, gives it 90% of the time, and then grants the lock to the next waiter",
+    "a force-release notifies the holder, allows it 90% of the grace period, and passes the lock on",
     function*() {
       const { client } = yield* TestCluster
       const { locks: others } = yield* client({ label: "deployment" })
@@ -36,7 +36,7 @@ describe("A force-release", () => {
 })
 
 describe("A force-release of a free lock", () => {
-  inCluster("fails with an error that names the lock", function*() {
+  inCluster("force-releasing a free lock fails with an error that names the lock", function*() {
     const locks = yield* LockClient
     const unheld = "nobody holds \"report\"; nothing was released"
     assert.strictEqual((yield* Effect.flip(locks.free("report"))).message, unheld)
@@ -47,7 +47,7 @@ describe("A force-release of a free lock", () => {
 })
 
 describe("An immediate force-release", () => {
-  inCluster("triggers an early renewal, which reports the loss and stops the work", function*() {
+  inCluster("an immediate force-release stops the holder's work and leaves its other locks held", function*() {
     const { client } = yield* TestCluster
     const { locks: others } = yield* client({ label: "operator" })
     const locks = yield* LockClient
@@ -64,7 +64,7 @@ describe("An immediate force-release", () => {
 })
 
 describe("A program that never releases its force-released locks", () => {
-  inCluster("keeps its other locks, however many are force-released", function*() {
+  inCluster("a program keeps its other locks even if it never releases its force-released locks", function*() {
     const { client } = yield* TestCluster
     const { locks: others } = yield* client({ label: "operator" })
     const locks = yield* LockClient
@@ -80,7 +80,7 @@ describe("A program that never releases its force-released locks", () => {
 })
 
 describe("An acquire with takeBack 0", () => {
-  inCluster("leaves the lock to its holder", function*() {
+  inCluster("an acquire with takeBack 0 does not force-release the lock", function*() {
     const { client } = yield* TestCluster
     const { locks: others } = yield* client({ label: "other" })
     const lock = yield* (yield* LockClient).acquire("report")
@@ -93,7 +93,7 @@ describe("An acquire with takeBack 0", () => {
     yield* lock.assertHeld
   })
 
-  inCluster("with takeBack 0 logs one warning per client, which names `free`", function*() {
+  inCluster("an acquire with takeBack 0 logs one warning per client, which suggests `free`", function*() {
     const logged: Array<string> = []
     const logger = Logger.layer([Logger.make(({ message }) => void logged.push(String(message)))])
     const { locks } = yield* Effect.provide((yield* TestCluster).client(), logger)
@@ -106,7 +106,7 @@ describe("An acquire with takeBack 0", () => {
 })
 
 describe("A deadlock between two programs", () => {
-  inCluster("is reported to one of them within two seconds", function*() {
+  inCluster("a deadlock between two programs is reported to exactly one of them within two seconds", function*() {
     const { client } = yield* TestCluster
     const { locks: others } = yield* client({ label: "other" })
     const locks = yield* LockClient
@@ -130,7 +130,7 @@ const pause = (millis: number): Promise<void> => new Promise((resolve) => setTim
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A watcher of a real node", (it) => {
   it.effect.each(["rpc", "http"] as const)(
-    "receives the revocation notice over %s",
+    "a watcher receives the revocation notice over %s",
     (transport) =>
       Effect.flatMap(RealNode.RealNode, ({ http, rpc }) =>
         Effect.promise(async () => {

@@ -30,7 +30,7 @@ const silentNode = Effect.gen(function*() {
 })
 
 describe("A process that dials a hung node", () => {
-  it.live("has at most 16 handshakes in flight to it, and still dials other nodes", () =>
+  it.live("at most 16 handshakes to a hung node are in flight, and other nodes are still dialed", () =>
     Effect.gen(function*() {
       const [one, other] = [yield* silentNode, yield* silentNode]
       for (const { host, port } of [one, other]) {

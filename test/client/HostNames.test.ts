@@ -44,8 +44,8 @@ const ways: Readonly<Record<string, (port: number) => Effect.Effect<string, unkn
   }
 }
 
-describe.each(Object.entries(ways))("Over %s", (_, whyNotAt) => {
-  it.effect("the 3-second timeout starts when the node's name is resolved", () =>
+describe.each(Object.entries(ways))("Name resolution for %s", (_, whyNotAt) => {
+  it.effect("the 3-second connection timeout starts only after the node's host name is resolved", () =>
     Effect.gen(function*() {
       const { connections, port } = yield* silent
       const asked: Array<Parameters<Resolve>[1]> = []
@@ -87,7 +87,7 @@ const shows = ({ certificate, privateKey }: Pair) =>
     (server) => Effect.sync(() => server.close())
   )
 
-it.live("A certificate must be valid for the specified name, even if the name has several addresses", () =>
+it.live("a node's certificate is validated against the host name, even if the name has several addresses", () =>
   Effect.gen(function*() {
     const proof: Credentials = { pin: null, key: null, own: null, ca: authority }
     const whyNotBy = Effect.fnUntraced(function*(host: string, shown: Pair) {

@@ -12,14 +12,14 @@ import * as RealNode from "../cli/support/RealNode.ts"
 const urlOf = (text: string) => Option.getOrNull(Option.map(parseNode(text), ({ url }) => url))
 
 describe("The URL of a node", () => {
-  it("may have a path, a trailing slash, uppercase letters and a user", () => {
+  it("a node URL may have a path, a trailing slash, uppercase letters and credentials", () => {
     const written = ["http://a:8081/", "HTTP://A:8081", "https://u:p@a/holdfast/", "http://[::1]:8081/a/b"]
     const urls = ["http://a:8081", "http://a:8081", "https://a/holdfast", "http://[::1]:8081/a/b"]
     assert.deepStrictEqual(written.map(urlOf), urls)
     assert.deepStrictEqual(["http://", "ftp://a", "http://a?b", "http://a#b"].map(urlOf), [null, null, null, null])
   })
 
-  it("never reveals its password in a message", async () => {
+  it("the error for an invalid node URL never reveals the password", async () => {
     const wrong = ["http://user:secret@a:99999", "user:secret@127.0.0.1:7081", "https://user:secret@"]
     const errors = await Promise.all(wrong.map((node) => createClient({ nodes: [node] }).catch((error) => error)))
     for (const error of errors) {
@@ -28,7 +28,7 @@ describe("The URL of a node", () => {
     }
   })
 
-  it("can be combined with `headers`, unlike an RPC address", async () => {
+  it("createClient rejects `headers` with an invalid name or with an RPC address", async () => {
     const fieldOf = (options: Parameters<typeof createClient>[0]) =>
       createClient(options).then((client) => client.close(), (error: InvalidRequest) => error.field)
     const headers = { "a header": "b" }
@@ -68,7 +68,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A proxy t
       return await client.acquire("a", { wait }).then(({ token }) => token, (error: Error) => error.message)
     })
 
-  it.effect("receives the credentials from the URL", () =>
+  it.effect("the client sends the credentials in a node URL to the proxy", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       const { port } = yield* proxyTo(http, `Basic ${Buffer.from("ann:p@ss").toString("base64")}`)
@@ -78,7 +78,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A proxy t
       assert.notInclude(refused, "secret")
     }))
 
-  it.effect("receives the program's `headers`, evaluated for each request", () =>
+  it.effect("the client evaluates `headers` for each request and sends them to the proxy", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       const { port } = yield* proxyTo(http, "Bearer 7")

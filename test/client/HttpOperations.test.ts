@@ -11,7 +11,7 @@ import { NodeVersion } from "../../src/older/client/NodeVersion.ts"
 import { makeRecording } from "../tracing/Recording.ts"
 
 describe("An operation over HTTP", () => {
-  it.effect("does not record its session ID in any span", () =>
+  it.effect("an HTTP request does not record its session ID in any span", () =>
     Effect.gen(function*() {
       const sent: Array<string> = []
       const answer: typeof fetch = (url) => {
@@ -43,7 +43,7 @@ describe("A session ID", () => {
       ["/v1/sessions/renew", "/v1/sessions/end"]
     ]] as const
   ) {
-    it.effect(`${version === 1 ? "is" : "is not"} in the URL for a node of version ${version}`, () =>
+    it.effect(`the session ID ${version === 1 ? "is" : "is not"} in the URL for a node of version ${version}`, () =>
       Effect.gen(function*() {
         const asked: Array<string> = []
         const headers = { "content-type": "application/json", ...(version === 2 && { "holdfast-api": "2" }) }
@@ -84,14 +84,14 @@ describe("A renewal that changes the TTL over HTTP", () => {
     return { bodies, outcome }
   })
 
-  it.effect("sends its sequence numbers and returns the TTL in effect", () =>
+  it.effect("a renewal that changes the TTL sends its sequence numbers and returns the TTL in effect", () =>
     Effect.gen(function*() {
       const { bodies, outcome } = yield* renewWith("3")
       assert.deepStrictEqual(bodies, [{ session: "a-session", ttlMs: 3000, seq: 3, seqDone: 2 }])
       assert.deepStrictEqual(outcome, Exit.succeed({ _tag: "SessionRenewed", id: 1, ttlMs: 9000 }))
     }))
 
-  it.effect("is not sent to a node that does not support it", () =>
+  it.effect("a renewal that changes the TTL is not sent to a node that does not support it", () =>
     Effect.gen(function*() {
       const { bodies, outcome } = yield* renewWith("2")
       assert.deepStrictEqual([bodies, JSON.stringify(outcome).includes("does not support `ttlMs`")], [[], true])
@@ -138,7 +138,7 @@ const acquireOver = (answers: Parameters<typeof makeBalancer>[0], waitMs: number
 const inPiece = `/v1/locks/acquire a/b ${Number.MAX_SAFE_INTEGER} 45000`
 
 describe("A blocking acquire over HTTP", () => {
-  it.effect("long-polls with requests short enough for proxies, and ends with a bounded wait", () =>
+  it.effect("a long wait is split into 45-second long polls, and a short wait is a single request", () =>
     Effect.gen(function*() {
       const long = yield* acquireOver([[2, 202, waiting], [2, 202, waiting], [2, 200, grant]], 3_600_000)
       assert.deepStrictEqual(long.asked, [inPiece, inPiece, inPiece])
@@ -147,14 +147,14 @@ describe("A blocking acquire over HTTP", () => {
       assert.deepStrictEqual(short.asked, ["/v1/locks/acquire a/b 45000 undefined"])
     }))
 
-  it.effect("stops polling when a newer attempt replaces it", () =>
+  it.effect("a blocking acquire stops polling when a newer attempt replaces it", () =>
     Effect.gen(function*() {
       let pieces = 0
       const { asked, outcome } = yield* acquireOver([[2, 202, waiting]], 3_600_000, () => pieces++ < 1)
       assert.deepStrictEqual([asked, outcome], [[inPiece], null])
     }))
 
-  it.effect("falls back to the older form when a load balancer routes it to an older node", () =>
+  it.effect("a blocking acquire falls back to the older route when it reaches an older node", () =>
     Effect.gen(function*() {
       const { asked, outcome } = yield* acquireOver(
         [[2, 202, waiting], [1, 404, unknownPath], [1, 200, grant]],
@@ -166,7 +166,7 @@ describe("A blocking acquire over HTTP", () => {
 })
 
 describe("An HTTP error that does not come from Holdfast", () => {
-  it.effect("fails the request only if its status is permanent", () =>
+  it.effect("a proxy's 400, 403 or 404 fails the request, while 408, 425, 429 and 5xx are retried", () =>
     Effect.gen(function*() {
       const session = Redacted.make("a-session") as SessionId
       const release = { _tag: "Release", id: 1, seq: 1, lock: "a", owner: "me", token: 1 } as const

@@ -31,8 +31,8 @@ const leaving = Effect.fnUntraced(function*(disturb: (faults: HttpFaults) => voi
   return { lock, waiting, behind }
 })
 
-describe("A waiter over HTTP keeps its queue position", () => {
-  clusterTest("when it leaves a node that reports no leader", function*() {
+describe("The queue position of an HTTP waiter", () => {
+  clusterTest("a waiter keeps its queue position when the client leaves a node that has no leader", function*() {
     const { behind, lock, waiting } = yield* leaving(({ leaderless, waits }) => leaderless.add(waits[0]!))
     yield* during(lock.release)
     yield* pass(100)
@@ -41,11 +41,14 @@ describe("A waiter over HTTP keeps its queue position", () => {
     yield* during(Effect.flatMap(Fiber.join(waiting), ({ assertHeld }) => assertHeld))
   })
 
-  clusterTest("when it leaves a node because another connection to it failed", function*() {
-    const { behind, lock, waiting } = yield* leaving(({ broken, waits }) => broken.add(waits[0]!))
-    yield* during(lock.release)
-    yield* pass(100)
-    assert.isDefined(waiting.pollUnsafe())
-    assert.isUndefined(behind.pollUnsafe())
-  })
+  clusterTest(
+    "a waiter keeps its queue position when the client leaves a node after a connection failure",
+    function*() {
+      const { behind, lock, waiting } = yield* leaving(({ broken, waits }) => broken.add(waits[0]!))
+      yield* during(lock.release)
+      yield* pass(100)
+      assert.isDefined(waiting.pollUnsafe())
+      assert.isUndefined(behind.pollUnsafe())
+    }
+  )
 })

@@ -1,6 +1,4 @@
-/**
- * Which failed requests end an HTTP link.
- */
+/** Which failed requests end a client's HTTP connection to a node. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Redacted } from "effect"
 import { FetchHttpClient } from "effect/http"
@@ -13,8 +11,8 @@ const status = JSON.stringify({ ...statusOfNobody, state: "LEADER" })
 
 const turns = Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 5)))
 
-describe("A link over HTTP", () => {
-  it.effect("survives the failure of a superseded acquire, and ends when the latest attempt fails", () =>
+describe("The HTTP transport", () => {
+  it.effect("a failed acquire request ends the connection only if no newer attempt has replaced it", () =>
     Effect.gen(function*() {
       const breakWait: Array<() => void> = []
       const fetch = (input: unknown) =>

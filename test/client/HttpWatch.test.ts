@@ -1,6 +1,6 @@
 /**
- * An HTTP watch resumes on another node when its own goes silent without closing the stream. It fails only if no node
- * has responded yet.
+ * An HTTP watch resumes on another node when its current node stops sending without closing the stream. A watch fails
+ * only if no node has responded yet.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Stream } from "effect"
@@ -58,7 +58,7 @@ const pass = (millis: number) =>
   Effect.replicateEffect(Effect.andThen(TestClock.adjust(500), turns), millis / 500, { discard: true })
 
 describe("A watch over HTTP", () => {
-  it.effect("leaves a silent node and resumes after the last event", () =>
+  it.effect("a watch leaves an unresponsive node and resumes on another node after the last event", () =>
     Effect.gen(function*() {
       const { streams, watch } = makeNodes(["one", "two"])
       const heard: Array<string> = []
@@ -78,7 +78,7 @@ describe("A watch over HTTP", () => {
       yield* Fiber.interrupt(watching)
     }))
 
-  it.effect("requests this release's event types from a node that supports them", () =>
+  it.effect("a watch requests this release's event types from a node that supports them", () =>
     Effect.gen(function*() {
       for (const [version, words] of [["2", "2"], [undefined, null]] as const) {
         const { streams, watch } = makeNodes(["one"], version)
@@ -89,7 +89,7 @@ describe("A watch over HTTP", () => {
       }
     }))
 
-  it.effect("reports a gap if a stream ends before its first event", () =>
+  it.effect("a watch reports a gap if its stream ends before the first event", () =>
     Effect.gen(function*() {
       const { streams, watch } = makeNodes(["one"])
       const heard: Array<unknown> = []
@@ -111,7 +111,7 @@ describe("A watch over HTTP", () => {
       yield* Fiber.interrupt(watching)
     }))
 
-  it.effect("skips an undecodable event and reports a gap", () =>
+  it.effect("a watch skips an undecodable event and reports a gap", () =>
     Effect.gen(function*() {
       const { streams, watch } = makeNodes(["one"])
       const heard: Array<unknown> = []
@@ -135,7 +135,7 @@ describe("A watch over HTTP", () => {
       yield* Fiber.interrupt(watching)
     }))
 
-  it.effect("fails if no node responds at the start, but never later", () =>
+  it.effect("a watch fails if no node responds initially, but keeps retrying once a node has responded", () =>
     Effect.gen(function*() {
       const { down, streams, watch } = makeNodes(["one", "two"])
       down.add("one").add("two")

@@ -19,7 +19,7 @@ const long = "x".repeat(2_000_000)
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A client", (it) => {
   for (const transport of ["rpc", "http"] as const) {
-    it.effect(`rejects invalid options over ${transport}, and keeps its locks`, () =>
+    it.effect(`a client rejects invalid options over ${transport}, and keeps its locks`, () =>
       Effect.flatMap(RealNode.RealNode, (node) =>
         Effect.promise(async () => {
           const nodes = [transport === "rpc" ? node.rpc : `http://${node.http}`]
@@ -54,7 +54,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A client"
         })))
   }
 
-  it.effect("accepts durations in the command-line notation", () =>
+  it.effect("a client accepts durations in the command-line notation, such as `1h30m`", () =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) =>
       Effect.promise(async () => {
         await using client = await createClient({ nodes: [rpc], ttl: "5s" })
@@ -65,7 +65,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A client"
         })
       })))
 
-  it.effect("cannot be created with an invalid label or an infinite TTL", () =>
+  it.effect("a client cannot be created with an invalid label or an infinite TTL", () =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) =>
       Effect.promise(async () => {
         const wrong: ReadonlyArray<object> = [{ label: 5 }, { label: "\ud800" }, { label: long }, { ttl: 1e300 }]

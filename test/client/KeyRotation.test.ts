@@ -73,7 +73,7 @@ const connected = Effect.fnUntraced(function*(key: () => string) {
 })
 
 describe("A client whose key is a function", () => {
-  it.effect("loses neither a release nor an acquire when its old key expires", () =>
+  it.effect("a release and an acquire both succeed with the new key after the old key has expired", () =>
     Effect.gen(function*() {
       let key = older!
       const { locks, node } = yield* connected(() => key)
@@ -85,7 +85,7 @@ describe("A client whose key is a function", () => {
       assert.strictEqual(node.connections, 2)
     }).pipe(Effect.scoped))
 
-  it.effect("fails immediately if the key is invalid, and does not reconnect", () =>
+  it.effect("an acquire with an invalid key fails immediately, without reconnecting", () =>
     Effect.gen(function*() {
       const { locks, node } = yield* connected(() => newer!)
       for (const _ of [1, 2]) {
@@ -95,8 +95,8 @@ describe("A client whose key is a function", () => {
     }).pipe(Effect.scoped))
 })
 
-describe("A rejection", () => {
-  inCluster("of the key lets a release return, and the release is retried until the key is valid", function*() {
+describe("Rejected requests", () => {
+  inCluster("a release that is denied returns to the caller, and is retried until it is permitted", function*() {
     const { allow, locks } = yield* TestClient
     const { look } = yield* TestCluster
     yield* allow("acquire:*")
@@ -110,7 +110,7 @@ describe("A rejection", () => {
     assert.lengthOf((yield* look("a")).holders, 0)
   })
 
-  it("by a proxy ends neither a lock nor a session", () => {
+  it("a renewal or release that a proxy rejects is retried, and the lock stays held meanwhile", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()

@@ -25,7 +25,7 @@ const makeMachine = (platform: NodeJS.Platform = "linux") => {
 }
 
 describe("The system uptime", () => {
-  it("follows the monotonic clock, and is read at most once every 20 ms", () => {
+  it("the uptime clock follows the monotonic clock, and is read at most once every 20 ms", () => {
     const { at, runs, up } = makeMachine()
     for (let turn = 0; turn < 200; turn++) {
       assert.approximately(up(), at.up, 1e-6)
@@ -34,7 +34,7 @@ describe("The system uptime", () => {
     assert.strictEqual(at.reads, 5)
   })
 
-  it("reflects a suspend immediately", () => {
+  it("the uptime clock reflects a suspend immediately", () => {
     const { at, sleeps, up } = makeMachine()
     up()
     sleeps(60_000)
@@ -42,7 +42,7 @@ describe("The system uptime", () => {
     assert.strictEqual(at.reads, 2)
   })
 
-  it("reflects a suspend within 20 ms even if the wall clock hides it", () => {
+  it("the uptime clock reflects a suspend within 20 ms even if the wall clock hides it", () => {
     const { at, runs, sleeps, up } = makeMachine()
     up()
     sleeps(60_000)
@@ -53,7 +53,7 @@ describe("The system uptime", () => {
     assert.strictEqual(up(), at.up)
   })
 
-  it("is not read on platforms that report whole seconds", () => {
+  it("the uptime clock is not read on platforms that report whole seconds", () => {
     const { at, runs, up } = makeMachine("darwin")
     const before = up()
     runs(60_000)
@@ -61,7 +61,7 @@ describe("The system uptime", () => {
     assert.strictEqual(at.reads, 0)
   })
 
-  it("does not decrease when the wall clock is set", () => {
+  it("the uptime clock does not decrease when the wall clock is set", () => {
     const { at, up } = makeMachine()
     up()
     at.day -= 3_600_000

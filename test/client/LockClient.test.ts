@@ -15,7 +15,7 @@ const tagOf = (exit: Exit.Exit<unknown, { readonly _tag: string }>): string =>
   Exit.isFailure(exit) ? Effect.runSync(Effect.flip(Effect.catchDefect(exit, Effect.die)))._tag : "Success"
 
 describe("A lock from LockClient", () => {
-  clusterTest("has one holder, and passes to the next waiter when its scope closes", function*() {
+  clusterTest("a lock has one holder, and passes to the next waiter when its scope closes", function*() {
     const { client } = yield* makeClientCluster()
     const [one, two] = [yield* client({ label: "one" }), yield* client({ label: "two" })]
     const scope = yield* Scope.make()
@@ -32,7 +32,7 @@ describe("A lock from LockClient", () => {
     assert.strictEqual(tagOf(yield* Effect.exit(lock.assertHeld)), "LockLost")
   })
 
-  clusterTest("outlives its TTL many times while its client renews it", function*() {
+  clusterTest("a lock stays held for many TTLs while its client renews the session", function*() {
     const { client } = yield* makeClientCluster()
     const one = yield* client({ ttl: "2 seconds" })
     const lock = yield* during(one.acquire("a"))
@@ -41,7 +41,7 @@ describe("A lock from LockClient", () => {
     assert.strictEqual(yield* lock.state, "held")
   })
 
-  clusterTest("is waited for no longer than `wait`", function*() {
+  clusterTest("acquire fails with WaitTimeout when `wait` has elapsed", function*() {
     const { client } = yield* makeClientCluster()
     const [one, two] = [yield* client(), yield* client()]
     yield* during(one.acquire("a"))
@@ -52,7 +52,7 @@ describe("A lock from LockClient", () => {
     assert.strictEqual((yield* Fiber.join(waiting))._tag, "WaitTimeout")
   })
 
-  clusterTest("is lost at 90% of its TTL if no node responds, which interrupts its work", function*() {
+  clusterTest("withLock interrupts its work at 90% of the TTL if no node responds", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "10 seconds" })
     let interrupted = false

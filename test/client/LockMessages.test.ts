@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { heldMessage } from "../../src/client/LockMessages.ts"
 
 describe("The message for a lock in lock-delay", () => {
-  it("rounds the remaining time up to whole seconds", () => {
+  it("the lock-delay message rounds the remaining time up to whole seconds", () => {
     const message = (lockDelayLeftMs: number) => heldMessage("db", { holders: [], queueLength: 0, lockDelayLeftMs })
     const why = "after an expired holder or a restore from a backup"
     assert.strictEqual(message(597_888), `"db" is in lock-delay for 9m 58s, ${why}`)

@@ -7,9 +7,9 @@ import { Array, Effect, Exit, Fiber, Scope } from "effect"
 import { clusterTest, during } from "../cluster/Cluster.ts"
 import { makeClientCluster } from "./ClientCluster.ts"
 
-describe("One client", () => {
+describe("Many concurrent acquires", () => {
   clusterTest(
-    "queues 10,000 waiters on one lock in order, and withdraws them",
+    "one client can queue 10,000 waiters on one lock in order, and withdraw them",
     function*() {
       const { client, faults } = yield* makeClientCluster()
       const one = yield* client()
@@ -37,7 +37,7 @@ describe("One client", () => {
     120_000
   )
 
-  clusterTest("keeps one acquire waiting while thousands of others complete", function*() {
+  clusterTest("an acquire keeps waiting while thousands of others complete in the same session", function*() {
     const { client, faults } = yield* makeClientCluster()
     const one = yield* client()
     const scope = yield* Scope.make()

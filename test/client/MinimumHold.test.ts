@@ -34,7 +34,7 @@ describe("A lock with a minimum hold of one hour", () => {
     await cluster.close()
   })
 
-  it("stays taken for exactly an hour from its grant, after the work and its client have ended", async () => {
+  it("a lock stays held for exactly its minimum hold, even after the client has closed", async () => {
     const work = host.withLock("report", nightly, () => new Promise((resolve) => setTimeout(resolve, 60_000, "done")))
     await cluster.until("report", ({ holders }) => holders.length === 1)
     assert.instanceOf(await errorOf(late.withLock("report", nightly, () => "again")), LockHeld)
@@ -49,7 +49,7 @@ describe("A lock with a minimum hold of one hour", () => {
     assert.strictEqual(await late.withLock("report", nightly, () => "the next night"), "the next night")
   })
 
-  it("stays taken if the work fails, unless the work released it", async () => {
+  it("the minimum hold also applies if the work fails, unless the work released the lock", async () => {
     const failing = () => Promise.reject(new Error("no paper"))
     assert.match(String(await errorOf(host.withLock("report", nightly, failing))), /no paper/)
     assert.strictEqual((await holders()).length, 1)
@@ -57,7 +57,7 @@ describe("A lock with a minimum hold of one hour", () => {
     assert.strictEqual(await late.withLock("other", nightly, () => "tries again"), "tries again")
   })
 
-  it("is released when the work ends, if the work takes longer", async () => {
+  it("the lock is released when the work ends if the work outlasts the minimum hold", async () => {
     const minute = { ...nightly, atLeast: "1 minute" } as const
     const work = host.withLock("report", minute, () => new Promise((resolve) => setTimeout(resolve, 60_001)))
     await cluster.until("report", ({ holders }) => holders.length === 1)
@@ -68,7 +68,7 @@ describe("A lock with a minimum hold of one hour", () => {
     assert.deepStrictEqual(await holders(), [])
   })
 
-  it("expires after the TTL if the program crashes during the work", async () => {
+  it("the lock expires after the TTL, not the minimum hold, if the program crashes during the work", async () => {
     const work = errorOf(
       host.withLock(
         "report",
@@ -83,12 +83,12 @@ describe("A lock with a minimum hold of one hour", () => {
     assert.strictEqual(await late.withLock("report", nightly, () => "instead"), "instead")
   })
 
-  it("is released immediately if the client is closed during the work", async () => {
+  it("the minimum hold does not apply if the client is closed during the work", async () => {
     await errorOf(host.withLock("report", nightly, () => host.close()))
     assert.strictEqual(await late.withLock("report", nightly, () => "instead"), "instead")
   })
 
-  it("expires after the TTL, without failing the work, if the cluster is unreachable when the work ends", async () => {
+  it("the work succeeds and the lock expires after the TTL if the cluster becomes unreachable", async () => {
     const work = host.withLock("report", nightly, () => {
       host.disconnect()
       return "done"
@@ -98,7 +98,7 @@ describe("A lock with a minimum hold of one hour", () => {
     assert.strictEqual(await late.withLock("report", nightly, () => "once more"), "once more")
   })
 
-  it("is released if withLocks acquired it but not the remaining locks", async () => {
+  it("the minimum hold does not apply if withLocks acquired only some of its locks", async () => {
     await late.acquire("b")
     const options = { ...nightly, wait: "1 second" } as const
     const work = errorOf(host.withLocks(["a", "b"], options, () => "never"))
@@ -108,7 +108,7 @@ describe("A lock with a minimum hold of one hour", () => {
   })
 
   it.each([["a permit of a semaphore", { permits: 2 }], ["a place among readers", { mode: "shared" }]] as const)(
-    "keeps %s and admits other holders",
+    "a minimum hold keeps only %s, and admits other holders",
     async (_, how) => {
       const options = { ...nightly, ...how }
       await host.withLock("report", options, () => {})
@@ -118,14 +118,14 @@ describe("A lock with a minimum hold of one hour", () => {
     }
   )
 
-  it("can be force-released during and after the work", async () => {
+  it("a lock with a minimum hold can be force-released during and after the work", async () => {
     await host.withLock("report", nightly, () => late.free("report", { within: "1 minute" }))
     await host.withLock("report", nightly, () => {})
     await late.free("report", { within: 0 })
     assert.strictEqual(await late.withLock("report", nightly, () => "now"), "now")
   })
 
-  it("is rejected where a minimum hold cannot apply", async () => {
+  it("`atLeast` is rejected if it exceeds one day or maxHold, or is passed to acquire", async () => {
     const fieldOf = async (promise: Promise<unknown>) => {
       const error = await errorOf(promise)
       assert.instanceOf(error, InvalidRequest)
@@ -142,7 +142,7 @@ describe("A lock with a minimum hold of one hour", () => {
 })
 
 describe("A node of release 0.1", () => {
-  it("is sent no acquire with a minimum hold", () => {
+  it("an acquire with a minimum hold fails with NodeTooOld and is not sent to a 0.1 node", () => {
     const { acquire, dispatcher, deliver, perform, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     take().forEach(perform)
@@ -156,7 +156,7 @@ describe("A node of release 0.1", () => {
 })
 
 describe("A minimum hold", () => {
-  it("is not shortened by a delayed duplicate of an earlier renewal", () => {
+  it("a minimum hold is not shortened by a delayed duplicate of an earlier renewal", () => {
     const { acquire, deliver, holders, pass, perform, settle, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     const renewals = []
@@ -176,7 +176,7 @@ describe("A minimum hold", () => {
     assert.lengthOf(holders("report"), 0)
   })
 
-  it("leaves the session's TTL unchanged until the work ends, however early the client crashes", () => {
+  it("a minimum hold leaves the session's TTL unchanged until the work ends", () => {
     const { acquire, deliver, holders, pass, perform, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     while (asked.lock === null) {
@@ -193,7 +193,7 @@ describe("A minimum hold", () => {
     assert.lengthOf(holders("report"), 0)
   })
 
-  it("is not ended by the client if the cluster's confirmation is lost", () => {
+  it("the client keeps a minimum hold in place if the cluster's confirmation is lost", () => {
     const { acquire, dispatcher, holders, live, dropResponses, pass, perform, settle, take } = makeManualEngine()
     const asked = acquire("report", { atLeastMillis: hour })
     settle()
@@ -212,7 +212,7 @@ describe("A minimum hold", () => {
 })
 
 describe("The Effect client", () => {
-  inCluster("honors the minimum hold", function*() {
+  inCluster("withLock of the Effect client honors the minimum hold", function*() {
     const locks = yield* LockClient
     yield* locks.withLock("report", { atLeast: "1 hour" })(Effect.void)
     const { holders } = yield* (yield* OfEffect).look("report")

@@ -32,31 +32,31 @@ const behind = (...hosts: ReadonlyArray<string>) =>
   Effect.map(nodes(...hosts), (found) => found.map(({ host }) => host))
 
 describe("A host name", () => {
-  it.effect("with several addresses of one family expands to one node for each", () =>
+  it.effect("a host name with several addresses of one family expands to one node for each", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* behind("holdfast.internal"), ["10.0.0.1", "10.0.0.2", "10.0.0.3"])
       assert.deepStrictEqual(yield* behind("six.internal"), ["fd00::1", "fd00::2"])
     }))
 
-  it.effect("is kept with each of its addresses, for certificate validation", () =>
+  it.effect("each expanded address keeps its host name for certificate validation", () =>
     Effect.gen(function*() {
       const named = (yield* nodes("six.internal", "one.internal")).map(({ name }) => name)
       assert.deepStrictEqual(named, ["six.internal", "six.internal", undefined])
     }))
 
-  it.effect("is not expanded if it has one node or is unknown", () =>
+  it.effect("a host name is not expanded if it is unknown or resolves to a single node", () =>
     Effect.gen(function*() {
       const hosts = ["one.internal", "both.internal", "nobody.internal", "10.0.0.9", "::1"]
       assert.deepStrictEqual(yield* behind(...hosts), hosts)
     }))
 
-  it.effect("never yields the same node twice", () =>
+  it.effect("expanding host names never yields the same node twice", () =>
     Effect.gen(function*() {
       const nodes = yield* behind("10.0.0.2", "holdfast.internal", "holdfast.internal")
       assert.deepStrictEqual(nodes, ["10.0.0.2", "10.0.0.1", "10.0.0.3"])
     }))
 
-  it.effect("that is not resolved within a second does not delay the other names", () =>
+  it.effect("a host name that is not resolved within a second does not delay the other names", () =>
     Effect.gen(function*() {
       const found = yield* Effect.forkChild(behind("silent", "six.internal"), { startImmediately: true })
       yield* TestClock.adjust("999 millis")
@@ -67,7 +67,7 @@ describe("A host name", () => {
 })
 
 layer(Node.layer, { excludeTestServices: true, timeout: 60_000 })("A client that is given a host name", (it) => {
-  it.effect("resolves it again until it finds a node, and tries all of its addresses", () =>
+  it.effect("a client resolves a host name repeatedly and tries all addresses until it finds a node", () =>
     Effect.gen(function*() {
       const port = (yield* RealNode).rpc.split(":")[1]
       let lookups = 0

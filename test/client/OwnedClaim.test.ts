@@ -8,7 +8,7 @@ import { OwnedClaim } from "../../src/client/engine/OwnedClaim.ts"
 import { makeManualEngine } from "./ManualEngine.ts"
 
 describe("OwnedClaim", () => {
-  it("treats all tokens up to the highest released one as released, in any order of releases", () => {
+  it("OwnedClaim treats all tokens up to the highest released token as released", () => {
     const claim = new OwnedClaim(() => {})
     assert.isFalse(claim.hasReleased(1))
     for (const token of [7, 5]) {
@@ -27,7 +27,7 @@ describe("Acquires with the same owner and parameters", () => {
     return { client, other, acquire: () => client.acquire("a", { owner: "me", params }) }
   }
 
-  it("get the same grant, whether they start before or after the request is sent", () => {
+  it("concurrent acquires with the same owner get the same grant, even if one starts later", () => {
     const { acquire, client, other } = makeClient()
     const all = [acquire(), acquire()]
     client.take().forEach(client.perform)
@@ -40,7 +40,7 @@ describe("Acquires with the same owner and parameters", () => {
     assert.deepStrictEqual(all.map(({ lock }) => lock?.token), [token, token, token])
   })
 
-  it("make their own attempt if the first one's rejection predates them", () => {
+  it("an acquire makes its own attempt if the owner's earlier attempt was rejected before it began", () => {
     const { acquire, client, other } = makeClient({ permits: 2 })
     const first = acquire()
     client.take().forEach(client.perform)

@@ -6,7 +6,7 @@ import { inspect } from "node:util"
 import { createClient, LockLost } from "../../src/promise.ts"
 
 describe("A client error", () => {
-  it("is printed with its class, its message, and the function that awaited the lock", async () => {
+  it("a printed client error shows its class, its message and the function that awaited the lock", async () => {
     await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
     const printReport = async (): Promise<void> => {
       await client.withLock("report", { ttl: "soon" as never }, () => {})
@@ -17,7 +17,7 @@ describe("A client error", () => {
     assert.include(shown, "field: 'ttl'")
   })
 
-  it("is printed with its class and message even if no promise was awaited", () => {
+  it("a printed client error shows its class and message even if no promise was awaited", () => {
     assert.match(inspect(LockLost.of("report", 7, "expired")), /^LockLost: "report" is no longer held.*\n +at /)
   })
 })

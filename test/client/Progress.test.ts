@@ -12,7 +12,7 @@ import { inCluster } from "../testing/inCluster.ts"
 const options = { progress: "1 minute", ttl: "10 seconds", lockDelay: "5 seconds" } as const
 
 describe("Work with a progress timeout", () => {
-  inCluster("keeps its lock while it sends heartbeats, and loses only that lock when it hangs", function*() {
+  inCluster("work keeps its lock while it sends heartbeats, and loses only that lock when it hangs", function*() {
     const cluster = yield* TestCluster
     const locks = yield* LockClient
     const other = yield* locks.acquire("other", { ttl: options.ttl })
@@ -36,7 +36,7 @@ describe("Work with a progress timeout", () => {
     assert.strictEqual(yield* other.state, "held")
   })
 
-  inCluster("enters jeopardy first, and holds the lock again if it resumes in time", function*() {
+  inCluster("a lock enters jeopardy when heartbeats stop, and is held again if they resume in time", function*() {
     const lock = yield* (yield* LockClient).acquire("report", options)
     yield* TestClock.adjust("1 minute")
     while ((yield* lock.state) === "held") yield* TestClock.adjust("250 millis")
@@ -46,7 +46,7 @@ describe("Work with a progress timeout", () => {
     assert.strictEqual(yield* lock.state, "held")
   })
 
-  inCluster("needs no heartbeats while it waits for the lock", function*() {
+  inCluster("the progress timeout does not run while the acquire waits for the lock", function*() {
     const cluster = yield* TestCluster
     const locks = yield* LockClient
     const { locks: others } = yield* cluster.client()
@@ -58,7 +58,7 @@ describe("Work with a progress timeout", () => {
     assert.strictEqual(yield* Fiber.join(waiting), "done")
   })
 
-  inCluster("is rejected by withLocks, where a heartbeat would be ambiguous", function*() {
+  inCluster("withLocks rejects the `progress` option, because a heartbeat would be ambiguous", function*() {
     const refused = yield* Effect.flip((yield* LockClient).withLocks(["a", "b"], options)(Effect.void))
     assert.strictEqual(refused._tag === "InvalidRequest" ? refused.field : refused._tag, "progress")
   })

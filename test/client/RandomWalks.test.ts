@@ -158,7 +158,7 @@ const walk = (seed: number): void => {
 }
 
 describe("A client on a random walk", () => {
-  it("holds every lock that it reports as held, and leaves nothing behind", () => {
+  it("under random faults, every lock reported as held is held, and nothing is left behind", () => {
     for (let seed = 1; seed <= 1000; seed++) walk(seed)
   })
 })

@@ -27,13 +27,13 @@ const measureTimeout = (ttlMillis: number) => {
 }
 
 describe("A silent node", () => {
-  it("is pinged, and abandoned in time to renew through another node", () => {
+  it("a client pings an unresponsive node and leaves it in time to renew through another node", () => {
     assert.deepStrictEqual(measureTimeout(15_000), { millis: 3050, pings: 2 })
     assert.deepStrictEqual(measureTimeout(2000), { millis: 550, pings: 3 })
     assert.deepStrictEqual(measureTimeout(1000), { millis: 300, pings: 2 })
   })
 
-  it("is not abandoned for silence that preceded a call with a shorter TTL", () => {
+  it("a call with a short TTL does not count earlier idle time against the node", () => {
     const client = makeManualEngine()
     client.acquire("a")
     client.acquire("b", { ttlMillis: 1000 })
@@ -51,7 +51,7 @@ describe("A silent node", () => {
 })
 
 describe("A session that cannot be opened", () => {
-  it("fails its acquires with the problem that the node reported", () => {
+  it("an acquire fails with the node's error if the session cannot be opened", () => {
     const unknown = new OutcomeUnknown({})
     for (const problem of [new NoLeader({}), new Overloaded({ detail: "Too many sessions." }), unknown]) {
       const client = makeManualEngine()
@@ -66,7 +66,7 @@ describe("A session that cannot be opened", () => {
 })
 
 describe("A disconnected client", () => {
-  it("keeps its outbox empty, however many acquires are started and canceled", () => {
+  it("a disconnected client keeps its outbox empty, however many acquires are canceled", () => {
     const client = makeManualEngine()
     const ttlMillis = 3_600_000
     const held = client.acquire("a", { ttlMillis })
@@ -87,7 +87,7 @@ describe("A disconnected client", () => {
 })
 
 describe("A node that closes every connection immediately", () => {
-  it.effect("is retried with increasing backoff", () =>
+  it.effect("a client reconnects with increasing backoff to a node that closes every connection", () =>
     Effect.gen(function*() {
       let connections = 0
       const { dispatcher } = makeManualEngine()

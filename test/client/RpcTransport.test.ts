@@ -7,7 +7,7 @@ import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 
 it.effect.each(["::1:7081", "", "leader"])(
-  "fails to connect to the malformed leader address %o",
+  "connect fails with NoAnswer for the malformed leader address %o",
   (address) =>
     Effect.gen(function*() {
       const { connect } = yield* ClientTransport

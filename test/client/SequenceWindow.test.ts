@@ -23,7 +23,7 @@ class CountingWaiter implements Waiter {
 const times = (count: number) => Array.from({ length: count }, (_, at) => at)
 
 describe("SequenceWindow", () => {
-  it("stays small under heavy traffic by periodically renumbering its waiters", () => {
+  it("SequenceWindow stays small under heavy traffic by periodically renumbering its waiters", () => {
     const window = new SequenceWindow()
     const waiters = times(10).map(() => new CountingWaiter(window))
     for (const _ of times(100_000)) window.done(window.next())
@@ -31,7 +31,7 @@ describe("SequenceWindow", () => {
     for (const { renumbered } of waiters) assert.isTrue(renumbered > 10 && renumbered < 200, String(renumbered))
   })
 
-  it("renumbers no waiter while an older request is pending", () => {
+  it("SequenceWindow renumbers no waiter while an older request is pending", () => {
     const window = new SequenceWindow()
     const pending = window.next()
     const waiters = times(500).map(() => new CountingWaiter(window))

@@ -41,7 +41,7 @@ const makeTwoNodes = () => {
 }
 
 describe("A closing client", () => {
-  it.effect("has only one session to end, even if it moved to the leader while a follower was opening it", () =>
+  it.effect("a client opens only one session if it moves to the leader while a follower is opening one", () =>
     Effect.gen(function*() {
       const { opened, transport } = makeTwoNodes()
       const client = LockClient.layer({}).pipe(
@@ -57,7 +57,7 @@ describe("A closing client", () => {
       assert.deepStrictEqual(first, ["follower"])
     }))
 
-  it("ends a session whose OpenSession was in flight", () => {
+  it("a closing client ends a session whose OpenSession was in flight", () => {
     const client = makeManualEngine()
     const asked = client.acquire("a")
     const [opening] = client.take()
@@ -73,7 +73,7 @@ describe("A closing client", () => {
     assert.deepStrictEqual([isClosed, asked.error], [true, "Unavailable"])
   })
 
-  it("does not wait if no OpenSession was sent", () => {
+  it("a client closes immediately if it has sent no OpenSession", () => {
     const client = makeManualEngine()
     client.dispatcher.disconnected()
     client.acquire("a")

@@ -48,7 +48,7 @@ describe("close() of a promise client, under fake timers", () => {
     return { signal: await started.promise, end: ended.resolve, result }
   }
 
-  it.each(Object.entries(promiseCalls))("keeps the lock of %s until its work ends", async (_, call) => {
+  it.each(Object.entries(promiseCalls))("close() keeps the lock of %s until its work ends", async (_, call) => {
     const { end, signal } = await start((work) => call(client, work))
     const next = (await cluster.createClient({ label: "new" })).acquire("a")
     let isClosed = false
@@ -61,7 +61,7 @@ describe("close() of a promise client, under fake timers", () => {
     assert.deepStrictEqual([await holdersOf("a"), await holdersOf("b")], [["new"], []])
   })
 
-  it("releases each lock of a session separately, and withdraws its waiters", async () => {
+  it("close() releases each lock as its work ends, and withdraws all waiters", async () => {
     await (await cluster.createClient({ label: "other" })).acquire("contended")
     await client.acquire("idle")
     const waiting = client.acquire("contended").catch((error: Error) => error.name)
@@ -79,7 +79,7 @@ describe("close() of a promise client, under fake timers", () => {
     assert.deepStrictEqual(await holdersOf("slow"), [])
   })
 
-  it("keeps a grant that running work shares with an idle handle of the same owner", async () => {
+  it("close() keeps a grant that running work shares with an idle handle of the same owner", async () => {
     await client.acquire("a", { owner: "me" })
     await start((work) => client.withLock("a", { owner: "me" }, work))
     void client.close()
@@ -87,7 +87,7 @@ describe("close() of a promise client, under fake timers", () => {
     assert.deepStrictEqual(await holdersOf("a"), ["old"])
   })
 
-  it("leaves the lock to expire, unrenewed, if the work never ends", async () => {
+  it("close() stops renewing, so the lock expires if the work never ends", async () => {
     await start((work) => client.withLock("a", work))
     const closing = client.close()
     await vi.advanceTimersByTimeAsync(9_900)
@@ -97,7 +97,7 @@ describe("close() of a promise client, under fake timers", () => {
     assert.deepStrictEqual(await holdersOf("a"), [])
   })
 
-  it("does not end an expiring session while its work is still running", async () => {
+  it("close() does not end an expiring session while its work is still running", async () => {
     const partitioned = await cluster.createClient({ label: "old", ttl: "100 seconds" })
     await start((work) => partitioned.withLock("a", work))
     partitioned.disconnect()
@@ -109,7 +109,7 @@ describe("close() of a promise client, under fake timers", () => {
     assert.deepStrictEqual(await holdersOf("a"), ["old"])
   })
 
-  it.each(Object.entries(promiseCalls))("does not deadlock when awaited inside %s", async (_, call) => {
+  it.each(Object.entries(promiseCalls))("close() does not deadlock when awaited inside %s", async (_, call) => {
     let holders: ReadonlyArray<string> = []
     await call(client, async () => {
       await client.close()
@@ -119,7 +119,7 @@ describe("close() of a promise client, under fake timers", () => {
     assert.deepStrictEqual([holders, await holdersOf("a")], [["old"], []])
   })
 
-  it("behaves the same through `await using`", async () => {
+  it("disposing of the client with `using` keeps the lock until the work ends, like close()", async () => {
     const { end } = await start((work) => client.withLock("a", work))
     const disposing = client[Symbol.asyncDispose]()
     await vi.advanceTimersByTimeAsync(1_000)
@@ -139,7 +139,7 @@ describe("A closing client with running work and an explicit owner", () => {
     return { client, lock: working.lock! }
   }
 
-  it("keeps the work's grant when the withdrawal of another acquire by that owner reports it", () => {
+  it("closing keeps the running work's grant when it withdraws another acquire by the same owner", () => {
     const { client, lock } = startWork()
     const canceled = client.acquire("a", { owner: "me" })
     client.take().forEach(client.perform)
@@ -152,7 +152,7 @@ describe("A closing client with running work and an explicit owner", () => {
     assert.deepStrictEqual(client.holders("a"), [])
   })
 
-  it("withdraws that owner's waiter for another lock", () => {
+  it("closing withdraws a waiter even if its owner has work running under another lock", () => {
     const { client, lock } = startWork()
     const holder = client.acquire("b", { ttlMillis: 60_000 })
     client.settle()
@@ -192,7 +192,7 @@ describe.each(Object.entries(effectCalls))("The end of the client layer during %
     yield* Deferred.await(started)
   })
 
-  inCluster("interrupts the work and keeps the lock until its finalizers have run", function*() {
+  inCluster("closing the layer interrupts the work and keeps the lock until its finalizers have run", function*() {
     const { close, holders, locks } = yield* makeClient
     yield* start(locks, Effect.sleep("2 seconds"))
     const closing = yield* Effect.forkChild(close)
@@ -203,14 +203,14 @@ describe.each(Object.entries(effectCalls))("The end of the client layer during %
     assert.deepStrictEqual(yield* holders, [])
   })
 
-  inCluster("releases the lock under a frozen clock if the work stops promptly", function*() {
+  inCluster("closing the layer releases the lock under a frozen clock if the work stops promptly", function*() {
     const { close, holders, locks } = yield* makeClient
     yield* start(locks, Effect.yieldNow)
     yield* close
     assert.deepStrictEqual(yield* holders, [])
   })
 
-  inCluster("does not deadlock if the work itself closes the layer", function*() {
+  inCluster("closing the layer does not deadlock if the work itself closes the layer", function*() {
     const { close, holders, locks } = yield* makeClient
     let held: ReadonlyArray<string> = []
     const work = Effect.andThen(close, Effect.map(holders, (labels) => void (held = labels)))

@@ -5,8 +5,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { makeManualEngine } from "./ManualEngine.ts"
 
-describe("A lock with a maxHold, on a link where every response takes 80 ms,", () => {
-  it("is granted with less time left than the cluster reported", () => {
+describe("A connection on which every response takes 80 ms", () => {
+  it("a lock granted over a slow connection has less maxHold left than the cluster reported", () => {
     const client = makeManualEngine()
     const asked = client.acquire("a", { params: { maxHoldMs: 1000 } })
     for (let trips = 0; trips < 5 && asked.lock === null; trips++) {

@@ -46,8 +46,8 @@ const leader = framed(BatchCodec.outcomes.encode([{ _tag: "Leader", address: nul
 
 const ping = (id: number): StreamProtocol.Group => ({ operations: [{ _tag: "Ping", id }] })
 
-layer(RpcTestServer.layer(), { excludeTestServices: true })("a link to a node", (it) => {
-  it.effect("receives the leader first, and then one outcome per operation", () =>
+layer(RpcTestServer.layer(), { excludeTestServices: true })("A connection to a node", (it) => {
+  it.effect("the client receives the leader's address first, and then one outcome per operation", () =>
     Effect.gen(function*() {
       const link = yield* open(yield* RpcTestServer.port)
       yield* link.ready
@@ -63,13 +63,13 @@ layer(RpcTestServer.layer(), { excludeTestServices: true })("a link to a node", 
     }))
 })
 
-describe("a link to an incompatible server", () => {
+describe("A connection to an incompatible server", () => {
   const failureWith = Effect.fnUntraced(function*(onConnection: (socket: Socket) => void) {
     const link = yield* open(yield* serve(onConnection))
     return yield* Effect.flip(link.ready)
   })
 
-  it.effect("fails with a reason that identifies the mismatch", () =>
+  it.effect("connecting to an incompatible server fails with a reason that identifies the mismatch", () =>
     Effect.gen(function*() {
       assert.match(
         yield* failureWith((socket) => socket.write("HTTP/1.1 400 Bad Request\r\n\r\n")),
@@ -85,7 +85,7 @@ describe("a link to an incompatible server", () => {
       assert.strictEqual(yield* failureWith((socket) => socket.end(preamble)), "ended the connection")
     }))
 
-  it.effect("fails with `connection refused` if the port is closed", () =>
+  it.effect("connecting fails with `connection refused` if the port is closed", () =>
     Effect.gen(function*() {
       const port = yield* Effect.scoped(serve(() => {}))
       const link = yield* open(port)
@@ -94,7 +94,7 @@ describe("a link to an incompatible server", () => {
     }))
 })
 
-describe("an idle link", () => {
+describe("An idle connection", () => {
   const openIdle = Effect.fnUntraced(function*(responds: boolean) {
     const port = yield* serve((socket) => {
       socket.write(Buffer.concat([preamble, leader]))
@@ -107,7 +107,7 @@ describe("an idle link", () => {
     return { link, ended }
   })
 
-  it.effect("stays open while the node responds to keep-alives", () =>
+  it.effect("an idle connection stays open while the node responds to keep-alives", () =>
     Effect.gen(function*() {
       const { ended, link } = yield* openIdle(true)
       for (let sent = 1; sent <= 5; sent++) {
@@ -117,7 +117,7 @@ describe("an idle link", () => {
       assert.isUndefined(ended.pollUnsafe())
     }))
 
-  it.effect("ends after 10 seconds without a response, and not earlier", () =>
+  it.effect("an idle connection ends after exactly 10 seconds without a response", () =>
     Effect.gen(function*() {
       const { ended } = yield* openIdle(false)
       yield* TestClock.adjust("9999 millis")

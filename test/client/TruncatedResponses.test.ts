@@ -40,7 +40,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })(
   "An acquire whose response is truncated",
   (it) => {
     for (const transport of ["rpc", "http"] as const) {
-      it.effect(`is retried over ${transport}, wherever the truncation occurs`, () =>
+      it.effect(`an acquire over ${transport} is retried and granted once if its response is truncated`, () =>
         Effect.gen(function*() {
           const node = yield* RealNode.RealNode
           const limits = transport === "rpc" ? [6, 16, 28, 40] : [20, 200, 400, 600]

@@ -23,7 +23,7 @@ const withFile = (proof: Credentials, file: string, ca?: string) =>
   )
 
 describe("A client with a key", () => {
-  it.effect("trusts only the pin, and additionally the configured CAs", () =>
+  it.effect("a client trusts the pinned cluster key and the configured CAs, and nothing else", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "ca.pem")
       writeFileSync(file, authority)
@@ -33,7 +33,7 @@ describe("A client with a key", () => {
       assert.deepStrictEqual(yield* withFile(unpinned, file, "other"), [{ ...unpinned, ca: "other" }])
     }))
 
-  it.effect("trusts no additional CA if the CA file is empty or missing", () =>
+  it.effect("a client trusts no additional CA if the CA file is empty or missing", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "empty.pem")
       writeFileSync(file, "")

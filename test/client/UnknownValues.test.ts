@@ -73,21 +73,21 @@ const laterNode = RpcServer.layer(LaterRpcs).pipe(
 )
 
 describe("A watch on a node of a later release", () => {
-  it.live("passes unknown values through over HTTP", () =>
+  it.live("an HTTP watch passes unknown event types and reasons through", () =>
     Effect.gen(function*() {
       const text = later.map(({ data, event, id }) => `id: ${id}\nevent: ${event}\ndata: ${JSON.stringify(data)}\n\n`)
       const stream = () => new Response(text.join(""), { headers: { "content-type": "text/event-stream" } })
       assert.deepStrictEqual(yield* overHttp(stream), later)
     }))
 
-  it.live("fails over HTTP if it is rejected for an unknown reason", () =>
+  it.live("an HTTP watch fails if the node rejects it with an unknown problem type", () =>
     Effect.gen(function*() {
       const refusal = () => new Response("{\"type\":\"/problems/no-key\"}", { status: 401 })
       const error = yield* Effect.flip(overHttp(refusal))
       assert.match(error.message, /^no node is reachable at http:\/\/node \(returned 401/)
     }))
 
-  it.live("continues after a gap over RPC if an event cannot be decoded", () =>
+  it.live("an RPC watch reports a gap and continues if an event cannot be decoded", () =>
     Effect.gen(function*() {
       const { port } = yield* RpcListener.RpcPort
       const transport = RpcTransport.layer([{ host: "127.0.0.1", port }])
@@ -95,7 +95,7 @@ describe("A watch on a node of a later release", () => {
       assert.deepStrictEqual(events.map(({ event, id }) => [event, id]), [["at", "1.0"], ["gap", "1.0"]])
     }).pipe(Effect.provide(laterNode)))
 
-  it("can decode its unknown values over RPC, and current values keep their encoding", () => {
+  it("events with unknown types and reasons survive a round trip through the RPC codec", () => {
     const codec = SchemaBinary.toCodec(Schema.Array(WatchEvent))
     assert.deepStrictEqual(Schema.decodeSync(codec)(Schema.encodeSync(codec)(later)), later)
   })

@@ -32,7 +32,7 @@ const nodeOfVersion2 = Effect.acquireRelease(
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })(
   "A client with a node of another protocol version",
   (it) => {
-    it.effect("reports the mismatch if there is no other node", () =>
+    it.effect("a client reports the version mismatch if its only node uses another protocol version", () =>
       Effect.gen(function*() {
         const { port } = yield* nodeOfVersion2
         const error = yield* Effect.promise(async () => {
@@ -44,7 +44,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })(
         assert.include(error.message, "uses RPC protocol version 2, but this release uses version 1")
       }))
 
-    it.effect("uses a node of its own version if there is one", () =>
+    it.effect("a client skips a node of another protocol version and uses a compatible node", () =>
       Effect.gen(function*() {
         const { port } = yield* nodeOfVersion2
         const { rpc } = yield* RealNode.RealNode

@@ -11,7 +11,7 @@ import { TestClient, TestCluster } from "../../src/testing.ts"
 import { inCluster } from "../testing/inCluster.ts"
 
 describe("withLocks", () => {
-  inCluster("fails immediately if one lock is lost while it waits for another", function*() {
+  inCluster("withLocks fails immediately if one lock is lost while it waits for another", function*() {
     const { client, look } = yield* TestCluster
     const { lose } = yield* TestClient
     const locks = yield* LockClient
@@ -45,7 +45,7 @@ describe("withLocks with a short wait", () => {
   })
 
   for (const wait of [0, 100]) {
-    inCluster(`runs the work if all locks are free and a wait of ${wait} ms elapses during the requests`, function*() {
+    inCluster(`withLocks acquires free locks even if its wait of ${wait} ms elapses meanwhile`, function*() {
       const locks = yield* LockClient
       yield* locks.get("connected")
       const work = locks.withLocks(["a", "b", "c"], { wait, atLeast: "1 minute" })(Effect.succeed("done"))
@@ -53,7 +53,7 @@ describe("withLocks with a short wait", () => {
     })
   }
 
-  inCluster("fails with LockHeld for wait 0 if one lock is held, and releases the others", function*() {
+  inCluster("withLocks fails with LockHeld for wait 0 if one lock is held, and releases the others", function*() {
     const { client, look } = yield* TestCluster
     yield* (yield* client()).locks.acquire("b")
     const error = yield* Effect.flip((yield* LockClient).withLocks(["a", "b"], { wait: 0 })(Effect.void))
@@ -65,7 +65,7 @@ describe("withLocks of the promise client", () => {
   beforeEach(() => void vi.useFakeTimers())
   afterEach(() => void vi.useRealTimers())
 
-  it("fails immediately if one lock is lost while it waits for another", async () => {
+  it("withLocks fails immediately if one lock is lost while it waits for another", async () => {
     await using cluster = createTestCluster()
     const client = await cluster.createClient()
     await client.acquire("b")

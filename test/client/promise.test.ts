@@ -54,7 +54,7 @@ for (const transport of ["rpc", "http"] as const) {
             await assertions(one, two, `${title}/${transport}`)
           })))
 
-    it.effect("finds the node among addresses that are closed or serve another protocol", () =>
+    it.effect("a client finds the node among addresses that are closed or serve another protocol", () =>
       Effect.gen(function*() {
         const { http, raft, rpc } = yield* RealNode.RealNode
         const [dead] = yield* freePorts(1)
@@ -67,7 +67,7 @@ for (const transport of ["rpc", "http"] as const) {
         })
       }))
 
-    it.effect("uses the user, host and process as its default label", () =>
+    it.effect("the default label consists of the user, the host and the process ID", () =>
       Effect.flatMap(RealNode.RealNode, (node) =>
         Effect.promise(async () => {
           const nodes = [transport === "rpc" ? node.rpc : `http://${node.http}`]
@@ -82,7 +82,7 @@ for (const transport of ["rpc", "http"] as const) {
           })
         })))
 
-    it.effect("reports each unreachable address with its reason", () =>
+    it.effect("the Unavailable error lists each unreachable address with the reason", () =>
       Effect.flatMap(RealNode.RealNode, (node) =>
         Effect.promise(async () => {
           const nodes = [transport === "rpc" ? node.http : `http://${node.rpc}`]
@@ -99,7 +99,7 @@ for (const transport of ["rpc", "http"] as const) {
           )
         })))
 
-    test("runs work under a lock and then releases it", async (one, two, name) => {
+    test("withLock runs the work under the lock and then releases the lock", async (one, two, name) => {
       const seen = await one.withLock(name, { value: "a note" }, async ({ lock, signal, token }) => {
         assert.isFalse(signal.aborted)
         assert.strictEqual(lock.token, token)
@@ -116,7 +116,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.isTrue(await isFree(two, name))
     })
 
-    test("names the holder when tryAcquire fails", async (one, two, name) => {
+    test("tryAcquire fails with a LockHeld error that names the holder", async (one, two, name) => {
       await using lock = await one.acquire(name)
       const error = await rejection(two.tryAcquire(name))
       assert.instanceOf(error, LockHeld)
@@ -131,7 +131,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.strictEqual(tagOf(await rejection(two.acquire(name, { permits: 2 }))), "ModeConflict")
     })
 
-    test("allows repeated releases, and no longer holds the lock afterward", async (one, _, name) => {
+    test("release can be called repeatedly, and assertHeld throws afterward", async (one, _, name) => {
       const lock = await one.acquire(name)
       const { token } = lock
       await Promise.all([lock.release(), lock.release()])
@@ -140,7 +140,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.deepStrictEqual([lock.token, lock.signal.aborted, lock.state], [token, false, "lost"])
     })
 
-    test("releases all locks when it is closed during a release", async (one, two, name) => {
+    test("closing the client during a release still releases all locks", async (one, two, name) => {
       const names = Array.from({ length: 5 }, (_, at) => `${name}/${at}`)
       const locks = await Promise.all(names.map((lock) => one.acquire(lock)))
       const worked = one.withLock(name, () => Promise.resolve("done"))
@@ -152,7 +152,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.deepStrictEqual(await Promise.all([name, ...names].map((lock) => isFree(two, lock))), Array(6).fill(true))
     })
 
-    test("stops waiting when its signal aborts, and leaves nothing behind", async (one, two, name) => {
+    test("acquire leaves the queue and rejects when its signal aborts", async (one, two, name) => {
       const before = AbortSignal.abort(new Error("before"))
       assert.strictEqual(await rejection(one.acquire(name, { signal: before })), before.reason)
       const lock = await one.acquire(name)
@@ -170,7 +170,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.isFalse(held.signal.aborted)
     })
 
-    test("releases a grant that races with the abort of its signal", async (one, two, name) => {
+    test("acquire releases a grant that races with the abort of its signal", async (one, two, name) => {
       const names = Array.from({ length: 15 }, (_, at) => `${name}/${at}`)
       const rounds = names.map(async (lock, at) => {
         await pause(at)
@@ -185,7 +185,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.deepStrictEqual(await Promise.all(names.map((lock) => isFree(two, lock))), names.map(() => true))
     })
 
-    test("aborts the work's signal when the caller's signal aborts", async (one, _, name) => {
+    test("withLock aborts the work's signal when the caller's signal aborts", async (one, _, name) => {
       const controller = new AbortController()
       const work = one.withLock(name, { signal: controller.signal }, ({ signal }) => {
         setTimeout(() => controller.abort(new Error("enough")), 5)
@@ -195,7 +195,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.isTrue(await isFree(one, name))
     })
 
-    test("supports semaphores and shared locks", async (one, two, name) => {
+    test("semaphores and shared locks admit several holders, up to their limits", async (one, two, name) => {
       const seats = await Promise.all([one.semaphore(name, 2), two.semaphore(name, 2)])
       assert.strictEqual(tagOf(await rejection(one.semaphore(name, 2, { wait: 20 }))), "WaitTimeout")
       await Promise.all(seats.map((seat) => seat.release()))
@@ -206,7 +206,7 @@ for (const transport of ["rpc", "http"] as const) {
       writer.assertHeld()
     })
 
-    test("acquires several locks in the same order for all callers", async (one, two, name) => {
+    test("withLocks does not deadlock when callers list the locks in different orders", async (one, two, name) => {
       const [a, b] = [`${name}/a`, `${name}/b`]
       const both = (client: Client, names: ReadonlyArray<string>) =>
         client.withLocks(names, {}, ({ locks }) => Promise.resolve(locks.map((lock) => lock.name)))
@@ -219,7 +219,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.isTrue(await isFree(one, a))
     })
 
-    test("is elected, observed as the leader, and resigns", async (one, two, name) => {
+    test("an election observer sees each leader and each resignation", async (one, two, name) => {
       const enough = new AbortController()
       const seen: Array<string | null> = []
       const election = one.elect(name, { value: "host 1" })
@@ -235,7 +235,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.isTrue(await isFree(one, name))
     })
 
-    test("watches until its signal aborts", async (one, two, name) => {
+    test("watch yields events until its signal aborts", async (one, two, name) => {
       const controller = new AbortController()
       const events: Array<string> = []
       const watching = (async () => {
@@ -254,7 +254,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.includeMembers(events, ["granted", "released"])
     })
 
-    test("rejects an invalid option by name", async (one, _, name) => {
+    test("an invalid name or option fails with an InvalidRequest that names the field", async (one, _, name) => {
       const wrong = async (promise: Promise<unknown>) => {
         const error = await rejection(promise)
         assert.instanceOf(error, InvalidRequest)
@@ -273,7 +273,7 @@ for (const transport of ["rpc", "http"] as const) {
       assert.strictEqual(await wrong(one.acquire(name, { value: "é".repeat(2049) })), "value")
     })
 
-    test("releases all locks when it is closed", async (one, two, name) => {
+    test("closing the client releases all locks and fails pending acquires", async (one, two, name) => {
       const lock = await one.acquire(name)
       const waiting = rejection(one.acquire(name))
       await one.close()
@@ -287,7 +287,7 @@ for (const transport of ["rpc", "http"] as const) {
 }
 
 describe("createClient", () => {
-  it("rejects invalid `nodes`", async () => {
+  it("createClient rejects invalid `nodes`", async () => {
     const wrong = [[], ["127.0.0.1"], ["127.0.0.1:7081", "http://127.0.0.1:8081"], ["http://"], undefined]
     const errors = await Promise.all(wrong.map((nodes) => rejection(createClient({ nodes: nodes as never }))))
     assert.deepStrictEqual(

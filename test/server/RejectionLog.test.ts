@@ -15,7 +15,7 @@ const setUp = Effect.gen(function*() {
 })
 
 describe("The rejection log", () => {
-  it.effect("counts every rejection, logs each kind once a minute, and reports how many it suppressed", () =>
+  it.effect("the rejection log logs each kind of rejection once a minute, with the number suppressed", () =>
     Effect.gen(function*() {
       const { counts, lines, reject } = yield* setUp
       for (let count = 0; count < 5; count++) reject("SET")
@@ -29,7 +29,7 @@ describe("The rejection log", () => {
       )
     }))
 
-  it.effect("logs at most 20 lines a minute when a client sends many different commands", () =>
+  it.effect("the rejection log writes at most 20 lines a minute, however many commands are rejected", () =>
     Effect.gen(function*() {
       const { lines, reject } = yield* setUp
       for (let count = 0; count < 500; count++) reject(`C${count}`)

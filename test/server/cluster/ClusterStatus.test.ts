@@ -5,7 +5,7 @@ import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
 
-it.effect("A node names the oldest release that reads the format of its state, or none", () =>
+it.effect("goesBackTo is the oldest release that can read the node's state format, or null", () =>
   Effect.gen(function*() {
     const releaseWith = (stateFormat: number) => {
       const node = { status: Effect.succeed({ stateFormat } as NodeStatus) } as RaftNode["Service"]

@@ -33,14 +33,14 @@ const ask = Effect.fnUntraced(function*(asking: ReadonlyArray<ClusterKey>, asked
 }, Effect.scoped)
 
 describe("With authentication enabled, a node", () => {
-  it.live("sends requests only to a peer that shares one of its cluster keys", () =>
+  it.live("with authentication enabled, a node sends requests only to peers that share a cluster key", () =>
     Effect.gen(function*() {
       const [present, older, foreign] = [newKey([]), newKey([]), newKey([])]
       assert.strictEqual(yield* ask([present, older], [older]), 200)
       assert.isNull(yield* ask([present, older], [foreign]))
     }))
 
-  it.live("sends requests only to a peer with a node certificate, not to others from the same CA", () =>
+  it.live("a node sends requests only to peers with a node certificate, not any from the same CA", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* ask(nodeWith(a), nodeWith(b)), 200)
       assert.isNull(yield* ask(nodeWith(a), nodeWith(web)))

@@ -47,7 +47,7 @@ const watching = Effect.fnUntraced(function*(after?: string) {
 })
 
 describe("An idle watcher", () => {
-  it.effect("gets its position every 15 seconds, even while unrelated entries are applied", () =>
+  it.effect("an idle watcher gets its position every 15 seconds, even while other locks change", () =>
     Effect.gen(function*() {
       const { apply, fiber, told } = yield* watching()
       let index = 9
@@ -71,7 +71,7 @@ describe("An idle watcher", () => {
       yield* Fiber.interrupt(fiber)
     }))
 
-  it.effect("gets a matching event immediately, which restarts the idle timer", () =>
+  it.effect("an idle watcher gets a matching event immediately, which restarts the idle timer", () =>
     Effect.gen(function*() {
       const { apply, fiber, told } = yield* watching()
       yield* TestClock.adjust(10_000)
@@ -83,7 +83,7 @@ describe("An idle watcher", () => {
       yield* Fiber.interrupt(fiber)
     }))
 
-  it.effect("gets a final `cut-off` event when the node stops", () =>
+  it.effect("an idle watcher gets a final `cut-off` event when the node stops", () =>
     Effect.gen(function*() {
       const { apply, fiber, stop, told } = yield* watching()
       apply(10, queued("other"))
@@ -96,7 +96,7 @@ describe("An idle watcher", () => {
 })
 
 describe("A busy watcher", () => {
-  it.effect("gets the first event immediately, and those of the next 50 ms in one batch", () =>
+  it.effect("a watcher gets the first event immediately, and the events of the next 50 ms in one batch", () =>
     Effect.gen(function*() {
       const { apply, told } = yield* watching()
       yield* TestClock.adjust(1000)
@@ -112,7 +112,7 @@ describe("A busy watcher", () => {
       assert.deepStrictEqual(told, ["11.1 queued, 12.1 queued"])
     }))
 
-  it.effect("is not delayed by another watcher that is catching up", () =>
+  it.effect("a watcher is not delayed by another watcher that is catching up", () =>
     Effect.gen(function*() {
       const { apply, events, told } = yield* watching()
       yield* TestClock.adjust(1000)
@@ -127,7 +127,7 @@ describe("A busy watcher", () => {
       assert.deepStrictEqual(told, ["11.1 queued"])
     }))
 
-  it.effect("catches up on a backlog without pacing", () =>
+  it.effect("a watcher catches up on a backlog without any delay between batches", () =>
     Effect.gen(function*() {
       const log = new EventLog(5000, 0)
       for (let index = 1; index <= 3000; index++) log.add(index, [queued("a")])
@@ -147,7 +147,7 @@ describe("A busy watcher", () => {
 })
 
 describe("A watcher that is ahead of this node", () => {
-  it.effect("gets a gap after 5 seconds", () =>
+  it.effect("a watcher that is ahead of the node gets a gap event after 5 seconds", () =>
     Effect.gen(function*() {
       const { apply, told } = yield* watching("20.1")
       apply(10, queued("mine/a"))

@@ -13,18 +13,18 @@ const program = (account: string): WatcherQuota => ({ account, mayUseReserve: fa
 const indistinguishable: WatcherQuota = { account: null, mayUseReserve: false }
 
 describe("Watcher slots", () => {
-  it("are limited to half per account", () => {
+  it("one account can use at most half of the watcher slots", () => {
     const limits = new WatcherLimits()
     assert.strictEqual(fill(limits, program("a")), 500)
     assert.strictEqual(fill(limits, program("b")), 500)
     assert.strictEqual(fill(limits, program("c")), 0)
   })
 
-  it("are all available to callers without an account", () => {
+  it("callers without an account can use all watcher slots", () => {
     assert.strictEqual(fill(new WatcherLimits(), indistinguishable), 1000)
   })
 
-  it("include a reserve for operators, of which one account gets half", () => {
+  it("extra watcher slots are reserved for operators, at most half of them per account", () => {
     const limits = new WatcherLimits()
     fill(limits, indistinguishable)
     assert.strictEqual(fill(limits, { account: "boss", mayUseReserve: true }), 25)
@@ -32,7 +32,7 @@ describe("Watcher slots", () => {
     assert.strictEqual(fill(limits, program("a")), 0)
   })
 
-  it("return to their own pool when released", () => {
+  it("a released watcher slot returns to the pool that it came from", () => {
     const limits = new WatcherLimits()
     const release = limits.take(program("a"))
     fill(limits, indistinguishable)

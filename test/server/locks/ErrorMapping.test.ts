@@ -6,7 +6,7 @@ import { orUnavailable, orUnreadable } from "../../../src/server/locks/ErrorMapp
 
 describe("The error for a request without a reply", () => {
   it.effect.each(["no-leader", "overloaded"] as const)(
-    "says that nothing was done only for a write: %s",
+    "the %s error says `Nothing was done` for a write, but not for a read",
     (reason) =>
       Effect.gen(function*() {
         const failed = Effect.fail(new RequestFailed({ reason }))

@@ -19,8 +19,8 @@ const restoredNode = Effect.gen(function*() {
   return yield* RealNode.start(dataDir)
 })
 
-describe("After a restore from a backup", () => {
-  it.live("HTTP errors name the restore, and the CLI exits with 69 and a message even with --quiet", () =>
+describe("The period after a restore", () => {
+  it.live("acquires after a restore fail with an explanation, and the CLI exits with 69", () =>
     Effect.gen(function*() {
       const { http, rpc } = yield* restoredNode
       for (const waitMs of [0, 1]) {
@@ -45,7 +45,7 @@ describe("After a restore from a backup", () => {
       }
     }))
 
-  it.effect("the node logs a warning every ten minutes until it grants locks again", () =>
+  it.effect("a restored node logs a warning every ten minutes until it grants locks again", () =>
     Effect.gen(function*() {
       let heldBackMillis = 3_600_000
       let warnings = 0

@@ -10,7 +10,7 @@ const detailOf = (effect: Effect.Effect<unknown, unknown>) =>
   Effect.map(Effect.flip(effect), (error) => error instanceof SessionExpired ? error.detail : error)
 
 describe("`SessionExpired` for a live session", () => {
-  it.effect("explains that an implicit session is valid for one lock only", () =>
+  it.effect("SessionExpired explains that an implicit session is valid for one lock only", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       const { session, token } = yield* locks.acquire("a", { ...noWait, ttlMs: 60_000, label: "" })
@@ -19,7 +19,7 @@ describe("`SessionExpired` for a live session", () => {
       assert.isTrue(yield* locks.check("a", token))
     }).pipe(Effect.provide(live)))
 
-  it.effect("explains that the session was revoked, until it expires", () =>
+  it.effect("SessionExpired explains that the session was revoked, until the session expires", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       const { session } = yield* locks.openSession({ ttlMs: 60_000, label: "" })
@@ -36,7 +36,7 @@ describe("`SessionExpired` for a live session", () => {
 })
 
 describe("Force-releasing a lock without a holder", () => {
-  it.effect("fails with a detail that does not mention the caller's session", () =>
+  it.effect("force-releasing a free lock fails with a NotHolder that does not mention a session", () =>
     Effect.gen(function*() {
       const refusal = yield* Effect.flip((yield* guarded).free("a", { label: "", withinMs: 1_000, scope: "lock" }))
       assert.deepInclude(refusal, {

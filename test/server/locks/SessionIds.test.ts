@@ -15,12 +15,12 @@ const idOf = (...first: ReadonlyArray<number>) => {
 }
 
 describe("A session ID", () => {
-  it.effect("always starts with a letter, so that it is never parsed as a flag", () =>
+  it.effect("a session ID always starts with a letter, so that it is never parsed as a flag", () =>
     Effect.gen(function*() {
       for (let byte = 0; byte < 256; byte++) assert.match(yield* idOf(byte), /^[A-Za-z][\w-]{21}$/)
     }))
 
-  it.effect("depends on all 128 random bits", () =>
+  it.effect("a session ID depends on all 128 random bits", () =>
     Effect.gen(function*() {
       const ids = new Set([yield* idOf()])
       for (let bit = 0; bit < 128; bit++) {

@@ -40,7 +40,7 @@ const makeFailing = (reason: keyof typeof unavailable) =>
 
 describe("A waiter's implicit session", () => {
   it.effect.each(["no-leader", "overloaded", "outcome-unknown"] as const)(
-    "is renewed throughout the wait, even if renewals fail with %s",
+    "a waiter's implicit session is renewed throughout the wait, even after %s errors",
     (reason) =>
       Effect.gen(function*() {
         const { perform, renewedAt } = yield* makeFailing(reason)
@@ -52,7 +52,7 @@ describe("A waiter's implicit session", () => {
       })
   )
 
-  it.effect("is renewed by the node of the next poll, once that node has caught up", () =>
+  it.effect("the node of the next long poll renews a waiter's implicit session once it has caught up", () =>
     Effect.gen(function*() {
       const { perform, renewedAt } = yield* makeFailing("no-leader")
       const place = { position: 1, waitedMs: 5000, ttlMs: 3000, expiresInMs: 2000, isMinted: true }
@@ -85,7 +85,7 @@ describe("A completed operation", () => {
   }
 
   it.effect.each(["at once", "later"] as const)(
-    "is not settled again at shutdown: settled %s",
+    "shutdown does not settle an operation again that completed %s",
     (when) =>
       Effect.gen(function*() {
         const draining = new Draining()
