@@ -10,13 +10,13 @@ describe("An address", () => {
     ["node-1.example_net.com:65535", "node-1.example_net.com", 65_535],
     ["[::1]:7081", "::1", 7081],
     ["[fe80::1:2]:80", "fe80::1:2", 80]
-  ])("is parsed and formatted: %s", (text, host, port) => {
+  ])("the address %s is parsed and formatted back unchanged", (text, host, port) => {
     assert.deepStrictEqual(parseAddress(text), Option.some({ host, port }))
     assert.strictEqual(formatAddress({ host, port }), text)
   })
 
   it.each(["", "a", ":1", "a:", "a:0", "a:65536", "a:1e3", "a:-1", "::1:80", "[a]:80", "a b:1", "http://a:1", "a:1/"])(
-    "is rejected if it is malformed: %s",
+    "parseAddress rejects the malformed address %s",
     (text) => {
       assert.deepStrictEqual(parseAddress(text), Option.none())
     }

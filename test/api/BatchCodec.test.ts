@@ -68,18 +68,18 @@ const open = (all: ReadonlyArray<Group | Outcome>) =>
   all.map((one) => "session" in one && one.session ? { ...one, session: Redacted.value(one.session) } : one)
 
 describe("the batch codec", () => {
-  it("decodes what it encoded", () => {
+  it("the batch codec decodes what it encoded", () => {
     assert.deepStrictEqual(open(BatchCodec.batch.decode(BatchCodec.batch.encode(groups))), open(groups))
     assert.deepStrictEqual(open(BatchCodec.outcomes.decode(BatchCodec.outcomes.encode(outcomes))), open(outcomes))
     assert.deepStrictEqual(BatchCodec.batch.decode(BatchCodec.batch.encode([])), [])
   })
 
-  it("preserves negative numbers, so that the node can report the invalid field", () => {
+  it("the batch codec preserves negative numbers, so that the node can report the invalid field", () => {
     const wrong: Group = { operations: [{ ...bare, waitMs: -1 }, { ...bare, permits: -3 }] }
     assert.deepStrictEqual(BatchCodec.batch.decode(BatchCodec.batch.encode([wrong])), [wrong])
   })
 
-  it("encodes an acquire in under 40 bytes and a grant in under 16", () => {
+  it("the batch codec encodes an acquire in under 40 bytes and a grant in under 16", () => {
     assert.isBelow(
       BatchCodec.batch.encode([{ session, seqDone: 9, operations: [{ ...bare, lock: "lock" }] }]).length,
       40
@@ -89,7 +89,7 @@ describe("the batch codec", () => {
 
   const short: ReadonlyArray<Group> = [{ session, operations: acquires.slice(0, 6) }, ...groups.slice(1)]
   it.each([["a batch", BatchCodec.batch, short], ["outcomes", BatchCodec.outcomes, outcomes]] as const)(
-    "rejects %s if truncated or followed by extra bytes",
+    "the batch codec rejects %s if truncated or followed by extra bytes",
     (_, codec, value) => {
       const bytes = codec.encode(value as never).slice()
       for (let length = 0; length < bytes.length; length++) assert.throws(() => codec.decode(bytes.subarray(0, length)))
@@ -97,7 +97,7 @@ describe("the batch codec", () => {
     }
   )
 
-  it("rejects an unknown kind and a negative ID", () => {
+  it("the batch codec rejects an unknown kind and a negative ID", () => {
     assert.throws(() => BatchCodec.batch.decode(Uint8Array.of(1, 0, 1, 99)), /unknown operation/)
     assert.throws(() => BatchCodec.outcomes.decode(Uint8Array.of(1, 99)), /unknown outcome/)
     assert.throws(() => BatchCodec.batch.decode(Uint8Array.of(1, 0, 1, 4, 0xff, 0xbf, 0xf0, 0, 0, 0, 0, 0, 0)), /count/)

@@ -17,13 +17,13 @@ const one = copy()
 const other = copy()
 
 describe("an error", () => {
-  it("is an instance of its class, and of the class of that name in another copy", () => {
+  it("an error is an instance of its class in every copy of the library", () => {
     const error = new one.Held({ by: "a" })
     assert.isTrue(error instanceof one.Held)
     assert.isTrue((error as unknown) instanceof other.Held)
   })
 
-  it("is not an instance of a class with another name, or of a subclass", () => {
+  it("an error is not an instance of a class with another name, or of a subclass", () => {
     class Mine extends one.Held {}
     const error: unknown = new one.Held({ by: "a" })
     assert.isFalse(error instanceof one.Lost)
@@ -33,7 +33,7 @@ describe("an error", () => {
   })
 
   it.each([null, undefined, "Held", { _tag: "Held" }, new Error("Held")])(
-    "is not confused with a similar value: %s",
+    "the lookalike value %s is not an instance of an error class",
     (it) => {
       assert.isFalse((it as unknown) instanceof one.Held)
     }

@@ -31,8 +31,13 @@ describe("Fields", () => {
     assert.strictEqual(isLabel(text), text.isWellFormed() && Buffer.byteLength(text) <= 8)
   }, many)
 
-  it.prop("a name must also be non-empty, without NUL, and not a dot segment", { text }, ({ text }) => {
-    const legal = isLabel(text) && text !== "" && !text.includes("\0") && text !== "." && text !== ".."
-    assert.strictEqual(isName(text), legal)
-  }, many)
+  it.prop(
+    "a lock name must be well-formed, non-empty, within its limit, without NUL, and not . or ..",
+    { text },
+    ({ text }) => {
+      const legal = isLabel(text) && text !== "" && !text.includes("\0") && text !== "." && text !== ".."
+      assert.strictEqual(isName(text), legal)
+    },
+    many
+  )
 })

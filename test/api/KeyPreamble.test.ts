@@ -9,11 +9,11 @@ import { decodeKey, encodeKey, keyPreambleFormat, preamble, streamPreamble } fro
 const key = "hfk_AAECAwQFBgcICQoLDA0ODxSyzNzj7xfPHlOrFWaLydmkW4Km"
 
 describe("the key preamble", () => {
-  it("has the same bytes in all releases", () => {
+  it("the key preamble has the same bytes in all releases", () => {
     assert.strictEqual(Buffer.from(encodeKey("hfk_")).toString("latin1"), "hold-au\u0001\u0000\u0004hfk_")
   })
 
-  it("is complete after its last byte, and does not consume the following bytes", () => {
+  it("the key preamble parser needs all of its bytes, and does not consume the bytes after it", () => {
     const bytes = Buffer.concat([encodeKey(key), preamble])
     const whole = bytes.length - preamble.length
     for (let length = 0; length < whole; length += 1) {
@@ -24,14 +24,14 @@ describe("the key preamble", () => {
   })
 
   it.each([[preamble], [streamPreamble(2)], [Buffer.from("GET / HTTP/1.1")]])(
-    "consumes nothing of %s",
+    "the key preamble parser consumes nothing of other input: %s",
     (bytes) => {
       assert.deepEqual(keyPreambleFormat(bytes), Result.succeed(0))
       assert.isNull(decodeKey(bytes.subarray(0, 0)))
     }
   )
 
-  it("is rejected if its length exceeds the limit", () => {
+  it("a key preamble is rejected if its length exceeds the limit", () => {
     assert.isTrue(Result.isFailure(keyPreambleFormat(Buffer.from("hold-au\u0001\u00ff\u00ff", "latin1"))))
   })
 })

@@ -14,7 +14,7 @@ const read = (bodyBytesMax: number, ...chunks: ReadonlyArray<Uint8Array>) =>
 
 describe("frameBodies", () => {
   it.effect.each([1, 2, 3, 4, 5, 7, 64, 303, 304, 305, 1000])(
-    "emits the bodies from chunks of %i bytes",
+    "frameBodies emits the bodies from chunks of %i bytes",
     (size) =>
       Effect.gen(function*() {
         const count = Math.ceil(bytes.length / size)
@@ -23,10 +23,10 @@ describe("frameBodies", () => {
       })
   )
 
-  it.effect("emits an empty body for a keep-alive", () =>
+  it.effect("frameBodies emits an empty body for a keep-alive", () =>
     Effect.map(read(0, keepAliveFrame), (all) => assert.deepStrictEqual(all, [new Uint8Array(0)])))
 
-  it.effect("rejects an oversized frame from its length alone", () =>
+  it.effect("frameBodies rejects an oversized frame from its length alone", () =>
     Effect.gen(function*() {
       assert.strictEqual((yield* Effect.flip(read(300, Uint8Array.of(0, 0, 1, 44)))).reason, "truncated")
       assert.strictEqual((yield* Effect.flip(read(300, Uint8Array.of(0, 0, 1, 45)))).reason, "too-long")

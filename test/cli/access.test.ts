@@ -81,7 +81,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
       })
   )
 
-  it.effect("lists an unauthenticated backup job, and suggests a key with just the backup permission", () =>
+  it.effect("`auth` lists a backup job without a key, and suggests a key with only the backup permission", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       assert.strictEqual((yield* asOperator("auth", "disable")).code, 0)

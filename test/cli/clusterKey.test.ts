@@ -10,7 +10,7 @@ import { directory } from "./support/Directory.ts"
 import { holdfast } from "./support/running.ts"
 
 describe("holdfast cluster-key", () => {
-  it.effect("new creates a file with mode 600 and never overwrites one", () =>
+  it.effect("`cluster-key new` creates a file with mode 600 and never overwrites an existing file", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const file = join(folder, "cluster.pem")
@@ -26,7 +26,7 @@ describe("holdfast cluster-key", () => {
       assert.deepStrictEqual(readdirSync(folder), ["cluster.pem"])
     }))
 
-  it.effect("new succeeds exactly once when run concurrently for the same file", () =>
+  it.effect("exactly one of several concurrent `cluster-key new` commands for the same file succeeds", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const file = join(folder, "cluster.pem")
@@ -39,7 +39,7 @@ describe("holdfast cluster-key", () => {
       assert.deepStrictEqual(readdirSync(folder), ["cluster.pem"])
     }))
 
-  it.effect("rotate and drop-old preserve the file's mode", () =>
+  it.effect("`cluster-key rotate` and `drop-old` preserve the key file's mode", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "cluster.pem")
       yield* holdfast("cluster-key", "new", file)
@@ -50,7 +50,7 @@ describe("holdfast cluster-key", () => {
       }
     }))
 
-  it.effect("rotate replaces the target of a symbolic link and keeps the link", () =>
+  it.effect("`cluster-key rotate` replaces the target of a symbolic link and keeps the link", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const [file, link] = [join(folder, "cluster.pem"), join(folder, "link.pem")]
@@ -61,7 +61,7 @@ describe("holdfast cluster-key", () => {
       assert.strictEqual(readlinkSync(link), file)
     }))
 
-  it.effect("show prints the certificate and pin without the private key", () =>
+  it.effect("`cluster-key show` prints the certificate and pin without the private key", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "cluster.pem")
       const { pin } = JSON.parse((yield* holdfast("cluster-key", "new", file, "--host=10.0.0.1", "--json")).stdout)
@@ -73,7 +73,7 @@ describe("holdfast cluster-key", () => {
       for (const printed of [stdout, JSON.stringify(keys)]) assert.notInclude(printed, "PRIVATE")
     }))
 
-  it.effect("rotate adds a second key, and drop-old then removes the first", () =>
+  it.effect("`cluster-key rotate` adds a second key, and `drop-old` then removes the old key", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const file = join(folder, "cluster.pem")
@@ -92,7 +92,7 @@ describe("holdfast cluster-key", () => {
       assert.deepStrictEqual(readdirSync(folder), ["cluster.pem"])
     }))
 
-  it.effect("show exits with 64 if the key file is missing or invalid", () =>
+  it.effect("`cluster-key show` exits with 64 if the key file is missing or invalid", () =>
     Effect.gen(function*() {
       const none = yield* holdfast("cluster-key", "show")
       assert.deepStrictEqual([none.code, none.stdout], [64, ""])

@@ -27,7 +27,7 @@ const hasZsh = spawnSync("zsh", ["--version"]).status === 0
 const whyNot = hasZsh ? "" : " (skipped: zsh is not installed)"
 
 describe("Shell completion", () => {
-  it.effect("completes commands, subcommands and flags in bash", () =>
+  it.effect("the bash script completes commands, subcommands and flags", () =>
     Effect.gen(function*() {
       const { code, stdout } = yield* holdfast("--completions", "bash")
       assert.strictEqual(code, 0)
@@ -37,7 +37,7 @@ describe("Shell completion", () => {
       assert.deepStrictEqual(bashOffers(stdout, "holdfast run --per"), ["--permits"])
     }))
 
-  it.effect.skipIf(!hasZsh)(`registers a completion function in zsh${whyNot}`, () =>
+  it.effect.skipIf(!hasZsh)(`the zsh script registers a completion function${whyNot}`, () =>
     Effect.gen(function*() {
       const { stdout } = yield* holdfast("--completions", "zsh")
       const program = `autoload -U compinit && compinit -u -D\n${stdout}\nprint -r -- $_comps[holdfast]`

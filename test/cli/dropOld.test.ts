@@ -11,7 +11,7 @@ const keysIn = (file: string) =>
   Effect.map(holdfast("cluster-key", "show", file), ({ stderr }) => stderr.split("\n").length)
 
 describe("holdfast cluster-key drop-old", () => {
-  it.live("keeps the old key until no access key pins it", () =>
+  it.live("drop-old keeps the old key until no access key pins it", () =>
     Effect.gen(function*() {
       const { clusterKeyFile, rpc } = yield* KeyedNode.start
       const { id } = JSON.parse(
@@ -33,7 +33,7 @@ describe("holdfast cluster-key drop-old", () => {
       assert.deepStrictEqual([dropped.code, yield* keysIn(clusterKeyFile)], [0, 1], dropped.stderr)
     }))
 
-  it.live("keeps the old key if no node is reachable, unless --yes is given", () =>
+  it.live("drop-old keeps the old key if no node is reachable, unless --yes is given", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "cluster.pem")
       const [port] = yield* freePorts(1)

@@ -7,7 +7,7 @@ import { holdfast } from "./support/running.ts"
 
 layer(RpcTestServer.layer(), { excludeTestServices: true })("A lock that never expires", (it) => {
   it.effect.each([["locks", endless, "--limit=2"], ["explain", endless]])(
-    "is shown as \"never\" by %s",
+    "a lock that never expires is shown as \"never\" by `holdfast %s`",
     (args) =>
       Effect.gen(function*() {
         const port = yield* RpcTestServer.port

@@ -12,7 +12,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   const call = (...args: ReadonlyArray<string>) =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) => holdfast("history", ...args, `--nodes=${rpc}`))
 
-  it.effect("shows current and past holders, and filters them with --at", () =>
+  it.effect("history shows current and past holders, and filters them with --at", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       const ask = (target: string, body: object) =>
@@ -39,7 +39,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.deepStrictEqual([wrong.code, wrong.stdout], [64, ""])
     }))
 
-  it.effect("shows a force-release as freed, but as max-hold to clients of the first release", () =>
+  it.effect("history shows a force-release as `freed`, but as `max-hold` to clients of the first release", () =>
     Effect.gen(function*() {
       const { http, rpc } = yield* RealNode.RealNode
       const ask = (target: string, body: object) => send(Number(http.split(":")[1]), post(target, body))
@@ -67,7 +67,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.strictEqual(yield* Deferred.await(reason), "freed")
     }))
 
-  it.effect("reports no holder for a lock that was never held", () =>
+  it.effect("history reports no holder for a lock that was never held", () =>
     Effect.gen(function*() {
       assert.include((yield* call("other")).stdout, "No holder is recorded for other.")
     }))

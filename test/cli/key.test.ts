@@ -37,7 +37,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
         () => Effect.sync(() => void delete process.env[variable])
       ))
 
-  it.effect("new --file writes the key with mode 600, and creates no key if the file exists", () =>
+  it.effect("`key new --file` writes the key with mode 600, and creates no key if the file exists", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "worker.key")
       const asOperator = (...args: ReadonlyArray<string>) =>
@@ -77,7 +77,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
     }
   )
 
-  it.effect("creates, restricts and revokes a key, and the cluster enforces each change", () =>
+  it.effect("the cluster enforces a key's permissions as the key is created, restricted and revoked", () =>
     Effect.gen(function*() {
       const asOperator = (...args: ReadonlyArray<string>) =>
         call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
@@ -135,7 +135,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
       assert.strictEqual((yield* asOperator("key", "revoke", "worker")).code, 1)
     }))
 
-  it.effect("exits with 64, names the invalid argument and changes nothing", () =>
+  it.effect("a `key` command with an invalid argument exits with 64, names it and changes nothing", () =>
     Effect.gen(function*() {
       const mistakes: ReadonlyArray<readonly [expected: string, ...args: ReadonlyArray<string>]> = [
         ["--allow: \"aquire:a\". Expected: look:NAME", "key", "new", "typist", "--allow=aquire:a"],

@@ -149,7 +149,7 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
   ]
 
   it.effect.each(failures)(
-    "a failure has its own exit code and message: %j",
+    "a failed command exits with the code and message for its error: %j",
     ([args, code, stderr]) =>
       Effect.gen(function*() {
         const ran = yield* call(...args)
@@ -163,7 +163,7 @@ describe("Without a cluster", () => {
   const commands = ["status", "members list", "members remove a", "transfer-leader"]
 
   it.live.each(commands)(
-    "a command lists the unreachable nodes and exits with 69: %s",
+    "`holdfast %s` lists the unreachable nodes and exits with 69 if no node responds",
     (command) =>
       Effect.gen(function*() {
         const ran = yield* holdfast(...command.split(" "), "--nodes=127.0.0.1:1,localhost:2")

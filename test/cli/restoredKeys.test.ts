@@ -54,7 +54,7 @@ const backupAfter = Effect.fnUntraced(function*(...commands: ReadonlyArray<Acces
 })
 
 describe("Restoring a backup with access keys", () => {
-  it.live("keeps the keys unless --forget-keys is given", () =>
+  it.live("a restore keeps the access keys unless --forget-keys is given", () =>
     Effect.gen(function*() {
       const { access, restore } = yield* backupAfter()
       const restored = (...flags: ReadonlyArray<string>) =>
@@ -63,7 +63,7 @@ describe("Restoring a backup with access keys", () => {
       assert.strictEqual((yield* restored("--forget-keys")).digest(), new AccessTable().digest())
     }))
 
-  it.live("keeps authentication enabled, with or without --forget-keys", () =>
+  it.live("a restore keeps authentication enabled, with or without --forget-keys", () =>
     Effect.gen(function*() {
       const { access, restore } = yield* backupAfter({ _tag: "Close", ...asked })
       const kept = yield* restore("kept")
@@ -76,7 +76,7 @@ describe("Restoring a backup with access keys", () => {
       }
     }))
 
-  it.live("yields a node that requires a cluster key to start, and rejects unauthenticated requests", () =>
+  it.live("a restored node that requires authentication needs a cluster key and rejects anonymous calls", () =>
     Effect.gen(function*() {
       const { path, restore } = yield* backupAfter({ _tag: "Close", ...asked })
       const { dataDir } = yield* restore("data", "--forget-keys")

@@ -9,7 +9,7 @@ import { directory } from "./support/Directory.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("On a single-node cluster", (it) => {
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A single-node cluster", (it) => {
   const call = (...args: ReadonlyArray<string>) =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) => holdfast(...args, `--nodes=${rpc}`))
   const json = (...args: ReadonlyArray<string>) =>

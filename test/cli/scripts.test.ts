@@ -50,7 +50,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       assert.deepStrictEqual(urls.filter((url) => url.includes(session)), [])
     }))
 
-  it.effect("acquire and release work in a session that the first release used with a clock one hour ahead", () =>
+  it.effect("acquire and release work in a session whose sequence numbers came from a clock running ahead", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       const later = (yield* Clock.currentTimeMillis) + 3_600_000
@@ -164,7 +164,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       assert.deepInclude(locks[0], { name: "taken", queueLength: 0 })
     }))
 
-  it.effect("free --now needs no --yes without a terminal, and lists the holder's other locks that end", () =>
+  it.effect("free --now needs no --yes without a terminal, and lists the other locks that the holder loses", () =>
     Effect.gen(function*() {
       const { session } = yield* json("acquire", "forced/a", "--ttl=1m")
       yield* json("acquire", "forced/b", `--session=${session}`)
@@ -174,7 +174,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       assert.include(stdout, `The holder also loses these locks: "forced/b".`)
     }))
 
-  it.effect("locks filters by prefix, honors --limit and prints a table", () =>
+  it.effect("`locks` filters by prefix, honors --limit and prints a table", () =>
     Effect.gen(function*() {
       for (const name of ["list/a", "list/b", "list/c"]) yield* json("acquire", name, "--ttl=1m", "--label=lister")
       const namesOf = ({ locks }: { readonly locks: ReadonlyArray<{ readonly name: string }> }) =>
@@ -212,14 +212,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       assert.include(ran.stderr, String.raw`is held by \u009b2Jann\u000dx (token`)
     }))
 
-  it.effect("explain counts the permits taken, not the holders", () =>
+  it.effect("`explain` counts the permits taken, not the holders", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
       yield* request("POST", `http://${http}/v1/locks/gpus/acquire`, { ttlMs: 60_000, permits: 8, take: 6 })
       assert.match((yield* call("explain", "gpus")).stdout, /^gpus: 6 of 8 permits are taken; no waiters$/m)
     }))
 
-  it.effect("explain shows holders, waiters and revocation notices", () =>
+  it.effect("`explain` shows holders, waiters and revocation notices", () =>
     Effect.gen(function*() {
       assert.strictEqual((yield* call("explain", "unused")).stdout, "unused: free")
       yield* json("acquire", "wanted", "--ttl=1m", "--label=holder")

@@ -36,7 +36,7 @@ const bash = Effect.fnUntraced(function*(script: string) {
   })
 })
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shell", (it) => {
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast in shell scripts", (it) => {
   it.effect("a long output is not truncated if its reader is slow", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
@@ -109,7 +109,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shel
   )
 
   it.effect(
-    "`watch` exits with 141 when its reader does, even without further events",
+    "`watch` exits with 141 when its pipe is closed, even without further events",
     () =>
       Effect.gen(function*() {
         const { out } = yield* bash(`holdfast watch quiet --json | head -1; echo "\${PIPESTATUS[0]}"`)
@@ -133,7 +133,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("In a shel
   )
 
   it.effect.runIf(canLook)(
-    "a signal that was ignored at startup stays ignored, in the command too",
+    "a signal that was ignored at startup stays ignored in both `run` and its command",
     () =>
       Effect.gen(function*() {
         const job = `sh -c 'touch up; until [ -e go ]; do sleep 0.05; done; grep SigIgn /proc/self/status'`

@@ -17,7 +17,7 @@ import { holdfast } from "./support/running.ts"
 const sha256 = createHash("sha256").update(backupBytes()).digest("hex")
 
 describe("holdfast snapshot inspect", () => {
-  it.effect("prints a summary and the members", () =>
+  it.effect("snapshot inspect prints a summary and the members", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       writeBackup(file)
@@ -37,7 +37,7 @@ describe("holdfast snapshot inspect", () => {
       ])
     }))
 
-  it.effect("uses the singular for one session", () =>
+  it.effect("snapshot inspect writes \"1 session\", not \"1 sessions\"", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       const story = new Story({ ann: 15_000 })
@@ -47,7 +47,7 @@ describe("holdfast snapshot inspect", () => {
       assert.include(stdout.split("\n"), "locks     1, in 1 session; the longest TTL is 15s")
     }))
 
-  it.effect("prints JSON with --json", () =>
+  it.effect("snapshot inspect prints JSON with --json", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       writeBackup(file)
@@ -72,19 +72,22 @@ describe("holdfast snapshot inspect", () => {
     }))
 })
 
-describe("holdfast snapshot inspect rejects a file that", () => {
-  it.effect.each(wrongFiles)("%s", ([, bytes, expected]) =>
-    Effect.gen(function*() {
-      const file = join(yield* directory, "backup")
-      writeFileSync(file, bytes())
-      const { code, stderr, stdout } = yield* holdfast("snapshot", "inspect", file)
-      assert.deepStrictEqual([code, stdout], [1, ""])
-      assert.match(stderr, expected)
-      assert.include(stderr, file)
-      assert.match(stderr, /Use another backup\.$/)
-    }))
+describe("holdfast snapshot inspect with an invalid file", () => {
+  it.effect.each(wrongFiles)(
+    "snapshot inspect rejects a file that %s",
+    ([, bytes, expected]) =>
+      Effect.gen(function*() {
+        const file = join(yield* directory, "backup")
+        writeFileSync(file, bytes())
+        const { code, stderr, stdout } = yield* holdfast("snapshot", "inspect", file)
+        assert.deepStrictEqual([code, stdout], [1, ""])
+        assert.match(stderr, expected)
+        assert.include(stderr, file)
+        assert.match(stderr, /Use another backup\.$/)
+      })
+  )
 
-  it.effect("is compressed, and names the tool to decompress it", () =>
+  it.effect("snapshot inspect rejects a compressed file, and names the tool to decompress it", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup.gz")
       writeFileSync(file, gzipSync(backupBytes()))
@@ -92,7 +95,7 @@ describe("holdfast snapshot inspect rejects a file that", () => {
       assert.deepStrictEqual([code, stderr], [1, `The backup ${file} is compressed: unpack it first with \`gunzip\`.`])
     }))
 
-  it.effect("is missing or is a directory", () =>
+  it.effect("snapshot inspect rejects a missing file and a directory", () =>
     Effect.gen(function*() {
       const path = yield* directory
       const inspect = (name: string) => holdfast("snapshot", "inspect", join(path, name))

@@ -54,7 +54,7 @@ const open = Effect.fnUntraced(function*(dataDir: string) {
 }, Effect.scoped)
 
 describe("holdfast snapshot restore", () => {
-  it.effect("reports the effect on tokens, sessions and locks, and how to start the node", () =>
+  it.effect("a restore reports the effect on tokens, sessions and locks, and how to start the node", () =>
     Effect.gen(function*() {
       const at = yield* place
       const { code, stderr, stdout } = yield* restore(at)
@@ -75,7 +75,7 @@ describe("holdfast snapshot restore", () => {
       ])
     }))
 
-  it.effect("writes the log and snapshot of a new single-node cluster", () =>
+  it.effect("a restore writes the log and snapshot of a new single-node cluster", () =>
     Effect.gen(function*() {
       const at = yield* place
       const { clusterId, ...expected } = JSON.parse((yield* restore(at, "--json")).stdout)
@@ -105,7 +105,7 @@ describe("holdfast snapshot restore", () => {
       assert.notStrictEqual(table.digest(), makeLockTable().digest())
     }))
 
-  it.effect("gives each restored cluster a unique ID", () =>
+  it.effect("a restore gives each restored cluster a unique ID", () =>
     Effect.gen(function*() {
       const at = yield* place
       const ids = yield* Effect.forEach(["x", "y"], (name) =>
@@ -114,7 +114,7 @@ describe("holdfast snapshot restore", () => {
       assert.notStrictEqual(ids[0], ids[1])
     }))
 
-  it.effect("honors --grant-now and --tokens-above", () =>
+  it.effect("a restore honors --grant-now and --tokens-above", () =>
     Effect.gen(function*() {
       const at = yield* place
       const above = 5 * range + 7
@@ -123,7 +123,7 @@ describe("holdfast snapshot restore", () => {
       assert.include(stdout, "Locks are granted immediately.")
     }))
 
-  it.effect("accepts an existing directory that contains only lost+found", () =>
+  it.effect("a restore accepts an existing directory that contains only lost+found", () =>
     Effect.gen(function*() {
       const at = yield* place
       mkdirSync(join(at.dataDir, "lost+found"), { recursive: true })
@@ -132,7 +132,7 @@ describe("holdfast snapshot restore", () => {
 })
 
 describe("A second restore of a backup", () => {
-  it.effect("issues different tokens if --tokens-above is the number that the first restore printed", () =>
+  it.effect("a second restore issues different tokens if it is given the suggested --tokens-above", () =>
     Effect.gen(function*() {
       const at = yield* place
       const first = JSON.parse((yield* restore(at, "--json")).stdout).lastToken.restored
@@ -171,7 +171,7 @@ describe("An interrupted restore", () => {
     yield* restoreHere(at, { snapshot: { ...snapshot, index: LogIndex.make(99) } })
   })
 
-  it.effect("has synced its marker before writing anything else", () =>
+  it.effect("a restore syncs its marker file before it writes anything else", () =>
     Effect.gen(function*() {
       const at = yield* place
       const seen = new Set<string>()
@@ -187,7 +187,7 @@ describe("An interrupted restore", () => {
       assert.deepStrictEqual([...seen], [mark(at.dataDir), at.dataDir])
     }))
 
-  it.effect("leaves a directory that no node starts on, and that the next restore recreates", () =>
+  it.effect("no node starts on an interrupted restore's directory, and the next restore recreates it", () =>
     Effect.gen(function*() {
       const at = yield* place
       assert.strictEqual((yield* cutShort(at))._tag, "Failure")
@@ -203,7 +203,7 @@ describe("An interrupted restore", () => {
 
   // The states before the first step and before the last one.
   it.effect.each(["nothing", "everything"])(
-    "starts over if it had written %s besides its marker",
+    "a restore starts over if an interrupted one had written %s besides the marker file",
     (what) =>
       Effect.gen(function*() {
         const at = yield* place
@@ -221,7 +221,7 @@ describe("An interrupted restore", () => {
       })
   )
 
-  it.effect("leaves the directory alone if another process has completed it", () =>
+  it.effect("a restore leaves the directory alone if another process has completed a restore there", () =>
     Effect.gen(function*() {
       const at = yield* place
       yield* restore(at)
@@ -236,7 +236,7 @@ describe("An interrupted restore", () => {
 })
 
 describe("A failing restore", () => {
-  it.effect("leaves a non-empty directory untouched", () =>
+  it.effect("a restore leaves a non-empty directory untouched", () =>
     Effect.gen(function*() {
       const at = yield* place
       mkdirSync(at.dataDir, { recursive: true })
@@ -247,7 +247,7 @@ describe("A failing restore", () => {
       assert.deepStrictEqual(readdirSync(at.dataDir), ["LOCK"])
     }))
 
-  it.effect("rejects a file as the data directory", () =>
+  it.effect("a restore rejects a file as the data directory", () =>
     Effect.gen(function*() {
       const at = yield* place
       const { code, stderr } = yield* restore({ ...at, dataDir: at.file })
@@ -256,7 +256,7 @@ describe("A failing restore", () => {
     }))
 
   it.effect.each(wrongFiles)(
-    "creates no directory for a backup that %s",
+    "a restore creates no directory for a backup that %s",
     ([, bytes, expected]) =>
       Effect.gen(function*() {
         const at = yield* place
@@ -268,7 +268,7 @@ describe("A failing restore", () => {
       })
   )
 
-  it.effect("reports that the token range is exhausted", () =>
+  it.effect("a restore fails if --tokens-above leaves no tokens to issue", () =>
     Effect.gen(function*() {
       const at = yield* place
       const { code, stderr } = yield* restore(at, `--tokens-above=${2 ** 53 - 1}`)
@@ -285,7 +285,7 @@ describe("A failing restore", () => {
     ["--raft=h", /"h"[^]*host:port/]
   ]
 
-  it.effect.each(wrongCalls)("is a usage error with %s", ([flag, expected]) =>
+  it.effect.each(wrongCalls)("a restore with %s is a usage error", ([flag, expected]) =>
     Effect.gen(function*() {
       const at = yield* place
       const flags = ["--node-id=a", "--raft=h:1"].filter((given) => !flag.startsWith(given.slice(0, 6)))

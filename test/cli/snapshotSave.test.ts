@@ -1,6 +1,6 @@
 /**
- * `holdfast snapshot save` against a fake node: the file is written completely or not at all, and never overwrites
- * another.
+ * `holdfast snapshot save` against a fake node: the file is written completely or not at all, and an existing file is
+ * never overwritten.
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -22,7 +22,7 @@ const save = (file: string, ...flags: ReadonlyArray<string>) =>
   )
 
 layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfast snapshot save", (it) => {
-  it.effect("writes the node's snapshot with mode 600", () =>
+  it.effect("snapshot save writes the node's snapshot with mode 600", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       const bytes = backupBytes()
@@ -39,7 +39,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
       assert.deepStrictEqual(readdirSync(join(file, "..")), ["backup"])
     }))
 
-  it.effect("prints JSON with --json", () =>
+  it.effect("snapshot save prints JSON with --json", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       recorder.snapshot = { pieces: [backupBytes()] }
@@ -47,7 +47,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
       assert.deepStrictEqual(JSON.parse(stdout), { file, nodeId: "node1", index: 42, bytes: backupBytes().length })
     }))
 
-  it.effect("never overwrites a file", () =>
+  it.effect("snapshot save never overwrites a file", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "backup")
       writeFileSync(file, "last week's")
@@ -57,7 +57,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
       assert.strictEqual(readFileSync(file, "utf8"), "last week's")
     }))
 
-  it.effect("leaves no file behind if the download fails", () =>
+  it.effect("snapshot save leaves no file behind if the download fails", () =>
     Effect.gen(function*() {
       const path = yield* directory
       const cut = new SnapshotFailed({ detail: "The file is gone." })
@@ -68,7 +68,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
       assert.deepStrictEqual(readdirSync(path), [])
     }))
 
-  it.effect("leaves no file behind if the snapshot is corrupt", () =>
+  it.effect("snapshot save leaves no file behind if the snapshot is corrupt", () =>
     Effect.gen(function*() {
       const path = yield* directory
       recorder.snapshot = { pieces: [backupBytes().subarray(0, -1)] }
@@ -81,7 +81,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
       assert.deepStrictEqual(readdirSync(path), [])
     }))
 
-  it.effect("reports why the file cannot be written", () =>
+  it.effect("snapshot save reports why the file cannot be written", () =>
     Effect.gen(function*() {
       recorder.snapshot = { pieces: [Buffer.alloc(10)] }
       const file = join(yield* directory, "no", "such", "place")

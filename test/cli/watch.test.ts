@@ -43,7 +43,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     return lines
   }, Effect.provide(TestConsole.layer, { local: true }))
 
-  it.effect("prints one line per event of the locks with the prefix", () =>
+  it.effect("watch prints one line per event of the locks with the prefix", () =>
     Effect.gen(function*() {
       const lines = yield* watch(2, "doo")
       assert.match(
@@ -56,7 +56,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       )
     }))
 
-  it.effect("escapes control characters, so that a client cannot forge a line", () =>
+  it.effect("watch escapes control characters, so that a client cannot forge a line", () =>
     Effect.gen(function*() {
       const { http, rpc } = yield* RealNode.RealNode
       const watching = yield* Effect.forkChild(run(["watch", `--nodes=${rpc}`]))
@@ -68,7 +68,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.include(line, String.raw`granted  odd\n1.1 granted  ann\u000d\u001b[2K1.1  token`)
     }).pipe(Effect.provide(TestConsole.layer, { local: true })))
 
-  it.effect("prints JSON lines with event IDs for --json", () =>
+  it.effect("watch prints JSON lines with event IDs for --json", () =>
     Effect.gen(function*() {
       const events = (yield* watch(4, "--json")).map((line) => JSON.parse(line))
       assert.deepStrictEqual(events.map(({ event, name = "" }) => `${event} ${name}`.trim()), [
@@ -95,7 +95,7 @@ describe("watchEvents", () => {
     return { address: { host: "127.0.0.1", port }, elect, stop: Scope.close(scope, Exit.void) }
   })
 
-  it.live("resumes on the next node after the last event that it received", () =>
+  it.live("watchEvents resumes on the next node after the last event that it received", () =>
     Effect.gen(function*() {
       const [first, second] = yield* Effect.all([node, node])
       const reported: Array<WatchUpdate> = []
@@ -127,7 +127,7 @@ describe("watchEvents", () => {
       yield* second.stop
     }))
 
-  it.live("fails if no node is reachable at the start", () =>
+  it.live("watchEvents fails if no node is reachable at the start", () =>
     Effect.gen(function*() {
       const { address, stop } = yield* node
       yield* stop

@@ -18,20 +18,23 @@ const told = (host: string, reached: string) =>
     ])
   })
 
-describe("A node advertises", () => {
-  it("its listen address, with brackets around an IPv6 address", () => {
+describe("Advertised addresses", () => {
+  it("a node advertises its listen address, with brackets around an IPv6 address", () => {
     assert.deepStrictEqual(told("10.0.0.1", "a.example"), { http: "10.0.0.1:8081", rpc: "10.0.0.1:7081" })
     assert.deepStrictEqual(told("::1", "a.example"), { http: "[::1]:8081", rpc: "[::1]:7081" })
   })
 
-  it.each(["0.0.0.0", "::", "0", "::0", "0:0:0:0:0:0:0:0"])("its host from peers if it listens on %s", (host) => {
-    assert.isTrue(isWildcard(host))
-    assert.deepStrictEqual(told(host, "a.example"), { http: "a.example:8081", rpc: "a.example:7081" })
-    assert.deepStrictEqual(told(host, "fd00::2"), { http: "[fd00::2]:8081", rpc: "[fd00::2]:7081" })
-  })
+  it.each(["0.0.0.0", "::", "0", "::0", "0:0:0:0:0:0:0:0"])(
+    "a node that listens on the wildcard %s advertises its host from `peers`",
+    (host) => {
+      assert.isTrue(isWildcard(host))
+      assert.deepStrictEqual(told(host, "a.example"), { http: "a.example:8081", rpc: "a.example:7081" })
+      assert.deepStrictEqual(told(host, "fd00::2"), { http: "[fd00::2]:8081", rpc: "[fd00::2]:7081" })
+    }
+  )
 
   it.each(["10.0.0.0", "::1", "1::", "127.0.0.1", "a0.example"])(
-    "%s unchanged, because it is not a wildcard address",
+    "%s is not a wildcard address",
     (host) => {
       assert.isFalse(isWildcard(host))
     }

@@ -1,6 +1,4 @@
-/**
- * Tests the sources of settings: an invalid file stops the start, and an unknown variable causes a warning.
- */
+/** Tests the sources of settings: an invalid file prevents startup, and an unknown variable causes a warning. */
 import { NodeFileSystem } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, FileSystem } from "effect"
@@ -22,7 +20,7 @@ const readFile = Effect.fnUntraced(function*(content: string | Uint8Array) {
 const errorOf = (content: string | Uint8Array) => Effect.flip(readFile(content))
 
 describe("A config file", () => {
-  it.effect("provides settings by key, with peers as a string or an array", () =>
+  it.effect("a config file provides settings by key, with peers as a string or an array", () =>
     Effect.gen(function*() {
       for (const peers of [["a@h:1", "b@[::1]:2"], "a@h:1, b@[::1]:2"]) {
         const { config } = yield* NodeConfig.load([
@@ -36,7 +34,7 @@ describe("A config file", () => {
       }
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
-  it.effect("is named in the errors about its values", () =>
+  it.effect("the error for an invalid value names the config file that it came from", () =>
     Effect.gen(function*() {
       const source = yield* readFile(`{"nodeId": "", "peers": ["a@h:1", 7], "httpPort": {"a": 1}, "rpcPort": 1.5}`)
       const { errors } = yield* Effect.flip(NodeConfig.load([{ ...source, place: (key) => `"${key}" in x.json` }]))
@@ -48,7 +46,7 @@ describe("A config file", () => {
       ])
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
-  it.effect("with an unknown key stops the start, with a suggested key", () =>
+  it.effect("an unknown key in a config file is an error that suggests a similar key", () =>
     Effect.gen(function*() {
       assert.strictEqual(
         yield* errorOf(`{"httpport": 1, "hartbeatMillis": 2, "colour": 3, "__proto__": 4}`),
@@ -63,7 +61,7 @@ describe("A config file", () => {
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
   it.effect.each(["[]", "7", "null"])(
-    "that does not contain an object stops the start: %s",
+    "a config file that contains %s instead of an object is an error",
     (content) =>
       Effect.gen(function*() {
         assert.strictEqual(
@@ -73,7 +71,7 @@ describe("A config file", () => {
       }).pipe(Effect.provide(NodeFileSystem.layer))
   )
 
-  it.effect("is read in the encodings and JSON dialects that editors and other programs write", () =>
+  it.effect("a config file may be UTF-8 or UTF-16, and may contain comments and trailing commas", () =>
     Effect.gen(function*() {
       const text = [
         "{",
@@ -108,7 +106,7 @@ describe("A config file", () => {
       }
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
-  it.effect("that cannot be decoded stops the start, with the cause", () =>
+  it.effect("the error for an empty or wrongly encoded config file gives the cause", () =>
     Effect.gen(function*() {
       const causes: ReadonlyArray<readonly [string | Uint8Array, string]> = [
         [" \r\n", `is empty: it must contain a JSON object, such as {"nodeId": "node1"}`],
@@ -125,14 +123,14 @@ describe("A config file", () => {
     }).pipe(Effect.provide(NodeFileSystem.layer)))
 
   it.effect.each(["{", `{"a": 1,,}`, `{"a": 1 "b": 2}`, "a: 1"])(
-    "with invalid JSON stops the start, with the position of the error: %s",
+    "a config file with invalid JSON is reported as a syntax error: %s",
     (content) =>
       Effect.gen(function*() {
         assert.match(String(yield* errorOf(content)), /^the config file x\.json is not valid JSON: SyntaxError: .+/)
       }).pipe(Effect.provide(NodeFileSystem.layer))
   )
 
-  it.effect("that cannot be read stops the start", () =>
+  it.effect("a config file that cannot be read is an error", () =>
     Effect.gen(function*() {
       const { message } = yield* Effect.flip(Source.file("/no/such/file.json"))
       assert.match(message, /^the config file \/no\/such\/file\.json cannot be read: ENOENT: no such file/)
@@ -140,7 +138,7 @@ describe("A config file", () => {
 })
 
 describe("The environment", () => {
-  it.effect("may contain an unknown HOLDFAST_ variable, which only causes a warning", () =>
+  it.effect("the environment may contain an unknown HOLDFAST_ variable, which only causes a warning", () =>
     Effect.gen(function*() {
       const { config, warnings } = yield* loadNode1({ HOLDFAST_HTTPPORT: "1", HOLDFAST_COLOUR: "red", PATH: "/bin" })
       assert.strictEqual(config.httpPort, 8081)
@@ -150,7 +148,7 @@ describe("The environment", () => {
       ])
     }))
 
-  it.effect("may contain the variables that Kubernetes sets for a Service named holdfast", () =>
+  it.effect("the environment may contain the variables that Kubernetes sets for a Service named holdfast", () =>
     Effect.gen(function*() {
       const linksOf = (service: string, port: number) => ({
         [`${service}_SERVICE_HOST`]: "10.96.7.7",
@@ -176,7 +174,7 @@ describe("The environment", () => {
       ])
     }))
 
-  it.effect("may contain the variables of clients and of the children of `run`", () =>
+  it.effect("the environment may contain the variables of clients and of the children of `run`", () =>
     Effect.gen(function*() {
       const { warnings } = yield* loadNode1({ HOLDFAST_NODES: "a:1", HOLDFAST_TOKENS: "7", HOLDFAST_LOCK: "x" })
       assert.deepStrictEqual(warnings, [])

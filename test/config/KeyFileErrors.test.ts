@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { forbidden } from "../../src/config/KeyFileErrors.ts"
 import { directory } from "../cli/support/Directory.ts"
 
-it("For a systemd dynamic user, the advice creates a permanent user first", () => {
+it("for a systemd dynamic user, the key file error advises creating a permanent user first", () => {
   assert.strictEqual(
     forbidden("/etc/key.pem", 61_234),
     "permission denied for user 61234. As root, run `systemctl stop holdfast`, " +
@@ -20,27 +20,30 @@ it("For a systemd dynamic user, the advice creates a permanent user first", () =
 
 const isRoot = process.getuid?.() === 0
 
-it.effect.skipIf(!isRoot)("Running the suggested command lets the service read its key", () =>
-  Effect.gen(function*() {
-    const place = yield* directory
-    chmodSync(place, 0o755)
-    const file = join(place, "cluster.pem")
-    writeFileSync(file, "a key", { mode: 0o600 })
-    const module = join(import.meta.dirname, "../../src/config/KeyFileErrors.ts")
-    const program = `
+it.effect.skipIf(!isRoot)(
+  "running the suggested `chown` command lets the service read its key file",
+  () =>
+    Effect.gen(function*() {
+      const place = yield* directory
+      chmodSync(place, 0o755)
+      const file = join(place, "cluster.pem")
+      writeFileSync(file, "a key", { mode: 0o600 })
+      const module = join(import.meta.dirname, "../../src/config/KeyFileErrors.ts")
+      const program = `
       import { readFileSync } from "node:fs"
       import { readFault } from ${JSON.stringify(module)}
       process.setgid(12345)
       process.setuid(12345)
       try { console.log(String(readFileSync(${JSON.stringify(file)}))) }
       catch (error) { console.log(readFault(${JSON.stringify(file)}, error)) }`
-    const read = () => {
-      const args = ["--input-type=module", "--eval", program]
-      const { stderr, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" })
-      return `${stdout}${stderr}`.trim()
-    }
-    const [, command = ""] = /`(.+)`/.exec(read()) ?? []
-    assert.strictEqual(command, `chown 12345 ${file}`)
-    spawnSync("sh", ["-c", command])
-    assert.strictEqual(read(), "a key")
-  }))
+      const read = () => {
+        const args = ["--input-type=module", "--eval", program]
+        const { stderr, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" })
+        return `${stdout}${stderr}`.trim()
+      }
+      const [, command = ""] = /`(.+)`/.exec(read()) ?? []
+      assert.strictEqual(command, `chown 12345 ${file}`)
+      spawnSync("sh", ["-c", command])
+      assert.strictEqual(read(), "a key")
+    })
+)

@@ -16,7 +16,7 @@ import { errorsOf, loadNode1 } from "./reading.ts"
 const address = (port: number) => ({ host: "127.0.0.1", port })
 
 describe("A profile", () => {
-  it.effect.each(profileNames)("configures %s as one of three local nodes", (name) =>
+  it.effect.each(profileNames)("the profile %s configures one of three local nodes", (name) =>
     Effect.gen(function*() {
       const { config, warnings } = yield* NodeConfig.load([profile(name)])
       const number = Number(name.slice(-1))
@@ -31,7 +31,7 @@ describe("A profile", () => {
       assert.deepStrictEqual(warnings, [])
     }))
 
-  it.effect("keeps the documented default timings and limits", () =>
+  it.effect("a profile keeps the documented default timings and limits", () =>
     Effect.gen(function*() {
       const { config, logging } = yield* loadNode1()
       assert.deepStrictEqual(config.timings, {
@@ -50,7 +50,7 @@ describe("A profile", () => {
 })
 
 describe("An HTTP port that browsers and fetch block", () => {
-  it.effect("is accepted with a warning, because curl and proxies can reach it", () =>
+  it.effect("an HTTP port that browsers block is accepted with a warning", () =>
     Effect.gen(function*() {
       const { config, warnings } = yield* loadNode1({ HOLDFAST_HTTP_PORT: "10080" })
       assert.strictEqual(config.httpPort, 10_080)
@@ -73,7 +73,7 @@ describe("A setting's value", () => {
     profile("node1")
   ]
 
-  it.effect("comes from a flag, then the environment, then a file, then a profile, then the default", () =>
+  it.effect("a flag overrides the environment, which overrides a file, a profile and the default", () =>
     Effect.gen(function*() {
       const { config } = yield* NodeConfig.load(all)
       assert.deepStrictEqual([config.httpPort, config.rpcPort, config.raftPort], [1001, 2002, 3003])
@@ -81,13 +81,13 @@ describe("A setting's value", () => {
       assert.strictEqual(config.timings.heartbeatMillis, 60)
     }))
 
-  it.effect("is an error if it is invalid, even if a source of lower precedence has a valid one", () =>
+  it.effect("an invalid value is an error even if a source of lower precedence has a valid value", () =>
     Effect.gen(function*() {
       const error = yield* Effect.flip(NodeConfig.load([Source.flags({ httpPort: "0" }), ...all.slice(1)]))
       assert.strictEqual(error.message, `httpPort is "0" (from --http-port), but must be a port, from 1 to 65535`)
     }))
 
-  it.effect("is unset if its environment variable is empty", () =>
+  it.effect("an empty environment variable counts as unset", () =>
     Effect.gen(function*() {
       const { config, warnings } = yield* loadNode1({ HOLDFAST_HTTP_PORT: "", HOLDFAST_SOMETHING: "" })
       assert.strictEqual(config.httpPort, 8081)
@@ -98,7 +98,7 @@ describe("A setting's value", () => {
 describe("Every setting", () => {
   const numbers = Object.values<Setting<unknown>>(settings).filter(({ allowed }) => / from \d+ to \d+$/.test(allowed))
 
-  it("has a key, a flag and a variable with the same name", () => {
+  it("every setting has a key, a flag and a variable with the same name", () => {
     assert.strictEqual(variableName("electionMillisMin"), "HOLDFAST_ELECTION_MILLIS_MIN")
     assert.strictEqual(flagName("electionMillisMin"), "election-millis-min")
     for (const [key, setting] of Object.entries(settings)) assert.strictEqual(setting.key, key)
@@ -121,7 +121,7 @@ describe("Every setting", () => {
 })
 
 describe("A node with missing settings", () => {
-  it.effect("fails without a node id and peers", () =>
+  it.effect("loading the configuration fails without a node ID and peers", () =>
     Effect.gen(function*() {
       const { message } = yield* Effect.flip(NodeConfig.load([]))
       assert.strictEqual(
@@ -134,7 +134,7 @@ describe("A node with missing settings", () => {
       )
     }))
 
-  it.effect("derives its ports and data directory from its id and peers", () =>
+  it.effect("the default Raft port and data directory are derived from the node ID and peers", () =>
     Effect.gen(function*() {
       const { config } = yield* NodeConfig.load([Source.flags({ nodeId: "a", peers: "a@127.0.0.1:4000" })])
       assert.deepStrictEqual(
@@ -145,7 +145,7 @@ describe("A node with missing settings", () => {
 })
 
 describe("Configuration errors", () => {
-  it.effect("are all reported at once", () =>
+  it.effect("all configuration errors are reported at once", () =>
     Effect.gen(function*() {
       const errors = yield* errorsOf({
         HOLDFAST_NODE_ID: "-",
@@ -165,7 +165,7 @@ describe("Configuration errors", () => {
       ])
     }))
 
-  it.effect("include an unknown variable that may be a misspelling of a missing setting", () =>
+  it.effect("the error for a missing setting mentions an unknown variable that may be a misspelling", () =>
     Effect.gen(function*() {
       const { errors } = yield* Effect.flip(NodeConfig.load([
         Source.environment({ HOLDFAST_NODEID: "node1", HOLDFAST_PEERS: "node1@h:1" })
@@ -174,7 +174,7 @@ describe("Configuration errors", () => {
       assert.match(errors[1] ?? "", /did you mean HOLDFAST_NODE_ID\?$/)
     }))
 
-  it.effect("truncate long values", () =>
+  it.effect("configuration errors truncate long values", () =>
     Effect.gen(function*() {
       const [errorText] = yield* errorsOf({ HOLDFAST_HTTP_PORT: "9".repeat(10_000) })
       assert.isBelow(errorText?.length ?? Infinity, 250)
@@ -182,7 +182,7 @@ describe("Configuration errors", () => {
 })
 
 describe("Configuration warnings", () => {
-  it.effect("are logged when the layer is built", () =>
+  it.effect("configuration warnings are logged when the layer is built", () =>
     Effect.gen(function*() {
       const logged: Array<unknown> = []
       const logger = Logger.make(({ logLevel, message }) => logged.push([logLevel, message]))
@@ -200,20 +200,20 @@ describe("Configuration warnings", () => {
     }))
 
   it.effect.each(["127.0.0.1", "127.9.9.9", "localhost", "::1"])(
-    "are not issued for the loopback host %s",
+    "listening on the loopback host %s causes no warning",
     (host) =>
       Effect.gen(function*() {
         assert.deepStrictEqual((yield* loadNode1({ HOLDFAST_HOST: host })).warnings, [])
       })
   )
 
-  it.effect("are not issued for a public host if the cluster has a key", () =>
+  it.effect("listening on a public host causes no warning if the node has a cluster key", () =>
     Effect.gen(function*() {
       const secure = { HOLDFAST_HOST: "0.0.0.0", HOLDFAST_CLUSTER_KEY_FILE: "cluster.pem" }
       assert.deepStrictEqual((yield* loadNode1(secure)).warnings, [])
     }))
 
-  it.effect("are issued for an even number of nodes, and for a raftPort that differs from peers", () =>
+  it.effect("an even number of nodes, or a raftPort that differs from `peers`, causes a warning", () =>
     Effect.gen(function*() {
       const { warnings } = yield* loadNode1({
         HOLDFAST_CLUSTER_KEY_FILE: "cluster.pem",
@@ -232,7 +232,7 @@ describe("Configuration warnings", () => {
 describe("A loopback host", () => {
   const peers = "node1@10.0.0.1:9081,node2@10.0.0.2:9081,node3@10.0.0.3:9081"
 
-  it.effect("causes a warning if peers lists another address for the node", () =>
+  it.effect("a loopback host causes a warning if peers lists another address for the node", () =>
     Effect.gen(function*() {
       const { warnings } = yield* NodeConfig.load([Source.flags({ nodeId: "node1", peers })])
       assert.deepStrictEqual(warnings, [
@@ -241,7 +241,7 @@ describe("A loopback host", () => {
       ])
     }))
 
-  it.effect("causes no warning if the node listens on the listed address", () =>
+  it.effect("a node that listens on its address from `peers` gets no warning", () =>
     Effect.gen(function*() {
       const flags = { nodeId: "node1", peers, host: "10.0.0.1", clusterKeyFile: "cluster.pem" }
       assert.deepStrictEqual((yield* NodeConfig.load([Source.flags(flags)])).warnings, [])
@@ -249,7 +249,7 @@ describe("A loopback host", () => {
 })
 
 describe("ownOrigins", () => {
-  it.effect("accepts origins in the form that browsers send", () =>
+  it.effect("ownOrigins accepts origins in the form that browsers send", () =>
     Effect.gen(function*() {
       const origins = "https://locks.example.com,http://localhost.example:8081"
       const { config } = yield* loadNode1({ HOLDFAST_OWN_ORIGINS: origins })
@@ -263,7 +263,7 @@ describe("ownOrigins", () => {
     "https://Locks.example.com",
     "https://locks.example.com:443",
     "ftp://locks.example.com"
-  ])("rejects %s", (origin) =>
+  ])("ownOrigins rejects %s", (origin) =>
     Effect.gen(function*() {
       const [errorText] = yield* errorsOf({ HOLDFAST_OWN_ORIGINS: origin })
       assert.include(errorText, "ownOrigins")

@@ -12,7 +12,7 @@ import { errorsOf, loadNode1, type Variables } from "./reading.ts"
 const wrongOf = (...peers: ReadonlyArray<string>) => Result.getOrThrow(Result.flip(parsePeers(peers)))
 
 describe("The peers setting", () => {
-  it("accepts host names and IPv4 or IPv6 addresses, each with a port", () => {
+  it("`peers` accepts host names and IPv4 or IPv6 addresses, each with a port", () => {
     const peers = Result.getOrThrow(parsePeers(["a@db-1.example.com:1", " b@10.0.0.1:65535", "c@[fe80::1%eth0]:9"]))
     assert.deepStrictEqual([...peers.values()], [
       { host: "db-1.example.com", port: 1 },
@@ -41,21 +41,21 @@ describe("The peers setting", () => {
     "a@h@h:1",
     "http://a@h:1",
     "-a@h:1"
-  ])("rejects %s", (peer) => {
+  ])("`peers` rejects %s", (peer) => {
     assert.deepStrictEqual(wrongOf(peer), [`${JSON.stringify(peer)} is not node@host:port`])
   })
 
-  it("rejects duplicate names and addresses", () => {
+  it("`peers` rejects duplicate names and addresses", () => {
     assert.deepStrictEqual(wrongOf("a@h:1", "a@h:2", "b@h:1"), ["a is listed twice", "h:1 is listed twice"])
   })
 
-  it("rejects more than nine nodes", () => {
+  it("`peers` rejects more than nine nodes", () => {
     const peers = (count: number) => Array.from({ length: count }, (_, i) => `n${i}@h:${i + 1}`)
     assert.isTrue(Result.isSuccess(parsePeers(peers(9))))
     assert.deepStrictEqual(wrongOf(...peers(10)), ["10 nodes exceed the maximum of 9"])
   })
 
-  it.effect("must include the node itself", () =>
+  it.effect("`peers` must include the node itself", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* errorsOf({ HOLDFAST_PEERS: "b@h:1" }), [
         `peers is "b@h:1" (from HOLDFAST_PEERS), but must include this node, node1`
@@ -73,7 +73,7 @@ describe("The peers setting of a joining node", () => {
   const errorText = (peers: string, variables?: Variables) =>
     Effect.map(Effect.flip(join(peers, variables)), ({ errors }) => errors.join())
 
-  it.effect("may omit the node itself, whose listen address is then used", () =>
+  it.effect("a joining node may omit itself from `peers`, and then advertises its listen address", () =>
     Effect.gen(function*() {
       const { config, warnings } = yield* join("a@h:1,b@h:2,c@h:3", { HOLDFAST_RAFT_PORT: "4" })
       assert.isTrue(config.joins)
@@ -84,7 +84,7 @@ describe("The peers setting of a joining node", () => {
       assert.deepStrictEqual([named.config.peers.size, named.config.raftPort], [2, 4])
     }))
 
-  it.effect("must list another node and determine this node's address unambiguously", () =>
+  it.effect("a joining node needs another node in `peers` and an unambiguous address of its own", () =>
     Effect.gen(function*() {
       assert.include(yield* errorText("d@h:4"), "must list a member of the cluster to join")
       assert.include(yield* errorText("a@h:1"), "must include this node, d, unless raftPort is set")
@@ -95,7 +95,7 @@ describe("The peers setting of a joining node", () => {
       )
     }))
 
-  it.effect("does not make a node join by itself", () =>
+  it.effect("a node does not join a cluster unless it is started with --join", () =>
     Effect.gen(function*() {
       const { config } = yield* loadNode1()
       assert.isFalse(config.joins)

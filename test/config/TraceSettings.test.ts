@@ -14,7 +14,7 @@ const settingsOf = (variables: Readonly<Record<string, string>>) => {
 }
 
 describe("Traces", () => {
-  it("are off without an endpoint, and off without a warning when explicitly disabled", () => {
+  it("tracing is off, without warnings, if no endpoint is set or it is explicitly disabled", () => {
     // Variables for other programs on the same machine.
     const others = {
       OTEL_EXPORTER_OTLP_PROTOCOL: "grpc",
@@ -38,7 +38,7 @@ describe("Traces", () => {
     assert.isNotNull(settingsOf({ ...endpoint, OTEL_TRACES_EXPORTER: "console,otlp", OTEL_SDK_DISABLED: "false" }))
   })
 
-  it("are by default all sampled and sent as protobuf to /v1/traces under the general endpoint", () => {
+  it("by default all traces are sampled and sent as protobuf to /v1/traces under the endpoint", () => {
     assert.deepStrictEqual(settingsOf(endpoint), {
       url: "http://collector:4318/v1/traces",
       headers: {},
@@ -53,7 +53,7 @@ describe("Traces", () => {
     })
   })
 
-  it("use the trace-specific variables in preference to the general ones", () => {
+  it("the trace-specific OTEL_ variables override the general OTEL_ variables", () => {
     const settings = settingsOf({
       OTEL_EXPORTER_OTLP_ENDPOINT: "http://elsewhere",
       OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: "https://collector/custom?x=1",
@@ -85,7 +85,7 @@ describe("Traces", () => {
     )
   })
 
-  it("are off with a warning that reveals no secret if the endpoint is unusable over HTTP", () => {
+  it("an unusable endpoint disables tracing, with a warning that reveals no secret", () => {
     const wrong: ReadonlyArray<readonly [Readonly<Record<string, string>>, string]> = [
       [
         { OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4318" },
@@ -108,7 +108,7 @@ describe("Traces", () => {
     }
   })
 
-  it("ignore an invalid value with a warning", () => {
+  it("an invalid OTEL_ variable is ignored with a warning", () => {
     const { settings, warnings } = read({
       ...endpoint,
       OTEL_EXPORTER_OTLP_PROTOCOL: "carrier/pigeon",
@@ -134,7 +134,7 @@ describe("Traces", () => {
     ])
   })
 
-  it("have no export timeout if the timeout is 0", () => {
+  it("an export timeout of 0 means no timeout", () => {
     const settings = settingsOf({ ...endpoint, OTEL_EXPORTER_OTLP_TIMEOUT: "0", OTEL_BSP_SCHEDULE_DELAY: "0" })
     assert.deepStrictEqual([settings?.timeoutMillis, settings?.delayMillis], [2_147_483_647, 1])
   })

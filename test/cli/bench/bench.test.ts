@@ -12,7 +12,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   const call = (...args: ReadonlyArray<string>) =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) => holdfast(...args, `--nodes=${rpc}`))
 
-  it.effect("prints its figures as JSON over RPC and HTTP, and releases all locks", () =>
+  it.effect("bench prints its results as JSON over RPC and HTTP, and releases all locks", () =>
     Effect.gen(function*() {
       for (const way of [[], ["--http", "--hot"]]) {
         const { code, stderr, stdout } = yield* call("bench", "--seconds=1", "--workers=4", "--json", ...way)
@@ -25,7 +25,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.deepStrictEqual(JSON.parse((yield* call("locks", "bench/", "--json")).stdout), { locks: [], more: false })
     }))
 
-  it.effect("holdfast bench --connections spreads the workers over that many separate clients", () =>
+  it.effect("bench --connections spreads the workers over that many separate clients", () =>
     Effect.gen(function*() {
       const { http, rpc } = yield* RealNode.start(yield* directory)
       const run = yield* holdfast("bench", "--seconds=1", "--workers=6", "--connections=3", "--json", `--nodes=${rpc}`)
@@ -35,14 +35,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.match(metrics, /^holdfast_sessions_opened_total(\{.*\})? 3$/m)
     }))
 
-  it.effect("measures a cluster that requires authentication over HTTP", () =>
+  it.effect("bench --http works against a cluster that requires authentication", () =>
     Effect.gen(function*() {
       const { rpc } = yield* KeyedNode.start
       const { code, stderr } = yield* holdfast("bench", "--http", "--seconds=1", "--workers=1", `--nodes=${rpc}`)
       assert.deepStrictEqual([code, stderr], [0, ""])
     }))
 
-  it.effect("prints the error instead of figures if no lock was granted", () =>
+  it.effect("bench prints the error instead of results if no lock was granted", () =>
     Effect.gen(function*() {
       const { rpc } = yield* RealNode.start(yield* directory, { nameBytesMax: "4" })
       const { code, stderr, stdout } = yield* holdfast("bench", "--seconds=1", "--json", `--nodes=${rpc}`)
@@ -50,7 +50,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.include(stderr, "`name` must be")
     }))
 
-  it.effect("rejects invalid --workers, --connections and --seconds", () =>
+  it.effect("bench rejects invalid --workers, --connections and --seconds", () =>
     Effect.gen(function*() {
       for (
         const wrong of [

@@ -1,4 +1,4 @@
-/** Compares the heap reserves with the memory that V8 reports for the reserved items. */
+/** Compares the heap reserved for log entries, events and history with the memory that V8 reports for them. */
 import { assert, describe, it } from "@effect/vitest"
 import { budgetFor, entryBytes, eventBytes, holdBytes } from "../../../src/cli/daemon/HeapBudget.ts"
 import { makeLockTable } from "../../../src/lock/LockTable.ts"
@@ -19,7 +19,7 @@ const cycles = () =>
   })
 
 describe("The heap budget", () => {
-  it("reserves enough for log entries, events and history", () => {
+  it("the heap budget reserves enough for log entries, events and history", () => {
     const table = makeLockTable()
     table.apply(0, [open("s", 3_600_000)], note)
     const atFirst = heapBytes()
@@ -39,7 +39,7 @@ describe("The heap budget", () => {
     assert.deepStrictEqual([log.length, events.end.index, table.time], [count, count, count - 1])
   })
 
-  it("gives locks at most half of the heap, and a tenth of even the smallest heap", () => {
+  it("the heap budget for locks is between a tenth and a half of the heap", () => {
     const kept = {
       eventsKept: 10_000,
       historyKept: 10_000,

@@ -5,7 +5,7 @@ import { TestClock } from "effect/testing"
 import * as OpenFileMonitor from "../../../src/cli/daemon/OpenFileMonitor.ts"
 
 describe("The open file monitor", () => {
-  it.effect("warns immediately and then once a minute, and logs the recovery", () => {
+  it.effect("a node that is out of file descriptors warns once a minute, and logs its recovery", () => {
     const logged: Array<string> = []
     const logger = Logger.make(({ message }) => void logged.push(String(message)))
     return Effect.gen(function*() {

@@ -11,7 +11,7 @@ describe("A node", () => {
     ["with key files reloads them", true, {}, true],
     ["without key files stops, so that its service manager restarts it", false, {}, false],
     ["under systemd keeps running even without key files", false, systemd, true]
-  ])("%s on SIGHUP", (_, hasFiles, environment, isHandled) => {
+  ])("on SIGHUP, a node %s", (_, hasFiles, environment, isHandled) => {
     const { handles } = make(hasFiles, environment)
     assert.deepStrictEqual([handles("SIGHUP"), handles("SIGTERM"), handles("SIGINT")], [isHandled, false, false])
   })

@@ -21,7 +21,7 @@ const makeClock = () => {
 }
 
 describe("A peak in event loop lag", () => {
-  it.effect("is reported immediately to all readers, for between one and two minutes", () =>
+  it.effect("a peak in event loop lag is reported to all readers for one to two minutes", () =>
     Effect.gen(function*() {
       const { late, start } = makeClock()
       const read = yield* RuntimeMetrics.watchLag(start)

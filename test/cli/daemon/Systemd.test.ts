@@ -16,7 +16,7 @@ const environmentWith = (script: string) =>
   })
 
 describe("The systemd notifier", () => {
-  it.live("sends READY=1 and then pings the watchdog", () =>
+  it.live("the systemd notifier sends READY=1 and then pings the watchdog", () =>
     Effect.gen(function*() {
       const environment = yield* environmentWith("echo \"$1\" >> \"$TOLD\"")
       yield* Effect.forkScoped(Systemd.watch({ ...environment, WATCHDOG_USEC: "3000" }))
@@ -25,7 +25,7 @@ describe("The systemd notifier", () => {
       assert.deepStrictEqual(recorded().slice(0, 3), ["READY=1", "WATCHDOG=1", "WATCHDOG=1"])
     }))
 
-  it.live("survives signals sent to the whole unit, and restarts its shell after SIGKILL", () =>
+  it.live("the systemd notifier survives signals sent to the whole unit, and restarts its shell after SIGKILL", () =>
     Effect.gen(function*() {
       const environment = yield* environmentWith("echo \"$PPID $1\" >> \"$TOLD\"")
       yield* Effect.forkScoped(Systemd.watch({ ...environment, WATCHDOG_USEC: "30000" }))
@@ -41,7 +41,7 @@ describe("The systemd notifier", () => {
       yield* until("a new shell sends READY=1", Effect.sync(() => recorded().some(isNext) || null))
     }))
 
-  it.live("warns once and keeps retrying if systemd-notify fails", () => {
+  it.live("the systemd notifier warns once and keeps retrying if systemd-notify fails", () => {
     const printed: Array<string> = []
     const logger = Logger.make(({ message }) => void printed.push(String(message)))
     return Effect.gen(function*() {
@@ -54,7 +54,7 @@ describe("The systemd notifier", () => {
     }).pipe(Effect.provide(Logger.layer([logger])))
   })
 
-  it.effect("returns immediately without NOTIFY_SOCKET", () =>
+  it.effect("the systemd notifier returns immediately without NOTIFY_SOCKET", () =>
     Effect.gen(function*() {
       const watching = yield* Effect.forkScoped(Systemd.watch({ PATH: "/nowhere" }))
       assert.isUndefined(yield* Fiber.join(watching))

@@ -16,7 +16,7 @@ it.each([
   ["0.0.0.0", withBoth, "0.0.0.0"],
   ["fd00::1", withoutIpv6, "fd00::1"]
 ])(
-  "host %s falls back to 0.0.0.0 only if it is the IPv6 wildcard and IPv6 is unavailable",
+  "listenHost replaces %s with 0.0.0.0 only if it is the IPv6 wildcard and IPv6 is unavailable",
   (host, interfaces, expected) => {
     assert.strictEqual(listenHost(host, interfaces), expected)
   }

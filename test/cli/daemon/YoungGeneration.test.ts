@@ -29,13 +29,13 @@ const mebibytes = (how: string) =>
   )
 
 describe("The young generation", () => {
-  it.live("stops growing at 32 MiB with the limit, and grows further without it", () =>
+  it.live("V8's young generation stops growing at 32 MiB with the limit, and grows further without it", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* mebibytes("limited"), 32)
       assert.isAbove(yield* mebibytes("free"), 32)
     }))
 
-  it.effect("may grow again after V8 has shrunk it", () =>
+  it.effect("the young generation may grow again after V8 has shrunk it", () =>
     Effect.gen(function*() {
       const factors: Array<number> = []
       let collected = () => {}

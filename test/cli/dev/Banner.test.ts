@@ -10,7 +10,7 @@ import { plain } from "../../../src/cli/output/Style.ts"
 const ports = { httpPort: 8081, raftPort: 9081, rpcPort: 7081, redisPort: null as number | null, etcdPort: null }
 const defaults = { nodes: 3, ...ports, dataDir: ".holdfast", secure: false }
 
-it.effect("The banner shows HOLDFAST_NODES and the Redis port only if they differ from the defaults", () =>
+it.effect("the banner shows HOLDFAST_NODES and the Redis port only if they differ from the defaults", () =>
   Effect.gen(function*() {
     const printed = Effect.fnUntraced(function*(options: Partial<typeof defaults>) {
       const nodes = yield* plan({ ...defaults, ...options }, {})

@@ -9,7 +9,7 @@ import { NodeId } from "../../../src/raft/Membership.ts"
 const defaults = { nodes: 3, httpPort: 8081, raftPort: 9081, rpcPort: 7081, dataDir: ".holdfast" }
 
 describe("The plan of a local cluster", () => {
-  it.effect.each([1, 3, 5, 7])("has %d nodes on consecutive ports", (nodes) =>
+  it.effect.each([1, 3, 5, 7])("the plan for %d nodes assigns consecutive ports", (nodes) =>
     Effect.gen(function*() {
       const planned = yield* plan({ ...defaults, nodes }, {})
       assert.lengthOf(planned, nodes)
@@ -28,7 +28,7 @@ describe("The plan of a local cluster", () => {
       }
     }))
 
-  it.effect("passes each node's own settings as flags", () =>
+  it.effect("the plan passes each node's own settings as flags", () =>
     Effect.gen(function*() {
       const [, second] = yield* plan({ ...defaults, dataDir: "/d" }, {})
       assert.deepStrictEqual(second?.args, [
@@ -42,7 +42,7 @@ describe("The plan of a local cluster", () => {
       ])
     }))
 
-  it.effect("takes shared settings from the environment, but not per-node settings", () =>
+  it.effect("the plan takes shared settings from the environment, but not per-node settings", () =>
     Effect.gen(function*() {
       const planned = yield* plan(defaults, {
         HOLDFAST_NODE_ID: "x",
@@ -61,14 +61,14 @@ describe("The plan of a local cluster", () => {
     ["::", "127.0.0.1:9081"],
     ["10.1.2.3", "10.1.2.3:9081"],
     ["::1", "[::1]:9081"]
-  ])("connects nodes that listen on %s at %s", ([host, address]) =>
+  ])("nodes that listen on %s use the peer address %s", ([host, address]) =>
     Effect.gen(function*() {
       const [first] = yield* plan({ ...defaults, nodes: 1 }, { HOLDFAST_HOST: host })
       assert.strictEqual(first.config.host, host)
       assert.strictEqual(first.args.at(-1), `--peers=node1@${address}`)
     }))
 
-  it.effect("fails on an invalid setting or a port conflict", () =>
+  it.effect("planning fails on an invalid setting or a port conflict", () =>
     Effect.gen(function*() {
       const refused = (options: Partial<typeof defaults>, variables: Record<string, string> = {}) =>
         Effect.map(Effect.flip(plan({ ...defaults, ...options }, variables)), ({ message }) => message)
@@ -86,7 +86,7 @@ describe("The plan of a local cluster", () => {
       )
     }))
 
-  it.effect("names each port and the flag that changes it", () =>
+  it.effect("portsOf lists each port of a node with the flag that changes it", () =>
     Effect.gen(function*() {
       const [first] = yield* plan(defaults, {})
       assert.deepStrictEqual(portsOf(first).map(({ flag, name, port }) => `${port} ${name} ${flag}`), [

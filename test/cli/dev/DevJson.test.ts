@@ -20,7 +20,7 @@ const read = Effect.fnUntraced(function*(dataDir: string) {
 })
 
 describe("dev.json", () => {
-  it.effect("lists each node's ID, PID, addresses and data directory", () =>
+  it.effect("dev.json lists each node's ID, PID, addresses and data directory", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const devJson = yield* makeIn(dataDir)
@@ -40,7 +40,7 @@ describe("dev.json", () => {
       })
     }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
 
-  it.effect("is removed at startup if an earlier run left it behind", () =>
+  it.effect("a dev.json from an earlier run is removed at startup", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const fs = yield* FileSystem.FileSystem
@@ -49,7 +49,7 @@ describe("dev.json", () => {
       assert.isFalse(yield* fs.exists(`${dataDir}/dev.json`))
     }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
 
-  it.effect("is complete whenever it is read during concurrent writes", () =>
+  it.effect("readers never see a partial dev.json during concurrent writes", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const devJson = yield* makeIn(dataDir)
@@ -64,7 +64,7 @@ describe("dev.json", () => {
       assert.strictEqual((yield* read(dataDir)).nodes[0].pid, 199)
     }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
 
-  it.effect("reports an error if it cannot be written", () =>
+  it.effect("writing dev.json to a missing directory fails with an error that names the file", () =>
     Effect.gen(function*() {
       const devJson = yield* makeIn("/no/such/directory")
       const { message } = yield* Effect.flip(devJson.setPids([]))

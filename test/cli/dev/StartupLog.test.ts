@@ -33,17 +33,17 @@ const shown = (isQuiet: boolean, then: (log: StartupLog.StartupLog) => Effect.Ef
   }).pipe(Effect.provide(TestConsole.layer, { local: true }))
 
 describe("The startup log", () => {
-  it.effect("shows only warnings and errors of a successful startup", () =>
+  it.effect("a successful startup shows only warnings and errors", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* shown(true, ({ discard }) => discard), ["ends", "disk full", "serves"])
     }))
 
-  it.effect("shows the buffered lines too if startup fails", () =>
+  it.effect("a failed startup also shows the buffered log lines", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* shown(true, ({ show }) => show), ["ends", "disk full", "stands", "stops", "serves"])
     }))
 
-  it.effect("shows every line in order if filtering is off", () =>
+  it.effect("every log line is shown in order if filtering is off", () =>
     Effect.gen(function*() {
       const all = ["stands", "ends", "disk full", "stops", "serves"]
       assert.deepStrictEqual(yield* shown(false, ({ discard }) => discard), all)

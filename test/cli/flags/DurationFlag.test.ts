@@ -18,12 +18,12 @@ describe("A duration flag", () => {
     ["1 minute", 60_000],
     ["1.5 hours", 5_400_000],
     ["250 millis", 250]
-  ])("parses %s as %d ms", (text, millis) => {
+  ])("parseDuration parses %s as %d ms", (text, millis) => {
     assert.deepStrictEqual(parseDuration(text), Option.some(millis))
   })
 
   it.each(["", "15", "s", "-1s", "1 s", "15S", "1e3s", "1.s", "1y", "forever", "15 fortnights", "-15 seconds"])(
-    "rejects %j",
+    "parseDuration rejects %j",
     (text) => {
       assert.deepStrictEqual(parseDuration(text), Option.none())
     }

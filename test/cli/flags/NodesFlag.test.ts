@@ -9,7 +9,7 @@ import { NoNodeAnswers } from "../../../src/client/ClientErrors.ts"
 const flag = Option.some
 
 describe("Node addresses", () => {
-  it.effect("come from --nodes, then HOLDFAST_NODES, then the defaults", () =>
+  it.effect("node addresses come from --nodes, then HOLDFAST_NODES, then the defaults", () =>
     Effect.gen(function*() {
       const variables = { HOLDFAST_NODES: "a:1, [::1]:2" }
       assert.deepStrictEqual(yield* resolveNodes(flag("b:3"), variables), [{ host: "b", port: 3 }])
@@ -23,7 +23,7 @@ describe("Node addresses", () => {
       }
     }))
 
-  it("get a hint in the error only if the defaults are unreachable", () => {
+  it("the connection error suggests `holdfast dev` only if the default addresses were used", () => {
     const silent = new NoNodeAnswers({ message: "no node answers" })
     const unnamed = withClusterHint(["run", "a", "--", "true"], {})
     assert.match(unnamed(silent).message, /^no node answers\. Run `holdfast dev` .* HOLDFAST_NODES$/)
@@ -31,7 +31,7 @@ describe("Node addresses", () => {
     assert.strictEqual(withClusterHint(["locks"], { HOLDFAST_NODES: "a:1" })(silent), silent)
   })
 
-  it.effect("are rejected with the name of their source if invalid", () =>
+  it.effect("the error for an invalid node address names the flag or variable that it came from", () =>
     Effect.gen(function*() {
       const fromFlag = yield* Effect.flip(resolveNodes(flag("a:1,b"), {}))
       assert.strictEqual(fromFlag.message, `--nodes must be a list of host:port addresses; got "b"`)

@@ -20,22 +20,22 @@ const shown = (isTerminal: boolean) =>
   }).pipe(Effect.provide(TestConsole.layer, { local: true }))
 
 describe("--watch", () => {
-  it.effect("overwrites the previous output after one second on a terminal", () =>
+  it.effect("--watch overwrites the previous output after one second on a terminal", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* shown(true), [1, 2].map((n) => `\u001b[Hlook ${n}\u001b[K\nmore\u001b[K\n\u001b[J`))
     }))
 
-  it.effect("appends each output if stdout is not a terminal", () =>
+  it.effect("--watch appends each output if stdout is not a terminal", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* shown(false), ["look 1\nmore", "look 2\nmore"])
     }))
 
-  it.effect("stops at the first failure", () =>
+  it.effect("--watch stops at the first failure", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* Effect.flip(watched(true, Effect.fail("no node"), true)), "no node")
     }))
 
-  it.effect("runs the command only once if it is not given", () =>
+  it.effect("without --watch, the command runs only once", () =>
     Effect.gen(function*() {
       yield* watched(false, counting(), true)
       assert.deepStrictEqual(yield* TestConsole.logLines, ["look 1\nmore"])

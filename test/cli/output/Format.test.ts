@@ -16,7 +16,7 @@ describe("duration", () => {
     [3_605_000, "1h"],
     [86_400_000, "1d"],
     [1_000 * 86_400_000 + 5 * 3_600_000, "1000d 5h"]
-  ])("formats %d ms as %s", (millis, text) => {
+  ])("duration formats %d ms as %s", (millis, text) => {
     assert.strictEqual(duration(millis), text)
   })
 })
@@ -30,7 +30,7 @@ describe("size", () => {
     [1_300_000, "1.2 MiB"],
     [5 * 2 ** 40, "5.0 TiB"],
     [3 * 2 ** 50, "3072.0 TiB"]
-  ])("formats %d bytes as %s", (bytes, text) => {
+  ])("size formats %d bytes as %s", (bytes, text) => {
     assert.strictEqual(size(bytes), text)
   })
 })

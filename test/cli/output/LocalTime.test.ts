@@ -8,7 +8,7 @@ const now = DateTime.makeUnsafe(new Date(2026, 0, 31, 18, 0).getTime())
 const [second, minute, day] = [1_000, 60_000, 86_400_000]
 
 describe("A timestamp", () => {
-  it.effect("denotes a whole day, minute or second, in local time unless it has a zone", () =>
+  it.effect("a timestamp denotes a whole day, minute or second, in local time unless it has a zone", () =>
     Effect.gen(function*() {
       const cases = [
         ["14:03", new Date(2026, 0, 31, 14, 3), minute],
@@ -27,7 +27,7 @@ describe("A timestamp", () => {
       }
     }))
 
-  it.effect("is rejected if it is malformed or out of range", () =>
+  it.effect("a timestamp is rejected if it is malformed or out of range", () =>
     Effect.gen(function*() {
       for (const text of ["noon", "25:00", "14", "", "2026-13-01"]) {
         const { message } = yield* Effect.flip(period(text, now))
@@ -35,7 +35,7 @@ describe("A timestamp", () => {
       }
     }))
 
-  it("is formatted in local time", () => {
+  it("a timestamp is formatted in local time", () => {
     assert.strictEqual(localTime(new Date(2026, 0, 3, 4, 5, 6).getTime()), "2026-01-03 04:05:06")
   })
 })

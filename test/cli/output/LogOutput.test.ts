@@ -18,7 +18,7 @@ const prettyLine = (log: Effect.Effect<void>, style: Style = plain) =>
   })
 
 describe("A pretty log line", () => {
-  it.effect("contains the time, level, message and annotations", () =>
+  it.effect("a pretty log line contains the time, level, message and annotations", () =>
     Effect.gen(function*() {
       const line = yield* prettyLine(
         Effect.logWarning("lost a peer", { tries: 2 }).pipe(
@@ -28,7 +28,7 @@ describe("A pretty log line", () => {
       assert.match(line, /^\d\d:\d\d:\d\d\.\d\d\d WARN  lost a peer \{"tries":2\} peer=node2 term=7$/)
     }))
 
-  it.effect("escapes control characters in untrusted text", () =>
+  it.effect("a pretty log line escapes control characters in untrusted text", () =>
     Effect.gen(function*() {
       const line = yield* prettyLine(
         Effect.logInfo("peer says: a\nb\u001b[2Jc").pipe(Effect.annotateLogs({ "x\r": "\u202e\u009b\u{1f469}\u200d" }))
@@ -39,13 +39,13 @@ describe("A pretty log line", () => {
       )
     }))
 
-  it.effect("is followed by the indented stack trace of a defect", () =>
+  it.effect("a pretty log line is followed by the indented stack trace of a defect", () =>
     Effect.gen(function*() {
       const line = yield* prettyLine(Effect.logError("ends", Cause.die(new Error("broken invariant"))))
       assert.match(line, /ERROR ends\n {4}Error: broken invariant\n( {4,}at .+\n?)+$/)
     }))
 
-  it.effect("is colored only with the colored style", () =>
+  it.effect("a pretty log line is colored only with the colored style", () =>
     Effect.gen(function*() {
       const log = Effect.logInfo("a").pipe(Effect.annotateLogs({ b: 1 }))
       assert.notInclude(yield* prettyLine(log), "\u001b")
@@ -68,7 +68,7 @@ describe("The logger", () => {
       return (yield* TestConsole.errorLines).map(String)
     }).pipe(Effect.provide(TestConsole.layer, { local: true }))
 
-  it.effect("writes to stderr: pretty lines on a terminal, and JSON otherwise", () =>
+  it.effect("the logger writes to stderr: pretty lines on a terminal, and JSON otherwise", () =>
     Effect.gen(function*() {
       const [json] = yield* logged("auto", false)
       assert.deepInclude(JSON.parse(json ?? ""), { message: "hello", level: "INFO", annotations: { node: "node1" } })
@@ -76,13 +76,13 @@ describe("The logger", () => {
       assert.match(pretty ?? "", /INFO {2}hello$/)
     }))
 
-  it.effect("uses an explicit format whether or not stderr is a terminal", () =>
+  it.effect("the logger uses an explicit format whether or not stderr is a terminal", () =>
     Effect.gen(function*() {
       assert.match((yield* logged("json", true)).join("\n"), /^\{/)
       assert.match((yield* logged("pretty", false)).join("\n"), /INFO {2}hello$/)
     }))
 
-  it.effect("drops events below the configured level", () =>
+  it.effect("the logger drops events below the configured level", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* logged("json", false, "warn"), [])
     }))

@@ -12,7 +12,7 @@ const rows = [
 ] as const
 
 describe("A table", () => {
-  it("makes each column as wide as its widest cell", () => {
+  it("a table makes each column as wide as its widest cell", () => {
     assert.deepStrictEqual(table(["node", "pid", "data"], rows, plain).split("\n"), [
       "node    pid    data",
       "node1   7      x",
@@ -20,7 +20,7 @@ describe("A table", () => {
     ])
   })
 
-  it("escapes newlines and control characters in cells", () => {
+  it("a table escapes newlines and control characters in cells", () => {
     const odd = [{ color: "red", cells: ["a\nb", "\u001b[2J", "\u202ex"] }] as const
     assert.deepStrictEqual(table(["node", "pid", "data"], odd, plain).split("\n"), [
       "node  pid        data",
@@ -28,7 +28,7 @@ describe("A table", () => {
     ])
   })
 
-  it("escapes invisible characters that could disguise a name", () => {
+  it("a table escapes invisible characters that could disguise a name", () => {
     const names = ["x\u200by", "x\ufeff", "x\u{e0041}", "x\u200dy", "x\u00ad"]
     const [, ...rows] = table(["name"], names.map((name) => ({ color: "red", cells: [name] })), plain).split("\n")
     assert.deepStrictEqual(rows, [
@@ -40,7 +40,7 @@ describe("A table", () => {
     ])
   })
 
-  it("aligns wide characters, emoji and combining marks", () => {
+  it("a table aligns wide characters, emoji and combining marks", () => {
     const wide = ["日本語", "e\u0301te\u0301", "👨‍👩‍👧", "👍🏽", "🇯🇵", "⚠️", "ｱ", "한국", "नमस्ते"]
     const text = table(["lock", "token"], wide.map((cell) => ({ color: "red", cells: [cell, "7"] })), plain)
     assert.deepStrictEqual(text.split("\n"), [
@@ -57,7 +57,7 @@ describe("A table", () => {
     ])
   })
 
-  it("narrows the gaps if that makes it fit the terminal", () => {
+  it("a table narrows the gaps between columns if that makes it fit the terminal", () => {
     const lines = (columns: number) => table(["node", "pid", "data"], rows, plain, columns).split("\n")
     assert.deepStrictEqual(lines(19), ["node    pid    data", "node1   7      x", "node10  12345  long"])
     assert.deepStrictEqual(lines(18), ["node   pid   data", "node1  7     x", "node10 12345 long"])
@@ -65,7 +65,7 @@ describe("A table", () => {
     assert.deepStrictEqual(lines(16), lines(19))
   })
 
-  it("lets the last cell of a short row span the remaining columns", () => {
+  it("a table lets the last cell of a short row span the remaining columns", () => {
     const text = table(["node", "pid", "data"], [...rows, { color: "red", cells: ["node2", "has ended"] }], plain)
     assert.deepStrictEqual(text.split("\n"), [
       "node    pid    data",
@@ -75,7 +75,7 @@ describe("A table", () => {
     ])
   })
 
-  it("has the same layout with and without color", () => {
+  it("a table has the same layout with and without color", () => {
     const text = table(["node", "pid", "data"], rows, colored)
     assert.include(text, "\u001b[36mnode1 \u001b[39m  7")
     assert.strictEqual(stripVTControlCharacters(text), table(["node", "pid", "data"], rows, plain))

@@ -4,7 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { normalizeEnv } from "../../../src/cli/process/EnvNormalization.ts"
 
-it("normalizeEnv strips carriage returns and a byte order mark from HOLDFAST_ variables, except HOLDFAST_LOCK", () => {
+it("normalizeEnv strips CR and byte order marks from HOLDFAST_ variables, except HOLDFAST_LOCK", () => {
   const variables = {
     "\ufeffHOLDFAST_NODE_ID": "node1\r",
     HOLDFAST_DATA_DIR: "/var/lib/holdfast\r",

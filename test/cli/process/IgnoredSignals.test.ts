@@ -16,7 +16,7 @@ const ignoredBy = (mask: string) =>
     return [...ignored]
   })
 
-it.effect("Signals ignored by nohup and `&` stay ignored, but SIGPIPE, which systemd ignores, does not", () =>
+it.effect("signals ignored by nohup and `&` stay ignored, but SIGPIPE, which systemd ignores, does not", () =>
   Effect.gen(function*() {
     assert.deepStrictEqual(yield* ignoredBy("0000000000001007"), ["SIGHUP", "SIGINT", "SIGQUIT"])
     assert.deepStrictEqual(yield* ignoredBy("0000000000001000"), [])

@@ -11,7 +11,7 @@ import { directory } from "../support/Directory.ts"
 
 const key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(7), null))
 
-it.effect("An access key file may be UTF-8 or UTF-16, with or without a byte order mark and CRLF", () =>
+it.effect("an access key file may be UTF-8 or UTF-16, with or without a byte order mark and CRLF", () =>
   Effect.gen(function*() {
     const file = join(yield* directory, "worker.key")
     const bySomePowerShells = Buffer.from(`\ufeff${key}\r\n`, "utf16le")

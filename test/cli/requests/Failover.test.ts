@@ -22,7 +22,7 @@ const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effec
 const passed = (seconds: number) => Effect.replicateEffect(TestClock.adjust(100), seconds * 10, { discard: true })
 
 describe("Failover", () => {
-  it.effect("retries on another node after a connection error or an unknown outcome, and stays on that node", () =>
+  it.effect("a request moves to another node after a connection error or an unknown outcome", () =>
     Effect.gen(function*() {
       const send = yield* failover(new Set())
       const attempts: Array<string> = []
@@ -46,14 +46,14 @@ describe("Failover", () => {
       assert.deepStrictEqual(attempts, ["a", "b", "b", "a"])
     }))
 
-  it.effect("returns a definite error without retrying", () =>
+  it.effect("a request that fails with a definite error, such as LockHeld, is not retried", () =>
     Effect.gen(function*() {
       const send = yield* failover(new Set())
       const held = new LockHeld({ holders: [], queueLength: 0, lockDelayLeftMs: 0 })
       assert.strictEqual(yield* Effect.flip(send(() => Effect.fail(held))), held)
     }))
 
-  it.effect("gives up after 15 seconds without a leader, and immediately if no node is reachable", () =>
+  it.effect("retries stop after 15 seconds without a leader, or immediately if no node is reachable", () =>
     Effect.gen(function*() {
       const send = yield* failover(new Set())
       const attempts = yield* fork(Effect.exit(send(() => Effect.fail(new NoLeader({})))))
@@ -64,7 +64,7 @@ describe("Failover", () => {
       assert.isTrue(Exit.isFailure(yield* Effect.exit(failover(new Set(["a", "b", "c"])))))
     }))
 
-  it.effect("gives up on time even if the wall clock runs backward", () =>
+  it.effect("retries stop on time even if the wall clock runs backward", () =>
     Effect.gen(function*() {
       const send = yield* failover(new Set())
       let millis = 0
@@ -80,7 +80,7 @@ describe("Failover", () => {
       assert.isBelow(millis, 16_000)
     }))
 
-  it.effect("reports an unknown outcome if an earlier attempt may have taken effect", () =>
+  it.effect("a request fails with OutcomeUnknown if an earlier attempt may have taken effect", () =>
     Effect.gen(function*() {
       const send = yield* failover(new Set())
       let attempts = 0
@@ -100,7 +100,7 @@ describe("Failover", () => {
       assert.instanceOf(yield* Fiber.join(noLeader), NoLeader)
     }))
 
-  it.effect("moves a blocking request to the next node once another request times out", () =>
+  it.effect("a blocking request moves to the next node once another request to its node times out", () =>
     Effect.gen(function*() {
       const send = yield* failover(new Set(["c"]))
       const operation = (client: ApiClient) => nameOf(client) === "a" ? Effect.never : Effect.succeed(nameOf(client))
@@ -115,7 +115,7 @@ describe("Failover", () => {
       assert.strictEqual(yield* Fiber.join(waiting), "b")
     }))
 
-  it.effect("resends a blocking request every two minutes without canceling the earlier one", () =>
+  it.effect("a blocking request is resent every two minutes without canceling the earlier attempt", () =>
     Effect.gen(function*() {
       const send = yield* failover(new Set())
       let attempts = 0
@@ -140,7 +140,7 @@ describe("Failover", () => {
       assert.deepStrictEqual([attempts, canceled], [3, 1])
     }))
 
-  it.effect("keeps a blocking request open on the old node until the new node responds", () =>
+  it.effect("a blocking request stays open on the old node until the new node responds", () =>
     Effect.gen(function*() {
       const send = yield* failover(new Set())
       const canceled: Array<string> = []

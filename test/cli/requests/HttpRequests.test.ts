@@ -18,7 +18,7 @@ const exitOf = (error: unknown) => {
 }
 
 describe("A failed request", () => {
-  it("reports either that nothing changed or that the outcome is unknown", () => {
+  it("the message for a failed request says whether nothing changed or the outcome is unknown", () => {
     const leaderless = "the cluster has no leader: see holdfast status"
     assert.deepStrictEqual(exitOf(new NoLeader({})), [69, `${leaderless}. Nothing was changed`])
     assert.deepStrictEqual(exitOf(new NoLeader({ detail: "A read." })), [69, leaderless])
@@ -28,7 +28,7 @@ describe("A failed request", () => {
     assert.deepStrictEqual(exitOf(new Error("connection refused")), [69, unknown])
   })
 
-  it("exits with 74 if the lock is not held or the session has ended", () => {
+  it("the exit code is 74 if the lock is not held or the session has ended", () => {
     assert.deepStrictEqual(exitOf(new NotHolder({})), [
       74,
       "\"a\" is not held by this session with this token; nothing was released"

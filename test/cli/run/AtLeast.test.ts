@@ -23,7 +23,7 @@ const holdersOf = (node: RealNode.RealNode["Service"], name: string) =>
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast run --at-least", (it) => {
   it.effect(
-    "blocks a second run after the first has finished, and locks, explain and free show the minimum hold",
+    "--at-least blocks a second run after the first has finished, until the lock is freed",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
@@ -52,7 +52,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   )
 
   it.effect(
-    "exits with the command's code, and explains how to retry a failed command whose lock is kept",
+    "a failed command keeps its lock and exit code, and `run` explains how to retry it",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
@@ -70,17 +70,21 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
 })
 
 describe("holdfast run --at-least during a cluster outage", () => {
-  it.live("exits with the command's code, because the command ran under the lock", () =>
-    Effect.gen(function*() {
-      const scope = yield* Scope.make()
-      const node = yield* Scope.provide(RealNode.start(yield* directory), scope)
-      const end = join(yield* directory, "end")
-      const command = ["sh", "-c", `echo begun; until [ -e "$0" ]; do sleep 0.05; done; exit 5`, end]
-      const runs = yield* run(["run", `--nodes=${node.rpc}`, "--ttl=5s", "--at-least=1h", "lock", "--", ...command])
-      yield* until("the job runs", Effect.sync(() => runs.stdout().includes("begun") ? true : null))
-      yield* Scope.close(scope, Exit.void)
-      writeFileSync(end, "")
-      assert.strictEqual((yield* runs.ended).code, 5)
-      assert.match(runs.stderr(), /^holdfast: the work under "lock" has finished, but .* may be released early$/m)
-    }), slow)
+  it.live(
+    "`run --at-least` exits with the command's code even if the cluster goes down meanwhile",
+    () =>
+      Effect.gen(function*() {
+        const scope = yield* Scope.make()
+        const node = yield* Scope.provide(RealNode.start(yield* directory), scope)
+        const end = join(yield* directory, "end")
+        const command = ["sh", "-c", `echo begun; until [ -e "$0" ]; do sleep 0.05; done; exit 5`, end]
+        const runs = yield* run(["run", `--nodes=${node.rpc}`, "--ttl=5s", "--at-least=1h", "lock", "--", ...command])
+        yield* until("the job runs", Effect.sync(() => runs.stdout().includes("begun") ? true : null))
+        yield* Scope.close(scope, Exit.void)
+        writeFileSync(end, "")
+        assert.strictEqual((yield* runs.ended).code, 5)
+        assert.match(runs.stderr(), /^holdfast: the work under "lock" has finished, but .* may be released early$/m)
+      }),
+    slow
+  )
 })

@@ -14,7 +14,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     Effect.flatMap(RealNode.RealNode, ({ rpc }) => holdfast(command, `--nodes=${rpc}`, ...args))
   const run = (...args: ReadonlyArray<string>) => call("run", ...args, "--", "sh", "-c", "exit 75")
 
-  it.effect("applies if the lock is held or the wait times out, with or without --quiet", () =>
+  it.effect("-E sets the exit code if the lock is held or the wait times out, even with --quiet", () =>
     Effect.gen(function*() {
       yield* call("acquire", "held", "--ttl=10m")
       const held = yield* run("held", "--wait=0", "-E", "0")
@@ -24,12 +24,12 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.deepInclude(yield* run("held", "--wait=0", "--quiet", "-E", "3"), { code: 3, stderr: "" })
     }))
 
-  it.effect("leaves the command's own exit code unchanged", () =>
+  it.effect("-E leaves the command's own exit code unchanged", () =>
     Effect.gen(function*() {
       assert.strictEqual((yield* run("free", "-E", "0")).code, 75)
     }))
 
-  it.effect("does not apply while a restored cluster grants no locks", () =>
+  it.effect("-E does not apply while a restored cluster grants no locks", () =>
     Effect.gen(function*() {
       const path = yield* directory
       const [file, dataDir] = [join(path, "backup"), join(path, "data")]
@@ -41,7 +41,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.include(stderr, "restored from a backup")
     }))
 
-  it.effect.each(["-1", "256", "1.5"])("rejects %s as a usage error", (code) =>
+  it.effect.each(["-1", "256", "1.5"])("-E %s is a usage error", (code) =>
     Effect.gen(function*() {
       assert.strictEqual((yield* run("free", "-E", code)).code, 64)
     }))

@@ -41,7 +41,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   const codeOf = (holdfast: Holdfast) => Effect.map(holdfast.ended, ({ code }) => code)
 
   it.effect(
-    "passes the lock name and token to the command, and exits with the command's code",
+    "run passes the lock name and token to the command, and exits with the command's code",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
@@ -60,7 +60,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   )
 
   it.effect(
-    "acquires several locks in a fixed order, and passes the tokens in flag order",
+    "run acquires several locks in a fixed order, and passes the tokens in flag order",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
@@ -86,7 +86,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   )
 
   it.effect(
-    "with --take-back signals the current holder, which can exit and queue again",
+    "run --take-back signals the current holder, which can exit and queue again",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
@@ -103,29 +103,33 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     slow
   )
 
-  it.effect("with --take-back 0 force-releases only the grants that block it", () =>
-    Effect.gen(function*() {
-      const node = yield* RealNode.RealNode
-      const take = (name: string, more: object) =>
-        request("POST", `http://${node.http}/v1/locks/${name}/acquire`, { ttlMs: 600_000, ...more })
-      const holdersOf = (name: string) =>
-        Effect.map(
-          viewOf(node, name),
-          (view) => (view["holders"] as Array<{ label: string }>).map(({ label }) => label)
-        )
-      const preempt = (...args: ReadonlyArray<string>) =>
-        Effect.map(ended([...args, "--take-back=0", "--wait=0"], ["true"]), ({ code, stderr }) => code || stderr)
-      assert.strictEqual(yield* preempt("unheld"), "")
-      yield* take("mutex", {})
-      assert.strictEqual(yield* preempt("mutex"), "")
-      for (const label of ["first", "second", "third"]) yield* take("pool", { permits: 3, label })
-      // A conflicting limit fails before any holder is touched.
-      assert.strictEqual(yield* preempt("pool", "--permits=2"), 1)
-      assert.strictEqual(yield* preempt("pool", "--permits=3", "--take=2"), "")
-      assert.deepStrictEqual([yield* holdersOf("mutex"), yield* holdersOf("pool")], [[], ["third"]])
-    }), slow)
+  it.effect(
+    "run --take-back 0 force-releases only the grants that block the new acquire",
+    () =>
+      Effect.gen(function*() {
+        const node = yield* RealNode.RealNode
+        const take = (name: string, more: object) =>
+          request("POST", `http://${node.http}/v1/locks/${name}/acquire`, { ttlMs: 600_000, ...more })
+        const holdersOf = (name: string) =>
+          Effect.map(
+            viewOf(node, name),
+            (view) => (view["holders"] as Array<{ label: string }>).map(({ label }) => label)
+          )
+        const preempt = (...args: ReadonlyArray<string>) =>
+          Effect.map(ended([...args, "--take-back=0", "--wait=0"], ["true"]), ({ code, stderr }) => code || stderr)
+        assert.strictEqual(yield* preempt("unheld"), "")
+        yield* take("mutex", {})
+        assert.strictEqual(yield* preempt("mutex"), "")
+        for (const label of ["first", "second", "third"]) yield* take("pool", { permits: 3, label })
+        // A conflicting limit fails before any holder is touched.
+        assert.strictEqual(yield* preempt("pool", "--permits=2"), 1)
+        assert.strictEqual(yield* preempt("pool", "--permits=3", "--take=2"), "")
+        assert.deepStrictEqual([yield* holdersOf("mutex"), yield* holdersOf("pool")], [[], ["third"]])
+      }),
+    slow
+  )
 
-  it.effect("fails one of two deadlocked nested runs with 75", () =>
+  it.effect("when two nested runs deadlock, one of them exits with 75", () =>
     Effect.gen(function*() {
       const { rpc } = yield* RealNode.RealNode
       const folder = yield* directory
@@ -150,21 +154,25 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.include(both.map(({ stderr }) => stderr).join(""), "cannot be granted because of a deadlock")
     }), slow)
 
-  it.effect("with --progress stops a hung command, but not one that touches its file", () =>
-    Effect.gen(function*() {
-      const beats = `for i in 1 2 3 4 5 6 7 8; do sleep 0.5; touch "$HOLDFAST_BEAT"; done`
-      const [goesOn, hangs] = yield* Effect.all([
-        ended(["beats", "--progress=3s"], ["sh", "-c", beats]),
-        // The lock is no longer renewed, so the command is stopped when the lease expires.
-        ended(["hangs", "--progress=3s", "--ttl=5s"], ["sleep", "30"])
-      ], { concurrency: "unbounded" })
-      assert.deepInclude(goesOn, { code: 0, stderr: "" })
-      assert.strictEqual(hangs.code, 74)
-      assert.match(hangs.stderr, /did not touch \$HOLDFAST_BEAT in time/)
-    }), slow)
+  it.effect(
+    "run --progress stops a hung command, but not a command that touches its heartbeat file",
+    () =>
+      Effect.gen(function*() {
+        const beats = `for i in 1 2 3 4 5 6 7 8; do sleep 0.5; touch "$HOLDFAST_BEAT"; done`
+        const [goesOn, hangs] = yield* Effect.all([
+          ended(["beats", "--progress=3s"], ["sh", "-c", beats]),
+          // The lock is no longer renewed, so the command is stopped when the lease expires.
+          ended(["hangs", "--progress=3s", "--ttl=5s"], ["sleep", "30"])
+        ], { concurrency: "unbounded" })
+        assert.deepInclude(goesOn, { code: 0, stderr: "" })
+        assert.strictEqual(hangs.code, 74)
+        assert.match(hangs.stderr, /did not touch \$HOLDFAST_BEAT in time/)
+      }),
+    slow
+  )
 
   it.effect(
-    "warns about invalid OpenTelemetry variables and still runs the command",
+    "run warns about invalid OpenTelemetry variables and still runs the command",
     () =>
       Effect.gen(function*() {
         const { rpc } = yield* RealNode.RealNode
@@ -182,7 +190,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   )
 
   it.effect(
-    "exits with 75 without running the command if the lock is held beyond --wait",
+    "run exits with 75 without running the command if the lock is held beyond --wait",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode
@@ -198,7 +206,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   )
 
   it.effect(
-    "stops the command and exits with 74 if the lock is force-released without a grace period",
+    "run stops the command and exits with 74 after a force-release without a grace period",
     () =>
       Effect.gen(function*() {
         const { rpc } = yield* RealNode.RealNode
@@ -214,7 +222,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     slow
   )
 
-  it.effect("prints the lock's holder while it waits, unless --quiet is given", () =>
+  it.effect("run prints the lock's holder while it waits, unless --quiet is given", () =>
     Effect.gen(function*() {
       const node = yield* RealNode.RealNode
       const { token } = yield* hold(node, "waited")
@@ -230,7 +238,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.strictEqual(quiet.stderr(), "")
     }), slow)
 
-  it.effect("leaves the queue immediately on a signal while it waits", () =>
+  it.effect("a waiting run leaves the queue immediately when it receives a signal", () =>
     Effect.gen(function*() {
       const node = yield* RealNode.RealNode
       yield* hold(node, "busy")
@@ -246,7 +254,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     }), slow)
 
   it.effect(
-    "forwards a signal to the command's process group, and exits with the command's code",
+    "run forwards a signal to the command's process group, and exits with the command's code",
     () =>
       Effect.gen(function*() {
         const mark = newMark()
@@ -274,7 +282,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   }, Effect.scoped)
 
   it.effect.runIf(canLook)(
-    "leaves no process running at the next grant if it is killed or frozen",
+    "if run is killed or frozen, its command has ended before the lock is granted again",
     () =>
       Effect.gen(function*() {
         const codes = yield* Effect.forEach(["SIGKILL", "SIGSTOP"] as const, isOverBeforeTheNextGrant, {
@@ -286,26 +294,30 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
 })
 
 describe.runIf(canLook)("holdfast run without a cluster", () => {
-  it.live("exits with 69 without running the command if no node is reachable", () =>
+  it.live("run exits with 69 without running the command if no node is reachable", () =>
     Effect.gen(function*() {
       const result = yield* runToEnd(["run", "--nodes=127.0.0.1:9", "lock", "--", "echo", "ran"])
       assert.deepInclude(result, { code: 69, stdout: "" })
       assert.include(result.stderr, "127.0.0.1:9")
     }), slow)
 
-  it.live("stops the command within the TTL and exits with 74 if the cluster goes down", () =>
-    Effect.gen(function*() {
-      const scope = yield* Scope.make()
-      const node = yield* Scope.provide(RealNode.start(yield* directory), scope)
-      const mark = newMark()
-      const runs = yield* run(["run", `--nodes=${node.rpc}`, "--ttl=5s", "lock", "--", ...sleeper(mark)])
-      yield* untilMarked(mark, 3)
-      const from = performance.now()
-      yield* Scope.close(scope, Exit.void)
-      yield* untilMarked(mark, 0)
-      assert.isBelow(performance.now() - from, 13_000)
-      assert.strictEqual((yield* runs.ended).code, 74)
-      assert.match(runs.stderr(), /the lock was lost/)
-      assert.match(runs.stderr(), /^(holdfast: .+\n)+$/)
-    }), slow)
+  it.live(
+    "run stops the command within the TTL and exits with 74 if the cluster goes down",
+    () =>
+      Effect.gen(function*() {
+        const scope = yield* Scope.make()
+        const node = yield* Scope.provide(RealNode.start(yield* directory), scope)
+        const mark = newMark()
+        const runs = yield* run(["run", `--nodes=${node.rpc}`, "--ttl=5s", "lock", "--", ...sleeper(mark)])
+        yield* untilMarked(mark, 3)
+        const from = performance.now()
+        yield* Scope.close(scope, Exit.void)
+        yield* untilMarked(mark, 0)
+        assert.isBelow(performance.now() - from, 13_000)
+        assert.strictEqual((yield* runs.ended).code, 74)
+        assert.match(runs.stderr(), /the lock was lost/)
+        assert.match(runs.stderr(), /^(holdfast: .+\n)+$/)
+      }),
+    slow
+  )
 })

@@ -45,7 +45,7 @@ const anyWords = Arbitrary.array(Arbitrary.schema(word), { maxLength: 6 })
 
 layer(parser)("The command of `run`", (it) => {
   it.effect.prop(
-    "is parsed as in release 0.1.0, which took flags from anywhere, or the call is rejected",
+    "arguments of `run` are either parsed as in release 0.1.0 or rejected",
     [anyWords],
     ([words]) =>
       Effect.gen(function*() {
@@ -81,7 +81,7 @@ describe("The command of `run`", () => {
       ["--label -E db ./job", "--label=-E db -- ./job"],
       ["-E 0 db grep -E x", "-E=0 db -- grep -E x"]
     ] as const
-  )("starts at the first argument after the lock name: %s", ([call, words]) =>
+  )("the command starts at the first argument after the lock name: %s", ([call, words]) =>
     Effect.gen(function*() {
       assert.strictEqual((yield* split(call)).join(" "), `run ${words}`)
     }))
@@ -94,7 +94,7 @@ describe("The command of `run`", () => {
     "--help",
     "db --wait"
   ])(
-    "is left unchanged if it follows -- or is missing: %s",
+    "arguments are left unchanged if the command follows -- or is missing: %s",
     (call) =>
       Effect.gen(function*() {
         assert.strictEqual((yield* split(call)).join(" "), `run ${call}`)
@@ -110,7 +110,7 @@ describe("The command of `run`", () => {
       ["db", "ls -l /tmp", "-l /tmp", "-l /tmp --lock db -- ls"]
     ] as const
   )(
-    "is a usage error if a trailing flag would weaken mutual exclusion: %s %s",
+    "a trailing flag that would weaken mutual exclusion is a usage error: %s %s",
     ([own, command, taken, earlier]) =>
       Effect.gen(function*() {
         const [question = "", ...lines] = (yield* Effect.flip(split(`${own} ${command}`))).message.split("\n")
@@ -130,7 +130,7 @@ describe("The command of `run`", () => {
       ["db", "./job -q -- -q", "-q --", "-q db -- ./job -q"]
     ] as const
   )(
-    "keeps its meaning from release 0.1.0, with a warning, if other flags trail it: %s %s",
+    "other trailing flags still go to holdfast as in release 0.1.0, with a warning: %s %s",
     ([own, command, taken, earlier]) =>
       Effect.gen(function*() {
         const parsed = (call: string) => Effect.flatMap(split(call), givenBy).pipe(Effect.provide(parser))
@@ -149,14 +149,14 @@ describe("The command of `run`", () => {
     ["db --wiat 0 ./job --shared", "db --wiat -- 0 ./job --shared"],
     ["-x 0 db ./job -q", "-x 0 -- db ./job -q"]
   ])(
-    "is passed to the parser if a flag before it is misspelled: %s",
+    "a misspelled flag before the command is passed to the parser: %s",
     ([call = "", words]) =>
       Effect.gen(function*() {
         assert.strictEqual((yield* split(call)).join(" "), `run ${words}`)
       })
   )
 
-  it.effect("is quoted and escaped in the suggested command lines", () =>
+  it.effect("arguments are quoted and escaped in the suggested command lines", () =>
     Effect.gen(function*() {
       const { message } = yield* Effect.flip(
         separateCommand(["run", "my db", "./job", "it's\u001b[2J", "--shared"], flags)

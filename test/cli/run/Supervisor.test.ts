@@ -39,7 +39,7 @@ const elapsed = () => {
 }
 
 describe("The reported outcome", { concurrent: true }, () => {
-  it.live("has the command's exit code or signal", () =>
+  it.live("the supervisor reports the command's exit code or signal", () =>
     Effect.gen(function*() {
       const ended = (code: number | null, signal: NodeJS.Signals | null) => Ended({ code, signal, cause: null })
       assert.deepStrictEqual(yield* outcomeOf(shell("exit 0")), ended(0, null))
@@ -47,7 +47,7 @@ describe("The reported outcome", { concurrent: true }, () => {
       assert.deepStrictEqual(yield* outcomeOf(shell("kill -9 $$")), ended(null, "SIGKILL"))
     }))
 
-  it.live("has the error code if the command cannot be executed", () =>
+  it.live("the supervisor reports the errno if the command cannot be executed", () =>
     Effect.gen(function*() {
       const outcome = (command: string) => outcomeOf({ command, args: [], env })
       assert.deepStrictEqual(yield* outcome("no-such-command"), CannotRun({ errno: "ENOENT" }))
@@ -56,22 +56,22 @@ describe("The reported outcome", { concurrent: true }, () => {
       assert.deepStrictEqual(yield* outcome("a".repeat(5000)), CannotRun({ errno: "ENAMETOOLONG" }))
     }))
 
-  it.live("has the command's exit code if it ignores a signal, including signals with several names", () =>
+  it.live("a command inherits ignored signals, including signals with several names", () =>
     Effect.gen(function*() {
       const ignored = ["SIGHUP", "SIGABRT", "SIGIOT", "SIGPOLL", "SIGTERM"] as const
       const outcome = yield* outcomeOf({ ...shell("kill -TERM $$; exit 3"), ignored })
       assert.deepStrictEqual(outcome, Ended({ code: 3, signal: null, cause: null }))
     }))
 
-  it.live("has no exit code if the deadline expired before the start", () =>
+  it.live("the supervisor reports no exit code if the deadline expired before the command started", () =>
     Effect.gen(function*() {
       const outcome = yield* outcomeOf(shell("exit 3"), -1)
       assert.deepStrictEqual(outcome, Ended({ code: null, signal: null, cause: "deadline" }))
     }))
 })
 
-describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
-  it.live("the whole process group is killed, and no earlier", () =>
+describe.runIf(canLook)("The supervisor's deadline", { concurrent: true }, () => {
+  it.live("the supervisor kills the whole process group at the deadline, and no earlier", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const script = `trap '' TERM INT HUP; sleep ${mark} & sleep ${mark} & wait; wait; sleep ${mark}`
@@ -87,7 +87,7 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("a process that has left the group but not the session is killed too", () =>
+  it.live("the supervisor also kills a process that has left the process group but not the session", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const bash = { command: "bash", args: ["--norc", "-c", `set -m; sleep ${mark} & wait`], env }
@@ -99,7 +99,7 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("a command whose lease was renewed keeps running", () =>
+  it.live("a command keeps running past its first deadline if the lease was renewed", () =>
     Effect.gen(function*() {
       const { outcome, setDeadline } = yield* started(shell("sleep 0.8"), 500)
       setDeadline(deadlineAt(now(), aMinute, 0))
@@ -108,7 +108,7 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
       assert.isAtLeast(since(), 700)
     }))
 
-  it.live("the command has had the last fifth of the lease to clean up", () =>
+  it.live("a command gets SIGTERM and the last fifth of the lease to clean up", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const { outcome, setDeadline } = yield* started(shell(`trap 'sleep 0.1; exit 5' TERM; sleep ${mark} & wait`))
@@ -119,7 +119,7 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
       assert.isAtLeast(since(), 490)
     }))
 
-  it.live("a command that survives SIGTERM until a renewal exits with its own code", () =>
+  it.live("a command that survives SIGTERM until the lease is renewed exits with its own code", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const renewed = join(yield* directory, "renewed")
@@ -134,7 +134,7 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
       assert.deepStrictEqual(yield* outcome, Ended({ code: 3, signal: null, cause: null }))
     }))
 
-  it.live("a stopped command is resumed so that it can clean up", () =>
+  it.live("a stopped command is resumed before the deadline so that it can clean up", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const { outcome, setDeadline } = yield* started(shell(`trap 'exit 5' TERM; kill -STOP $$; sleep ${mark}`))
@@ -145,7 +145,7 @@ describe.runIf(canLook)("At the deadline", { concurrent: true }, () => {
 })
 
 describe.runIf(canLook)("A process that outlives the command", { concurrent: true }, () => {
-  it.live("gets time to exit by itself", () =>
+  it.live("a background process that outlives the command gets time to exit by itself", () =>
     Effect.gen(function*() {
       const mark = "0.300" + newMark().replace(".", "")
       const millis = elapsed()
@@ -155,7 +155,7 @@ describe.runIf(canLook)("A process that outlives the command", { concurrent: tru
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("is killed if it does not exit, so that it cannot outlive the lock", () =>
+  it.live("a background process that does not exit is killed, so that it cannot outlive the lock", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const outcome = yield* outcomeOf(shell(`(trap '' TERM; sleep ${mark}) & exit 3`))
@@ -165,7 +165,7 @@ describe.runIf(canLook)("A process that outlives the command", { concurrent: tru
 })
 
 describe.runIf(canLook)("The supervisor", { concurrent: true }, () => {
-  it.live("forwards signals to the whole process group", () =>
+  it.live("the supervisor forwards signals to the whole process group", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const { outcome, signal } = yield* started(shell(`trap 'exit 9' USR1; sleep ${mark} & sleep ${mark} & wait`))
@@ -175,7 +175,7 @@ describe.runIf(canLook)("The supervisor", { concurrent: true }, () => {
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("kills the command when `run` reports that the lock is lost", () =>
+  it.live("the supervisor kills the command when `run` reports that the lock is lost", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const { kill, outcome } = yield* started(shell(`sleep ${mark} & wait`))
@@ -185,7 +185,7 @@ describe.runIf(canLook)("The supervisor", { concurrent: true }, () => {
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("kills the process group when the scope closes", () =>
+  it.live("the supervisor kills the process group when the scope closes", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const held = yield* Effect.forkChild(Effect.scoped(Effect.flatMap(
@@ -197,7 +197,7 @@ describe.runIf(canLook)("The supervisor", { concurrent: true }, () => {
       assert.deepStrictEqual(marked(mark), [])
     }))
 
-  it.live("is reported as lost if it is killed, and the process group is killed too", () =>
+  it.live("if the supervisor is killed, the outcome is SupervisorLost and the process group is killed", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const { outcome, pid } = yield* started(shell(`sleep ${mark} & wait`))
@@ -209,7 +209,7 @@ describe.runIf(canLook)("The supervisor", { concurrent: true }, () => {
 })
 
 describe.runIf(canLook)("A command", () => {
-  it.live("is not started after a termination signal, even one that arrives while the supervisor starts", () =>
+  it.live("the command is not started if a termination signal arrives while the supervisor starts", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const lease = {
@@ -244,7 +244,7 @@ const commandLine = (millis: number, script: string) =>
   )
 
 describe.runIf(canLook)("A CLI process that was blocked", () => {
-  it.live("still receives the outcome if it writes to the supervisor before reading", () =>
+  it.live("a blocked CLI process still gets the outcome if it writes to the supervisor before reading", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const supervisor = yield* started(shell(`exec sleep ${mark}`))
@@ -262,7 +262,7 @@ describe.runIf(canLook)("A CLI process that was blocked", () => {
 })
 
 describe.runIf(canLook)("The command's process group", { concurrent: true }, () => {
-  it.live("is killed immediately if the CLI process is killed", () =>
+  it.live("the command's process group is killed immediately if the CLI process is killed", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const child = yield* commandLine(60_000, `trap '' TERM HUP; sleep ${mark} & wait`)
@@ -273,7 +273,7 @@ describe.runIf(canLook)("The command's process group", { concurrent: true }, () 
       assert.isBelow(since(), aMinute)
     }))
 
-  it.live("is killed at the deadline if the CLI process is frozen", () =>
+  it.live("the command's process group is killed at the deadline if the CLI process is frozen", () =>
     Effect.gen(function*() {
       const mark = newMark()
       const child = yield* commandLine(4000, `trap '' TERM; sleep ${mark} & wait; sleep ${mark}`)

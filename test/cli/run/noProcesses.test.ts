@@ -15,8 +15,8 @@ const inSandbox = (script: string, ...args: ReadonlyArray<string>) =>
 
 const canTry = inSandbox("mount -t tmpfs none /proc").status === 0
 
-describe.runIf(canTry)("With an empty /proc", () => {
-  it.live("the supervisor still waits for processes that outlive the command", () =>
+describe.runIf(canTry)("An empty /proc", () => {
+  it.live("the supervisor waits for processes that outlive the command even if /proc is empty", () =>
     Effect.gen(function*() {
       const done = join(yield* directory, "done")
       const command = `(trap '' TERM; sleep 0.3; touch '${done}') > /dev/null 2>&1 & exit 3`

@@ -38,7 +38,7 @@ const ask = (request: Request, key?: unknown) =>
 const put = (target: string, body: object): Request => ({ ...post(target, body), method: "PUT" })
 
 it.live.each([["loopback", 200, 1], ["proxied", 200, 0], ["strict", 401, 0]] as const)(
-  "With plainHttp %s, a key from a local proxy that reports no protocol gets %i, with %i warnings in all",
+  "with plainHttp %s, a key sent via a proxy that reports no protocol gets %i and %i warnings",
   ([plainHttp, expected, warnings]) => {
     const logged: Array<string> = []
     const logger = Logger.layer([Logger.make(({ message }) => void logged.push(String(message)))])
@@ -56,7 +56,7 @@ it.live.each([["loopback", 200, 1], ["proxied", 200, 0], ["strict", 401, 0]] as 
 )
 
 layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
-  it.effect("lets administrators issue keys, which have their permissions until they are revoked", () =>
+  it.effect("a key issued by an administrator has its permissions until it is revoked", () =>
     Effect.gen(function*() {
       const makeKey = post("/access/keys", { account: "worker", may: ["acquire:jobs/*"] })
       assert.strictEqual((yield* ask(makeKey)).status, 401)
@@ -87,7 +87,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       assert.match(String(json(late)["detail"]), /^this key of worker was revoked on [-\d]{10} by ann$/)
     }))
 
-  it.effect("tells an unauthenticated caller how to send a key", () =>
+  it.effect("a 401 response explains how to send a key", () =>
     Effect.gen(function*() {
       const accounts = { target: "/access/accounts" }
       const challenge = (request: Request, key?: string) =>
@@ -101,7 +101,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       assert.match(String(detail), /^only an administrator .* in the header `Authorization: Bearer KEY`$/)
     }))
 
-  it.effect("explains what is wrong with a malformed key", () =>
+  it.effect("a 401 response explains what is wrong with a malformed key", () =>
     Effect.gen(function*() {
       const target = "/access/accounts"
       const key = format(admin)
@@ -120,7 +120,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       }
     }))
 
-  it.effect("rejects a key that a local proxy received in plaintext", () =>
+  it.effect("the server rejects a key that a local proxy received in plaintext", () =>
     Effect.gen(function*() {
       const statusWith = (headers: Record<string, string>) =>
         Effect.map(ask({ target: "/access/accounts", headers }, format(admin)), ({ status }) => status)
@@ -138,7 +138,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       for (const headers of encrypted) assert.strictEqual(yield* statusWith(headers), 200, JSON.stringify(headers))
     }))
 
-  it.effect("admits callers with no key or a foreign token while authentication is disabled", () =>
+  it.effect("callers with no key or a third-party token are admitted while authentication is disabled", () =>
     Effect.gen(function*() {
       const acquire = post("/v1/locks/a/acquire", { ttlMs: 5_000 })
       assert.strictEqual((yield* ask(acquire)).status, 200)
@@ -146,7 +146,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       assert.strictEqual((yield* ask(acquire, format(make(new Uint8Array(16).fill(1), null)))).status, 401)
     }))
 
-  it.effect("keeps a browser logged in until it logs out or its key is revoked", () =>
+  it.effect("a browser stays logged in until it logs out or its key is revoked", () =>
     Effect.gen(function*() {
       const { id, key } = json(
         yield* ask(post("/access/keys", { account: "eve", may: ["look:jobs/*"] }), format(admin))
@@ -173,7 +173,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       }
     }))
 
-  it.effect("rejects invalid permissions, and a new account without permissions", () =>
+  it.effect("creating a key fails for invalid permissions, or for a new account without permissions", () =>
     Effect.gen(function*() {
       const wrong = yield* ask(post("/access/keys", { account: "b", may: ["read:*"] }), format(admin))
       assert.deepStrictEqual([wrong.status, json(wrong)["field"]], [400, "may"])

@@ -9,7 +9,7 @@ const server = HttpTestServer.layer()
 const live = { excludeTestServices: true }
 const mustBe = "and must be a JSON object."
 
-layer(server, live)("The error distinguishes a missing body, invalid JSON and the wrong JSON type", (it) => {
+layer(server, live)("A body that is not a JSON object", (it) => {
   it.effect.each<readonly [body: string, detail: string]>([
     ["", "`body` is missing, and must be a JSON object."],
     [`{"ttlMs":50`, "`body` is not JSON, and must be a JSON object."],
@@ -23,7 +23,7 @@ layer(server, live)("The error distinguishes a missing body, invalid JSON and th
     ["{\"ttlMs\": NaN}", `\`body\` is not JSON (\`NaN\` or \`Infinity\`, which JSON does not have), ${mustBe}`],
     ["{ttlMs: 5000}", `\`body\` is not JSON (a name without quotes in line 1, column 2), ${mustBe}`],
     ["{\"ttlMs\": 5000 // ms\n}", `\`body\` is not JSON (a comment in line 1, column 16), ${mustBe}`]
-  ])("%s", ([body, detail]) =>
+  ])("the error for the body %s says what is wrong with it", ([body, detail]) =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const target of ["/v1/sessions", "/v1/locks/a/acquire", "/v1/locks/a/release", "/cluster/members"]) {
@@ -38,17 +38,20 @@ layer(server, live)("A body in another encoding", (it) => {
 
   it.effect.each<readonly [encoding: string, body: Buffer, fault: string]>([
     ["UTF-16, as PowerShell writes files", marked, "is UTF-16"],
-    ["UTF-16 with its larger byte first", Buffer.from(marked).swap16(), "is UTF-16"],
-    ["UTF-16 without a mark", Buffer.from(text, "utf16le"), "is UTF-16"],
+    ["big-endian UTF-16", Buffer.from(marked).swap16(), "is UTF-16"],
+    ["UTF-16 without a byte order mark", Buffer.from(text, "utf16le"), "is UTF-16"],
     ["Latin-1", Buffer.from(text, "latin1"), "is not valid UTF-8"]
-  ])("is rejected with a message that names the encoding error: %s", ([, body, fault]) =>
-    Effect.gen(function*() {
-      const answer = yield* send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
-      assert.strictEqual(answer.status, 400)
-      assert.strictEqual(json(answer)["detail"], `\`body\` ${fault}, and must be a JSON object, in UTF-8.`)
-    }))
+  ])(
+    "a body is rejected with a message that names its encoding error: %s",
+    ([, body, fault]) =>
+      Effect.gen(function*() {
+        const answer = yield* send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
+        assert.strictEqual(answer.status, 400)
+        assert.strictEqual(json(answer)["detail"], `\`body\` ${fault}, and must be a JSON object, in UTF-8.`)
+      })
+  )
 
-  it.effect("is rejected with `Accept-Encoding` if it is compressed", () =>
+  it.effect("a compressed body is rejected with 415 and `Accept-Encoding: identity`", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const headers = { "content-encoding": "gzip" }
@@ -61,7 +64,7 @@ layer(server, live)("A body in another encoding", (it) => {
 })
 
 layer(server, live)("A number in quotes", (it) => {
-  it.effect("is rejected with a hint to omit the quotes", () =>
+  it.effect("a number in quotes is rejected with a hint to omit the quotes", () =>
     Effect.gen(function*() {
       const answer = yield* send(yield* HttpTestServer.port, post("/v1/sessions", { ttlMs: "5000" }))
       assert.match(String(json(answer)["detail"]), /^`ttlMs` is not a number \(omit the quotes\), and must be an int/)

@@ -18,7 +18,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("Static assets", (i
     return { bytes: Number(headers.get("content-length")), headers, text }
   })
 
-  it.effect("are all preloaded by their page, and total less than 100 KB", () =>
+  it.effect("each page preloads all of its assets, which total less than 100 KB", () =>
     Effect.gen(function*() {
       for (const page of ["/", "/docs"]) {
         const { body } = yield* get(page)
@@ -31,7 +31,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("Static assets", (i
       }
     }))
 
-  it.effect("are cached forever under a URL that contains their hash", () =>
+  it.effect("static assets are cached forever under a URL that contains their hash", () =>
     Effect.gen(function*() {
       const [hashedUrl = ""] = /ui\/style\.css\?[\w-]+/.exec((yield* get("/")).body) ?? []
       const { bytes, headers, text } = yield* getGzipped(`/${hashedUrl}`)
@@ -44,7 +44,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("Static assets", (i
     }))
 
   // Another node may run a different release, with different content under the same name.
-  it.effect("are revalidated under any other URL, with 304 if unchanged", () =>
+  it.effect("assets under a URL without their hash are revalidated, with 304 if unchanged", () =>
     Effect.gen(function*() {
       for (const target of ["/", "/docs", "/learn", "/openapi.json", "/ui/style.css", "/ui/style.css?another"]) {
         const { headers, status } = yield* get(target)

@@ -15,7 +15,7 @@ const remove = (id: string): Request => ({ method: "DELETE", target: `/cluster/m
 const transfer = (to: unknown) => post("/cluster/leader/transfer", { to })
 
 layer(HttpTestServer.layer(), live)("An operator", (it) => {
-  it.effect("can add, list and remove a node", () =>
+  it.effect("an operator can add, list and remove a node", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const members = Effect.map(send(port, { target: "/cluster/members" }), json)
@@ -37,7 +37,7 @@ layer(HttpTestServer.layer(), live)("An operator", (it) => {
       assert.deepStrictEqual(yield* members, before)
     }))
 
-  it.effect("can transfer leadership to a named node or to any node", () =>
+  it.effect("an operator can transfer leadership to a named node or to any node", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const toOne = yield* send(port, transfer("node1"))
@@ -50,7 +50,7 @@ layer(HttpTestServer.layer(), live)("An operator", (it) => {
       assert.strictEqual(bare.status, 200)
     }))
 
-  it.effect("can take and download a snapshot", () =>
+  it.effect("an operator can take and download a snapshot", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const taken = yield* send(port, { method: "POST", target: "/cluster/snapshot" })
@@ -83,12 +83,12 @@ const failures: ReadonlyArray<Problem> = (["add", "remove", "transfer"] as const
 
 layer(server, live)("A failed cluster change", (it) => {
   const unknown: ReadonlyArray<Problem> = [
-    ["remove: nobody", remove("node9"), "not-found", { detail: "No node9." }],
-    ["transfer: to nobody", transfer("node9"), "not-found", { detail: "No node9." }]
+    ["remove: unknown node", remove("node9"), "not-found", { detail: "No node9." }],
+    ["transfer: unknown node", transfer("node9"), "not-found", { detail: "No node9." }]
   ]
 
   it.effect.each([...failures, ...unknown])(
-    "returns a problem with the reason: %s",
+    "a failed cluster change returns a problem with the reason: %s",
     ([, request, slug, fields]) =>
       Effect.gen(function*() {
         const answer = yield* send(yield* HttpTestServer.port, request)
@@ -98,7 +98,7 @@ layer(server, live)("A failed cluster change", (it) => {
       })
   )
 
-  it.effect("has a test case for every outcome", () =>
+  it.effect("the failure cases cover every error of a cluster change", () =>
     Effect.sync(() => {
       const shown = failures.map(([, , slug, fields]) => "reason" in fields ? fields.reason : slug)
       assert.sameMembers([...new Set(shown)], Object.keys(adminOutcomes))
@@ -110,7 +110,7 @@ const invalid: ReadonlyArray<readonly [what: string, request: Request, field: st
   ["an empty name", add(""), "nodeId"],
   ["a name with a space", add("node 4"), "nodeId"],
   ["a name that begins with a dash", add("-node"), "nodeId"],
-  ["a name too long", add("x".repeat(65)), "nodeId"],
+  ["a name that is too long", add("x".repeat(65)), "nodeId"],
   ["no address", post("/cluster/members", { nodeId: "node4" }), "raft"],
   ["an address without a port", add("node4", "127.0.0.1"), "raft"],
   ["an address with port 0", add("node4", "127.0.0.1:0"), "raft"],
@@ -118,31 +118,34 @@ const invalid: ReadonlyArray<readonly [what: string, request: Request, field: st
   ["an address with a path", add("node4", "http://127.0.0.1:9084"), "raft"],
   ["an IPv6 address without brackets", add("node4", "::1:9084"), "raft"],
   ["an address that is a number", add("node4", 9084), "raft"],
-  ["a field that does not exist", post("/cluster/members", { nodeId: "a", raft: "a:1", voter: true }), "voter"],
-  ["a removal of a name that is none", remove("-"), "id"],
-  ["a removal of no name", remove(""), "id"],
-  ["a transfer to a name that is none", transfer("%"), "to"],
+  ["an unknown field", post("/cluster/members", { nodeId: "a", raft: "a:1", voter: true }), "voter"],
+  ["a removal of an invalid name", remove("-"), "id"],
+  ["a removal without a name", remove(""), "id"],
+  ["a transfer to an invalid name", transfer("%"), "to"],
   ["a transfer to a number", transfer(3), "to"],
-  ["a transfer with a field that does not exist", post("/cluster/leader/transfer", { nodeId: "node1" }), "nodeId"],
+  ["a transfer with an unknown field", post("/cluster/leader/transfer", { nodeId: "node1" }), "nodeId"],
   ["a transfer that is a list", post("/cluster/leader/transfer", []), "body"],
   ["a transfer to a node in the query", post("/cluster/leader/transfer?to=node1", {}), "to"],
   ["a removal with a query", remove("node1?force=true"), "force"],
   ["a snapshot with a query", { method: "POST", target: "/cluster/snapshot?file=a" }, "file"],
-  ["a look with a query", { target: "/cluster/members?node=node1" }, "node"]
+  ["a member list with a query", { target: "/cluster/members?node=node1" }, "node"]
 ]
 
 layer(server, live)("An invalid cluster change", (it) => {
-  it.effect.each(invalid)("%s", ([, request, field]) =>
-    Effect.gen(function*() {
-      adminRecorder.changes.length = 0
-      const answer = yield* send(yield* HttpTestServer.port, request)
-      assert.strictEqual(answer.status, 400, answer.body)
-      assert.deepInclude(json(answer), { type: "/problems/invalid-request", field })
-      assert.include(json(answer)["detail"] as string, `\`${field}\``)
-      assert.deepStrictEqual(adminRecorder.changes, [])
-    }))
+  it.effect.each(invalid)(
+    "an invalid cluster request gets a 400 that names the field: %s",
+    ([, request, field]) =>
+      Effect.gen(function*() {
+        adminRecorder.changes.length = 0
+        const answer = yield* send(yield* HttpTestServer.port, request)
+        assert.strictEqual(answer.status, 400, answer.body)
+        assert.deepInclude(json(answer), { type: "/problems/invalid-request", field })
+        assert.include(json(answer)["detail"] as string, `\`${field}\``)
+        assert.deepStrictEqual(adminRecorder.changes, [])
+      })
+  )
 
-  it.effect("is rejected if its body is too large or not JSON", () =>
+  it.effect("a cluster change is rejected if its body is too large or not JSON", () =>
     Effect.gen(function*() {
       adminRecorder.changes.length = 0
       const port = yield* HttpTestServer.port
@@ -154,7 +157,7 @@ layer(server, live)("An invalid cluster change", (it) => {
       assert.deepStrictEqual(adminRecorder.changes, [])
     }))
 
-  it.effect("is rejected if it is cross-origin", () =>
+  it.effect("a cluster change is rejected if it is cross-origin", () =>
     Effect.gen(function*() {
       adminRecorder.changes.length = 0
       const port = yield* HttpTestServer.port
@@ -166,7 +169,7 @@ layer(server, live)("An invalid cluster change", (it) => {
       assert.deepStrictEqual(adminRecorder.changes, [])
     }))
 
-  it.effect("gets the allowed methods if it uses the wrong one", () =>
+  it.effect("a request with the wrong method gets the allowed methods in `Allow`", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const allowOf = (target: string) =>
@@ -182,7 +185,7 @@ describe("A snapshot", () => {
   const troubled = makeAdminRecorder()
 
   layer(HttpTestServer.layer({ adminRecorder: troubled }), live)((it) => {
-    it.effect("that fails returns a problem, also for a download", () =>
+    it.effect("taking or downloading a snapshot returns `snapshot-failed` if the snapshot fails", () =>
       Effect.gen(function*() {
         troubled.snapshot = null
         const port = yield* HttpTestServer.port
@@ -192,7 +195,7 @@ describe("A snapshot", () => {
         }
       }))
 
-    it.effect("whose download fails midway is not terminated as complete", () =>
+    it.effect("a snapshot download that fails midway lacks the final chunk, so clients see the failure", () =>
       Effect.gen(function*() {
         troubled.snapshot = { pieces: [Buffer.from("half")], cut: new SnapshotFailed({ detail: "gone" }) }
         const request = "GET /cluster/snapshot HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n"

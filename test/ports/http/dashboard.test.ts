@@ -13,7 +13,7 @@ const sources = readdirSync(join(import.meta.dirname, "../../../src/dashboard"))
 layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (it) => {
   const get = (target: string) => Effect.flatMap(HttpTestServer.port, (port) => send(port, { target }))
 
-  it.effect("has a Content-Security-Policy that allows only the node's own scripts", () =>
+  it.effect("the dashboard has a Content-Security-Policy that allows only the node's own scripts", () =>
     Effect.gen(function*() {
       const { body, headers, status } = yield* get("/")
       assert.strictEqual(status, 200)
@@ -29,7 +29,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
       }
     }))
 
-  it.effect("serves every source as JavaScript that imports only served files, and returns 404 for other paths", () =>
+  it.effect("the node serves every dashboard source as JavaScript, and 404 for other paths under /ui", () =>
     Effect.gen(function*() {
       assert.isAbove(sources.length, 10)
       for (const file of sources) {
@@ -53,7 +53,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
       }
     }))
 
-  it.effect("has no fault injection routes outside `holdfast dev`", () =>
+  it.effect("the fault injection routes do not exist outside `holdfast dev`", () =>
     Effect.gen(function*() {
       assert.include((yield* get("/")).body, `<meta name="holdfast-dev" content="false">`)
       const port = yield* HttpTestServer.port
@@ -68,7 +68,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
       assert.strictEqual((yield* get("/dev/state")).status, 404)
     }))
 
-  it.effect("serves the API reference with the same Content-Security-Policy", () =>
+  it.effect("/docs is served with the same Content-Security-Policy as the dashboard", () =>
     Effect.gen(function*() {
       const { body, headers, status } = yield* get("/docs")
       assert.strictEqual(status, 200)
@@ -77,7 +77,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
       assert.notMatch(body, /https?:/)
     }))
 
-  it.effect("serves /learn as a single file that may send no requests", () =>
+  it.effect("/learn is a single file whose Content-Security-Policy forbids requests", () =>
     Effect.gen(function*() {
       const { body, headers, status } = yield* get("/learn")
       assert.strictEqual(status, 200)
@@ -91,7 +91,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The dashboard", (i
       assert.notMatch(policy, /connect-src/)
     }))
 
-  it.effect("gets the state of all nodes from the node that serves it", () =>
+  it.effect("/cluster/overview returns the state of all nodes", () =>
     Effect.gen(function*() {
       const { nodes } = json(yield* get("/cluster/overview")) as { nodes: ReadonlyArray<object> }
       assert.lengthOf(nodes, 2)

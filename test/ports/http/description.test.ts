@@ -53,7 +53,7 @@ const live = { excludeTestServices: true }
 const acquire = (fields: object) => post("/v1/locks/a/acquire", fields)
 
 layer(server, live)("The OpenAPI description", (it) => {
-  it.effect("lists every operation with all its status codes", () =>
+  it.effect("the OpenAPI description lists every operation with all its status codes", () =>
     Effect.gen(function*() {
       const { paths } = yield* readDescription
       const operations = Object.entries(paths).flatMap(([path, operations]) =>
@@ -113,7 +113,7 @@ layer(server, live)("The OpenAPI description", (it) => {
       ])
     }))
 
-  it.effect("declares the security schemes, and marks the public operations", () =>
+  it.effect("the OpenAPI description declares the security schemes, and marks the public operations", () =>
     Effect.gen(function*() {
       const { components: { securitySchemes }, paths } = yield* readDescription
       assert.deepInclude(securitySchemes["key"], { type: "http", scheme: "bearer" })
@@ -131,7 +131,7 @@ layer(server, live)("The OpenAPI description", (it) => {
       }
     }))
 
-  it.effect("describes every field and parameter", () =>
+  it.effect("the OpenAPI description describes every field and parameter", () =>
     Effect.gen(function*() {
       const { components: { schemas }, paths } = yield* readDescription
       const fields = Object.entries(schemas).flatMap(([name, { properties = {} }]) =>
@@ -150,7 +150,7 @@ layer(server, live)("The OpenAPI description", (it) => {
       assert.deepStrictEqual(unsaid, [])
     }))
 
-  it.effect("gives each request field the same constraint text as its error", () =>
+  it.effect("the OpenAPI description states a field's constraint in the same words as the field's error", () =>
     Effect.gen(function*() {
       const { components: { schemas } } = yield* readDescription
       const refused = json(yield* send(yield* HttpTestServer.port, post("/v1/sessions", { ttlMs: 1 })))
@@ -163,12 +163,12 @@ layer(server, live)("The OpenAPI description", (it) => {
       assert.include(words("Lock", "lastToken"), "Null if the lock was never used, or was idle and has been evicted")
     }))
 
-  it.effect("names each problem, and each type links to a page", () =>
+  it.effect("the OpenAPI description lists every problem type, and each type links to a page", () =>
     Effect.gen(function*() {
       const { components: { schemas } } = yield* readDescription
       const port = yield* HttpTestServer.port
       const types = Object.values(schemas).flatMap(({ properties }) => properties?.["type"]?.enum ?? [])
-      // The root middleware returns this one, for unsupported methods.
+      // The root middleware returns this problem for unsupported methods.
       const atTheGate = ["/problems/method-not-allowed"]
       assert.sameMembers([...types, ...atTheGate], Object.keys(problems).map((slug) => `/problems/${slug}`))
       for (const type of types) assert.strictEqual((yield* send(port, { target: String(type) })).status, 200)
@@ -177,7 +177,7 @@ layer(server, live)("The OpenAPI description", (it) => {
 })
 
 layer(server, live)("The OpenAPI description", (it) => {
-  it.effect("states exact limits: a value at the limit is accepted, and one beyond it is rejected", () =>
+  it.effect("the limits in the OpenAPI description are exactly those that the server enforces", () =>
     Effect.gen(function*() {
       const { components: { schemas } } = yield* readDescription
       const port = yield* HttpTestServer.port
@@ -206,7 +206,7 @@ layer(server, live)("The OpenAPI description", (it) => {
       assert.deepStrictEqual(schemas["AcquireInSession"]?.required, ["session"])
     }))
 
-  it.effect("types numbers in queries and headers as numbers", () =>
+  it.effect("the OpenAPI description types numbers in queries and headers as numbers", () =>
     Effect.gen(function*() {
       const text = JSON.stringify(yield* readDescription)
       const { pageLengthDefault, pageLengthMax } = defaults
@@ -221,7 +221,7 @@ describe("Configured limits", () => {
   const limits = { ...defaults, ttlMillisMax: 2000, nameBytesMax: 4, bodyBytesMax: 100, pageLengthDefault: 5 }
   const limited = HttpTestServer.layer().pipe(Layer.provide(Layer.succeed(Limits, limits)))
 
-  it.live("apply to validation, error messages and the OpenAPI description", () =>
+  it.live("configured limits apply to validation, error messages and the OpenAPI description", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const tooLong = json(yield* send(port, acquire({ ttlMs: 2001 })))
@@ -242,7 +242,7 @@ layer(server, live)("A client derived from the definition", (it) => {
     return yield* HttpApiClient.make(Api, { baseUrl: `http://127.0.0.1:${yield* HttpTestServer.port}` })
   }).pipe(Effect.provide(FetchHttpClient.layer))
 
-  it.effect("opens a session, acquires a lock and releases it", () =>
+  it.effect("an HttpApiClient opens a session, acquires a lock and releases it", () =>
     Effect.gen(function*() {
       const client = yield* makeClient
       const { session } = yield* client.sessions.open({ payload: { ttlMs: 5000, label: "test" } })
@@ -259,7 +259,7 @@ layer(server, live)("A client derived from the definition", (it) => {
       assert.deepStrictEqual(yield* client.sessions.renewGiven({ payload: { session } }), renewed)
     }))
 
-  it.effect("decodes problems into their error classes", () =>
+  it.effect("an HttpApiClient decodes problems into their error classes", () =>
     Effect.gen(function*() {
       const client = yield* makeClient
       const query = { consistency: "stale" } as const
@@ -275,7 +275,7 @@ layer(server, live)("A client derived from the definition", (it) => {
       assert.deepInclude(waiting, { _tag: "Waiting", position: 3, expiresInMs: 5000 })
     }))
 
-  it.effect("continues a list from the cursor of the previous page", () =>
+  it.effect("an HttpApiClient continues a list from the cursor of the previous page", () =>
     Effect.gen(function*() {
       const client = yield* makeClient
       const query = { limit: 2, consistency: "linearizable" } as const

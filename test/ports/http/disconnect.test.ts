@@ -15,7 +15,7 @@ const granted = post("/v1/locks/a/acquire", { ttlMs: 5000 })
 const ways: ReadonlyArray<readonly [way: string, hangUp: (socket: Socket) => unknown]> = [
   ["by closing", (socket) => socket.destroy()],
   ["by a reset", (socket) => socket.resetAndDestroy()],
-  ["by ending what it sends", (socket) => socket.end()]
+  ["by half-closing", (socket) => socket.end()]
 ]
 
 const recorder = makeRecorder()
@@ -23,7 +23,7 @@ const server = HttpTestServer.layer({ recorder })
 const live = { excludeTestServices: true }
 
 layer(server, live)("A waiting client that disconnects", (it) => {
-  it.effect.each(ways)("%s leaves the queue", ([, hangUp]) =>
+  it.effect.each(ways)("a waiting client that disconnects %s leaves the queue", ([, hangUp]) =>
     Effect.gen(function*() {
       const before = recorder.withdrawn
       const socket = yield* open(yield* HttpTestServer.port)
@@ -37,7 +37,7 @@ layer(server, live)("A waiting client that disconnects", (it) => {
 
   // Java's HTTP client offers HTTP/2 with its first request on a connection, and continues in HTTP/1.1.
   it.effect.each(["h2c", "websocket"])(
-    "leaves the queue even if it offered an upgrade to %s",
+    "a disconnected client leaves the queue even if it offered an upgrade to %s",
     (protocol) =>
       Effect.gen(function*() {
         const before = recorder.withdrawn
@@ -52,7 +52,7 @@ layer(server, live)("A waiting client that disconnects", (it) => {
 
   // With `Expect`, Node delivers the request through a different event.
   it.effect.each([{}, { expect: "100-continue" }])(
-    "has all its pipelined acquires withdrawn (%o)",
+    "all pipelined acquires of a disconnected client are withdrawn (%o)",
     (expects) =>
       Effect.gen(function*() {
         const before = recorder.withdrawn
@@ -66,7 +66,7 @@ layer(server, live)("A waiting client that disconnects", (it) => {
       })
   )
 
-  it.effect("does not affect other clients", () =>
+  it.effect("one waiter's disconnect does not affect other waiters", () =>
     Effect.gen(function*() {
       const before = recorder.withdrawn
       const port = yield* HttpTestServer.port
@@ -82,7 +82,7 @@ layer(server, live)("A waiting client that disconnects", (it) => {
 })
 
 layer(server, live)("A client that does not wait", (it) => {
-  it.effect("causes no call if it disconnects in the middle of its body", () =>
+  it.effect("a request whose body is cut off by a disconnect never reaches the lock service", () =>
     Effect.gen(function*() {
       const calls = recorder.calls.length
       const port = yield* HttpTestServer.port
@@ -94,7 +94,7 @@ layer(server, live)("A client that does not wait", (it) => {
       assert.strictEqual(recorder.calls.length, calls + 1)
     }))
 
-  it.effect("causes no withdrawal if it disconnects after its response", () =>
+  it.effect("a client that disconnects after its response causes no withdrawal", () =>
     Effect.gen(function*() {
       const before = recorder.withdrawn
       const port = yield* HttpTestServer.port
@@ -103,7 +103,7 @@ layer(server, live)("A client that does not wait", (it) => {
       assert.strictEqual(recorder.withdrawn, before)
     }))
 
-  it.effect("can reuse its connection", () =>
+  it.effect("a client can reuse its connection", () =>
     Effect.gen(function*() {
       const two = Buffer.concat([
         encode({ target: "/healthz" }),
@@ -113,7 +113,7 @@ layer(server, live)("A client that does not wait", (it) => {
       assert.strictEqual(received.split("HTTP/1.1 200 OK").length - 1, 2)
     }))
 
-  it.effect("can reuse its connection after offering an upgrade", () =>
+  it.effect("a client can reuse its connection after offering an upgrade", () =>
     Effect.gen(function*() {
       const socket = yield* open(yield* HttpTestServer.port)
       let received = ""

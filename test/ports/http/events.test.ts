@@ -59,7 +59,7 @@ const served = (kept = 100, applied = 9) => {
 }
 
 describe("GET /v1/events", () => {
-  it.live("sends its starting position, and then new events", () => {
+  it.live("the event stream sends its starting position, and then new events", () => {
     const { add, layer } = served()
     add(10, granted("old", 1))
     return Effect.gen(function*() {
@@ -80,7 +80,7 @@ describe("GET /v1/events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("filters lock events by prefix, and always sends leader events", () => {
+  it.live("the event stream filters lock events by prefix, and always sends leader events", () => {
     const { add, layer } = served()
     return Effect.gen(function*() {
       const watched = yield* watch("/v1/events?prefix=jobs%2F")
@@ -91,7 +91,7 @@ describe("GET /v1/events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("resumes after the last event ID", () => {
+  it.live("the event stream resumes after the last event ID", () => {
     const { add, layer } = served()
     add(10, granted("a", 1), granted("b", 2))
     add(11)
@@ -114,7 +114,7 @@ describe("GET /v1/events", () => {
 })
 
 describe("A gap in the events", () => {
-  it.live("is reported if the requested events were evicted, and the remaining ones follow", () => {
+  it.live("a gap is reported if the requested events were evicted, and the remaining events follow", () => {
     const { add, layer } = served(2)
     for (const index of [10, 11, 12, 13]) add(index, granted("a", index))
     return Effect.gen(function*() {
@@ -129,7 +129,7 @@ describe("A gap in the events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("is reported if a snapshot replaced entries, even to an up-to-date watcher", () => {
+  it.live("a gap is reported if a snapshot replaced entries, even to an up-to-date watcher", () => {
     const { add, eventLog, layer } = served()
     return Effect.gen(function*() {
       const watched = yield* watch("/v1/events")
@@ -145,7 +145,7 @@ describe("A gap in the events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("is not reported before the first entry of a new cluster", () => {
+  it.live("no gap is reported before the first entry of a new cluster", () => {
     const { add, layer } = served(100, 0)
     add(1, elected)
     add(2, granted("a", 1))
@@ -160,7 +160,7 @@ describe("A gap in the events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("is not reported to a watcher from a node that was ahead, once this node catches up", () => {
+  it.live("no gap is reported to a watcher that is ahead of the node if the node catches up", () => {
     const { add, layer } = served()
     return Effect.gen(function*() {
       const watched = yield* watch("/v1/events", { "last-event-id": "12.1" })
@@ -173,7 +173,7 @@ describe("A gap in the events", () => {
 })
 
 describe("A stream of events", () => {
-  it.live("ends with `too-slow` for a watcher that falls behind", () => {
+  it.live("the event stream ends with `too-slow` for a watcher that falls behind", () => {
     const { add, eventLog, layer } = served(2)
     return Effect.gen(function*() {
       const watched = yield* watch("/v1/events")
@@ -186,7 +186,7 @@ describe("A stream of events", () => {
     }).pipe(Effect.scoped, Effect.provide(layer))
   })
 
-  it.live("ends with `stopping` at shutdown, and does not delay it", () =>
+  it.live("the event stream ends with `stopping` at shutdown, and does not delay the shutdown", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
       const server = yield* Layer.buildWithScope(served().layer, scope)
@@ -197,7 +197,7 @@ describe("A stream of events", () => {
       assert.deepStrictEqual(watched.events().at(-1), ["10.0", "cut-off", "{\"reason\":\"stopping\"}"])
     }))
 
-  it.live("is rejected for a malformed event ID", () =>
+  it.live("a malformed Last-Event-ID is rejected with 400", () =>
     Effect.gen(function*() {
       for (const id of ["x", "1", "1.", "-1.0", "1.2.3", "01.0"]) {
         const answer = yield* send(yield* HttpTestServer.port, {

@@ -69,9 +69,9 @@ const assertAlive = Effect.gen(function*() {
   assert.strictEqual(answer.status, 200)
 })
 
-layer(server, live)("The HTTP server handles", (it) => {
+layer(server, live)("Fuzzing the HTTP server", (it) => {
   it.effect.prop(
-    "arbitrary bytes in a path",
+    "arbitrary bytes in a path never cause a 5xx response",
     { bytes, method: oneOf("GET", "POST", "DELETE", "PUT") },
     ({ bytes, method }) =>
       Effect.gen(function*() {
@@ -84,7 +84,7 @@ layer(server, live)("The HTTP server handles", (it) => {
   )
 
   it.effect.prop(
-    "paths made of special characters",
+    "paths made of special characters never cause a 5xx response",
     { target, method: oneOf("GET", "POST", "DELETE") },
     ({ method, target }) =>
       Effect.gen(function*() {
@@ -96,41 +96,59 @@ layer(server, live)("The HTTP server handles", (it) => {
     many
   )
 
-  it.effect.prop("JSON with arbitrary fields and values", { body }, ({ body }) =>
-    Effect.gen(function*() {
-      recorder.calls.length = 0
-      const answered = send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
-      const answer = yield* Effect.raceFirst(answered, Effect.as(until(() => recorder.waiting > 0), undefined))
-      // Occasionally the body is a valid acquire that waits.
-      if (answer === undefined) yield* until(() => recorder.waiting === 0)
-      assert.isBelow(answer?.status ?? 0, 500)
-      if (answer?.status === 400) assert.isNotEmpty(json(answer)["field"])
-      for (const [, , request] of recorder.calls) assertWithinLimits(request as Acquire)
-    }), many)
+  it.effect.prop(
+    "an acquire with arbitrary JSON fields is either rejected or within the limits",
+    { body },
+    ({ body }) =>
+      Effect.gen(function*() {
+        recorder.calls.length = 0
+        const answered = send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
+        const answer = yield* Effect.raceFirst(answered, Effect.as(until(() => recorder.waiting > 0), undefined))
+        // Occasionally the body is a valid acquire that waits.
+        if (answer === undefined) yield* until(() => recorder.waiting === 0)
+        assert.isBelow(answer?.status ?? 0, 500)
+        if (answer?.status === 400) assert.isNotEmpty(json(answer)["field"])
+        for (const [, , request] of recorder.calls) assertWithinLimits(request as Acquire)
+      }),
+    many
+  )
 })
 
-layer(server, live)("The HTTP server handles", (it) => {
-  it.effect.prop("bodies that are not JSON", { body: Schema.String }, ({ body }) =>
-    Effect.gen(function*() {
-      const answer = yield* send(yield* HttpTestServer.port, post("/v1/sessions", `x${body}`))
-      assert.deepInclude(json(answer), { type: "/problems/invalid-request", field: "body" })
-    }))
+layer(server, live)("Fuzzing the HTTP server", (it) => {
+  it.effect.prop(
+    "any body that is not JSON is rejected as an invalid request",
+    { body: Schema.String },
+    ({ body }) =>
+      Effect.gen(function*() {
+        const answer = yield* send(yield* HttpTestServer.port, post("/v1/sessions", `x${body}`))
+        assert.deepInclude(json(answer), { type: "/problems/invalid-request", field: "body" })
+      })
+  )
 
-  it.effect.prop("input that is not HTTP", { bytes }, ({ bytes }) =>
-    Effect.gen(function*() {
-      const answer = parse(yield* exchange(yield* HttpTestServer.port, Buffer.from(`\x01${bytes}`, "latin1")))
-      assert.strictEqual(answer.status, 400)
-      yield* assertAlive
-    }))
+  it.effect.prop(
+    "input that is not HTTP gets a 400, and the server keeps serving",
+    { bytes },
+    ({ bytes }) =>
+      Effect.gen(function*() {
+        const answer = parse(yield* exchange(yield* HttpTestServer.port, Buffer.from(`\x01${bytes}`, "latin1")))
+        assert.strictEqual(answer.status, 400)
+        yield* assertAlive
+      })
+  )
 
-  it.effect.prop("every valid lock name", { name: Schema.String }, ({ name }) =>
-    Effect.gen(function*() {
-      const legal = name.isWellFormed() && Buffer.byteLength(name) <= limits.nameBytesMax &&
-        !["", ".", ".."].includes(name) && !name.includes("\0")
-      if (!legal) return
-      const looked = yield* send(yield* HttpTestServer.port, { target: `/v1/locks/${encodeURIComponent(name)}` })
-      assert.strictEqual(json(looked)["name"], name)
-    }), many)
+  it.effect.prop(
+    "every valid lock name survives a round trip through the path",
+    { name: Schema.String },
+    ({ name }) =>
+      Effect.gen(function*() {
+        const legal = name.isWellFormed() && Buffer.byteLength(name) <= limits.nameBytesMax &&
+          !["", ".", ".."].includes(name) && !name.includes("\0")
+        if (!legal) return
+        const looked = yield* send(yield* HttpTestServer.port, { target: `/v1/locks/${encodeURIComponent(name)}` })
+        assert.strictEqual(json(looked)["name"], name)
+      }),
+    many
+  )
 })
 
 const assertWithinLimits = (request: Acquire) => {

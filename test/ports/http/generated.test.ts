@@ -54,7 +54,7 @@ const read = Effect.gen(function*() {
 const inKnownSession = (body: unknown): string => JSON.stringify(body).replace("the-session-of-the-grant", knownSession)
 
 layer(HttpTestServer.layer(), { excludeTestServices: true })("The OpenAPI description", (it) => {
-  it.effect("has a server URL, and a description for every operation and group", () =>
+  it.effect("the OpenAPI description has a server URL, and a description for every operation and group", () =>
     Effect.gen(function*() {
       const { description: { servers, tags }, operations } = yield* read
       assert.deepStrictEqual(servers, [{ url: "/" }])
@@ -63,7 +63,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The OpenAPI descri
       for (const { description = "", operationId } of operations) assert.match(description, /^.{20,}\.$/s, operationId)
     }))
 
-  it.effect("has an accepted example for every body and required parameter", () =>
+  it.effect("every body and required parameter has an example, which the server accepts", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const { operations } = yield* read
@@ -84,7 +84,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The OpenAPI descri
       assert.deepStrictEqual(missing, [])
     }))
 
-  it.effect("makes fields with a default optional and nullable", () =>
+  it.effect("the OpenAPI description makes fields with a default optional and nullable", () =>
     Effect.gen(function*() {
       const { isSent, schemas } = yield* read
       const sent = schemas.filter(([name]) => isSent(name))
@@ -100,7 +100,7 @@ layer(HttpTestServer.layer(), { excludeTestServices: true })("The OpenAPI descri
       }
     }))
 
-  it.effect("allows additional fields in responses, but not in requests", () =>
+  it.effect("the OpenAPI description allows additional fields in responses, but not in requests", () =>
     Effect.gen(function*() {
       const { isSent, operations, schemas } = yield* read
       for (const [name, { additionalProperties, type }] of schemas as ReadonlyArray<[string, Schema & Property]>) {

@@ -18,7 +18,7 @@ const letGoMillisMax = 60_000
 const waiting = post("/v1/locks/a/acquire", { ttlMs: 5000, waitMs: 3_600_000 })
 
 describe("A server that cannot accept a connection", () => {
-  it.live("keeps running, for example after EMFILE", () =>
+  it.live("the server keeps running after it fails to accept a connection with EMFILE", () =>
     Effect.gen(function*() {
       const listen = vi.spyOn(Server.prototype, "listen")
       const services = yield* Layer.build(HttpTestServer.layer({}))
@@ -31,7 +31,7 @@ describe("A server that cannot accept a connection", () => {
 })
 
 describe("An idle connection", () => {
-  it.live("is kept longer than load balancers keep theirs, unless configured otherwise", () =>
+  it.live("the default keep-alive timeout is longer than that of load balancers, and is configurable", () =>
     Effect.gen(function*() {
       const listen = vi.spyOn(Server.prototype, "listen")
       for (const keepAliveMillis of [undefined, 5]) yield* Layer.build(HttpTestServer.layer({ keepAliveMillis }))
@@ -58,7 +58,7 @@ describe("A node that stops", () => {
       return { answer: parse(yield* Fiber.join(waiter)), port, recorder, tookMillis: Duration.toMillis(took) }
     })
 
-  it.live("responds to all waiting requests immediately", () =>
+  it.live("a stopping server responds to all waiting requests immediately", () =>
     Effect.gen(function*() {
       const { answer, port, recorder, tookMillis } = yield* stop({ letGoMillisMax })
       assert.strictEqual(answer.status, 504)
@@ -68,7 +68,7 @@ describe("A node that stops", () => {
       assert.strictEqual(yield* refusal(port), "ECONNREFUSED")
     }))
 
-  it.live("lets a request in flight finish, and then closes its connection", () =>
+  it.live("a stopping server lets a request in flight finish, and then closes its connection", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
       const recorder = makeRecorder()
@@ -81,7 +81,7 @@ describe("A node that stops", () => {
       assert.isBelow(Duration.toMillis(took), letGoMillisMax)
     }))
 
-  it.live("interrupts a stuck request after the timeout, and still responds to it", () =>
+  it.live("a stopping server interrupts a stuck request after the timeout, and still responds to it", () =>
     Effect.gen(function*() {
       const { answer, recorder, tookMillis } = yield* stop({ stubborn: true, letGoMillisMax: 200 })
       assert.strictEqual(answer.status, 504)
@@ -95,7 +95,7 @@ describe("A node that stops", () => {
 describe("A node that starts", () => {
   const start = (options: HttpTestServer.Options) => Effect.scoped(Layer.build(HttpTestServer.layer(options)))
 
-  it.live("reports a port in use, with the remedy", () =>
+  it.live("startup fails with advice if the HTTP port is in use", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const error = yield* Effect.flip(start({ port }))
@@ -105,19 +105,19 @@ describe("A node that starts", () => {
       assert.include(error.message, "another port")
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("reports an address that is not local", () =>
+  it.live("startup fails with an explanation if the listen address is not local", () =>
     Effect.gen(function*() {
       const error = yield* Effect.flip(start({ host: "192.0.2.1" }))
       assert.include(error.message, "this machine has no such address")
     }))
 
-  it.live("can listen on IPv6", () =>
+  it.live("the server can listen on IPv6", () =>
     Effect.gen(function*() {
       const { address } = yield* HttpServer.HttpServer
       assert.strictEqual(address._tag, "InetAddressV6")
     }).pipe(Effect.provide(HttpTestServer.layer({ host: "::1" }))))
 
-  it.live("closes connections beyond its limit", () =>
+  it.live("the server closes connections beyond its limit", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const first = yield* open(port)
@@ -132,7 +132,7 @@ describe("A node that starts", () => {
       assert.strictEqual(answer.status, 200)
     }).pipe(Effect.provide(HttpTestServer.layer({ connectionsMax: 1 }))))
 
-  it.live("closes idle connections only at the connection limit", () =>
+  it.live("the server closes idle connections only at the connection limit", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       /** Opens this many connections, and completes one request on each. */

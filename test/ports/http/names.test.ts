@@ -34,37 +34,43 @@ const accepted: ReadonlyArray<readonly [encoded: string, name: string]> = [
   ["%F0%9F%94%92".repeat(128), "🔒".repeat(128)]
 ]
 
-layer(server, live)("A lock name reaches the service unchanged", (it) => {
-  it.effect.each(accepted)("%s", ([encoded, name]) =>
-    Effect.gen(function*() {
-      recorder.calls.length = 0
-      const port = yield* HttpTestServer.port
-      const looked = yield* send(port, { target: `/v1/locks/${encoded}` })
-      assert.strictEqual(looked.status, 200, looked.body)
-      assert.strictEqual(json(looked)["name"], name)
-      const granted = yield* send(port, post(`/v1/locks/${encoded}/acquire`, { ttlMs: 5000 }))
-      assert.strictEqual(granted.status, 200, granted.body)
-      assert.deepStrictEqual(recorder.calls.map(([operation, asked]) => [operation, asked]), [
-        ["get", name],
-        ["acquire", name]
-      ])
-    }))
+layer(server, live)("Lock names", (it) => {
+  it.effect.each(accepted)(
+    "the lock name %s reaches the lock service unchanged from the path",
+    ([encoded, name]) =>
+      Effect.gen(function*() {
+        recorder.calls.length = 0
+        const port = yield* HttpTestServer.port
+        const looked = yield* send(port, { target: `/v1/locks/${encoded}` })
+        assert.strictEqual(looked.status, 200, looked.body)
+        assert.strictEqual(json(looked)["name"], name)
+        const granted = yield* send(port, post(`/v1/locks/${encoded}/acquire`, { ttlMs: 5000 }))
+        assert.strictEqual(granted.status, 200, granted.body)
+        assert.deepStrictEqual(recorder.calls.map(([operation, asked]) => [operation, asked]), [
+          ["get", name],
+          ["acquire", name]
+        ])
+      })
+  )
 
-  it.effect.each(accepted)("%s, in the query or body", ([, name]) =>
-    Effect.gen(function*() {
-      recorder.calls.length = 0
-      const port = yield* HttpTestServer.port
-      const query = `?name=${encodeURIComponent(name)}`
-      for (const look of ["", "/explain", "/history"]) yield* send(port, { target: `/v1/lock${look}${query}` })
-      yield* send(port, post("/v1/locks/acquire", { name, ttlMs: 5000 }))
-      yield* send(port, post("/v1/locks/acquire", { name, session }))
-      yield* send(port, post("/v1/locks/release", { name, session, token: 7 }))
-      const checked = yield* send(port, post("/v1/locks/check", { name, token: 7 }))
-      assert.deepStrictEqual(json(checked), { valid: true })
-      const operations = ["get", "explain", "history", "acquire", "acquire", "Release", "check"]
-      assert.deepStrictEqual(
-        recorder.calls.map(([operation, asked]) => [operation, asked]),
-        operations.map((operation) => [operation, name])
-      )
-    }))
+  it.effect.each(accepted)(
+    "the lock name %s reaches the lock service unchanged from the query or body",
+    ([, name]) =>
+      Effect.gen(function*() {
+        recorder.calls.length = 0
+        const port = yield* HttpTestServer.port
+        const query = `?name=${encodeURIComponent(name)}`
+        for (const look of ["", "/explain", "/history"]) yield* send(port, { target: `/v1/lock${look}${query}` })
+        yield* send(port, post("/v1/locks/acquire", { name, ttlMs: 5000 }))
+        yield* send(port, post("/v1/locks/acquire", { name, session }))
+        yield* send(port, post("/v1/locks/release", { name, session, token: 7 }))
+        const checked = yield* send(port, post("/v1/locks/check", { name, token: 7 }))
+        assert.deepStrictEqual(json(checked), { valid: true })
+        const operations = ["get", "explain", "history", "acquire", "acquire", "Release", "check"]
+        assert.deepStrictEqual(
+          recorder.calls.map(([operation, asked]) => [operation, asked]),
+          operations.map((operation) => [operation, name])
+        )
+      })
+  )
 })

@@ -1,4 +1,4 @@
-/** A client that pipelines very many requests must not starve the others. */
+/** A client that pipelines very many requests must not starve other clients. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { subscribe, unsubscribe } from "node:diagnostics_channel"
@@ -41,7 +41,7 @@ const answersTo = Effect.fnUntraced(function*(count: number, request: Parameters
 })
 
 describe("Pipelined requests", () => {
-  it.live("all get a response, and the event loop runs in between", () =>
+  it.live("1,000 pipelined requests all get a response, and the event loop runs in between", () =>
     Effect.gen(function*() {
       const count = yield* countingTurns
       assert.strictEqual(yield* answersTo(1_000, { target: "/healthz" }), 1_000)
@@ -49,13 +49,13 @@ describe("Pipelined requests", () => {
       assert.isAtMost(count.inOneTurn, 20)
     }).pipe(Effect.scoped, Effect.provide(HttpTestServer.layer())))
 
-  it.live("may have bodies that span several reads", () =>
+  it.live("pipelined requests may have bodies that span several reads", () =>
     Effect.gen(function*() {
       const open = post("/v1/sessions", { ttlMs: 10_000, label: "x".repeat(60) })
       assert.strictEqual(yield* answersTo(500, open), 500)
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("stay unread while many earlier ones on the connection are pending", () => {
+  it.live("the server stops reading pipelined requests while many on the connection are pending", () => {
     const recorder = makeRecorder()
     return Effect.gen(function*() {
       const socket = yield* open(yield* HttpTestServer.port)

@@ -38,17 +38,20 @@ const failures: ReadonlyArray<readonly [slug: keyof typeof outcomes, request: Re
 const quietServer = HttpTestServer.layer().pipe(Layer.provide(Logger.layer([])))
 
 layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
-  describe("have their type-specific fields", () => {
-    it.effect.each(failures)("%s", ([slug, request, fields]) =>
-      Effect.gen(function*() {
-        const answer = yield* send(yield* HttpTestServer.port, request)
-        assertProblem(answer, slug)
-        const { detail: _, ...said } = json(answer)
-        assert.deepStrictEqual(said, { type: `/problems/${slug}`, ...problems[slug], ...fields })
-      }))
+  describe("Type-specific fields", () => {
+    it.effect.each(failures)(
+      "the %s problem has its type-specific fields",
+      ([slug, request, fields]) =>
+        Effect.gen(function*() {
+          const answer = yield* send(yield* HttpTestServer.port, request)
+          assertProblem(answer, slug)
+          const { detail: _, ...said } = json(answer)
+          assert.deepStrictEqual(said, { type: `/problems/${slug}`, ...problems[slug], ...fields })
+        })
+    )
   })
 
-  it.effect("round `Retry-After` up to whole seconds", () =>
+  it.effect("the `Retry-After` header is rounded up to whole seconds", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       assert.strictEqual((yield* send(port, acquire("overloaded"))).headers["retry-after"], "3")
@@ -56,7 +59,7 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
       assert.notProperty((yield* send(port, acquire("outcome-unknown"))).headers, "retry-after")
     }))
 
-  it.effect("reveal no details of a defect", () =>
+  it.effect("an `internal-error` problem reveals no details of the defect", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const answer = yield* send(port, acquire("defect"))
@@ -65,7 +68,7 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
       assertProblem(yield* send(port, acquire("half")), "internal-error")
     }))
 
-  it.effect("decode into their original error classes", () =>
+  it.effect("problems decode into their original error classes", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const [slug, request] of failures) {
@@ -77,18 +80,23 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
       }
     }))
 
-  describe("have a page for each type", () => {
-    it.effect.each(Object.keys(problems) as Array<Slug>)("%s", (slug) =>
-      Effect.gen(function*() {
-        const page = yield* send(yield* HttpTestServer.port, { target: `/problems/${slug}` })
-        assert.strictEqual(page.status, 200)
-        assert.strictEqual(page.headers["content-type"], "text/html; charset=utf-8")
-        assert.include(page.headers["content-security-policy"], "default-src 'none'")
-        for (const part of [problems[slug].title, slug, "What it means", "What to do"]) assert.include(page.body, part)
-        assert.notMatch(page.body, /undefined|`/)
-      }))
+  describe("Problem pages", () => {
+    it.effect.each(Object.keys(problems) as Array<Slug>)(
+      "the problem type %s has an HTML page",
+      (slug) =>
+        Effect.gen(function*() {
+          const page = yield* send(yield* HttpTestServer.port, { target: `/problems/${slug}` })
+          assert.strictEqual(page.status, 200)
+          assert.strictEqual(page.headers["content-type"], "text/html; charset=utf-8")
+          assert.include(page.headers["content-security-policy"], "default-src 'none'")
+          for (const part of [problems[slug].title, slug, "What it means", "What to do"]) {
+            assert.include(page.body, part)
+          }
+          assert.notMatch(page.body, /undefined|`/)
+        })
+    )
 
-    it.effect("and an unknown type shows a browser the list of types", () =>
+    it.effect("a browser that requests an unknown problem type gets the list of types", () =>
       Effect.gen(function*() {
         const headers = { accept: "text/html,application/xhtml+xml" }
         const { body, status } = yield* send(yield* HttpTestServer.port, { target: "/problems/nonsense", headers })
@@ -97,7 +105,7 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
       }))
 
     it.effect.each(["nope", "toString", "__proto__", "%ff", ""])(
-      "and %s returns 404",
+      "/problems/%s returns 404",
       (slug) =>
         Effect.gen(function*() {
           assertProblem(yield* send(yield* HttpTestServer.port, { target: `/problems/${slug}` }), "not-found")

@@ -21,7 +21,7 @@ type Refusal = readonly [what: string, request: Request, field: string]
 
 const names: ReadonlyArray<Refusal> = [
   ["the empty name", acquire({ ttlMs: 5000 }, ""), "name"],
-  ["the empty name of a lock to look at", { target: "/v1/locks/" }, "name"],
+  ["the empty name in a read", { target: "/v1/locks/" }, "name"],
   ["a dot", acquire({ ttlMs: 5000 }, "."), "name"],
   ["two dots", acquire({ ttlMs: 5000 }, ".."), "name"],
   ["two dots, encoded", acquire({ ttlMs: 5000 }, "%2e%2E"), "name"],
@@ -30,7 +30,7 @@ const names: ReadonlyArray<Refusal> = [
   ["an overlong encoding of /", acquire({ ttlMs: 5000 }, "%c0%af"), "name"],
   ["half of a surrogate pair", acquire({ ttlMs: 5000 }, "%ed%a0%80"), "name"],
   ["a percent sign without digits", acquire({ ttlMs: 5000 }, "100%"), "name"],
-  ["a percent sign before no digits", { target: "/v1/locks/%zz" }, "name"],
+  ["a percent sign before non-hex characters", { target: "/v1/locks/%zz" }, "name"],
   ["513 bytes", acquire({ ttlMs: 5000 }, "x".repeat(513)), "name"],
   ["513 bytes in 257 characters", { target: `/v1/locks/${"%C3%A9".repeat(256)}x` }, "name"],
   ["5,000 bytes", { target: `/v1/locks/${"x".repeat(5000)}` }, "name"],
@@ -47,10 +47,10 @@ const numbers: ReadonlyArray<Refusal> = [
   ["ttlMs 0", acquire({ ttlMs: 0 }), "ttlMs"],
   ["ttlMs negative", acquire({ ttlMs: -5000 }), "ttlMs"],
   ["ttlMs fractional", acquire({ ttlMs: 5000.5 }), "ttlMs"],
-  ["ttlMs in words", acquire({ ttlMs: "5000" }), "ttlMs"],
+  ["ttlMs as a string", acquire({ ttlMs: "5000" }), "ttlMs"],
   ["ttlMs null", acquire({ ttlMs: null }), "ttlMs"],
   ["ttlMs 1e999", raw(`{"ttlMs":1e999}`), "ttlMs"],
-  ["ttlMs as the word that stands for infinity", acquire({ ttlMs: "Infinity" }), "ttlMs"],
+  ["ttlMs as the string Infinity", acquire({ ttlMs: "Infinity" }), "ttlMs"],
   ["ttlMs 1e308", raw(`{"ttlMs":1e308}`), "ttlMs"],
   ["ttlMs in an array", acquire({ ttlMs: [5000] }), "ttlMs"],
   ["no ttlMs and no session", acquire({}), "ttlMs"],
@@ -74,11 +74,11 @@ const numbers: ReadonlyArray<Refusal> = [
   ["token 0", post("/v1/locks/a/release", { session, token: 0 }), "token"],
   ["token missing", post("/v1/locks/a/release", { session }), "token"],
   ["token of 2^53", post("/v1/locks/a/check", { token: 2 ** 53 }), "token"],
-  ["token in words", post("/v1/locks/a/check", { token: "7" }), "token"]
+  ["token as a string", post("/v1/locks/a/check", { token: "7" }), "token"]
 ]
 
 const texts: ReadonlyArray<Refusal> = [
-  ["a mode that is none", alone({ mode: "EXCLUSIVE" }), "mode"],
+  ["an unknown mode", alone({ mode: "EXCLUSIVE" }), "mode"],
   ["label too long", alone({ label: "x".repeat(129) }), "label"],
   ["label too long in bytes", alone({ label: "é".repeat(65) }), "label"],
   ["label a number", alone({ label: 1 }), "label"],
@@ -89,20 +89,20 @@ const texts: ReadonlyArray<Refusal> = [
   ["session a number", acquire({ session: 1, ttlMs: 5000 }), "session"],
   ["a release whose session is null", post("/v1/locks/a/release", { session: null, token: 7 }), "session"],
   ["a release without a session", post("/v1/locks/a/release", { token: 7 }), "session"],
-  ["a field that does not exist", alone({ maxholdMs: 5000 }), "maxholdMs"],
-  ["a field that does not exist, with a session", acquire({ session, foo: 1 }), "foo"],
+  ["an unknown field", alone({ maxholdMs: 5000 }), "maxholdMs"],
+  ["an unknown field, with a session", acquire({ session, foo: 1 }), "foo"],
   ["__proto__", raw(`{"ttlMs":5000,"__proto__":{"waitMs":5}}`), "__proto__"],
   ["constructor", alone({ constructor: 1 }), "constructor"]
 ]
 
 const bodies: ReadonlyArray<Refusal> = [
   ["no body", raw(""), "body"],
-  ["no JSON", raw("ttlMs=5000"), "body"],
-  ["half of a JSON", raw(`{"ttlMs":50`), "body"],
+  ["not JSON", raw("ttlMs=5000"), "body"],
+  ["truncated JSON", raw(`{"ttlMs":50`), "body"],
   ["an array", raw("[]"), "body"],
   ["null", raw("null"), "body"],
   ["a string", raw(`"ttlMs"`), "body"],
-  ["10,000 arrays in one another", raw("[".repeat(10_000) + "]".repeat(10_000)), "body"],
+  ["10,000 nested arrays", raw("[".repeat(10_000) + "]".repeat(10_000)), "body"],
   ["bytes that are not UTF-8", acquire(Buffer.from(`{"ttlMs":5000,"owner":"\xff"}`, "latin1")), "body"],
   ["UTF-16", acquire(Buffer.from(`{"ttlMs":5000}`, "utf16le")), "body"]
 ]
@@ -110,28 +110,28 @@ const bodies: ReadonlyArray<Refusal> = [
 const queries: ReadonlyArray<Refusal> = [
   ["a negative limit", { target: "/v1/locks?limit=-1" }, "limit"],
   ["a limit too large", { target: "/v1/locks?limit=1001" }, "limit"],
-  ["a limit in words", { target: "/v1/sessions?limit=ten" }, "limit"],
+  ["a non-numeric limit", { target: "/v1/sessions?limit=ten" }, "limit"],
   ["two limits", { target: "/v1/locks?limit=1&limit=2" }, "limit"],
   ["a prefix too long", { target: `/v1/locks?prefix=${"x".repeat(513)}` }, "prefix"],
   ["a prefix that is not UTF-8", { target: "/v1/locks?prefix=%ff" }, "prefix"],
-  ["a cursor that is no base64url", { target: "/v1/locks?cursor=%21" }, "cursor"],
-  ["a cursor that holds no UTF-8", { target: "/v1/locks?cursor=_w" }, "cursor"],
-  ["a cursor of the other list", { target: "/v1/sessions?cursor=YQ" }, "cursor"],
-  ["an order that is none", { target: "/v1/locks?order=age" }, "order"],
-  ["a part of a name that is too long", { target: `/v1/locks?contains=${"x".repeat(513)}` }, "contains"],
+  ["a cursor that is not base64url", { target: "/v1/locks?cursor=%21" }, "cursor"],
+  ["a cursor that is not UTF-8", { target: "/v1/locks?cursor=_w" }, "cursor"],
+  ["a lock cursor in the session list", { target: "/v1/sessions?cursor=YQ" }, "cursor"],
+  ["an unknown order", { target: "/v1/locks?order=age" }, "order"],
+  ["a `contains` filter that is too long", { target: `/v1/locks?contains=${"x".repeat(513)}` }, "contains"],
   ["a holder that is too long", { target: `/v1/locks?holder=${"x".repeat(129)}` }, "holder"],
-  ["a second page of what changes its order", { target: "/v1/locks?order=held&cursor=YQ" }, "cursor"],
-  ["a consistency that is none", { target: "/v1/locks/a?consistency=eventual" }, "consistency"],
-  ["a misspelt consistency", { target: "/v1/locks/a?consistancy=stale" }, "consistancy"],
+  ["a cursor with an unstable order", { target: "/v1/locks?order=held&cursor=YQ" }, "cursor"],
+  ["an unknown consistency", { target: "/v1/locks/a?consistency=eventual" }, "consistency"],
+  ["a misspelled parameter", { target: "/v1/locks/a?consistancy=stale" }, "consistancy"],
   ["a field of another list", { target: "/v1/sessions?prefix=a" }, "prefix"],
   ["a field of the body in the query", post("/v1/locks/a/acquire?waitMs=5000", { ttlMs: 5000 }), "waitMs"],
-  ["a session to end with a query", { method: "DELETE", target: `/v1/sessions/${session}?force` }, "force"],
+  ["a session deletion with a query", { method: "DELETE", target: `/v1/sessions/${session}?force` }, "force"],
   ["a query field without a name", { target: "/v1/locks?=1" }, ""]
 ]
 
-layer(server, live)("An invalid request is rejected before it reaches the lock service", (it) => {
+layer(server, live)("An invalid request", (it) => {
   it.effect.each([...names, ...numbers, ...texts, ...bodies, ...queries])(
-    "%s",
+    "a request gets a 400 that names the field, and never reaches the lock service: %s",
     ([, request, field]) =>
       Effect.gen(function*() {
         recorder.calls.length = 0
@@ -145,8 +145,8 @@ layer(server, live)("An invalid request is rejected before it reaches the lock s
   )
 })
 
-layer(server, live)("A request reaches the lock service", (it) => {
-  it.effect("with defaults for its omitted fields", () =>
+layer(server, live)("A valid request", (it) => {
+  it.effect("omitted fields reach the lock service with their defaults", () =>
     Effect.gen(function*() {
       recorder.calls.length = 0
       const port = yield* HttpTestServer.port
@@ -171,7 +171,7 @@ layer(server, live)("A request reaches the lock service", (it) => {
       ])
     }))
 
-  it.effect("with all its fields", () =>
+  it.effect("all fields of a request reach the lock service unchanged", () =>
     Effect.gen(function*() {
       recorder.calls.length = 0
       const port = yield* HttpTestServer.port
@@ -200,8 +200,8 @@ layer(server, live)("A request reaches the lock service", (it) => {
     }))
 })
 
-layer(server, live)("A request may", (it) => {
-  it.effect("send null for an unset field", () =>
+layer(server, live)("Accepted variations", (it) => {
+  it.effect("null is accepted for an unset field", () =>
     Effect.gen(function*() {
       recorder.calls.length = 0
       const port = yield* HttpTestServer.port
@@ -214,14 +214,14 @@ layer(server, live)("A request may", (it) => {
       assert.strictEqual((yield* send(port, post("/cluster/leader/transfer", null))).status, 200)
     }))
 
-  it.effect("start with a byte order mark, and use any line endings", () =>
+  it.effect("a body may start with a byte order mark and use CRLF line endings", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const answer = yield* send(port, raw(`\ufeff{\r\n"ttlMs": 5000,\r\n"label": null\r\n}\r\n`))
       assert.strictEqual(answer.status, 200, answer.body)
     }))
 
-  it.effect("exceed the wait limit if it uses long polling", () =>
+  it.effect("waitMs may exceed the wait limit if the acquire uses long polling", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const answer = yield* send(port, alone({ waitMs: Number.MAX_SAFE_INTEGER, pollMs: 1_000 }))
@@ -231,21 +231,21 @@ layer(server, live)("A request may", (it) => {
       assert.strictEqual(answer.headers["content-type"], "application/json")
     }))
 
-  it.effect("have any ttlMs and label if it names a session, which ignores them", () =>
+  it.effect("an acquire in an existing session ignores ttlMs and label, even if they are invalid", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const answer = yield* send(port, acquire({ session, ttlMs: -1, label: { not: "text" } }))
       assert.strictEqual(answer.status, 200, answer.body)
     }))
 
-  it.effect("repeat a field, and the last value applies", () =>
+  it.effect("the last value applies if a body repeats a field", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const answer = yield* send(port, raw(`{"ttlMs":5000,"owner":"one","owner":"two"}`))
       assert.strictEqual(json(answer)["owner"], "two")
     }))
 
-  it.effect("have a malformed session ID, which is treated as an unknown one", () =>
+  it.effect("a malformed session ID is treated as an unknown session", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const id of ["unknown", "%ff", "%00", "..", "", "x".repeat(9000)]) {

@@ -17,18 +17,18 @@ type Row = readonly [what: string, request: Request, answer: Slug | number]
 
 const paths: ReadonlyArray<Row> = [
   ["the root", { target: "/" }, 200],
-  ["a path that is none", { target: "/v1/lock/a" }, "not-found"],
+  ["an unknown path", { target: "/v1/lock/a" }, "not-found"],
   ["a path in capitals", { target: "/V1/locks/a" }, "not-found"],
-  ["a slash too many at the end", { target: "/v1/locks/a/" }, "not-found"],
-  ["a slash too many at the front", { target: "//v1/locks/a" }, "not-found"],
-  ["an operation that is none", post("/v1/locks/a/steal", good), "not-found"],
+  ["a trailing slash", { target: "/v1/locks/a/" }, "not-found"],
+  ["a double leading slash", { target: "//v1/locks/a" }, "not-found"],
+  ["an unknown operation", post("/v1/locks/a/steal", good), "not-found"],
   ["a name whose slash is not encoded", { target: "/v1/locks/a/b" }, "not-found"],
   ["a lock named acquire", { target: "/v1/locks/acquire" }, 200],
   ["the acquire of a lock named acquire", post("/v1/locks/acquire/acquire", good), 200],
   ["the explanation of a lock named release", { target: "/v1/locks/release/explain" }, 200],
-  ["a server", { target: "*", method: "OPTIONS" }, 204],
+  ["OPTIONS *", { target: "*", method: "OPTIONS" }, 204],
   ["a path with a query", { target: "/healthz?x=%ff" }, 200],
-  ["a whole URL, as a proxy gets it", { target: "http://127.0.0.1/healthz" }, 200]
+  ["an absolute URL", { target: "http://127.0.0.1/healthz" }, 200]
 ]
 
 const methods: ReadonlyArray<Row> = [
@@ -37,20 +37,20 @@ const methods: ReadonlyArray<Row> = [
   ["DELETE of all sessions", { method: "DELETE", target: "/v1/sessions" }, "method-not-allowed"],
   ["POST of the status", { method: "POST", target: "/cluster/status" }, "method-not-allowed"],
   ["POST of a page", { method: "POST", target: "/problems/lock-held" }, "method-not-allowed"],
-  ["a method of WebDAV", { method: "PROPFIND", target: "/v1/locks" }, "method-not-allowed"],
-  ["HEAD of a change", { method: "HEAD", target: acquireAt }, 405],
+  ["a WebDAV method", { method: "PROPFIND", target: "/v1/locks" }, "method-not-allowed"],
+  ["HEAD of an acquire", { method: "HEAD", target: acquireAt }, 405],
   ["HEAD of a lock", { method: "HEAD", target: "/v1/locks/a" }, 200],
-  ["HEAD of nothing", { method: "HEAD", target: "/nothing" }, 404],
-  ["OPTIONS of nothing", { method: "OPTIONS", target: "/nothing" }, "not-found"]
+  ["HEAD of an unknown path", { method: "HEAD", target: "/nothing" }, 404],
+  ["OPTIONS of an unknown path", { method: "OPTIONS", target: "/nothing" }, "not-found"]
 ]
 
 const origins: ReadonlyArray<Row> = [
   ["a page of another origin", post(acquireAt, good, { origin: "http://evil.example" }), "forbidden-origin"],
   ["a page of another port", post(acquireAt, good, { origin: "http://127.0.0.1:1" }), "forbidden-origin"],
   ["a page of another scheme", post(acquireAt, good, { origin: "https://127.0.0.1" }), "forbidden-origin"],
-  ["a page of no origin", post(acquireAt, good, { origin: "null" }), "forbidden-origin"],
+  ["a page with a null origin", post(acquireAt, good, { origin: "null" }), "forbidden-origin"],
   [
-    "a page whose name was bent to point here",
+    "a DNS rebinding page",
     post(acquireAt, good, { origin: "http://evil.example", host: "evil.example" }),
     "forbidden-origin"
   ],
@@ -70,12 +70,12 @@ const origins: ReadonlyArray<Row> = [
 const bodies: ReadonlyArray<Row> = [
   ["a form", post(acquireAt, "ttlMs=1", { "content-type": "application/x-www-form-urlencoded" }), 415],
   ["text", post(acquireAt, good, { "content-type": "text/plain" }), "unsupported-media-type"],
-  ["a type that only begins so", post(acquireAt, good, { "content-type": "application/jsonp" }), 415],
+  ["application/jsonp", post(acquireAt, good, { "content-type": "application/jsonp" }), 415],
   ["JSON with a charset", post(acquireAt, good, { "content-type": "Application/JSON; charset=utf-8" }), 200],
   ["no type", { method: "POST", target: acquireAt, body: JSON.stringify(good) }, 200],
   ["the longest body", post(acquireAt, padded(defaults.bodyBytesMax)), 200],
   ["one byte more", post(acquireAt, padded(defaults.bodyBytesMax + 1)), "too-large"],
-  ["a body where none is read", { ...post(`/v1/sessions/${knownSession}/renew`, "garbage") }, 200]
+  ["a body on a route that reads none", { ...post(`/v1/sessions/${knownSession}/renew`, "garbage") }, 200]
 ]
 
 const server = HttpTestServer.layer()
@@ -95,7 +95,7 @@ const assertAnswer = ([, request, expected]: Row) =>
   })
 
 layer(server, live)("A node without a leader", (it) => {
-  it.effect("reports the age of stale reads, but not of linearizable ones", () =>
+  it.effect("stale reads have a `holdfast-age-ms` header, and linearizable reads do not", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const ageOf = (target: string) => Effect.map(send(port, { target }), ({ headers }) => headers["holdfast-age-ms"])
@@ -105,14 +105,14 @@ layer(server, live)("A node without a leader", (it) => {
     }))
 })
 
-layer(server, live)("The server matches paths", (it) => {
-  it.effect.each(paths)("%s", assertAnswer)
+layer(server, live)("Paths", (it) => {
+  it.effect.each(paths)("routing returns the expected status for %s", assertAnswer)
 })
 
-layer(server, live)("The server checks the method", (it) => {
-  it.effect.each(methods)("%s", assertAnswer)
+layer(server, live)("Methods", (it) => {
+  it.effect.each(methods)("the method check returns the expected status for %s", assertAnswer)
 
-  it.effect("and suggests the correct request", () =>
+  it.effect("the error for a wrong path or method suggests the correct request", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const detailOf = (request: Request) => Effect.map(send(port, request), (answer) => json(answer)["detail"])
@@ -126,7 +126,7 @@ layer(server, live)("The server checks the method", (it) => {
       assert.include(elsewhere, "OPTIONS, POST. `/openapi.json`")
     }))
 
-  it.effect("and lists the allowed ones in a 405 and for OPTIONS", () =>
+  it.effect("405 and OPTIONS responses list the allowed methods", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const allowed = [
@@ -146,25 +146,25 @@ layer(server, live)("The server checks the method", (it) => {
     }))
 })
 
-layer(server, live)("The server accepts writes only from its own origin", (it) => {
-  it.effect.each(origins)("%s", assertAnswer)
+layer(server, live)("Origins", (it) => {
+  it.effect.each(origins)("writes are accepted only from the node's own origin: %s", assertAnswer)
 })
 
 const named = HttpTestServer.layer().pipe(Layer.provide(Layer.succeed(OwnOrigins, new Set(["https://locks.example"]))))
 
-layer(named, live)("The server accepts writes from the origins in `ownOrigins`", (it) => {
+layer(named, live)("The `ownOrigins` setting", (it) => {
   it.effect.each<Row>([
-    ["a name of its own", post(acquireAt, good, { origin: "https://locks.example" }), 200],
-    ["that name on another port", post(acquireAt, good, { origin: "https://locks.example:81" }), "forbidden-origin"]
-  ])("%s", assertAnswer)
+    ["a listed origin", post(acquireAt, good, { origin: "https://locks.example" }), 200],
+    ["a listed host on another port", post(acquireAt, good, { origin: "https://locks.example:81" }), "forbidden-origin"]
+  ])("writes are accepted only from an exact match in `ownOrigins`: %s", assertAnswer)
 })
 
-layer(server, live)("The server accepts only JSON within the size limit", (it) => {
-  it.effect.each(bodies)("%s", assertAnswer)
+layer(server, live)("Body types and sizes", (it) => {
+  it.effect.each(bodies)("only JSON bodies within the size limit are accepted: %s", assertAnswer)
 })
 
 layer(server, live)("The server", (it) => {
-  it.effect("accepts a chunked body", () =>
+  it.effect("the server accepts a chunked body", () =>
     Effect.gen(function*() {
       const head = `POST ${acquireAt} HTTP/1.1\r\nhost: x\r\nconnection: close\r\ntransfer-encoding: chunked\r\n\r\n`
       const chunks = `7\r\n{"ttlMs\r\n7\r\n":5000}\r\n0\r\n\r\n`
@@ -172,7 +172,7 @@ layer(server, live)("The server", (it) => {
       assert.strictEqual(parse(received).status, 200)
     }))
 
-  it.effect("rejects a chunked body as soon as it exceeds the limit", () =>
+  it.effect("the server rejects a chunked body as soon as it exceeds the limit", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const head = `POST ${acquireAt} HTTP/1.1\r\nhost: 127.0.0.1\r\ntransfer-encoding: chunked\r\n\r\n`
@@ -182,7 +182,7 @@ layer(server, live)("The server", (it) => {
       assert.strictEqual(json(parse(received))["type"], "/problems/too-large")
     }))
 
-  it.effect("rejects an oversized body without waiting for it", () =>
+  it.effect("the server rejects an unacceptable body from its headers, without waiting for it", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const headers = { expect: "100-continue", "content-type": "text/plain", "content-length": "1000000" }
@@ -190,7 +190,7 @@ layer(server, live)("The server", (it) => {
       assert.strictEqual(parse(received).status, 415)
     }))
 
-  it.effect("rejects malformed HTTP with a problem, and oversized headers with their status", () =>
+  it.effect("malformed HTTP gets a 400 problem, and oversized headers get 431", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const garbage of ["hello\r\n\r\n", "GET /v1/locks/\xe9 HTTP/1.1\r\nhost: x\r\n\r\n", "\0\0\0\0\0\0"]) {
@@ -204,7 +204,7 @@ layer(server, live)("The server", (it) => {
       assert.strictEqual(parse(endless).status, 431)
     }))
 
-  it.effect("reports liveness and readiness", () =>
+  it.effect("/healthz reports liveness, and /readyz returns 503 without a leader", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const alive = yield* send(port, { target: "/healthz" })

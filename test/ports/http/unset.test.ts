@@ -143,7 +143,7 @@ const done = Effect.fnUntraced(function*(request: Request) {
 const server = HttpTestServer.layer({ recorder, adminRecorder })
 
 layer(server, { excludeTestServices: true })("An unset field", (it) => {
-  it.effect("counts as omitted, unless its zero value is valid", () =>
+  it.effect("an optional field with its zero value counts as omitted, unless that value is valid", () =>
     Effect.gen(function*() {
       const seen = { same: 0, handedOn: new Set<string>(), refused: new Array<string>() }
       for (const { name, unset, where, without } of yield* allFields) {
@@ -160,7 +160,7 @@ layer(server, { excludeTestServices: true })("An unset field", (it) => {
       assert.isAtLeast(seen.same, 40)
     }))
 
-  it.effect("counts as omitted if it is null, but is rejected where its default is dangerous", () =>
+  it.effect("a null field counts as omitted, but is rejected where the default is dangerous", () =>
     Effect.gen(function*() {
       const rejected: Array<string> = []
       let optional = 0
@@ -176,7 +176,7 @@ layer(server, { excludeTestServices: true })("An unset field", (it) => {
       assert.isAtLeast(optional, 40)
     }))
 
-  it.effect("counts as omitted if `seq` and `seqDone` are both 0", () =>
+  it.effect("`seq` and `seqDone` count as omitted if both are 0", () =>
     Effect.gen(function*() {
       const acquire = (more: object) => done(post("/v1/locks/a/acquire", { ttlMs: 5_000, ...more }))
       assert.deepStrictEqual(yield* acquire({ seq: 0, seqDone: 0 }), yield* acquire({}))

@@ -39,7 +39,7 @@ const served = () => {
 }
 
 describe("100 watchers of the same events", () => {
-  it.live("share one encoding of each event, and receive events in batches", () => {
+  it.live("100 watchers share one encoding of each event, and receive events in batches", () => {
     const { eventLog, layer } = served()
     return Effect.gen(function*() {
       const texts = yield* Effect.forEach(Array.from({ length: 100 }, () => "/v1/events"), watch)
@@ -109,7 +109,7 @@ describe("The bytes of an event", () => {
       ["/v1/events", [...both("max-hold").first, ...both("max-hold").last]],
       ["/v1/events?words=2", [...both("freed").first, ...notices, ...both("freed").last]]
     ] as const
-  )("match release 0.1 at %s", ([target, expected]) => {
+  )("the bytes of the events at %s match release 0.1", ([target, expected]) => {
     const { eventLog, layer } = served()
     return Effect.gen(function*() {
       const text = yield* watch(target)

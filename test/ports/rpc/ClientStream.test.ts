@@ -52,8 +52,8 @@ const makeStream = () => {
 const tagsOf = (outcomes: ReadonlyArray<Outcome>) =>
   outcomes.map((outcome) => outcome._tag === "Failed" ? [outcome.id, outcome.problem._tag] : [outcome._tag])
 
-describe("a stream at its limit of operations in flight", () => {
-  it("rejects more waiting acquires, but accepts operations that can end a wait", () => {
+describe("A stream at its limit of operations in flight", () => {
+  it("a full stream rejects more waiting acquires, but accepts operations that can end a wait", () => {
     const { started, operate } = makeStream()
     const waiting = Array.from({ length: 131_072 }, (_, at) => acquire(at, 1000))
     assert.deepStrictEqual(operate(waiting), [])
@@ -62,7 +62,7 @@ describe("a stream at its limit of operations in flight", () => {
     assert.deepStrictEqual(started.slice(131_072), [200_002, 200_003])
   })
 
-  it("rejects every operation at twice the limit for waiting acquires", () => {
+  it("a stream rejects every operation once twice the limit for waiting acquires is in flight", () => {
     const { operate } = makeStream()
     operate(Array.from({ length: 262_144 }, (_, at) => release(at)))
     assert.deepStrictEqual(tagsOf(operate([release(300_001)])), [[300_001, "Overloaded"]])

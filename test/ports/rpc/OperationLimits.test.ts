@@ -31,21 +31,21 @@ const texts = [
 const release = { _tag: "Release", id: 1, seq: 1, lock: "lock", owner: "own", token: 1 } as const
 const acquire = { _tag: "Acquire", id: 1, seq: 1, lock: "lock", owner: "own", waitMs: 0 } as const
 
-describe("the operation limits", () => {
-  it.each(texts)("agree with the API's Schema on the lock name %j", (lock) => {
+describe("The operation limits", () => {
+  it.each(texts)("the RPC limits agree with the API's Schema on the lock name %j", (lock) => {
     const wrong = Schema.is(fields.name)(lock) ? undefined : "name"
     assert.strictEqual(check({ ...acquire, lock })?.field, wrong)
     assert.strictEqual(check({ ...release, lock })?.field, wrong)
     assert.strictEqual(check({ _tag: "Look", id: 1, lock })?.field, wrong)
   })
 
-  it.each(texts)("agree with the API's Schema on the owner %j", (owner) => {
+  it.each(texts)("the RPC limits agree with the API's Schema on the owner %j", (owner) => {
     const wrong = Schema.is(fields.owner)(owner) ? undefined : "owner"
     assert.strictEqual(check({ ...acquire, owner })?.field, wrong)
     assert.strictEqual(check({ ...release, owner })?.field, wrong)
   })
 
-  it.each(texts)("agree with the API's Schema on the value %j", (value) => {
+  it.each(texts)("the RPC limits agree with the API's Schema on the value %j", (value) => {
     assert.strictEqual(check({ ...acquire, value })?.field, Schema.is(fields.value)(value) ? undefined : "value")
   })
 })

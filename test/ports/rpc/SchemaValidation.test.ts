@@ -45,22 +45,25 @@ const assertOnlyValidCall = ({ calls }: Recorder): void => {
 }
 
 describe("a node", () => {
-  it.effect.each(overLimit)("rejects an invalid %s, and executes only the rest of the batch", ([field, operation]) => {
-    const locks = makeRecorder()
-    return Effect.gen(function*() {
-      const outcomes = yield* Queue.unbounded<Outcome>()
-      const port = yield* RpcTestServer.port
-      const link = yield* StreamLink.open({ host, port }, (all) => Queue.offerAllUnsafe(outcomes, all))
-      assert.strictEqual((yield* Queue.take(outcomes))._tag, "Leader")
-      yield* link.send([{ session, operations: [operation, release(2, "valid")] }])
-      const rejected = yield* Queue.take(outcomes)
-      assert.deepNestedInclude(rejected, { id: 1, "problem._tag": "InvalidRequest", "problem.field": field })
-      assert.deepStrictEqual(yield* Queue.take(outcomes), { _tag: "Released", id: 2 })
-      assertOnlyValidCall(locks)
-    }).pipe(Effect.scoped, Effect.provide(RpcTestServer.layer({ locks })))
-  })
+  it.effect.each(overLimit)(
+    "a node rejects an operation with an invalid %s, and executes the rest of the batch",
+    ([field, operation]) => {
+      const locks = makeRecorder()
+      return Effect.gen(function*() {
+        const outcomes = yield* Queue.unbounded<Outcome>()
+        const port = yield* RpcTestServer.port
+        const link = yield* StreamLink.open({ host, port }, (all) => Queue.offerAllUnsafe(outcomes, all))
+        assert.strictEqual((yield* Queue.take(outcomes))._tag, "Leader")
+        yield* link.send([{ session, operations: [operation, release(2, "valid")] }])
+        const rejected = yield* Queue.take(outcomes)
+        assert.deepNestedInclude(rejected, { id: 1, "problem._tag": "InvalidRequest", "problem.field": field })
+        assert.deepStrictEqual(yield* Queue.take(outcomes), { _tag: "Released", id: 2 })
+        assertOnlyValidCall(locks)
+      }).pipe(Effect.scoped, Effect.provide(RpcTestServer.layer({ locks })))
+    }
+  )
 
-  it.effect("closes the connection at a malformed batch, and executes nothing from that batch or later ones", () => {
+  it.effect("a node closes the connection at a malformed batch, and executes nothing from then on", () => {
     const locks = makeRecorder()
     const frameOf = (...operations: ReadonlyArray<Operation>) =>
       framed(BatchCodec.batch.encode([{ session, operations }]))
@@ -75,7 +78,7 @@ describe("a node", () => {
 })
 
 describe("a client", () => {
-  it.effect("ends the link at a malformed outcome, and delivers nothing from that batch or later ones", () =>
+  it.effect("a client closes the connection at a malformed outcome, and delivers nothing from then on", () =>
     Effect.gen(function*() {
       const frameOf = (...ids: ReadonlyArray<number>) =>
         framed(BatchCodec.outcomes.encode(ids.map((id) => ({ _tag: "Released", id }))))

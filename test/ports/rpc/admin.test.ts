@@ -21,7 +21,7 @@ const client = Layer.unwrap(
 const served = Layer.provideMerge(client, RpcTestServer.layer({ recorder }))
 
 layer(served, live)("AdminClient over RPC", (it) => {
-  it.effect("reads the status and the members", () =>
+  it.effect("AdminClient reads the status and the members", () =>
     Effect.gen(function*() {
       const admin = yield* AdminClient
       assert.deepStrictEqual(yield* admin.status, status)
@@ -34,7 +34,7 @@ layer(served, live)("AdminClient over RPC", (it) => {
       ])
     }))
 
-  it.effect("adds and removes a member, and transfers leadership", () =>
+  it.effect("AdminClient adds and removes a member, and transfers leadership", () =>
     Effect.gen(function*() {
       recorder.changes.length = 0
       const admin = yield* AdminClient
@@ -51,26 +51,29 @@ layer(served, live)("AdminClient over RPC", (it) => {
       ])
     }))
 
-  it.effect.each(Object.entries(adminOutcomes))("receives the error %s", ([name, outcome]) =>
-    Effect.gen(function*() {
-      const admin = yield* AdminClient
-      const nodeId = NodeId.make(name)
-      const attempts: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
-        admin.addMember({ nodeId, raft: "a:1" }),
-        admin.removeMember(nodeId),
-        admin.transferLeadership(nodeId)
-      ]
-      for (const attempt of attempts) assert.deepEqual(yield* Effect.flip(attempt), outcome)
-    }))
+  it.effect.each(Object.entries(adminOutcomes))(
+    "AdminClient receives the error %s",
+    ([name, outcome]) =>
+      Effect.gen(function*() {
+        const admin = yield* AdminClient
+        const nodeId = NodeId.make(name)
+        const attempts: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
+          admin.addMember({ nodeId, raft: "a:1" }),
+          admin.removeMember(nodeId),
+          admin.transferLeadership(nodeId)
+        ]
+        for (const attempt of attempts) assert.deepEqual(yield* Effect.flip(attempt), outcome)
+      })
+  )
 
-  it.effect("receives NotFound for an unknown member", () =>
+  it.effect("AdminClient receives NotFound for an unknown member", () =>
     Effect.gen(function*() {
       const admin = yield* AdminClient
       const error = yield* Effect.flip(admin.removeMember(NodeId.make("node9")))
       assert.deepInclude(error, { _tag: "NotFound", detail: "No node9." })
     }))
 
-  it.effect("takes a snapshot, and downloads one byte for byte", () =>
+  it.effect("AdminClient takes a snapshot, and downloads a snapshot byte for byte", () =>
     Effect.gen(function*() {
       const admin = yield* AdminClient
       assert.deepStrictEqual(yield* admin.takeSnapshot, { index: 10, bytes: 10 })
@@ -80,7 +83,7 @@ layer(served, live)("AdminClient over RPC", (it) => {
       assert.isTrue(got.equals(Buffer.concat(recorder.snapshot.pieces)))
     }))
 
-  it.effect("receives SnapshotFailed before or during a download", () =>
+  it.effect("AdminClient receives SnapshotFailed before or during a download", () =>
     Effect.gen(function*() {
       const admin = yield* AdminClient
       recorder.snapshot = null

@@ -37,21 +37,24 @@ const violations: ReadonlyArray<readonly [what: string, bytes: Uint8Array]> = [
 ]
 
 layer(RpcTestServer.layer(), live)("the RPC port", (it) => {
-  it.effect.each(violations)("closes only the connection that sends %s", ([, bytes]) =>
-    Effect.gen(function*() {
-      const before = yield* client
-      const invalid = yield* open(yield* RpcTestServer.port)
-      invalid.socket.write(bytes)
-      yield* until(invalid.isEnded)
-      // The node sends its preamble, and on a stream also the leader. An invalid client gets nothing else.
-      const received = new Uint8Array(invalid.received())
-      assert.deepEqual(received.subarray(0, preamble.length), preamble)
-      if (!Buffer.from(bytes).includes("hold-cv")) assert.lengthOf(received, preamble.length)
-      assert.strictEqual((yield* before.members).leaderId, "node2")
-      yield* assertServed
-    }))
+  it.effect.each(violations)(
+    "the RPC port closes only the connection that sends %s",
+    ([, bytes]) =>
+      Effect.gen(function*() {
+        const before = yield* client
+        const invalid = yield* open(yield* RpcTestServer.port)
+        invalid.socket.write(bytes)
+        yield* until(invalid.isEnded)
+        // The node sends its preamble, and on a stream also the leader. An invalid client gets nothing else.
+        const received = new Uint8Array(invalid.received())
+        assert.deepEqual(received.subarray(0, preamble.length), preamble)
+        if (!Buffer.from(bytes).includes("hold-cv")) assert.lengthOf(received, preamble.length)
+        assert.strictEqual((yield* before.members).leaderId, "node2")
+        yield* assertServed
+      })
+  )
 
-  it.effect("responds to an unknown request with an error, and serves the next request", () =>
+  it.effect("the RPC port responds to an unknown request with an error, and serves the next request", () =>
     Effect.gen(function*() {
       const raw = yield* openAsClient(yield* RpcTestServer.port)
       raw.ask("inventedLater", "members")
@@ -60,7 +63,7 @@ layer(RpcTestServer.layer(), live)("the RPC port", (it) => {
       assert.isFalse(raw.isEnded())
     }))
 
-  it.effect("serves a client that sends byte by byte", () =>
+  it.effect("the RPC port serves a client that sends byte by byte", () =>
     Effect.gen(function*() {
       const raw = yield* open(yield* RpcTestServer.port)
       const { write } = raw.socket
@@ -77,10 +80,10 @@ layer(RpcTestServer.layer(), live)("the RPC port", (it) => {
     }))
 })
 
-describe("the RPC port, with low limits,", () => {
+describe("The RPC port with low limits", () => {
   const limited = (options: RpcTestServer.Options) => Effect.provide(RpcTestServer.layer(options))
 
-  it.effect("closes a connection that sends no message within the handshake timeout, and not earlier", () =>
+  it.effect("the RPC port closes a silent connection exactly at the handshake timeout", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const clients = [yield* open(port), yield* openAsClient(port)]
@@ -93,7 +96,7 @@ describe("the RPC port, with low limits,", () => {
       yield* assertServed
     }).pipe(Effect.scoped, limited({ handshakeMillisMax: 100 })))
 
-  it.effect("closes a connection after a whole idle interval without a message, and not earlier", () =>
+  it.effect("the RPC port closes a connection only after a whole idle interval without a message", () =>
     Effect.gen(function*() {
       const raw = yield* openAsClient(yield* RpcTestServer.port)
       raw.ask("members")
@@ -105,7 +108,7 @@ describe("the RPC port, with low limits,", () => {
       yield* TestClock.withLive(until(raw.isEnded))
     }).pipe(Effect.scoped, limited({ handshakeMillisMax: 500, silenceMillisMax: 1500 })))
 
-  it.live("closes connections beyond the limit", () =>
+  it.live("the RPC port closes connections beyond the limit", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const first = yield* openAsClient(port)
@@ -117,7 +120,7 @@ describe("the RPC port, with low limits,", () => {
       yield* Effect.retry(assertServed, { times: 100 })
     }).pipe(Effect.scoped, limited({ connectionsMax: 1 })))
 
-  it.live("closes a connection with too many requests in flight", () =>
+  it.live("the RPC port closes a connection with too many requests in flight", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const greedy = yield* openAsClient(port)
@@ -130,7 +133,7 @@ describe("the RPC port, with low limits,", () => {
       yield* assertServed
     }).pipe(Effect.scoped, limited({ requestsMax: 3, admin: { takeSnapshot: Effect.never } })))
 
-  it.live("does not count completed requests toward that limit", () =>
+  it.live("completed requests do not count toward the limit of requests in flight", () =>
     Effect.gen(function*() {
       const modest = yield* openAsClient(yield* RpcTestServer.port)
       for (let sent = 1; sent <= 10; sent++) {
@@ -140,7 +143,7 @@ describe("the RPC port, with low limits,", () => {
       assert.isFalse(modest.isEnded())
     }).pipe(Effect.scoped, limited({ requestsMax: 1 })))
 
-  it.live("closes a connection that does not read its responses", () =>
+  it.live("the RPC port closes a connection that does not read its responses", () =>
     Effect.gen(function*() {
       const stalled = yield* openAsClient(yield* RpcTestServer.port)
       stalled.socket.pause()
@@ -150,7 +153,7 @@ describe("the RPC port, with low limits,", () => {
       yield* assertServed
     }).pipe(Effect.scoped, limited({ unreadBytesMax: 100_000 })))
 
-  it.live("interrupts the requests of a client that disconnects", () => {
+  it.live("the RPC port interrupts the requests of a client that disconnects", () => {
     let interrupted = 0
     const takeSnapshot = Effect.onInterrupt(Effect.never, () => Effect.sync(() => void interrupted++))
     return Effect.gen(function*() {
@@ -164,7 +167,7 @@ describe("the RPC port, with low limits,", () => {
     }).pipe(Effect.scoped, limited({ admin: { takeSnapshot } }))
   })
 
-  it.live("fails only the affected request after a defect", () => {
+  it.live("a defect in one RPC request does not fail other requests on the connection", () => {
     const slow = Effect.delay(Effect.succeed({ leaderId: "node1", term: 9 }), "100 millis")
     const broken = { takeSnapshot: Effect.die(new Error("the fake is broken")), transferLeadership: () => slow }
     return Effect.gen(function*() {

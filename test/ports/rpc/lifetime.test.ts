@@ -23,7 +23,7 @@ const start = Effect.fnUntraced(function*(options: RpcTestServer.Options) {
 })
 
 describe("shutdown of the RPC port", () => {
-  it.live("does not wait if no request is in flight", () =>
+  it.live("shutdown does not wait if no request is in flight", () =>
     Effect.gen(function*() {
       const { admin, port, stop } = yield* start({ drainMillisMax })
       const idle = yield* open(port)
@@ -32,7 +32,7 @@ describe("shutdown of the RPC port", () => {
       assert.strictEqual((yield* Effect.flip(admin.members))._tag, "NodeLost")
     }))
 
-  it.live("lets a request in flight finish", () =>
+  it.live("shutdown lets a request in flight finish", () =>
     Effect.gen(function*() {
       let hasStarted = false
       const takeSnapshot = Effect.sync(() => {
@@ -45,7 +45,7 @@ describe("shutdown of the RPC port", () => {
       assert.deepStrictEqual(yield* Fiber.join(request), { index: 3, bytes: 4 })
     }))
 
-  it.live("gives up on a request after the drain timeout", () =>
+  it.live("shutdown gives up on a request after the drain timeout", () =>
     Effect.gen(function*() {
       let hasStarted = false
       const transferLeadership = () => Effect.andThen(Effect.sync(() => void (hasStarted = true)), Effect.never)
@@ -57,7 +57,7 @@ describe("shutdown of the RPC port", () => {
       assert.strictEqual((yield* Fiber.join(request))._tag, "OutcomeUnknown")
     }))
 
-  it.live("does not wait for a client that does not read its responses", () =>
+  it.live("shutdown does not wait for a client that does not read its responses", () =>
     Effect.gen(function*() {
       const piece = new Uint8Array(256 * 1024)
       const downloadSnapshot = Effect.succeed(Stream.forever(Stream.make(piece)))
@@ -72,7 +72,7 @@ describe("shutdown of the RPC port", () => {
 })
 
 describe("startup of the RPC port", () => {
-  it.live("fails with an explanation if the port is in use", () =>
+  it.live("startup fails with an explanation if the RPC port is in use", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const error = yield* Effect.flip(Effect.scoped(Layer.build(RpcTestServer.layer({ port }))))
