@@ -22,6 +22,6 @@ export const fromWire = (command: WireCommand): Command => command._tag === "Acq
 
 export const isAccess = (command: Command): command is AccessCommand => accessTags.has(command._tag)
 
-export const isOfLocks = (command: Command): command is LockCommand => !isAccess(command)
+export const isLockCommand = (command: Command): command is LockCommand => !isAccess(command)
 
 const accessTags: ReadonlySet<string> = new Set(Object.keys(AccessCommand.cases))

@@ -10,7 +10,7 @@ import { type Entry, LogIndex } from "../raft/Entry.ts"
 import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import * as Codec from "./codec/Codec.ts"
 import { NodeRefused } from "./NodeErrors.ts"
-import { founds } from "./SecureBootstrap.ts"
+import { isSecureBootstrap } from "./SecureBootstrap.ts"
 
 /** Fails if a required key is missing. `access` comes from the latest snapshot, and `entries` is the log after it. */
 export const check = Effect.fnUntraced(function*(access: AccessTable, entries: ReadonlyArray<Entry>) {
@@ -27,7 +27,7 @@ const replayAccess = (access: AccessTable, entries: ReadonlyArray<Entry>): Acces
   let table = new AccessTable(access.state)
   for (const entry of entries) {
     const { payload } = entry
-    if (founds(entry)) table = new AccessTable(foundedClosed)
+    if (isSecureBootstrap(entry)) table = new AccessTable(foundedClosed)
     else if (payload._tag === "Command" && Codec.hasAccess(payload.bytes)) {
       table.applyAll(Codec.batch.decode(payload.bytes).access ?? [], 0)
     }
@@ -40,7 +40,9 @@ const replayAccess = (access: AccessTable, entries: ReadonlyArray<Entry>): Acces
  * starting node does not know which entries are committed, so it requires the key until it has applied that entry.
  */
 export const lastIndexRequiringKey = (entries: ReadonlyArray<Entry>): LogIndex =>
-  entries.findLast((entry) => founds(entry) || (entry.payload._tag === "Command" && requiresKey(entry.payload.bytes)))
+  entries.findLast((entry) =>
+    isSecureBootstrap(entry) || (entry.payload._tag === "Command" && requiresKey(entry.payload.bytes))
+  )
     ?.index ?? LogIndex.make(0)
 
 const requiresKey = (bytes: Uint8Array): boolean =>

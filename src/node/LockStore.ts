@@ -18,8 +18,8 @@ import type { Place, Totals } from "../lock/LockView.ts"
 import type { FormatVersion, Part } from "../lock/snapshot/Format.ts"
 import type { Entry } from "../raft/Entry.ts"
 import * as Codec from "./codec/Codec.ts"
-import { type Command, isAccess, isOfLocks } from "./Command.ts"
-import { founds } from "./SecureBootstrap.ts"
+import { type Command, isAccess, isLockCommand } from "./Command.ts"
+import { isSecureBootstrap } from "./SecureBootstrap.ts"
 
 /** The result of applying a log entry: the requests in the entry, and the replies, which may be to earlier requests. */
 export interface Applied {
@@ -86,7 +86,9 @@ export class LockStore extends Context.Service<LockStore, {
     return {
       encode: (commands, note) => {
         const access = commands.filter(isAccess)
-        const lockCommands = access.length === 0 ? commands as ReadonlyArray<LockCommand> : commands.filter(isOfLocks)
+        const lockCommands = access.length === 0
+          ? commands as ReadonlyArray<LockCommand>
+          : commands.filter(isLockCommand)
         const batch = {
           commands: renewalsFirst(lockCommands).map((command) => table.addressed(command, accessTable.isClosed)),
           note,
@@ -98,7 +100,7 @@ export class LockStore extends Context.Service<LockStore, {
       },
       apply: (entry) => {
         const { payload, time } = entry
-        if (payload._tag === "Config" && founds(entry)) accessTable = new AccessTable(foundedClosed)
+        if (payload._tag === "Config" && isSecureBootstrap(entry)) accessTable = new AccessTable(foundedClosed)
         const { access, commands, note } = payload._tag === "Command" ? decoded(payload.bytes) : emptyBatch
         // If this entry revokes an account's keys, the entry's other commands grant that account nothing.
         const changed = access && accessTable.applyAll(access, note?.wallMillis ?? 0)

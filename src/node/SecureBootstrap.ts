@@ -12,5 +12,5 @@ export const mint = (randomId: string, hasKey: boolean): ClusterId =>
   ClusterId.make(hasKey ? prefix + randomId : randomId)
 
 /** Whether this entry bootstraps a cluster that requires authentication. */
-export const founds = ({ index, payload }: Entry): boolean =>
+export const isSecureBootstrap = ({ index, payload }: Entry): boolean =>
   index === 1 && payload._tag === "Config" && payload.membership.clusterId.startsWith(prefix)

@@ -38,7 +38,7 @@ const isEmptyJoiner = (state: RaftState, link: Link | undefined): boolean =>
  * Whether a node with an empty log may vote for a candidate to bootstrap the cluster. Both must have the same peer
  * list; older releases do not report their list and are not checked.
  */
-export const mayFound = (state: RaftState, candidate: NodeId): boolean => {
+export const mayBootstrapWith = (state: RaftState, candidate: NodeId): boolean => {
   const listed = state.links.get(candidate)?.listed ?? null
   return memberOf(state, state.self)?.voter === true && (listed === null || isSameList(state, listed))
 }

@@ -47,7 +47,7 @@ const pastConfigsMax = 16
 const compactableTo = (state: RaftState, covered: LogIndex): LogIndex => {
   const { retainedBytes, retainedEntries } = state.settings
   const wanted = Math.min(covered - retainedEntries, ...followerLastIndexes(state))
-  return logIndex(Math.max(wanted, RaftLog.leastWithin(state.log, covered, retainedBytes)))
+  return logIndex(Math.max(wanted, RaftLog.firstIndexWithin(state.log, covered, retainedBytes)))
 }
 
 /**

@@ -160,7 +160,8 @@ const answerVote = (state: RaftState, from: NodeId, message: RequestVote): Step 
  * store IDs recorded in its log. A candidate with an empty log would bootstrap a cluster, so stricter rules apply.
  */
 const mayWin = (state: RaftState, from: NodeId, { lastLogIndex, lastLogTerm }: RequestVote): boolean =>
-  RaftLog.isUpToDate(state.log, lastLogTerm, lastLogIndex) && (lastLogIndex > 0 || Bootstrap.mayFound(state, from))
+  RaftLog.isUpToDate(state.log, lastLogTerm, lastLogIndex) &&
+  (lastLogIndex > 0 || Bootstrap.mayBootstrapWith(state, from))
 
 export const onVote = (state: RaftState, from: NodeId, message: Vote): Step => {
   // Only a rejection carries the voter's own term. A granted pre-vote echoes the requested term, which no node has
@@ -173,20 +174,23 @@ export const onVote = (state: RaftState, from: NodeId, message: Vote): Step => {
   // Without a link the vote's store is unknown. It could come from a disk that has since been replaced.
   const storeId = state.links.get(from)?.storeId
   if (!isCurrent || storeId === undefined || !countsVote(state, from, storeId)) return nothing(state)
-  return andThen(decide({ ...state, role: { ...role, votes: new Map([...role.votes, [from, storeId]]) } }), tryAgain)
+  return andThen(
+    decide({ ...state, role: { ...role, votes: new Map([...role.votes, [from, storeId]]) } }),
+    detectSplitVote
+  )
 }
 
 const recordRejection = (state: RaftState, from: NodeId, { preVote, term }: Vote): Step => {
   const { role } = state
   if (role._tag !== "Candidate" || preVote || term !== state.term) return nothing(state)
-  return tryAgain({ ...state, role: { ...role, refusals: new Set([...role.refusals, from]) } })
+  return detectSplitVote({ ...state, role: { ...role, refusals: new Set([...role.refusals, from]) } })
 }
 
 /**
  * Detects a split vote: all reachable voters have responded without giving this node a majority. No more votes will
  * arrive, so the candidate shortens its timeout. The retry begins with a pre-vote, which disrupts no other node (§9.6).
  */
-const tryAgain = (state: RaftState): Step => {
+const detectSplitVote = (state: RaftState): Step => {
   const { links, role, self } = state
   if (role._tag !== "Candidate" || role.refusals.size === 0) return nothing(state)
   const reachable = membersOf(state).filter(({ nodeId, voter }) => voter && nodeId !== self && links.has(nodeId))

@@ -7,7 +7,7 @@ import * as Changes from "./Changes.ts"
 import * as Compaction from "./Compaction.ts"
 import { type Entry, entryBytes, type LogIndex, logIndex, type Payload } from "./Entry.ts"
 import * as Followers from "./Followers.ts"
-import * as Joiners from "./Joiners.ts"
+import * as JoinRequests from "./JoinRequests.ts"
 import type { Membership, NodeId } from "./Membership.ts"
 import * as Progress from "./Progress.ts"
 import * as Promotion from "./Promotion.ts"
@@ -93,7 +93,7 @@ const append = (state: Leading, payload: Payload, time: number): Step => {
 
 const replicate = (state: RaftState): Step => isLeading(state) ? Replication.replicate(state) : nothing(state)
 
-export const heartbeat = (state: RaftState): Step => isLeading(state) ? Replication.beat(state) : nothing(state)
+export const heartbeat = (state: RaftState): Step => isLeading(state) ? Replication.heartbeat(state) : nothing(state)
 
 /**
  * Records that the leader's log is durable up to `index`. The leader counts toward the quorum only up to that index.
@@ -136,7 +136,7 @@ const handleResponse = (
   if (term > state.term) return adoptTerm(state, term)
   const follower = isLeading(state) && term === state.term ? state.role.progress.get(from) : undefined
   if (!isLeading(state) || !follower) return nothing(state)
-  const progress = new Map(state.role.progress).set(from, Progress.spoke(change(follower), round))
+  const progress = new Map(state.role.progress).set(from, Progress.responded(change(follower), round))
   const updated: Leading = { ...state, role: { ...state.role, progress } }
   const counted = andThen(Replication.replicateTo(updated, [from]), advanceCommit)
   const step = updated.role.reads.length === 0 ? counted : andThen(counted, ReadIndex.confirm)
@@ -173,7 +173,9 @@ const bytesBetween = ({ log, role }: Leading, from: LogIndex, to: LogIndex): num
 export const changeMembers = (state: RaftState): Step => {
   if (!isLeading(state)) return nothing(state)
   if (isRemovalCommitted(state)) return resign(state)
-  return ChangeRule.isOpen(state) ? appendMembers(state, StoreRecords.due(state) ?? Joiners.due(state)) : nothing(state)
+  return ChangeRule.isOpen(state)
+    ? appendMembers(state, StoreRecords.due(state) ?? JoinRequests.due(state))
+    : nothing(state)
 }
 
 /** Applies a membership change that an operator requested. A rejected change has no effect. */
@@ -194,7 +196,8 @@ const isRemovalCommitted = (state: Leading): boolean =>
  * A leader that removes itself remains leader, without counting itself, until that entry is committed. It then steps
  * down and asks another voter to campaign at once (dissertation §4.2.2).
  */
-const resign = (state: Leading): Step => andThen(andThen(Replication.beat(state), Transfer.pickSuccessor), stepDown)
+const resign = (state: Leading): Step =>
+  andThen(andThen(Replication.heartbeat(state), Transfer.pickSuccessor), stepDown)
 
 /** A leader steps down if no quorum has responded within an election timeout (dissertation §6.2). */
 export const checkQuorum = (state: RaftState): Step => {

@@ -11,7 +11,7 @@ import * as RaftLog from "./RaftLog.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
 import { isLeading, leaderOf, type RaftState } from "./RaftState.ts"
 
-export const isHeard = (state: RaftState, from: NodeId, message: RaftMessage): boolean => {
+export const isAccepted = (state: RaftState, from: NodeId, message: RaftMessage): boolean => {
   if (!state.links.has(from)) return false
   switch (message._tag) {
     case "AppendEntries":

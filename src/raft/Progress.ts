@@ -116,7 +116,7 @@ export const isCurrentRejection = (self: Progress, prevLogIndex: LogIndex): bool
   prevLogIndex > self.matchIndex && self.mode !== "Snapshot" &&
   (self.mode === "Replicate" || prevLogIndex === self.nextIndex - 1)
 
-export const spoke = (self: Progress, round: number): Progress => ({
+export const responded = (self: Progress, round: number): Progress => ({
   ...self,
   active: true,
   round: Math.max(self.round, round)

@@ -6,17 +6,17 @@
  * produce the same result.
  */
 import type { Action } from "./Action.ts"
+import * as AppendEntriesHandler from "./AppendEntriesHandler.ts"
 import * as Election from "./Election.ts"
 import type { Event } from "./Event.ts"
-import * as Installation from "./Installation.ts"
+import * as InstallSnapshotHandler from "./InstallSnapshotHandler.ts"
 import * as Leadership from "./Leadership.ts"
-import * as Links from "./Links.ts"
 import type { NodeId } from "./Membership.ts"
 import * as NonMemberMessages from "./NonMemberMessages.ts"
+import * as PeerConnections from "./PeerConnections.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
 import { memberOf, type RaftState } from "./RaftState.ts"
 import * as ReadIndex from "./ReadIndex.ts"
-import * as Receiver from "./Receiver.ts"
 import { nothing, type Step } from "./Step.ts"
 import * as Transfer from "./Transfer.ts"
 
@@ -49,14 +49,14 @@ export const step = (state: RaftState, event: Event): Step => {
     case "SnapshotFailed":
       return Leadership.snapshotFailed(state, event.peer, event.index)
     case "PeerConnected":
-      return Links.connected(state, event.peer, {
+      return PeerConnections.connected(state, event.peer, {
         storeId: event.storeId,
         hasEntries: event.hasEntries,
         joins: event.joins,
         listed: event.listed
       })
     case "PeerDisconnected":
-      return Links.disconnected(state, event.peer)
+      return PeerConnections.disconnected(state, event.peer)
   }
 }
 
@@ -81,16 +81,16 @@ const isOutdatedAcknowledgement = (state: RaftState, action: Action): boolean =>
 // A message from a non-member normally changes nothing, least of all the term. Otherwise a single removed node could
 // disrupt the whole cluster.
 const receive = (state: RaftState, from: NodeId, message: RaftMessage): Step => {
-  if (!memberOf(state, from) && !NonMemberMessages.isHeard(state, from, message)) return nothing(state)
+  if (!memberOf(state, from) && !NonMemberMessages.isAccepted(state, from, message)) return nothing(state)
   switch (message._tag) {
     case "RequestVote":
       return Election.onRequestVote(state, from, message)
     case "Vote":
       return Election.onVote(state, from, message)
     case "AppendEntries":
-      return Receiver.onAppendEntries(state, from, message)
+      return AppendEntriesHandler.onAppendEntries(state, from, message)
     case "InstallSnapshot":
-      return Installation.onInstallSnapshot(state, from, message)
+      return InstallSnapshotHandler.onInstallSnapshot(state, from, message)
     case "Appended":
       return Leadership.onAppended(state, from, message)
     case "AppendRejected":

@@ -71,7 +71,7 @@ export const compact = (log: RaftLog, to: LogIndex): RaftLog => {
 }
 
 /** Returns the smallest index such that the entries after it, up to `to`, total at most `bytesMax` bytes. */
-export const leastWithin = (log: RaftLog, to: LogIndex, bytesMax: number): LogIndex => {
+export const firstIndexWithin = (log: RaftLog, to: LogIndex, bytesMax: number): LogIndex => {
   let index = to
   let bytes = 0
   while (index > log.start.index) {

@@ -20,7 +20,7 @@ export const request = (state: RaftState, read: number): Step => {
   // that opened its term, so a read waits for that entry (§8).
   const index = logIndex(Math.max(state.commitIndex, role.opening))
   const next: Leading = { ...state, role: { ...role, round, reads: [...role.reads, { read, index, round }] } }
-  return andThen(Replication.beat(next), confirm)
+  return andThen(Replication.heartbeat(next), confirm)
 }
 
 /** Confirms the reads whose round a quorum has acknowledged. */

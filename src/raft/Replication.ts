@@ -23,8 +23,8 @@ export const replicateTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step 
   for (const to of peers) {
     const known = state.role.progress.get(to)
     if (!known || !state.links.has(to)) continue
-    let one = known
-    const isNeeded = SnapshotTransfer.isNeeded(state, one)
+    let follower = known
+    const isNeeded = SnapshotTransfer.isNeeded(state, follower)
     // A removed follower is dropped rather than sent a snapshot. It learns of its removal from the next node it dials.
     if (isNeeded && !memberOf(state, to)) {
       changed ??= new Map(state.role.progress)
@@ -32,40 +32,41 @@ export const replicateTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step 
       continue
     }
     if (isNeeded) {
-      const [waiting, action] = SnapshotTransfer.begin(state, to, one)
+      const [waiting, action] = SnapshotTransfer.begin(state, to, follower)
       actions.push(action)
-      one = waiting
+      follower = waiting
     }
-    while (hasRoom(state, one)) {
-      const entries = RaftLog.sliceBytes(state.log, one.nextIndex, state.settings.entriesBytesMax)
-      actions.push(send(state, to, appendEntries(state, one, entries)))
-      one = Progress.sent(one, entries.at(-1)!.index, bytesOf(entries))
+    while (hasRoom(state, follower)) {
+      const entries = RaftLog.sliceBytes(state.log, follower.nextIndex, state.settings.entriesBytesMax)
+      actions.push(send(state, to, appendEntries(state, follower, entries)))
+      follower = Progress.sent(follower, entries.at(-1)!.index, bytesOf(entries))
     }
-    if (one === known) continue
+    if (follower === known) continue
     changed ??= new Map(state.role.progress)
-    changed.set(to, one)
+    changed.set(to, follower)
   }
   return [changed ? { ...state, role: { ...state.role, progress: changed } } : state, actions]
 }
 
-const hasRoom = (state: Leading, one: Progress.Progress): boolean => {
-  if (one.mode === "Snapshot" || one.nextIndex > state.log.lastIndex) return false
-  if (one.mode === "Probe") return !one.probing
-  return one.inflight.length < state.settings.inflightMax && one.inflightBytes < state.settings.inflightBytesMax
+const hasRoom = (state: Leading, follower: Progress.Progress): boolean => {
+  if (follower.mode === "Snapshot" || follower.nextIndex > state.log.lastIndex) return false
+  if (follower.mode === "Probe") return !follower.probing
+  return follower.inflight.length < state.settings.inflightMax &&
+    follower.inflightBytes < state.settings.inflightBytesMax
 }
 
 /**
  * Sends each follower a heartbeat: an empty AppendEntries that continues from the last entry sent. The heartbeat keeps
  * the follower from campaigning, and is rejected if an earlier message was lost.
  */
-export const beat = (state: Leading): Step => heartbeatTo(state, [...state.role.progress.keys()])
+export const heartbeat = (state: Leading): Step => heartbeatTo(state, [...state.role.progress.keys()])
 
 /** Sends a heartbeat to the given followers. */
 export const heartbeatTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step => [
   state,
   peers.flatMap((to) => {
-    const one = state.role.progress.get(to)
-    return one && state.links.has(to) ? [send(state, to, appendEntries(state, one, []))] : []
+    const follower = state.role.progress.get(to)
+    return follower && state.links.has(to) ? [send(state, to, appendEntries(state, follower, []))] : []
   })
 ]
 
@@ -80,14 +81,14 @@ const send = (state: Leading, to: NodeId, message: RaftMessage): Action =>
     ? { _tag: "SendAfterSync", to, message }
     : { _tag: "Send", to, message }
 
-const appendEntries = (state: Leading, one: Progress.Progress, entries: ReadonlyArray<Entry>): RaftMessage => {
-  const prevLogIndex = logIndex(one.nextIndex - 1)
+const appendEntries = (state: Leading, follower: Progress.Progress, entries: ReadonlyArray<Entry>): RaftMessage => {
+  const prevLogIndex = logIndex(follower.nextIndex - 1)
   // An object literal: `make` would check every entry again for every follower, at 0.3 µs each.
   return {
     _tag: "AppendEntries",
     term: state.term,
     prevLogIndex,
-    prevLogTerm: SnapshotTransfer.prevTerm(state, one),
+    prevLogTerm: SnapshotTransfer.prevTerm(state, follower),
     entries,
     leaderCommit: state.commitIndex,
     round: state.role.round

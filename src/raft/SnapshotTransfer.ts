@@ -13,17 +13,21 @@ import type { Leading, RaftState } from "./RaftState.ts"
 import { nothing, type Step, violated } from "./Step.ts"
 
 /** Whether the entry that the follower needs next has been compacted away. */
-export const isNeeded = ({ log }: RaftState, one: Progress.Progress): boolean =>
-  one.mode !== "Snapshot" && one.nextIndex <= log.start.index
+export const isNeeded = ({ log }: RaftState, follower: Progress.Progress): boolean =>
+  follower.mode !== "Snapshot" && follower.nextIndex <= log.start.index
 
 /** Sends the newest snapshot that this node has. */
-export const begin = (state: Leading, to: NodeId, one: Progress.Progress): readonly [Progress.Progress, Action] => {
+export const begin = (
+  state: Leading,
+  to: NodeId,
+  follower: Progress.Progress
+): readonly [Progress.Progress, Action] => {
   const { role: { round }, snapshot, term } = state
   if (snapshot === null || snapshot.index < state.log.start.index) {
     return violated("compaction (§7): the log starts after the newest snapshot")
   }
   const message = { _tag: "InstallSnapshot", term, snapshot, round } as const
-  return [Progress.snapshotSent(one, snapshot), Action.SendSnapshot({ to, message })]
+  return [Progress.snapshotSent(follower, snapshot), Action.SendSnapshot({ to, message })]
 }
 
 /** Returns the `prevLogTerm` for the next AppendEntries to this follower. */
@@ -34,14 +38,14 @@ export const prevTerm = ({ log }: Leading, { nextIndex, snapshot }: Progress.Pro
  * Resets the progress of a follower that has reconnected. The follower may have more entries than it has acknowledged,
  * so the leader probes the follower before sending a snapshot.
  */
-export const reconnected = (state: RaftState, one: Progress.Progress): Progress.Progress => {
-  const known = Progress.disconnected(one)
-  return isNeeded(state, known) ? Progress.probeFrom(one, logIndex(state.log.lastIndex + 1)) : known
+export const reconnected = (state: RaftState, follower: Progress.Progress): Progress.Progress => {
+  const known = Progress.disconnected(follower)
+  return isNeeded(state, known) ? Progress.probeFrom(follower, logIndex(state.log.lastIndex + 1)) : known
 }
 
 export const failed = (state: Leading, peer: NodeId, index: LogIndex): Step => {
-  const one = state.role.progress.get(peer)
-  if (one?.snapshot?.index !== index) return nothing(state)
-  const progress = new Map(state.role.progress).set(peer, Progress.snapshotFailed(one, state.log.lastIndex))
+  const follower = state.role.progress.get(peer)
+  if (follower?.snapshot?.index !== index) return nothing(state)
+  const progress = new Map(state.role.progress).set(peer, Progress.snapshotFailed(follower, state.log.lastIndex))
   return nothing({ ...state, role: { ...state.role, progress } } satisfies Leading)
 }

@@ -97,6 +97,6 @@ describe("Progress", () => {
   })
 
   it("tracks the latest acknowledged round, and whether the peer has responded", () => {
-    assert.deepInclude(Progress.spoke(Progress.spoke(initial, 5), 3), { round: 5, active: true })
+    assert.deepInclude(Progress.responded(Progress.responded(initial, 5), 3), { round: 5, active: true })
   })
 })

@@ -125,7 +125,7 @@ describe("RaftLog", () => {
 
   it("finds how many entries fit in a byte limit", () => {
     const log = RaftLog.compact(logOf(1, 1, 1, 1, 1), at(1))
-    const least = (bytes: number) => Number(RaftLog.leastWithin(log, at(4), bytes))
+    const least = (bytes: number) => Number(RaftLog.firstIndexWithin(log, at(4), bytes))
     assert.deepStrictEqual([0, 65, 66, 131, 132, 1000].map(least), [4, 4, 3, 3, 2, 1])
   })
 

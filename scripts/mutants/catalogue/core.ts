@@ -18,7 +18,7 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "the vote is cleared by an append of the same term",
-    file: "raft/Receiver.ts",
+    file: "raft/AppendEntriesHandler.ts",
     from: "arm({ ...s, role: followerOf(from) }",
     to: "arm({ ...s, votedFor: null, role: followerOf(from) }"
   },
@@ -42,7 +42,7 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "an acknowledgment is sent before the sync",
-    file: "raft/Receiver.ts",
+    file: "raft/AppendEntriesHandler.ts",
     from: "const acknowledge: Action = {\n    _tag: \"SendAfterSync\"",
     to: "const acknowledge: Action = {\n    _tag: \"Send\""
   },
@@ -84,31 +84,31 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "matching entries are truncated",
-    file: "raft/Receiver.ts",
+    file: "raft/AppendEntriesHandler.ts",
     from: "message.entries.slice(RaftLog.firstNew(state.log, message.entries))",
     to: "message.entries"
   },
   {
     name: "entries are appended after a conflicting entry",
-    file: "raft/Receiver.ts",
+    file: "raft/AppendEntriesHandler.ts",
     from: "RaftLog.matches(s.log, message.prevLogIndex, message.prevLogTerm)",
     to: "message.prevLogIndex <= s.log.lastIndex"
   },
   {
     name: "a follower acknowledges its whole log",
-    file: "raft/Receiver.ts",
+    file: "raft/AppendEntriesHandler.ts",
     from: "const matchIndex = logIndex(message.prevLogIndex + message.entries.length)",
     to: "const matchIndex = logIndex(Math.max(state.log.lastIndex, message.prevLogIndex + message.entries.length))"
   },
   {
     name: "a follower commits beyond the verified prefix",
-    file: "raft/Receiver.ts",
+    file: "raft/AppendEntriesHandler.ts",
     from: "logIndex(Math.min(message.leaderCommit, matchIndex))",
     to: "logIndex(Math.min(message.leaderCommit, stored.log.lastIndex))"
   },
   {
     name: "appends of an older term are accepted",
-    file: "raft/Receiver.ts",
+    file: "raft/AppendEntriesHandler.ts",
     from: "if (message.term < state.term) return",
     to: "if (message.term + 1 < state.term) return"
   },
@@ -144,15 +144,15 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a new disk inherits the old disk's acknowledgments",
-    file: "raft/Links.ts",
-    from: "one.storeId === link.storeId",
-    to: "one.storeId !== null"
+    file: "raft/PeerConnections.ts",
+    from: "follower.storeId === link.storeId",
+    to: "follower.storeId !== null"
   },
   {
     name: "a lost probe is never retried",
     file: "raft/Replication.ts",
-    from: "return one && state.links.has(to) ? [send(",
-    to: "return one && state.links.has(to) && !one.probing ? [send("
+    from: "return follower && state.links.has(to) ? [send(",
+    to: "return follower && state.links.has(to) && !follower.probing ? [send("
   },
   {
     name: "a pre-vote raises the candidate's term",
@@ -177,25 +177,25 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a snapshot is installed over committed entries",
-    file: "raft/Installation.ts",
+    file: "raft/InstallSnapshotHandler.ts",
     from: "if (snapshot.index <= state.commitIndex) return nothing(state)",
     to: ""
   },
   {
     name: "a conflicting log is kept after a snapshot is installed",
-    file: "raft/Installation.ts",
+    file: "raft/InstallSnapshotHandler.ts",
     from: "RaftLog.termAt(state.log, snapshot.index) === snapshot.term",
     to: "RaftLog.termAt(state.log, snapshot.index) !== undefined"
   },
   {
     name: "a snapshot is acknowledged before it is durable",
-    file: "raft/Installation.ts",
+    file: "raft/InstallSnapshotHandler.ts",
     from: "const acknowledge = Action.SendAfterSync({",
     to: "const acknowledge = Action.Send({"
   },
   {
     name: "the membership of an installed snapshot is ignored",
-    file: "raft/Installation.ts",
+    file: "raft/InstallSnapshotHandler.ts",
     from: "configs: [...past, { index: configIndex, membership }]",
     to: "configs: past.length > 0 ? past : [{ index: configIndex, membership }]"
   },
@@ -232,8 +232,8 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   {
     name: "a snapshot is sent one entry too late",
     file: "raft/SnapshotTransfer.ts",
-    from: "one.nextIndex <= log.start.index",
-    to: "one.nextIndex < log.start.index"
+    from: "follower.nextIndex <= log.start.index",
+    to: "follower.nextIndex < log.start.index"
   },
   {
     name: "a failed snapshot transfer is never retried",

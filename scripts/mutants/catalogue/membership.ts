@@ -37,7 +37,7 @@ export const membershipMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a node that returns with a new disk remains a voter",
-    file: "raft/Joiners.ts",
+    file: "raft/JoinRequests.ts",
     from: "voter: false, storeId }",
     to: "voter: memberOf(state, nodeId)?.voter ?? false, storeId }"
   },

@@ -64,17 +64,17 @@ export const rules = {
   matching: {
     text: "A follower accepts entries only if its log matches the leader’s at the preceding entry.",
     ...paper("5.3", 7),
-    implementedBy: "raft/Receiver.accept"
+    implementedBy: "raft/AppendEntriesHandler.accept"
   },
   conflict: {
     text: "Where the logs conflict, the follower replaces its entries with the leader’s.",
     ...paper("5.3", 7),
-    implementedBy: "raft/Receiver.store"
+    implementedBy: "raft/AppendEntriesHandler.store"
   },
   durable: {
     text: "A follower acknowledges an entry only after writing it to disk.",
     ...paper("5.3", 6),
-    implementedBy: "raft/Receiver.accept"
+    implementedBy: "raft/AppendEntriesHandler.accept"
   },
   token: {
     text: "Each grant has a higher token than all earlier grants.",

@@ -7,7 +7,7 @@ import type { NodeConfig } from "../../config/NodeConfig.ts"
 import type { RequestId } from "../../lock/Identifiers.ts"
 import { type LockCommand, renewalsFirst } from "../../lock/LockCommand.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
-import { isOfLocks } from "../../node/Command.ts"
+import { isLockCommand } from "../../node/Command.ts"
 import type { Environment } from "../../node/Environment.ts"
 import type { NodeEvent } from "../../node/Inbox.ts"
 import type { LockStore } from "../../node/LockStore.ts"
@@ -67,7 +67,7 @@ const configOf = ({ settings: { retainedEntries }, timings }: Scenario, { self }
 
 const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"] => ({
   encode: (commands) =>
-    encode(renewalsFirst(commands.filter(isOfLocks)).map((command) => machine().table.addressed(command, false))),
+    encode(renewalsFirst(commands.filter(isLockCommand)).map((command) => machine().table.addressed(command, false))),
   apply: (entry) => {
     applied()
     const requests = commandsOf(entry).flatMap((command) => "request" in command ? [command.request] : [])

@@ -8,7 +8,7 @@
 import { Effect, Layer } from "effect"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import { type Applied, LockStore } from "../../../src/node/LockStore.ts"
-import { founds } from "../../../src/node/SecureBootstrap.ts"
+import { isSecureBootstrap } from "../../../src/node/SecureBootstrap.ts"
 import type { Entry } from "../../../src/raft/Entry.ts"
 import { describeMismatch } from "../../../src/sim/core/SpecConformance.ts"
 import type { Holdings } from "../../../src/sim/Holdings.ts"
@@ -102,7 +102,7 @@ export class Oracle {
     const { settled } = known
     if (this.#history.length !== entry.index - 1) throw new Error(`${node} applies ${entry.index} over a gap`)
     this.#history.push(known)
-    if (founds(entry)) this.accountModel.founded()
+    if (isSecureBootstrap(entry)) this.accountModel.founded()
     const { access: changes = [], commands }: Codec.Batch = entry.payload._tag === "Command"
       ? Codec.batch.decode(entry.payload.bytes)
       : { commands: [], note: undefined }

@@ -15,12 +15,12 @@ import * as Transfer from "./Transfer.ts"
 
 export const connected = (state: RaftState, peer: NodeId, link: Link): Step => {
   const linked = { ...state, links: new Map(state.links).set(peer, link) }
-  const one = isLeading(linked) ? linked.role.progress.get(peer) : undefined
+  const follower = isLeading(linked) ? linked.role.progress.get(peer) : undefined
   if (!isLeading(linked)) return nothing(linked)
-  if (!one) return Leadership.changeMembers(linked)
+  if (!follower) return Leadership.changeMembers(linked)
   // If the follower has a different disk, it no longer has what the old disk acknowledged.
-  const fresh = one.storeId === link.storeId
-    ? SnapshotTransfer.reconnected(linked, one)
+  const fresh = follower.storeId === link.storeId
+    ? SnapshotTransfer.reconnected(linked, follower)
     : Progress.initial(linked.log.lastIndex, link.storeId)
   const leading = Followers.withProgress(linked, peer, fresh)
   return andThen(andThen(Replication.replicateTo(leading, [peer]), Leadership.heartbeat), Leadership.changeMembers)

@@ -5,12 +5,12 @@
  * Installation never loses a committed entry, and is acknowledged only after the snapshot is durable.
  */
 import { Action } from "./Action.ts"
+import * as AppendEntriesHandler from "./AppendEntriesHandler.ts"
 import * as Compaction from "./Compaction.ts"
 import type { NodeId } from "./Membership.ts"
 import * as RaftLog from "./RaftLog.ts"
 import { RaftMessage } from "./RaftMessage.ts"
 import type { RaftState } from "./RaftState.ts"
-import * as Receiver from "./Receiver.ts"
 import type { Snapshot } from "./Snapshot.ts"
 import { andThen, nothing, type Step } from "./Step.ts"
 
@@ -19,9 +19,9 @@ type InstallSnapshot = Extract<RaftMessage, { _tag: "InstallSnapshot" }>
 export const onInstallSnapshot = (state: RaftState, from: NodeId, message: InstallSnapshot): Step => {
   const { round, snapshot: { index, term } } = message
   if (message.term < state.term) {
-    return [state, [Receiver.reject(state, from, { prevLogIndex: index, prevLogTerm: term, round: 0 })]]
+    return [state, [AppendEntriesHandler.reject(state, from, { prevLogIndex: index, prevLogTerm: term, round: 0 })]]
   }
-  const installed = andThen(Receiver.follow(state, from, message), (s) => install(s, message.snapshot))
+  const installed = andThen(AppendEntriesHandler.follow(state, from, message), (s) => install(s, message.snapshot))
   const acknowledge = Action.SendAfterSync({
     to: from,
     message: RaftMessage.cases.Appended.make({ term: installed[0].term, matchIndex: index, round })
