@@ -34,7 +34,7 @@ describe("The OTLP exporter", () => {
       const tracing = yield* tracingTo({ ...collector.settings, delayMillis: 5 })
       tracing?.end(tracing.begin("lost", { parent: null })!)
       yield* collector.until(() => logged.length === 1)
-      assert.include(logged[0], "Traces are lost: their collector answers 400")
+      assert.include(logged[0], "dropping traces: the collector returned HTTP 400")
       assert.include(logged[0], collector.settings.url)
     }).pipe(Effect.provide(Logger.layer([logger])))
   })

@@ -92,10 +92,10 @@ const bounded = ({ timeoutMillis, url }: TraceSettings) =>
           inFlight += 1
           return response.pipe(
             Effect.tapError(() => report("cannot be reached")),
-            Effect.tap(({ status }) => report(status < 300 ? null : `answers ${status}`)),
+            Effect.tap(({ status }) => report(status < 300 ? null : `returned HTTP ${status}`)),
             Effect.timeoutOrElse({
               duration: timeoutMillis,
-              orElse: () => Effect.andThen(report("does not answer in time"), nonRetryable(request))
+              orElse: () => Effect.andThen(report("timed out"), nonRetryable(request))
             }),
             Effect.ensuring(Effect.sync(() => (inFlight -= 1)))
           )
@@ -111,8 +111,8 @@ const makeStatusLog = (endpoint: string) => {
       if (isFailing === (failure !== null)) return Effect.void
       isFailing = failure !== null
       return isFailing
-        ? Effect.logWarning(`Traces are lost: their collector ${failure}`)
-        : Effect.logInfo("Traces are taken again")
+        ? Effect.logWarning(`dropping traces: the collector ${failure}`)
+        : Effect.logInfo("trace export has resumed")
     }).pipe(Effect.annotateLogs({ endpoint }))
 }
 

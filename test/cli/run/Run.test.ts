@@ -184,7 +184,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         const result = yield* runToEnd(["run", `--nodes=${rpc}`, "traced", "--", "echo", "done"], { env })
         assert.deepInclude(result, { code: 0, stdout: "done\n" })
         assert.match(result.stderr, /^holdfast: OTEL_TRACES_SAMPLER is "xray", and is ignored/)
-        assert.include(result.stderr, "Traces are lost: their collector cannot be reached")
+        assert.include(result.stderr, "dropping traces: the collector cannot be reached")
       }),
     slow
   )
