@@ -87,7 +87,7 @@ export class Housekeeping {
   }
 }
 
-/** A removed node shuts down (dissertation §4.2.2). */
+/** The error that stops a node after its removal from the cluster (dissertation §4.2.2). */
 const removedError = ({ self }: RaftState): NodeRefused =>
   new NodeRefused({
     by: [],

@@ -14,7 +14,7 @@ import { type Command, isAccess } from "./Command.ts"
 import type { LockStore } from "./LockStore.ts"
 import type { Peers } from "./peers/Peers.ts"
 
-/** The most bytes that the lock state may use in this process; 0 means unlimited. */
+/** The memory limit for lock state in this process, in bytes; 0 means unlimited. */
 export const MemoryLimit = Context.Reference<number>("node/MemoryLimit", { defaultValue: () => 0 })
 
 export interface MemoryUsage {

@@ -35,7 +35,7 @@ export interface ReplicaOptions {
   readonly lockStore: LockStore["Service"]
   readonly logStore: LogStore["Service"]
   readonly snapshotStore: SnapshotStore["Service"]
-  /** The most bytes that the lock state may use in this process; 0 means unlimited. */
+  /** The memory limit for lock state in this process, in bytes; 0 means unlimited. */
   readonly memoryLimit: number
 }
 

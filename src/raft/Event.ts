@@ -1,5 +1,5 @@
 /**
- * The inputs of the core: a message was received, a timer fired, a write was synced. Only events change the core's
+ * The input events of the Raft core, such as received messages, timers and completed syncs. Only events change the Raft
  * state.
  */
 import { Data } from "effect"
