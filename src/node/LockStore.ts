@@ -86,11 +86,9 @@ export class LockStore extends Context.Service<LockStore, {
     return {
       encode: (commands, note) => {
         const access = commands.filter(isAccess)
-        const lockCommands = access.length === 0
-          ? commands as ReadonlyArray<LockCommand>
-          : commands.filter(isLockCommand)
+        const rest = access.length === 0 ? commands as ReadonlyArray<LockCommand> : commands.filter(isLockCommand)
         const batch = {
-          commands: renewalsFirst(lockCommands).map((command) => table.addressed(command, accessTable.isClosed)),
+          commands: renewalsFirst(rest).map((command) => table.addressed(command, accessTable.isClosed)),
           note,
           ...(access.length > 0 && { access })
         }
