@@ -31,14 +31,14 @@ export const logStoreContract = (
 
 const writes = (on: On) => {
   it.effect(
-    "starts empty, with term 0, no vote and no entries",
+    "a log store starts empty, with term 0, no vote and no entries",
     on(Effect.fnUntraced(function*(fixture) {
       assert.deepStrictEqual(yield* reopened(fixture), emptyModel)
     }))
   )
 
   it.effect(
-    "stores entries of every kind, in order",
+    "a log store stores entries of every kind, in order",
     on(Effect.fnUntraced(function*(fixture) {
       const first = [configOf(1), noopAt(2)]
       const second = [commandOf(3, new Uint8Array(0)), commandOf(4, new Uint8Array(300_000).fill(9)), entryAt(5)]
@@ -56,7 +56,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "stores numbers up to the largest safe integer",
+    "a log store stores numbers up to the largest safe integer",
     on(Effect.fnUntraced(function*(fixture) {
       const largest = Number.MAX_SAFE_INTEGER
       const entry = entryAt(1, { term: largest, time: largest })
@@ -70,7 +70,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "replaces all entries from the index of the first written entry on",
+    "a write replaces all entries from the index of its first entry onward",
     on(Effect.fnUntraced(function*(fixture) {
       const replacement = [entryAt(3, { term: 2 })]
       yield* use(fixture, (store) =>
@@ -83,7 +83,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "leaves the entries unchanged when it writes only hard state, and vice versa",
+    "writing only the hard state leaves the entries unchanged, and vice versa",
     on(
       Effect.fnUntraced(function*(fixture) {
         yield* use(fixture, (store) =>
@@ -103,7 +103,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "never modifies the recovered state that it returned when it was opened",
+    "later writes do not modify the state that was recovered when the store was opened",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) => write(store, { hardState: term1, entries: entriesOf(1, 2) }))
       yield* use(fixture, (store) =>
@@ -121,7 +121,7 @@ const writes = (on: On) => {
 
 const owners = (on: On, makeFixture: Effect.Effect<Fixture, never, Scope.Scope>) => {
   it.effect(
-    "keeps its node id and store id across restarts",
+    "a log store keeps its node id and store id across restarts",
     on(Effect.fnUntraced(function*(fixture) {
       const ids = () => use(fixture, ({ recovered: { nodeId, storeId } }) => Effect.succeed({ nodeId, storeId }))
       const first = yield* ids()
@@ -131,7 +131,7 @@ const owners = (on: On, makeFixture: Effect.Effect<Fixture, never, Scope.Scope>)
   )
 
   it.effect(
-    "gets a different store id on a different disk",
+    "a log store gets a different store id on a different disk",
     on(Effect.fnUntraced(function*(fixture) {
       const other = yield* makeFixture
       const first = yield* use(fixture, ({ recovered }) => Effect.succeed(recovered.storeId))
@@ -141,7 +141,7 @@ const owners = (on: On, makeFixture: Effect.Effect<Fixture, never, Scope.Scope>)
   )
 
   it.effect(
-    "rejects another node, and stays usable for its owner",
+    "a log store cannot be opened by another node, and stays usable for its owner",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) => write(store, { hardState: term1, entries: entriesOf(1, 1) }))
       const error = yield* Effect.flip(Effect.scoped(fixture.open(n2)))
@@ -152,7 +152,7 @@ const owners = (on: On, makeFixture: Effect.Effect<Fixture, never, Scope.Scope>)
   )
 
   it.effect(
-    "rejects a second store until the first is closed",
+    "a log store cannot be opened again until it has been closed",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, () =>
         Effect.gen(function*() {
@@ -169,7 +169,7 @@ const failures = (on: On) => {
   const refused = { hardState: hardStateOf(2, n1), entries: [entryAt(2, { term: 2 }), entryAt(3, { term: 2 })] }
 
   it.effect(
-    "discards a write when the disk is full, and stores it once there is space",
+    "a log store discards a write when the disk is full, and accepts it once there is space",
     on(
       Effect.fnUntraced(function*(fixture) {
         yield* use(fixture, (store) =>
@@ -197,7 +197,7 @@ const failures = (on: On) => {
   )
 
   it.effect(
-    "fails all writes after a failed sync, even if the disk recovers",
+    "a log store fails all writes after a failed sync, even if the disk recovers",
     on(
       Effect.fnUntraced(function*(fixture) {
         yield* use(fixture, (store) =>
@@ -221,13 +221,17 @@ const impossible: ReadonlyArray<readonly [name: string, write: Partial<LogWrite>
   ["a gap", { entries: [entryAt(5, { term: 2 })] }, "entry 3 is followed by entry 5"],
   ["an entry before the first", { entries: [entryAt(0)] }, "entry 0 is followed by entry 0"],
   ["entries out of order", { entries: [entryAt(4, { term: 2 }), entryAt(6, { term: 2 })] }, "entry 4 is followed by"],
-  ["a term that falls along the log", { entries: [entryAt(4, { term: 1 })] }, "entry 4 has term 1, less than the 2"],
-  ["one that falls after a cut", { entries: [entryAt(3, { term: 1 })] }, "entry 3 has term 1, less than the 2"],
-  ["a time that falls along the log", { entries: [entryAt(4, { term: 2, time: 1 })] }, "entry 4 has time 1, less than"],
-  ["an entry from beyond the node's term", { entries: [entryAt(4, { term: 3 })] }, "but the node's own term is 2"],
-  ["forgetting what never came", { compactTo: LogIndex.make(4) }, "entry 4 is compacted, and the last one is 3"],
+  ["a decreasing entry term", { entries: [entryAt(4, { term: 1 })] }, "entry 4 has term 1, less than the 2"],
   [
-    "a snapshot from beyond the node's term",
+    "a decreasing entry term after a truncation",
+    { entries: [entryAt(3, { term: 1 })] },
+    "entry 3 has term 1, less than the 2"
+  ],
+  ["a decreasing entry time", { entries: [entryAt(4, { term: 2, time: 1 })] }, "entry 4 has time 1, less than"],
+  ["an entry from a future term", { entries: [entryAt(4, { term: 3 })] }, "but the node's own term is 2"],
+  ["compaction beyond the last entry", { compactTo: LogIndex.make(4) }, "entry 4 is compacted, and the last one is 3"],
+  [
+    "a snapshot from a future term",
     { reset: placeOf(entryAt(9, { term: 3 })) },
     "entry 9 has term 3, but the node's own term is 2"
   ],
@@ -236,16 +240,16 @@ const impossible: ReadonlyArray<readonly [name: string, write: Partial<LogWrite>
     { reset: placeOf(entryAt(9, { term: 2 })), entries: [entryAt(4, { term: 2 })] },
     "entry 9 is followed by entry 4"
   ],
-  ["a term that falls", { hardState: hardStateOf(1, null) }, "the term falls from 2 to 1"],
-  ["another vote in the term", { hardState: hardStateOf(2, n2) }, "the vote of term 2 changes from n1 to n2"],
-  ["a vote taken back", { hardState: hardStateOf(2, null) }, "the vote of term 2 changes from n1 to null"]
+  ["a decreasing current term", { hardState: hardStateOf(1, null) }, "the term falls from 2 to 1"],
+  ["a second vote in one term", { hardState: hardStateOf(2, n2) }, "the vote of term 2 changes from n1 to n2"],
+  ["a withdrawn vote", { hardState: hardStateOf(2, null) }, "the vote of term 2 changes from n1 to null"]
 ]
 
 const impossibleWrites = (on: On) => {
   const before = { hardState: hardStateOf(2, n1), entries: entriesOf(1, 3, { term: 2 }) }
 
   it.effect.each(impossible)(
-    "treats %s as a defect, and stores none of it",
+    "a log store treats %s as a defect, and stores none of it",
     ([, broken, message]) =>
       on(Effect.fnUntraced(function*(fixture) {
         yield* use(fixture, (store) =>
@@ -274,7 +278,7 @@ const play = Effect.fnUntraced(function*(store: LogStore["Service"], before: Mod
 
 const atRandom = (makeFixture: Effect.Effect<Fixture, never, Scope.Scope>, runs: number) => {
   it.effect.prop(
-    "matches a naive model after every restart",
+    "a log store matches a naive model after every restart",
     { scripts: Arbitrary.array(AnyScript, { minLength: 1, maxLength: 4 }) },
     ({ scripts }) =>
       Effect.scoped(Effect.gen(function*() {

@@ -19,7 +19,7 @@ export const snapshotStoreContract = (name: string, makeFixture: Effect.Effect<F
 
 const writes = (on: On) => {
   it.effect(
-    "starts empty",
+    "a snapshot store starts empty",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
       assert.isNull(store.latest())
@@ -28,7 +28,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "returns the written snapshot, also after a restart",
+    "a snapshot store returns the written snapshot, also after a restart",
     on(Effect.fnUntraced(function*(fixture) {
       const expectIt = Effect.fnUntraced(function*(store: Effect.Success<Fixture["open"]>) {
         assert.deepStrictEqual(store.latest()?.snapshot, snapshotAt(7))
@@ -43,7 +43,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "keeps only the newest snapshot",
+    "a snapshot store keeps only the newest snapshot",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) => Effect.forEach([3, 5, 9], (index) => writeAt(store, index)))
       assert.lengthOf(yield* fixture.names, 1)
@@ -56,7 +56,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "accepts the same state twice, and empty blocks",
+    "a snapshot store accepts the same state twice, and empty blocks",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
       yield* writeAt(store, 4)
@@ -69,7 +69,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "accepts blocks that reuse one buffer",
+    "a snapshot store accepts blocks that reuse one buffer",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
       const lent = new Uint8Array(6)
@@ -86,7 +86,7 @@ const writes = (on: On) => {
   )
 
   it.effect(
-    "keeps a newer snapshot that arrived during a write",
+    "writing an older snapshot does not replace a newer snapshot",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
       const newer = yield* writeAt(store, 9)
@@ -99,7 +99,7 @@ const writes = (on: On) => {
 
 const readers = (on: On) => {
   it.effect(
-    "reads the file from any offset, and returns nothing past its end",
+    "a snapshot file can be read from any offset, and a read past its end returns nothing",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
       const stored = yield* writeAt(store, 1)
@@ -111,7 +111,7 @@ const readers = (on: On) => {
   )
 
   it.effect(
-    "keeps a replaced snapshot readable while it is being read, and then fails with gone",
+    "a replaced snapshot stays readable while it is in use, and later reads fail with `gone`",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
       const read = yield* writeAt(store, 1)
@@ -132,7 +132,7 @@ const readers = (on: On) => {
 
 const damage = (on: On) => {
   it.effect(
-    "fails to load a snapshot with any bit flipped, with the remedy in the message",
+    "a snapshot store fails to load a snapshot with any bit flipped, with the remedy in the message",
     on(Effect.fnUntraced(function*(fixture) {
       const stored = yield* use(fixture, (store) => writeAt(store, 6))
       const [name = ""] = yield* fixture.names
@@ -149,7 +149,7 @@ const damage = (on: On) => {
   )
 
   it.effect(
-    "quarantines a corrupt snapshot, and accepts the same state again",
+    "a snapshot store quarantines a corrupt snapshot, and accepts the same state again",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
       const older = yield* writeAt(store, 5)
@@ -172,7 +172,7 @@ const damage = (on: On) => {
   )
 
   it.effect(
-    "fails a read of a file that has been truncated",
+    "reading a truncated snapshot file fails with `corrupt`",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
       const stored = yield* writeAt(store, 1)
@@ -191,7 +191,7 @@ const damage = (on: On) => {
 
 const failures = (on: On) => {
   it.effect.each(["full", "io"] as const)(
-    "keeps its snapshot when the disk fails with %s, and works again when the disk recovers",
+    "a snapshot store keeps its snapshot when the disk fails with %s, and works again when the disk recovers",
     (reason) =>
       on(Effect.fnUntraced(function*(fixture) {
         const before = yield* use(fixture, (store) =>
@@ -216,7 +216,7 @@ const failures = (on: On) => {
   )
 
   it.effect(
-    "propagates a failure of the block stream, and keeps no partial file",
+    "a snapshot store propagates a failure of the block stream, and keeps no partial file",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
       const before = yield* writeAt(store, 1)
@@ -228,7 +228,7 @@ const failures = (on: On) => {
   )
 
   it.effect(
-    "keeps no partial file after an interrupted write",
+    "a snapshot store keeps no partial file after an interrupted write",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
       const endless = Stream.concat(Stream.fromIterable(blocksOf(2)), Stream.never)

@@ -43,7 +43,7 @@ export const transportContract = (
     describe("messages", () => messages(test, on, makeHarness, agreed))
     describe("peers", () => peers(test, on))
     describe("joiners", () => joiners(test, on))
-    describe("refusals", () => refusals(test, on))
+    describe("rejected handshakes", () => refusals(test, on))
     describe("faults", () => faults(test, on))
     describe("congestion", () => congestion(test, on))
   })

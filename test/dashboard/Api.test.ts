@@ -12,12 +12,12 @@ const errorFor = async (response: Response): Promise<unknown> => {
 }
 
 describe("The dashboard's HTTP client", () => {
-  it("reports the detail of a problem response", async () => {
+  it("the dashboard's client reports the detail of a problem response", async () => {
     const error = await errorFor(Response.json({ detail: "No leader." }, { status: 503 }))
     assert.deepStrictEqual([error instanceof HttpError, String(error)], [true, "Error: No leader."])
   })
 
-  it("reports the status code if a proxy responds with an HTML error page", async () => {
+  it("the dashboard's client reports the status code if a proxy responds with an HTML error page", async () => {
     const page = "<html><h1>502 Bad Gateway</h1></html>"
     const error = await errorFor(new Response(page, { status: 502, headers: { "content-type": "text/html" } }))
     assert.deepStrictEqual([error instanceof HttpError, String(error)], [true, "Error: HTTP 502"])

@@ -41,7 +41,7 @@ describe("The event subscription", () => {
     return () => vi.unstubAllGlobals()
   })
 
-  it("closes its connection while the page is hidden, and resumes after the last event", () => {
+  it("the event subscription closes its connection while the page is hidden, and resumes after the last event", () => {
     const received: Array<string> = []
     const unsubscribe = subscribe("jobs/", ({ id }: { readonly id: string }) => received.push(id))
     open()[0]?.emit("granted", "5")
@@ -57,7 +57,7 @@ describe("The event subscription", () => {
     assert.deepStrictEqual(open(), [])
   })
 
-  it("connects only once a page opened in the background becomes visible", () => {
+  it("a page opened in the background subscribes to events only once it becomes visible", () => {
     isHidden = true
     const unsubscribe = subscribe("", () => {})
     assert.deepStrictEqual(open(), [])

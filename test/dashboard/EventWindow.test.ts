@@ -11,7 +11,7 @@ const grantsAndReleases = (count: number, from = 0) =>
 const idsOf = ({ events }: EventWindow) => events.map(({ id }) => id)
 
 describe("The event window", () => {
-  it("lists the newest event first and keeps at most its capacity", () => {
+  it("the event window lists the newest event first and keeps at most its capacity", () => {
     const advance = makeEventWindow(3)
     assert.deepStrictEqual(idsOf(advance(grantsAndReleases(1), 0)), ["1.1", "0.1"])
     const later = advance(grantsAndReleases(1, 2), 250)
@@ -19,7 +19,7 @@ describe("The event window", () => {
     assert.isNull(later.perSecond)
   })
 
-  it("shows only rates and rare events above 20 events per second, until the rate drops", () => {
+  it("the event window shows only rates and rare events above 20 events per second, until the rate drops", () => {
     const advance = makeEventWindow(100)
     assert.isNull(advance(grantsAndReleases(30), 0).perSecond)
     const busy = advance([...grantsAndReleases(270, 100), event("expired", 7)], 250)
@@ -31,7 +31,7 @@ describe("The event window", () => {
     assert.deepStrictEqual(idsOf(calm).slice(0, 3), ["901.1", "900.1", "7.1"])
   })
 
-  it("does not parse events that it will not show", () => {
+  it("the event window does not parse events that it will not show", () => {
     const parse = vi.spyOn(JSON, "parse")
     makeEventWindow(10)([...grantsAndReleases(50), event("expired", 7)], 0)
     assert.lengthOf(parse.mock.calls, 1)

@@ -78,11 +78,11 @@ beforeEach(() => {
 })
 
 describe("The headline", () => {
-  it("is green if every node follows the leader and reaches all peers", () => {
+  it("the headline is green if every node follows the leader and reaches all peers", () => {
     assertHeadline("good", "All 3 nodes are healthy", {})
   })
 
-  it("reports a node that is down, since when, and that the quorum is at risk", () => {
+  it("the headline reports a node that is down, since when, and that the quorum is at risk", () => {
     assert.strictEqual(
       assertHeadline("bad", "node2 is down", { down: ["node2"] }),
       "Since 11:59:00 (1 min). node3 is the leader and is granting locks. " +
@@ -90,28 +90,28 @@ describe("The headline", () => {
     )
   })
 
-  it("reports a partitioned node as one fault, although it responds over HTTP", () => {
+  it("the headline reports a partitioned node as one fault, although it responds over HTTP", () => {
     const cuts = [["node1", "node2"], ["node2", "node3"]] as const
     assertHeadline("bad", "node2 is partitioned", { cuts, views: { node2: leaderless } })
   })
 
-  it("warns of a node without a leader, and of a stale leader", () => {
+  it("the headline warns of a node without a leader, and of a stale leader", () => {
     assertHeadline("warn", "node2 has no leader", { views: { node2: leaderless } })
     const stale = { state: "LEADER", leaderId: "node1", term: 1 } as const
     assertHeadline("warn", "node1 is a stale leader", { views: { node1: stale } })
   })
 
-  it("names both ends of a broken link, whichever end reports it", () => {
+  it("the headline names both ends of a broken link, whichever end reports it", () => {
     assertHeadline("warn", "node1 and node2 cannot reach each other", { cuts: [["node2", "node1"]] })
     assertHeadline("warn", "node1 and node3 cannot reach each other", { unlinked: [["node1", "node3"]] })
   })
 
-  it("reports only the full disk of a stale leader", () => {
+  it("the headline reports only the full disk if a stale leader also has a full disk", () => {
     const full = { state: "LEADER", leaderId: "node1", term: 1, stalled: "no space" } as const
     assertHeadline("bad", "node1 has a full disk", { views: { node1: full } })
   })
 
-  it("moves the other faults into the detail if there are more than two", () => {
+  it("the headline names one fault, and the detail lists the rest, if there are more than two", () => {
     const detail = assertHeadline("bad", "node1 is down, and 2 more faults", {
       down: ["node1"],
       cuts: [["node2", "node3"]],
@@ -120,13 +120,13 @@ describe("The headline", () => {
     assert.include(detail, "node2 has a full disk. node2 and node3 cannot reach each other.")
   })
 
-  it("is red without a leader, and states the size of the quorum", () => {
+  it("the headline is red without a leader, and states the size of the quorum", () => {
     const scenario = { down: ["node1", "node2"], views: { node3: leaderless } }
     const detail = assertHeadline("bad", "No leader: locks cannot be acquired or released", scenario)
     assert.match(detail, /node1 is down\. node2 is down\. 1 of 3 voters available; a quorum needs 2\.$/)
   })
 
-  it("dates the loss of the leader by the last node that had one, ignoring restarted nodes", () => {
+  it("the loss of the leader is dated by the last node that had one, ignoring restarted nodes", () => {
     const views = {
       node1: { ...leaderless, leaderMs: 300_000 },
       node2: { ...leaderless, leaderMs: 5000, uptimeMs: 5000 },
@@ -137,23 +137,23 @@ describe("The headline", () => {
 })
 
 describe("The time since which a node is down", () => {
-  it("is when the last peer lost the connection", () => {
+  it("a node is shown as down since the last peer lost its connection to it", () => {
     const scenario = { down: ["node1"], linkMs: { node2: 90_000, node3: 11_000 } }
     assert.strictEqual(describeAt(0, scenario), "down since 11:59:49 (11 s)")
   })
 
-  it("is only a lower bound if a peer has restarted since", () => {
+  it("a node's downtime is shown as a lower bound if a peer has restarted since", () => {
     const scenario = { down: ["node1"], linkMs: { node3: 11_000 }, views: { node3: { uptimeMs: 11_000 } } }
     assert.strictEqual(describeAt(0, scenario), "down for at least 11 s")
   })
 
-  it("is omitted while a peer is still connected", () => {
+  it("no downtime is shown for an unreachable node while a peer is still connected to it", () => {
     const [first, ...peers] = clusterOf({ unlinked: [["node2", "node1"]] })
     const unreachable = { ...first!, view: null, silence: "is silent" }
     assert.strictEqual(describeNode([unreachable, ...peers], unreachable), "unreachable")
   })
 
-  it("does not move when a later response is delayed", () => {
+  it("the time since which a node is down does not change when a later response is delayed", () => {
     const later = { uptimeMs: uptimeMs + 1000 }
     const overview = overviewOf({
       down: ["node1"],
@@ -171,17 +171,17 @@ describe("Replication lag", () => {
     return lagOf(nodes, nodes[0]!.view!)
   }
 
-  it("excludes entries that the node has committed but never acknowledged to the new leader", () => {
+  it("a node's lag excludes entries that the node has committed but never acknowledged to the new leader", () => {
     assert.strictEqual(lagOfNode1({ lagEntries: 5299, views: { node1: { commitIndex: 4526 } } }), 773)
   })
 
-  it("excludes entries that the node has acknowledged but not yet committed", () => {
+  it("a node's lag excludes entries that the node has acknowledged but not yet committed", () => {
     assert.strictEqual(lagOfNode1({ lagEntries: 2, views: { node1: { commitIndex: 4526 } } }), 2)
   })
 })
 
 describe("The description of a node", () => {
-  it("gives its role, or its most serious fault", () => {
+  it("a node's description gives its role, or its most serious fault", () => {
     const partition = { cuts: [["node1", "node2"], ["node3", "node1"]] } as const
     assert.strictEqual(describeAt(0, {}), "follower, up to date")
     assert.strictEqual(describeAt(2, {}), "leader")
@@ -202,7 +202,7 @@ describe("The fallback nodes", () => {
     return fallbackNodes(nodes).map(({ nodeId }) => nodeId)
   }
 
-  it("are those that responded, otherwise those that timed out, and never those that are down", () => {
+  it("the fallback nodes are those that responded, or else those that timed out, but never dead nodes", () => {
     assert.deepStrictEqual(fallbacksFor(null, "is silent"), ["node2"])
     assert.deepStrictEqual(fallbacksFor("is away", "is silent"), ["node3"])
     assert.deepStrictEqual(fallbacksFor("is away", "is away"), [])

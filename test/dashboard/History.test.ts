@@ -27,7 +27,7 @@ const sample = (
 const rolesOf = (samples: ReadonlyArray<Sample>, nodeId: string) => samples.map(({ roles }) => roles[nodeId])
 
 describe("The cluster history", () => {
-  it("aligns recorded samples to equal steps and computes rates per second", () => {
+  it("the history aligns recorded samples to equal steps and computes rates per second", () => {
     const history = fromRecorded([
       {
         nodeId: "node1",
@@ -40,7 +40,7 @@ describe("The cluster history", () => {
     assert.deepStrictEqual(history.map(({ rates }) => rates.grants), [null, 2])
   })
 
-  it("has an unknown role where a connected node missed a sample, and is empty without samples", () => {
+  it("the history shows an unknown role where a connected node missed a sample", () => {
     const nodes = [
       { nodeId: "node1", samples: [15, 10, 5].map((ago) => sample(ago * 1000, "LEADER", 1)) },
       { nodeId: "node2", samples: [sample(15_000, "FOLLOWER", 1), sample(5000, "FOLLOWER", 1)] }
@@ -50,7 +50,7 @@ describe("The cluster history", () => {
     assert.deepStrictEqual(fromRecorded([], 1000), [])
   })
 
-  it("infers the roles of a node before its restart from the samples of its peers", () => {
+  it("the history infers the roles of a node before its restart from the samples of its peers", () => {
     const history = fromRecorded([
       {
         nodeId: "node1",
@@ -68,7 +68,7 @@ describe("The cluster history", () => {
     assert.deepStrictEqual(rolesOf(history, "node3"), ["FOLLOWER", "FOLLOWER", "FOLLOWER", "FOLLOWER"])
   })
 
-  it("shows a dead node as the leader for as long as one peer followed it", () => {
+  it("the history shows a dead node as the leader for as long as one peer followed it", () => {
     const history = fromRecorded([
       { nodeId: "node1", samples: [] },
       { nodeId: "node2", samples: [sample(5000, "PRE_CANDIDATE", 1, null, ["node3"])] },
@@ -77,7 +77,7 @@ describe("The cluster history", () => {
     assert.deepStrictEqual(rolesOf(history, "node1"), ["LEADER"])
   })
 
-  it("takes the disk latency from a follower if the leader's samples are lost", () => {
+  it("the history takes the disk latency from a follower if the leader's samples are lost", () => {
     const samples = [1, 2].map((step) => ({
       ...sample(15_000 - 5000 * step, "FOLLOWER", step),
       counts: { ...counts, grants: step, appends: 10 * step, appendSeconds: step }
@@ -86,7 +86,7 @@ describe("The cluster history", () => {
     assert.deepInclude(history.at(-1)?.rates, { appendMs: 100, commitMs: null })
   })
 
-  it("marks a leader as stale if a later term has another one", () => {
+  it("the history marks a leader as stale if a later term has another leader", () => {
     const history = append([], [
       { nodeId: "node1", view: sample(0, "LEADER", 1) },
       { nodeId: "node2", view: { ...sample(0, "LEADER", 1, "node2"), term: 3 } }
@@ -94,7 +94,7 @@ describe("The cluster history", () => {
     assert.deepStrictEqual(history[0]?.roles, { node1: "STALE_LEADER", node2: "LEADER" })
   })
 
-  it("does not report a new term after a gap if the term is unchanged", () => {
+  it("the history does not report a new term after a gap if the term is unchanged", () => {
     const history = [[1000, 2], [1060, 2], [1061, 3]].reduce<ReadonlyArray<Sample>>(
       (before, [at = 0, term = 0]) =>
         append(before, [{ nodeId: "node1", view: { ...sample(0, "LEADER", 1), term } }], at),
@@ -104,7 +104,7 @@ describe("The cluster history", () => {
     assert.deepStrictEqual(termChanges(history).map(({ at }) => at), [1061])
   })
 
-  it("computes rates over a whole step although the page polls every second", () => {
+  it("the history computes rates over a whole step although the page polls every second", () => {
     // Two grants per second, reported in batches of ten.
     let history: ReadonlyArray<Sample> = []
     for (let at = 0; at <= 20; at++) {

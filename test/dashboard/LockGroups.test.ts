@@ -30,12 +30,12 @@ const browse = async (names: ReadonlyArray<string>, parent = "") => {
 }
 
 describe("The grouped lock list", () => {
-  it("collapses six or more locks with a common segment, and lists fewer individually", async () => {
+  it("the lock list collapses six or more locks with a common segment, and lists fewer individually", async () => {
     const { labels } = await browse([...numbered("a/", 6), ...numbered("b/", 2), "c", ...numbered("db2:", 7)])
     assert.deepStrictEqual(labels, ["a/ 6", "b/0", "b/1", "c", "db2: 7"])
   })
 
-  it("skips the rest of a large group with one request", async () => {
+  it("the lock list skips the rest of a large group with one request", async () => {
     assert.deepStrictEqual(await browse([...numbered("größe/", 5000), "z"]), {
       labels: ["größe/ many", "z"],
       hasMore: false,
@@ -43,15 +43,15 @@ describe("The grouped lock list", () => {
     })
   })
 
-  it("counts a group that spans two pages", async () => {
+  it("the lock list counts a group that spans two pages", async () => {
     assert.deepStrictEqual((await browse([...numbered("a/", 98), ...numbered("b/", 10)])).labels, ["a/ 98", "b/ 10"])
   })
 
-  it("groups by the next segment within a prefix", async () => {
+  it("the lock list groups by the next segment within a prefix", async () => {
     assert.deepStrictEqual((await browse([...numbered("a/x/", 6), "a/y", "b"], "a/")).labels, ["a/x/ 6", "a/y"])
   })
 
-  it("stops at the row limit or after ten requests, and reports that there is more", async () => {
+  it("the lock list stops at the row limit or after ten requests, and reports that there is more", async () => {
     const flat = await browse(numbered("n", 150))
     assert.deepStrictEqual([flat.labels.length, flat.hasMore, flat.requests], [100, true, 1])
     const nested = await browse(numbered("g", 12).flatMap((group) => numbered(`${group}/`, 300)))

@@ -12,10 +12,14 @@ const seconds = 12
 const timeoutMillis = 240_000
 
 describe("a cluster under fault injection", () => {
-  it.live(`produces a linearizable history over ${seconds} seconds`, () =>
-    Effect.gen(function*() {
-      const run = yield* cause({ minutes: seconds / 60, nodes: 3, seed: "ci", gauges: false })
-      assert.match(format(run), /\nClean: nothing was found$/)
-      assert.isAbove([...run.actions.values()].reduce((sum, { done }) => sum + done, 0), 0)
-    }), timeoutMillis)
+  it.live(
+    `the cluster's history is linearizable over ${seconds} seconds of injected faults`,
+    () =>
+      Effect.gen(function*() {
+        const run = yield* cause({ minutes: seconds / 60, nodes: 3, seed: "ci", gauges: false })
+        assert.match(format(run), /\nClean: nothing was found$/)
+        assert.isAbove([...run.actions.values()].reduce((sum, { done }) => sum + done, 0), 0)
+      }),
+    timeoutMillis
+  )
 })

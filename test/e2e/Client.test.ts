@@ -39,7 +39,7 @@ const untilUsed = (resource: Resource, times: number) =>
   )
 
 layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000 })("A client of three nodes", (it) => {
-  it.effect("keeps working when the leader is killed and its successor is frozen", () =>
+  it.effect("clients keep working when the leader is killed and its successor is frozen", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { leader } = yield* cluster.healed
@@ -65,7 +65,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       yield* Effect.promise(() => Promise.all(clients.map((client) => client.close())))
     }))
 
-  it.effect("fails at its deadline if no node responds, and recovers when the nodes return", () =>
+  it.effect("an acquire fails at its deadline if no node responds, and succeeds when the nodes return", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       yield* cluster.healed
@@ -82,7 +82,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       yield* Effect.promise(() => client.close())
     }))
 
-  it.effect("keeps a script's acquire waiting when the node that received it is killed", () =>
+  it.effect("`holdfast acquire` keeps waiting when the node that received its request is killed", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { leader } = yield* cluster.healed

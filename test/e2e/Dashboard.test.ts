@@ -238,7 +238,7 @@ const checkStoppingServingNode = Effect.fnUntraced(
 
 describe.skipIf(Browser.isMissing)(`The dashboard of a dev cluster${Browser.whyNot}`, () => {
   it.live(
-    "shows live cluster state, fits a phone, and injects node and link faults",
+    "the dashboard shows live cluster state, fits a phone, and injects node and link faults",
     () =>
       Effect.gen(function*() {
         const place = yield* makePlace(3)

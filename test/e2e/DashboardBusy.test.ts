@@ -131,7 +131,7 @@ const checkUnderLoad = Effect.fnUntraced(function*(node: Node, page: Page) {
 })
 
 describe.skipIf(Browser.isMissing)(`The dashboard during an incident${Browser.whyNot}`, () => {
-  it.live("finds and force-releases a stuck lock among 5,000, and stays responsive under load", () =>
+  it.live("the dashboard finds and force-releases a stuck lock among 5,000, and stays responsive under load", () =>
     Effect.gen(function*() {
       const { node, url } = yield* serve(true)
       const { complaints, page } = yield* Browser.open(url)
@@ -142,7 +142,7 @@ describe.skipIf(Browser.isMissing)(`The dashboard during an incident${Browser.wh
       assert.deepStrictEqual(complaints, [])
     }).pipe(Effect.scoped))
 
-  it.live("shows the age of the data on a partitioned node", () =>
+  it.live("the dashboard shows the age of the data on a partitioned node", () =>
     Effect.gen(function*() {
       const { url } = yield* serve(false)
       const { page } = yield* Browser.open(`${url}#/locks/deploy%2Fproduction`, 390)

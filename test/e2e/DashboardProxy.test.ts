@@ -44,7 +44,7 @@ const makeNode = Effect.gen(function*() {
 const isAbsent = Browser.isMissing || Nginx.isMissing
 
 describe.skipIf(isAbsent)(`The dashboard behind nginx${Browser.whyNot}${Nginx.whyNot}`, () => {
-  it.live("works under a path prefix, including the API reference and its request form", () =>
+  it.live("the dashboard works under a path prefix, including the API reference and its request form", () =>
     Effect.gen(function*() {
       const node = yield* makeNode
       yield* node.start
@@ -69,7 +69,7 @@ describe.skipIf(isAbsent)(`The dashboard behind nginx${Browser.whyNot}${Nginx.wh
       assert.deepStrictEqual(complaints, [])
     }).pipe(Effect.scoped))
 
-  it.live("resumes the event stream after the last event when the proxy has returned 502", () =>
+  it.live("the dashboard resumes its event stream after the proxy has returned 502", () =>
     Effect.gen(function*() {
       const node = yield* makeNode
       const stop = yield* node.start

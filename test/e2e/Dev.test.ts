@@ -65,7 +65,7 @@ const startedByHand = Effect.fnUntraced(function*({ dataDir, firstPorts }: DevPl
 })
 
 describe("holdfast dev", { concurrent: true }, () => {
-  it.live("prints each node's address, reports a dead node without restarting it, and stops on Ctrl-C", () =>
+  it.live("dev prints each node's address, reports a dead node without restarting it, and stops on Ctrl-C", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(3)
       const dev = yield* startDev(place)
@@ -113,7 +113,7 @@ describe("holdfast dev", { concurrent: true }, () => {
       assert.lengthOf(warningsOf(dev), 2)
     }))
 
-  it.live("shows the leader, omits a rejected node, and stops its nodes when it is killed", () =>
+  it.live("dev starts without a node whose disk was replaced, and its nodes exit when it is killed", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(3)
       const first = yield* startDev(place)
@@ -143,7 +143,7 @@ describe("holdfast dev", { concurrent: true }, () => {
       assert.deepStrictEqual(yield* dev.ended, { code: null, signal: "SIGKILL" })
     }))
 
-  it.live("runs from the source of a clone, and exits when no node is left", () =>
+  it.live("dev runs from the source of a clone, and exits when all nodes have exited", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(1)
       const dev = yield* startDev(place, { program: [process.execPath, sourceLauncher] })
@@ -154,7 +154,7 @@ describe("holdfast dev", { concurrent: true }, () => {
       assert.match(dev.stderr(), /^holdfast: all nodes have exited$/m)
     }))
 
-  it.live("stays secure after one start with --secure, and creates one administrator key", () =>
+  it.live("a dev cluster keeps authentication and its administrator key after one start with --secure", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(1)
       const nodes = `127.0.0.1:${place.firstPorts.rpc}`
@@ -171,7 +171,7 @@ describe("holdfast dev", { concurrent: true }, () => {
       assert.deepInclude(yield* whoami(yield* startDev(place)), { code, stdout })
     }))
 
-  it.live("enables authentication on an existing cluster with --secure, and reports it as disabled before", () =>
+  it.live("dev --secure enables authentication on an existing cluster", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(3)
       const stop = (dev: Holdfast) => Effect.andThen(dev.kill("SIGTERM"), dev.ended)
@@ -191,7 +191,7 @@ describe("holdfast dev", { concurrent: true }, () => {
       assert.strictEqual((yield* asked).status, 401)
     }))
 
-  it.live("allows one cluster per data directory, and stops on SIGHUP as on Ctrl-C", () =>
+  it.live("dev allows one cluster per data directory, and stops on SIGHUP", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(1)
       const { dataDir } = place
@@ -213,8 +213,8 @@ describe("holdfast dev", { concurrent: true }, () => {
     }))
 })
 
-describe("a cluster that cannot start", { concurrent: true }, () => {
-  it.live("leaves nothing behind when ports are in use", () =>
+describe("A dev cluster that cannot start", { concurrent: true }, () => {
+  it.live("dev starts no node and creates no files if a port is in use", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(3)
       const { http, raft } = place.firstPorts
@@ -231,7 +231,7 @@ describe("a cluster that cannot start", { concurrent: true }, () => {
       assert.isFalse(existsSync(join(place.dataDir, "node1")))
     }))
 
-  it.live("stops all nodes and exits with the error of the node that failed", () =>
+  it.live("if one node fails to start, dev stops all nodes and exits with that node's error", () =>
     Effect.gen(function*() {
       const place = yield* makePlace(3)
       mkdirSync(place.dataDir)

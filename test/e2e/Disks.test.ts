@@ -14,7 +14,7 @@ import { canMount, fill, makeRoom, tmpfs } from "./harness/Tmpfs.ts"
 import { until } from "./harness/Until.ts"
 
 describe("a data directory", { concurrent: true }, () => {
-  it.live("that cannot be created or written fails startup", () =>
+  it.live("a node fails to start if its data directory cannot be created or written", () =>
     Effect.gen(function*() {
       const directory = yield* tempDir
       writeFileSync(join(directory, "file"), "")
@@ -29,7 +29,7 @@ describe("a data directory", { concurrent: true }, () => {
       )
     }))
 
-  it.live("that is in use stops the second process, and does not affect the first", () =>
+  it.live("a second process on the same data directory exits, and the first is unaffected", () =>
     Effect.gen(function*() {
       const [node] = yield* makeNodes(1)
       const [other] = yield* makeNodes(1)
@@ -45,7 +45,7 @@ describe("a data directory", { concurrent: true }, () => {
       assert.strictEqual((yield* acquire(node, "a", { ttlMs: 1_000 })).status, 200)
     }))
 
-  it.live("that belongs to another node fails startup", () =>
+  it.live("a node fails to start on a data directory that belongs to another node", () =>
     Effect.gen(function*() {
       const [node] = yield* makeNodes(1)
       yield* node.start
@@ -63,7 +63,7 @@ describe("a data directory", { concurrent: true }, () => {
 
 describe("a full disk", { concurrent: true }, () => {
   it.live.runIf(canMount)(
-    "suspends writes until space is available, and loses no acknowledged write",
+    "a full disk suspends writes until space is freed, and no acknowledged write is lost",
     () =>
       Effect.gen(function*() {
         const disk = yield* tmpfs(6_000)

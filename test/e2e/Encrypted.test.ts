@@ -75,7 +75,7 @@ const trusts = (port: number, ca: string): Effect.Effect<boolean> =>
 layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
   "nodes with a cluster key",
   (it) => {
-    it.effect("encrypt peer traffic, and serve probes without TLS", () =>
+    it.effect("nodes with a cluster key encrypt peer traffic, and serve health probes without TLS", () =>
       Effect.gen(function*() {
         const cluster = yield* TestCluster
         const { leader } = yield* cluster.healed
@@ -85,7 +85,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
         assert.strictEqual((yield* leader.request("GET", "/healthz")).status, 200)
       }))
 
-    it.effect("serve operator commands that take the key from an environment variable", () =>
+    it.effect("commands authenticate with the cluster key in HOLDFAST_CLUSTER_KEY_FILE", () =>
       Effect.gen(function*() {
         const { followers: [follower] } = yield* (yield* TestCluster).healed
         const env = { HOLDFAST_NODES: `127.0.0.1:${follower?.rpcPort}`, HOLDFAST_CLUSTER_KEY_FILE: keyFile }
@@ -100,15 +100,18 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
 
     for (const { argsFor, input, program } of strangers) {
       const path = find(program)
-      it.effect.skipIf(path === null)(`serve ${program}`, () =>
-        Effect.gen(function*() {
-          const { leader } = yield* (yield* TestCluster).healed
-          const { stdout } = yield* runProgram(path!, argsFor(leader.httpPort), input)
-          assert.include(stdout, "{\"alive\":true}")
-        }))
+      it.effect.skipIf(path === null)(
+        `${program} can connect over TLS by trusting the cluster's certificate`,
+        () =>
+          Effect.gen(function*() {
+            const { leader } = yield* (yield* TestCluster).healed
+            const { stdout } = yield* runProgram(path!, argsFor(leader.httpPort), input)
+            assert.include(stdout, "{\"alive\":true}")
+          })
+      )
     }
 
-    it.effect(`serve locks to the documented example programs, which use an access key${whyNot}`, () =>
+    it.effect(`the example programs acquire locks over TLS with an access key${whyNot}`, () =>
       Effect.gen(function*() {
         const { leader } = yield* (yield* TestCluster).healed
         const env = { HOLDFAST_NODES: `127.0.0.1:${leader.rpcPort}`, HOLDFAST_CLUSTER_KEY_FILE: keyFile }
@@ -142,7 +145,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
       }))
 
     it.effect(
-      "enable authentication only when all nodes are up, and reject a node without the key",
+      "enabling authentication requires all nodes to be up, and then a node needs the key to start",
       () =>
         Effect.gen(function*() {
           const { followers: [follower], leader } = yield* (yield* TestCluster).healed
@@ -187,7 +190,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
       120_000
     )
 
-    it.effect("keep serving during key rotation, and give clients that trust a file time to update it", () =>
+    it.effect("nodes keep serving during a key rotation, and present the old certificate until drop-old", () =>
       Effect.gen(function*() {
         const cluster = yield* TestCluster
         const { nodes } = cluster

@@ -45,8 +45,8 @@ const killTheLeader = Effect.fnUntraced(function*(name: string) {
   return (asked ?? Infinity) - (noticed ?? 0)
 })
 
-layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_000 })("when the leader", (it) => {
-  it.effect("is killed, the lock keeps its token and a new leader is elected before any timeout", () =>
+layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_000 })("Leader failover", (it) => {
+  it.effect("when the leader is killed, locks keep their tokens and an election starts before any timeout", () =>
     Effect.gen(function*() {
       const millis: Array<number> = []
       // A stalled survivor can spoil one or two attempts.
@@ -56,7 +56,7 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       assert.isBelow(Math.min(...millis), electionMillisMin, millis.join())
     }))
 
-  it.effect("is killed, a waiter is granted after the TTL and not before", () =>
+  it.effect("when the leader is killed, a waiter still gets the lock only after the holder's TTL", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { followers: [follower], leader } = yield* cluster.healed
@@ -76,7 +76,7 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       assert.isAtLeast(elapsed, 2_500)
     }))
 
-  it.effect("is frozen for twice its TTL, it steps down and its stale lease grants nothing", () =>
+  it.effect("a leader that was frozen for twice a lock's TTL steps down and serves no stale state", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { followers: [follower, other], leader, term } = yield* cluster.healed
@@ -104,7 +104,7 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       assert.isAbove(after.term, term)
     }))
 
-  it.effect("and all followers restart, locks and tokens are preserved", () =>
+  it.effect("locks and tokens are preserved when all nodes restart", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const before = yield* cluster.healed
@@ -120,7 +120,7 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       assert.isAbove(Number(next.body["token"]), Number(held.body["token"]))
     }))
 
-  it.effect("and the followers have logged these failovers, no log contains a session ID", () =>
+  it.effect("no node's log contains a session ID after these failovers", () =>
     Effect.gen(function*() {
       const cluster = yield* TestCluster
       const { leader } = yield* cluster.healed

@@ -53,7 +53,7 @@ const costOfFrame = (page: Page) =>
   })
 
 describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
-  it.live("can be completed with the keyboard alone, across chapters", () =>
+  it.live("the tutorial can be completed with the keyboard alone, across chapters", () =>
     Effect.gen(function*() {
       const last = chapters.slice(-2)
       const { complaints, page } = yield* Browser.open(`${yield* served}#${last[0]!.id}`)
@@ -76,7 +76,7 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
       assert.deepStrictEqual(complaints, [])
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("pauses while an action panel is open, and continues after a manual action", () =>
+  it.live("the tutorial pauses while an action panel is open, and continues after a manual action", () =>
     Effect.gen(function*() {
       const { page } = yield* Browser.open(`${yield* served}#cut-off`)
       const click = (name: string) => Effect.promise(() => page.getByRole("button", { name, exact: true }).click())
@@ -101,7 +101,7 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
       yield* Effect.promise(() => page.getByText(chapters[3]!.steps[1]!.explanation).waitFor({ state: "attached" }))
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("renders within the frame budget, fits a phone, tablet and desktop, and passes axe in light and dark", () =>
+  it.live("the tutorial renders within the frame budget, fits all screen sizes, and passes axe", () =>
     Effect.gen(function*() {
       const { page } = yield* Browser.open(`${yield* served}#token`)
       yield* Effect.promise(() => page.getByRole("button", { name: "Show me" }).click())
@@ -119,7 +119,7 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
       assert.strictEqual(yield* Effect.promise(() => page.evaluate<number>(navOverflow)), 0)
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
-  it.live("rewinds, and reproduces the same moment from a permalink in another browser context", () =>
+  it.live("the tutorial rewinds, and a permalink reproduces the same moment in another browser", () =>
     Effect.gen(function*() {
       const address = yield* served
       const { page } = yield* Browser.open(`${address}#/1/900/400-acquire-ann_500-kill-node5`)

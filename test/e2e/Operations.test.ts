@@ -55,7 +55,7 @@ const work = Effect.fnUntraced(function*(node: TestNode, cycles: number) {
 })
 
 layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster", (it) => {
-  it.effect("transfers leadership to the named node, and keeps accepting writes", () =>
+  it.effect("the leader transfers leadership to the named node, and the cluster keeps accepting writes", () =>
     Effect.gen(function*() {
       const { members } = yield* Ground
       const { followers: [target], leader, term } = yield* settled(members)
@@ -67,7 +67,7 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
       assert.strictEqual((yield* settled(members)).leader.nodeId, target.nodeId)
     }))
 
-  it.effect("transfers leadership without an election timeout when the leader is stopped", () =>
+  it.effect("a leader that is stopped transfers leadership without waiting for an election timeout", () =>
     Effect.gen(function*() {
       const { members } = yield* Ground
       const { followers, leader } = yield* settled(members)
@@ -89,7 +89,7 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
       yield* leader.start
     }))
 
-  it.effect("admits an empty node started with --join, and a removed node stops", () =>
+  it.effect("an empty node started with --join becomes a voter, and a removed node stops", () =>
     Effect.gen(function*() {
       const ground = yield* Ground
       const { joiner, members } = ground
@@ -109,7 +109,7 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
       assert.strictEqual((yield* acquire(joiner, "another", { ttlMs: 1_000 })).status, 200)
     }))
 
-  it.effect("sends a snapshot to a node that needs compacted entries", () =>
+  it.effect("the leader sends a snapshot to a node that needs compacted entries", () =>
     Effect.gen(function*() {
       const { members } = yield* Ground
       const { followers: [away], leader } = yield* settled(members)
@@ -131,7 +131,7 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
       assert.deepStrictEqual(tokensOf(yield* show(next, "kept by a snapshot")), [held.body["token"]])
     }))
 
-  it.effect("keeps serving after its leader is removed", () =>
+  it.effect("the cluster keeps serving after its leader is removed", () =>
     Effect.gen(function*() {
       const { followers, leader } = yield* settled((yield* Ground).members)
       const held = yield* acquire(leader, "led", { ttlMs: 60_000 })

@@ -40,13 +40,13 @@ class Project extends Context.Service<Project, { readonly directory: string }>()
 layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
   "The package in a project of its own",
   (it) => {
-    it.effect("can be imported by code that is not in a file", () =>
+    it.effect("the package can be imported from `node -e`", () =>
       Effect.gen(function*() {
         const { directory } = yield* Project
         assert.strictEqual(yield* run(process.execPath, ["-e", importAll], directory), "true\n")
       }))
 
-    it.effect("has no install scripts, although a clone keeps them", () =>
+    it.effect("the published package has no install scripts, although a clone keeps `prepare`", () =>
       Effect.gen(function*() {
         const scriptsOf = (folder: string) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8")).scripts
         const packed = scriptsOf(join((yield* Project).directory, "node_modules/holdfast"))
@@ -55,7 +55,7 @@ layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
         assert.property(scriptsOf(root), "prepare")
       }))
 
-    it.effect("includes the licenses of its bundled dependencies", () =>
+    it.effect("the package includes the licenses of its bundled dependencies", () =>
       Effect.gen(function*() {
         const licences = readFileSync(
           join((yield* Project).directory, "node_modules/holdfast/dist/LICENSES.txt"),
@@ -65,7 +65,7 @@ layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
         assert.includeMembers(names, ["effect", "@effect/platform-node", "ws", "preact", "htm", "uplot"])
       }))
 
-    it.effect("includes the files that its README links to", () =>
+    it.effect("the package includes the files that its README links to", () =>
       Effect.gen(function*() {
         const installed = join((yield* Project).directory, "node_modules/holdfast")
         const readme = readFileSync(join(installed, "README.md"), "utf8")

@@ -61,7 +61,7 @@ const options = { excludeTestServices: true, timeout: 60_000 }
 
 describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
   layer(TestCluster.layerWith(1, []), options)((it) => {
-    it.effect("keeps a waiter's queue position beyond the proxy's response timeout", () =>
+    it.effect("a long-polling waiter keeps its queue position beyond the proxy's response timeout", () =>
       Effect.gen(function*() {
         const { nginx, node } = yield* places("/", `proxy_read_timeout ${patience}s;`)
         const name = "jobs/busy"
@@ -83,7 +83,7 @@ describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
         assert.strictEqual((yield* Fiber.join(second)).status, 200)
       }))
 
-    it.effect("delivers events immediately", () =>
+    it.effect("events pass through nginx without being buffered", () =>
       Effect.gen(function*() {
         const { nginx, node } = yield* places()
         const stream = yield* Effect.promise((signal) => fetch(`${nginx}/v1/events?prefix=seen`, { signal }))
@@ -98,7 +98,7 @@ describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
         yield* Effect.promise(() => reader.cancel())
       }))
 
-    it.effect("supports lock names with a slash, although the proxy decodes it in paths", () =>
+    it.effect("a lock name with a slash works in the body or query, although nginx decodes it in paths", () =>
       Effect.gen(function*() {
         const nginx = `${(yield* places("/locks/")).nginx}/locks`
         const cut = yield* call("POST", `${nginx}/v1/locks/a%2Fb/acquire`, { ttlMs: 5000 })
@@ -115,7 +115,7 @@ describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
 const isAbsent = Nginx.isMissing || Browser.isMissing
 
 describe.skipIf(isAbsent)(`the API reference page behind nginx${Nginx.whyNot}${Browser.whyNot}`, () => {
-  it.live("acquires a lock with the prefilled request, under a configured host name", () =>
+  it.live("the API reference page acquires a lock through nginx under a host name in `ownOrigins`", () =>
     Effect.gen(function*() {
       const [port = 0] = yield* freePorts(1)
       const address = yield* Nginx.start({ upstreams: [`127.0.0.1:${port}`] })

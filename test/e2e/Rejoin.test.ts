@@ -13,92 +13,97 @@ import { makeNodes, settled, TestCluster } from "./harness/TestCluster.ts"
 import { argsOf, make } from "./harness/TestNode.ts"
 import { until } from "./harness/Until.ts"
 
-layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000 })("a node whose disk", (it) => {
-  it.effect("is an old copy or corrupt is told to rejoin, and rejoins", () =>
-    Effect.gen(function*() {
-      const { followers: [damaged], leader } = yield* (yield* TestCluster).healed
-      assert.isDefined(damaged)
-      const held = yield* acquire(leader, "kept", { ttlMs: 600_000 })
-      yield* damaged.kill("SIGTERM")
-      const copy = `${damaged.dataDir}-copy`
-      cpSync(damaged.dataDir, copy, { recursive: true })
-      yield* damaged.start
-      yield* acquire(leader, "more", { ttlMs: 600_000 })
-      const { commitIndex } = yield* leader.status
-      const hasMore = Effect.map(damaged.status, (status) => status.commitIndex >= commitIndex ? true : null)
-      yield* until("it has acknowledged more than the copy has", hasMore)
-      yield* damaged.kill("SIGKILL")
-      rmSync(damaged.dataDir, { recursive: true })
-      cpSync(copy, damaged.dataDir, { recursive: true })
-      const putBack = yield* runToEnd(argsOf(damaged))
-      assert.strictEqual(putBack.code, 1)
-      assert.match(
-        putBack.stderr,
-        new RegExp(`^holdfast: ${damaged.nodeId} has a stale data directory: its log ends with entry .*--rejoin`, "m")
-      )
-
-      writeFileSync(join(damaged.dataDir, "log.sqlite"), "no log at all")
-      const refused = yield* runToEnd(argsOf(damaged))
-      assert.strictEqual(refused.code, 1)
-      assert.match(refused.stderr, /is corrupt[^]*--rejoin/)
-
-      const rejoining = yield* make({ ...damaged, flags: ["--rejoin"] })
-      yield* rejoining.start
-      assert.include(rejoining.said(), "set-aside-1")
-      assert.isTrue(existsSync(join(damaged.dataDir, "set-aside-1", "log.sqlite")))
-      const isVoter = Effect.map(rejoining.status, ({ leaderId, members }) =>
-        leaderId !== null && members.some(({ self, voter }) => self && voter) ? true : null)
-      yield* until("it is a voter again", isVoter)
-      assert.deepStrictEqual(tokensOf(yield* show(rejoining, "kept")), [held.body["token"]])
-      yield* rejoining.kill("SIGTERM")
-    }))
-
-  it.effect("is new under a known name exits with a specific error, and the others keep serving", () =>
-    Effect.gen(function*() {
-      const { followers: [wiped, other], leader } = yield* (yield* TestCluster).healed
-      assert.isDefined(wiped)
-      assert.isDefined(other)
-      const held = yield* acquire(leader, "kept too", { ttlMs: 600_000 })
-      yield* wiped.kill("SIGKILL")
-      rmSync(wiped.dataDir, { recursive: true })
-      const { code, stderr } = yield* runToEnd(argsOf(wiped))
-      assert.strictEqual(code, 1)
-      assert.match(
-        stderr,
-        new RegExp(
-          `^holdfast: disk replaced: ${wiped.nodeId} joined the cluster with a different data directory`,
-          "m"
+layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000 })(
+  "A node with a changed disk",
+  (it) => {
+    it.effect("a node with a stale or corrupt data directory exits, and returns as a voter with --rejoin", () =>
+      Effect.gen(function*() {
+        const { followers: [damaged], leader } = yield* (yield* TestCluster).healed
+        assert.isDefined(damaged)
+        const held = yield* acquire(leader, "kept", { ttlMs: 600_000 })
+        yield* damaged.kill("SIGTERM")
+        const copy = `${damaged.dataDir}-copy`
+        cpSync(damaged.dataDir, copy, { recursive: true })
+        yield* damaged.start
+        yield* acquire(leader, "more", { ttlMs: 600_000 })
+        const { commitIndex } = yield* leader.status
+        const hasMore = Effect.map(damaged.status, (status) => status.commitIndex >= commitIndex ? true : null)
+        yield* until("it has acknowledged more than the copy has", hasMore)
+        yield* damaged.kill("SIGKILL")
+        rmSync(damaged.dataDir, { recursive: true })
+        cpSync(copy, damaged.dataDir, { recursive: true })
+        const putBack = yield* runToEnd(argsOf(damaged))
+        assert.strictEqual(putBack.code, 1)
+        assert.match(
+          putBack.stderr,
+          new RegExp(`^holdfast: ${damaged.nodeId} has a stale data directory: its log ends with entry .*--rejoin`, "m")
         )
-      )
-      yield* settled([leader, other])
-      assert.deepStrictEqual(tokensOf(yield* show(other, "kept too")), [held.body["token"]])
-    }))
 
-  it.effect("belongs to another cluster exits with a specific error, and the others keep serving", () =>
-    Effect.gen(function*() {
-      // The previous test stopped one node.
-      const { nodes } = yield* TestCluster
-      const ended = nodes.find((node) => !node.isRunning())
-      assert.isDefined(ended)
-      const [place] = yield* makeNodes(1)
-      const stranger = yield* make({
-        ...place,
-        nodeId: ended.nodeId,
-        peers: place.peers.replace(place.nodeId, ended.nodeId)
-      })
-      yield* stranger.start
-      yield* settled([stranger])
-      yield* stranger.kill("SIGKILL")
-      const { code, stderr } = yield* runToEnd(argsOf({ ...ended, dataDir: stranger.dataDir }))
-      assert.strictEqual(code, 1)
-      assert.match(
-        stderr,
-        new RegExp(
-          `^holdfast: ${ended.nodeId} has the data of cluster [0-9a-f]{32}, but node\\d belongs to cluster ` +
-            "[0-9a-f]{32}: point ",
-          "m"
+        writeFileSync(join(damaged.dataDir, "log.sqlite"), "no log at all")
+        const refused = yield* runToEnd(argsOf(damaged))
+        assert.strictEqual(refused.code, 1)
+        assert.match(refused.stderr, /is corrupt[^]*--rejoin/)
+
+        const rejoining = yield* make({ ...damaged, flags: ["--rejoin"] })
+        yield* rejoining.start
+        assert.include(rejoining.said(), "set-aside-1")
+        assert.isTrue(existsSync(join(damaged.dataDir, "set-aside-1", "log.sqlite")))
+        const isVoter = Effect.map(
+          rejoining.status,
+          ({ leaderId, members }) => leaderId !== null && members.some(({ self, voter }) => self && voter) ? true : null
         )
-      )
-      assert.strictEqual((yield* settled(nodes.filter((node) => node !== ended))).followers.length, 1)
-    }))
-})
+        yield* until("it is a voter again", isVoter)
+        assert.deepStrictEqual(tokensOf(yield* show(rejoining, "kept")), [held.body["token"]])
+        yield* rejoining.kill("SIGTERM")
+      }))
+
+    it.effect("a member whose disk was wiped exits with `disk replaced`, and the others keep serving", () =>
+      Effect.gen(function*() {
+        const { followers: [wiped, other], leader } = yield* (yield* TestCluster).healed
+        assert.isDefined(wiped)
+        assert.isDefined(other)
+        const held = yield* acquire(leader, "kept too", { ttlMs: 600_000 })
+        yield* wiped.kill("SIGKILL")
+        rmSync(wiped.dataDir, { recursive: true })
+        const { code, stderr } = yield* runToEnd(argsOf(wiped))
+        assert.strictEqual(code, 1)
+        assert.match(
+          stderr,
+          new RegExp(
+            `^holdfast: disk replaced: ${wiped.nodeId} joined the cluster with a different data directory`,
+            "m"
+          )
+        )
+        yield* settled([leader, other])
+        assert.deepStrictEqual(tokensOf(yield* show(other, "kept too")), [held.body["token"]])
+      }))
+
+    it.effect("a member with another cluster's data exits with an error, and the others keep serving", () =>
+      Effect.gen(function*() {
+        // The previous test stopped one node.
+        const { nodes } = yield* TestCluster
+        const ended = nodes.find((node) => !node.isRunning())
+        assert.isDefined(ended)
+        const [place] = yield* makeNodes(1)
+        const stranger = yield* make({
+          ...place,
+          nodeId: ended.nodeId,
+          peers: place.peers.replace(place.nodeId, ended.nodeId)
+        })
+        yield* stranger.start
+        yield* settled([stranger])
+        yield* stranger.kill("SIGKILL")
+        const { code, stderr } = yield* runToEnd(argsOf({ ...ended, dataDir: stranger.dataDir }))
+        assert.strictEqual(code, 1)
+        assert.match(
+          stderr,
+          new RegExp(
+            `^holdfast: ${ended.nodeId} has the data of cluster [0-9a-f]{32}, but node\\d belongs to cluster ` +
+              "[0-9a-f]{32}: point ",
+            "m"
+          )
+        )
+        assert.strictEqual((yield* settled(nodes.filter((node) => node !== ended))).followers.length, 1)
+      }))
+  }
+)

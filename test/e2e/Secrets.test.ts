@@ -137,7 +137,7 @@ const leftBy = Effect.fnUntraced(function*({ nodes, spans }: Ground) {
 })
 
 describe("The output and stored data of a cluster", () => {
-  it.live("contain no key and no session ID", () =>
+  it.live("no log, trace, metric or stored file contains a key or a session ID", () =>
     Effect.gen(function*() {
       const ground = yield* makeGround
       const { call, clusterKey, env, operate } = ground

@@ -15,7 +15,7 @@ import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
 import { argsOf, make } from "./harness/TestNode.ts"
 
 describe("a running node", { concurrent: true }, () => {
-  it.live("prints its addresses and stops on each signal, with an exit code that shows if it was requested", () =>
+  it.live("a node prints its addresses, and exits with 0 on SIGTERM and SIGINT and with 129 on SIGHUP", () =>
     Effect.forEach(
       [["SIGTERM", 0], ["SIGINT", 0], ["SIGHUP", 129]] as const,
       ([signal, code]) =>
@@ -38,7 +38,7 @@ describe("a running node", { concurrent: true }, () => {
       { concurrency: "unbounded", discard: true }
     ))
 
-  it.live("stops at the end of standard input only if configured to", () =>
+  it.live("a node stops at the end of standard input only with --until-stdin-ends", () =>
     Effect.gen(function*() {
       const [one] = yield* makeNodes(1)
       const bound = yield* make({ ...one, flags: ["--until-stdin-ends"] })
@@ -50,7 +50,7 @@ describe("a running node", { concurrent: true }, () => {
       yield* settled([free])
     }))
 
-  it.live("keeps running when its output is closed", () =>
+  it.live("a node keeps running when its output is closed", () =>
     Effect.gen(function*() {
       const [node] = yield* makeNodes(1)
       const holdfast = yield* node.start
@@ -62,7 +62,7 @@ describe("a running node", { concurrent: true }, () => {
       assert.isTrue(node.isRunning())
     }))
 
-  it.live("exports every span to the collector that its environment specifies", () =>
+  it.live("a node exports every span to the collector that its environment specifies", () =>
     Effect.gen(function*() {
       const { endpoint, spans } = yield* makeCollector
       const names = [`OTEL_EXPORTER_OTLP_ENDPOINT=${endpoint}`, "OTEL_EXPORTER_OTLP_PROTOCOL=http/json"]
@@ -86,7 +86,7 @@ describe("a running node", { concurrent: true }, () => {
 })
 
 describe("a node that cannot start", { concurrent: true }, () => {
-  it.live("reports which port is in use", () =>
+  it.live("a node that cannot listen reports which port is in use", () =>
     Effect.gen(function*() {
       const [node] = yield* makeNodes(1)
       yield* occupy(node.httpPort)
@@ -109,7 +109,7 @@ describe("a node that cannot start", { concurrent: true }, () => {
       })
     }).pipe(Effect.scoped))
 
-  it.live("reports all invalid settings at once, from any source", () =>
+  it.live("a node reports all invalid settings at once, from any source", () =>
     Effect.gen(function*() {
       const directory = yield* tempDir
       const file = join(directory, "holdfast.json")
@@ -133,7 +133,7 @@ describe("a node that cannot start", { concurrent: true }, () => {
 })
 
 describe("a usage error", { concurrent: true }, () => {
-  it.live("prints one or two lines on stderr, and exits with code 64", () =>
+  it.live("a usage error prints one or two lines on stderr, and exits with code 64", () =>
     Effect.gen(function*() {
       const calls = [
         { args: ["start", "--profile", "node9"], words: /Invalid value for flag --profile: "node9"/ },

@@ -49,7 +49,7 @@ const withClient = <A, E>(options: ClientOptions, use: (client: LockClient["Serv
 
 describe.skipIf(Nginx.isMissing)(`a client with a key behind nginx with TLS${Nginx.whyNot}`, () => {
   it.live(
-    "sends the key to the proxy only if the program trusts the proxy's CA",
+    "a client sends its key to a TLS-terminating proxy only if it trusts the proxy's CA",
     () =>
       Effect.gen(function*() {
         const proxy = yield* Nginx.start({

@@ -15,7 +15,7 @@ import { runExample, startExample } from "./runExample.ts"
 /** Allows for a busy machine. */
 const slow = 90_000
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Examples:", (it) => {
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examples", (it) => {
   const env = Effect.map(RealNode.RealNode, ({ rpc }) => ({ HOLDFAST_NODES: rpc }))
 
   it.effect(
@@ -39,7 +39,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Examples:
   )
 
   it.effect(
-    "the shell script and the Effect service never run concurrently with themselves",
+    "two runs of deploy.sh get different tokens, and effect-service.ts publishes under its lock",
     () =>
       Effect.gen(function*() {
         const ends = yield* Effect.all(
@@ -62,7 +62,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Examples:
   )
 
   it.effect(
-    "Terraform admits one user, names the holder to the next, and can be force-released",
+    "terraform.sh admits one user, names the holder to the next user, and can be force-released",
     () =>
       Effect.gen(function*() {
         const place = yield* directory
@@ -82,7 +82,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Examples:
   )
 
   it.effect(
-    "the workers have one leader, and elect another when it resigns or crashes",
+    "worker.ts processes elect one leader, and elect another when the leader resigns or crashes",
     () =>
       Effect.gen(function*() {
         const workers = yield* Effect.forEach(

@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { runExample } from "./runExample.ts"
 
 describe("The Express example", () => {
-  it.live("keeps the latest holder's report although the previous holder's handler was still running", () =>
+  it.live("the Express example keeps the new holder's report even if the old handler is still running", () =>
     Effect.gen(function*() {
       const { code, stderr, stdout } = yield* runExample("express-reports.ts", {})
       assert.strictEqual(code, 0, stderr)

@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { runExample } from "./runExample.ts"
 
 describe("The losing-a-lock example", () => {
-  it.live("shows that only the version that does not check its lock writes without it", () =>
+  it.live("in the losing-a-lock example, only the version that skips the check writes without the lock", () =>
     Effect.gen(function*() {
       const { code, stderr, stdout } = yield* runExample("losing-a-lock.ts", {})
       assert.strictEqual(code, 0, stderr)

@@ -13,7 +13,7 @@ const [python, curl] = [find("python3"), find("curl")]
 /** Allows for a busy machine. */
 const slow = 60_000
 
-describe.skipIf(python === null || curl === null)("Sample clients:", () => {
+describe.skipIf(python === null || curl === null)("The sample clients", () => {
   layer(RealNode.layer, { excludeTestServices: true, timeout: slow })((it) => {
     const run = Effect.fnUntraced(function*(program: string, ...args: ReadonlyArray<string>) {
       const { http } = yield* RealNode.RealNode
@@ -45,13 +45,17 @@ describe.skipIf(python === null || curl === null)("Sample clients:", () => {
       slow
     )
 
-    it.effect("each prints its usage", () =>
-      Effect.gen(function*() {
-        for (const [program, file] of [["/bin/sh", "holdfast.sh"], [python!, "holdfast.py"]] as const) {
-          const { code, stderr, stdout } = yield* run(program, join(examples, file))
-          assert.deepStrictEqual({ code, stdout }, { code: 1, stdout: "" })
-          assert.match(stderr, /^usage: .*holdfast\.(sh|py) LOCK/)
-        }
-      }), slow)
+    it.effect(
+      "the shell and Python clients print their usage when run without arguments",
+      () =>
+        Effect.gen(function*() {
+          for (const [program, file] of [["/bin/sh", "holdfast.sh"], [python!, "holdfast.py"]] as const) {
+            const { code, stderr, stdout } = yield* run(program, join(examples, file))
+            assert.deepStrictEqual({ code, stdout }, { code: 1, stdout: "" })
+            assert.match(stderr, /^usage: .*holdfast\.(sh|py) LOCK/)
+          }
+        }),
+      slow
+    )
   })
 })

@@ -14,16 +14,18 @@ const all = Layer.mergeAll(PostgreSqlServer.layer, RealNode.layer)
 
 describe.runIf(isInstalled)("The PostgreSQL example (needs postgresql)", () => {
   layer(all, { excludeTestServices: true, timeout: 60_000 })((it) => {
-    it.effect("shows the lost update, and how the fence prevents it", () =>
-      Effect.gen(function*() {
-        const { host } = yield* PostgreSqlServer
-        const { http } = yield* RealNode.RealNode
-        const env = { PGHOST: host, PGUSER: "postgres", HOLDFAST_HTTP: `http://${http}` }
-        const { code, stderr, stdout } = yield* runExample("postgresql-row.ts", env)
-        assert.strictEqual(code, 0, stderr)
-        assert.strictEqual(
-          stdout.replaceAll(/token \d+/g, "token N"),
-          `without the fence
+    it.effect(
+      "the PostgreSQL example loses an update without the fence, but not with it",
+      () =>
+        Effect.gen(function*() {
+          const { host } = yield* PostgreSqlServer
+          const { http } = yield* RealNode.RealNode
+          const env = { PGHOST: host, PGUSER: "postgres", HOLDFAST_HTTP: `http://${http}` }
+          const { code, stderr, stdout } = yield* runExample("postgresql-row.ts", env)
+          assert.strictEqual(code, 0, stderr)
+          assert.strictEqual(
+            stdout.replaceAll(/token \d+/g, "token N"),
+            `without the fence
   Ann has the lock, with token N, and reads 100
   Ben has the lock, with token N, and reads 100
   Ben writes 110
@@ -38,7 +40,9 @@ with the fence
   Ann writes 120
   two payments of 10 into 100 make 120
 `
-        )
-      }), slow)
+          )
+        }),
+      slow
+    )
   })
 })

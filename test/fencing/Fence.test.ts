@@ -19,7 +19,7 @@ const inside = Effect.fnUntraced(function*(fence: Fence, token: number) {
 })
 
 describe("A fence", () => {
-  it.effect("rejects a token below the highest for its resource", () =>
+  it.effect("a fence rejects a token below the highest for its resource", () =>
     Effect.gen(function*() {
       const fence = makeFence()
       for (const token of [33, 33, 34, 34]) assert.deepStrictEqual(yield* use(fence, "a", token), Exit.void)
@@ -27,14 +27,14 @@ describe("A fence", () => {
       assert.deepStrictEqual(yield* use(fence, "b", 33), Exit.void)
     }))
 
-  it.effect("admits concurrent requests with the same token", () =>
+  it.effect("a fence admits concurrent requests with the same token", () =>
     Effect.gen(function*() {
       const fence = makeFence()
       const [first, second] = [yield* inside(fence, 1), yield* inside(fence, 1)]
       assert.deepStrictEqual([first.hasEntered(), second.hasEntered()], [true, true])
     }))
 
-  it.effect("admits a new holder after the old one's last request, and rejects the old holder meanwhile", () =>
+  it.effect("a fence admits a new holder only after the old holder's last request has ended", () =>
     Effect.gen(function*() {
       const fence = makeFence()
       const [first, second] = [yield* inside(fence, 1), yield* inside(fence, 1)]
@@ -48,7 +48,7 @@ describe("A fence", () => {
       yield* Fiber.join(later.entered)
     }))
 
-  it.effect("rejects a waiter if a higher token arrives while it waits", () =>
+  it.effect("a fence rejects a waiter if a higher token arrives while it waits", () =>
     Effect.gen(function*() {
       const fence = makeFence()
       const first = yield* inside(fence, 1)
@@ -59,7 +59,7 @@ describe("A fence", () => {
       yield* Fiber.join(third.entered)
     }))
 
-  it.effect("does not delay other requests after a waiter is canceled", () =>
+  it.effect("a fence does not delay other requests after a waiter is canceled", () =>
     Effect.gen(function*() {
       const fence = makeFence()
       const first = yield* inside(fence, 1)
@@ -70,7 +70,7 @@ describe("A fence", () => {
       assert.deepStrictEqual(yield* use(fence, "a", 3), Exit.void)
     }))
 
-  it.effect("rejects old tokens for evicted resources, and never evicts a resource in use", () =>
+  it.effect("a fence rejects old tokens for evicted resources, and never evicts a resource in use", () =>
     Effect.gen(function*() {
       const fence = makeFence({ resourcesMax: 2 })
       yield* use(fence, "a", 7)

@@ -58,11 +58,11 @@ const effectHttp: Serve = (work) =>
 
 const all: ReadonlyArray<readonly [string, Serve]> = [
   ["node:http, around a handler", (work) => listen(requireLockToken({ lock })(answers(work)))],
-  ["node:http, in front of one that returns its promise", (work) => {
+  ["node:http, before a handler that returns its promise", (work) => {
     const needsToken = requireLockToken({ lock })
     return listen((request, response) => needsToken(request, response, () => answers(work)(request, response)))
   }],
-  ["node:http, in front of one that does not", (work) => {
+  ["node:http, before a handler that returns nothing", (work) => {
     const needsToken = requireLockToken({ lock })
     return listen((request, response) => needsToken(request, response, () => void answers(work)(request, response)))
   }],
@@ -74,7 +74,7 @@ const all: ReadonlyArray<readonly [string, Serve]> = [
 ]
 
 describe.each(all)("The fence of %s", (_, serve) => {
-  it.live("admits a new holder when the old handler is done, not when its client disconnects", () =>
+  it.live("the fence admits a new holder when the old handler is done, not when its client disconnects", () =>
     Effect.gen(function*() {
       const [begun, gone, finish] = [
         Promise.withResolvers<void>(),
@@ -104,7 +104,7 @@ describe.each(all)("The fence of %s", (_, serve) => {
     }))
 })
 
-describe("With a handler wrapped in the fence", () => {
+describe("A handler wrapped in the fence", () => {
   /** Returns the second holder's response, and whether the first holder's handler finished before it. */
   const next = (handler: express5.RequestHandler, express = express5) =>
     Effect.gen(function*() {
@@ -129,7 +129,7 @@ describe("With a handler wrapped in the fence", () => {
       assert.deepStrictEqual(order.slice(0, 3), ["/first begins", "/first is done", "/second begins"])
     }))
 
-  it.live("later holders are rejected with the reason if the handler never ends", () =>
+  it.live("later holders get a 503 if the previous holder's handler never ends", () =>
     Effect.gen(function*() {
       const forever = new Promise(() => {})
       assert.deepStrictEqual(yield* next((_, response) => (response.end(), forever)), [200, 503])
@@ -148,7 +148,7 @@ describe("With a handler wrapped in the fence", () => {
       })
   )
 
-  it.live("the request stays active until the response ends if the handler delegates it", () =>
+  it.live("a request stays inside the fence until its response ends, even after the handler has returned", () =>
     Effect.gen(function*() {
       const order: Array<string> = []
       const statuses = yield* next(async ({ path }, response) => {
@@ -182,7 +182,7 @@ describe("With a handler wrapped in the fence", () => {
     }))
 })
 
-describe("With the fence as a middleware before the handler", () => {
+describe("The fence as a middleware before the handler", () => {
   const serve = (express: typeof express5, handler: express5.RequestHandler) =>
     listen(express().put("/:name", requireLockToken<express5.Request>({ lock, waitMillisMax: 300 }), handler))
 
@@ -236,14 +236,14 @@ describe("An Effect handler", () => {
         Effect.promise(() => answer(new Request("http://localhost/", { method: "PUT", headers: headersOf(token) })))
     })
 
-  it.live("can be interrupted by its own timeout", () =>
+  it.live("an Effect handler can be interrupted by its own timeout", () =>
     Effect.gen(function*() {
       const late = HttpServerResponse.text("late", { status: 504 })
       const limited = Effect.timeoutOrElse(Effect.never, { duration: 10, orElse: () => Effect.succeed(late) })
       assert.strictEqual((yield* (yield* serve(limited))("1")).status, 504)
     }))
 
-  it.live("stays inside the fence until its response stream ends", () =>
+  it.live("an Effect handler stays inside the fence until its response stream ends", () =>
     Effect.gen(function*() {
       const finish = yield* Deferred.make<void>()
       const parts = Stream.concat(Stream.make("a"), Stream.fromEffectDrain(Deferred.await(finish)))

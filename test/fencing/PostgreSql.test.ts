@@ -45,7 +45,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
       return Effect.andThen(done(`INSERT INTO may_end VALUES ('${resource}')`), Fiber.join(transaction))
     })
 
-    it.effect("can be installed repeatedly", () =>
+    it.effect("holdfast_fence can be installed repeatedly", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done(fence("kept", 3))
@@ -53,7 +53,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         assert.strictEqual(yield* done("SELECT token FROM holdfast_fences WHERE resource = 'kept'"), "3")
       }))
 
-    it.effect("can be installed by eight instances concurrently", () =>
+    it.effect("holdfast_fence can be installed by eight instances concurrently", () =>
       Effect.gen(function*() {
         yield* done("CREATE SCHEMA eight;")
         const install = sql(`SET search_path = eight;\n${postgresqlFence}`)
@@ -64,7 +64,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         }
       }))
 
-    it.effect("rejects a token below the highest, and aborts the transaction", () =>
+    it.effect("holdfast_fence rejects a token below the highest, and aborts the transaction", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done("CREATE TABLE account (id int PRIMARY KEY, balance int); INSERT INTO account VALUES (1, 100);")
@@ -76,7 +76,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         assert.strictEqual(yield* done("SELECT balance FROM account"), "115")
       }))
 
-    it.effect("makes a new holder wait for the old holder's admitted transaction", () =>
+    it.effect("holdfast_fence makes a new holder wait for the old holder's admitted transaction", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done("CREATE TABLE story (line text);")
@@ -91,7 +91,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
       }))
 
     it.effect.each(["REPEATABLE READ", "SERIALIZABLE"])(
-      "makes a transaction that waited at %s retry, and then rejects an old token",
+      "at %s, a transaction that waited at the fence must retry, and an old token then fails",
       (level) =>
         Effect.gen(function*() {
           yield* installed
@@ -109,7 +109,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         })
     )
 
-    it.effect("works for another role with the documented grants", () =>
+    it.effect("holdfast_fence works for another role with the documented grants", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done("CREATE ROLE app;")
@@ -119,7 +119,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         yield* done(call)
       }))
 
-    it.effect("can be replaced by a token column, even for existing rows", () =>
+    it.effect("the documented token column rejects stale writes without the function, even for existing rows", () =>
       Effect.gen(function*() {
         yield* done("CREATE TABLE report (id int PRIMARY KEY, text text); INSERT INTO report VALUES (1, 'old');")
         yield* done(documented("ALTER TABLE report"))
@@ -129,14 +129,14 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         assert.strictEqual(yield* done("SELECT text, token FROM report"), "newer|34")
       }))
 
-    it.effect("does not record the token of a rolled-back transaction", () =>
+    it.effect("holdfast_fence does not record the token of a rolled-back transaction", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done(`BEGIN; ${fence("rolled", 9)} ROLLBACK;`)
         assert.strictEqual((yield* sql(fence("rolled", 8))).code, 0)
       }))
 
-    it.effect("requires a token, and accepts the largest one", () =>
+    it.effect("holdfast_fence rejects null arguments and tokens below 1, and accepts the largest token", () =>
       Effect.gen(function*() {
         yield* installed
         const refusals = ["'a', NULL", "NULL, 1", "'a', 0", "'a', -1"]
@@ -145,7 +145,7 @@ describe.runIf(isInstalled)("The PostgreSQL function (needs postgresql)", () => 
         assert.include((yield* sql(fence("great", Number.MAX_SAFE_INTEGER - 1))).stderr, "HF001")
       }))
 
-    it.effect("works when called from another schema", () =>
+    it.effect("holdfast_fence works when called from another schema", () =>
       Effect.gen(function*() {
         yield* installed
         yield* done(fence("elsewhere", 2))

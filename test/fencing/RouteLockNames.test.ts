@@ -14,7 +14,7 @@ const statuses = (send: Send, paths: ReadonlyArray<string>, token: string) =>
 const spellings = ["/reports/a", "/reports/a?retry=1", "/reports/a?", "/reports/%61"]
 
 describe("A lock named by route parameters", () => {
-  it.live("is the same for all spellings of a URL in Express, and differs between routers", () =>
+  it.live("in Express, all spellings of a URL share one fence, and different routers do not", () =>
     Effect.gen(function*() {
       const routerOf = (kind: string) =>
         express.Router().put(
@@ -28,7 +28,7 @@ describe("A lock named by route parameters", () => {
       assert.deepStrictEqual(yield* statuses(send, ["/invoices/a", "/reports/b"], "33"), [200, 200])
     }))
 
-  it.live("is the same for all spellings of a URL in Effect", () =>
+  it.live("in Effect's router, all spellings of a URL share one fence", () =>
     Effect.gen(function*() {
       const needsToken = HttpRouter.middleware(requireLockTokenEffect({ lock: (_, { id }) => `report/${id}` })).layer
       const routes = Layer.provide(HttpRouter.add("PUT", "/reports/:id", HttpServerResponse.empty()), needsToken)
@@ -46,7 +46,7 @@ describe("A lock named by route parameters", () => {
       assert.deepStrictEqual(yield* statuses(send, ["/reports/b"], "33"), [204])
     }))
 
-  it.live("causes a server error if the route lacks the parameter", () =>
+  it.live("the middleware returns a server error if the route lacks the parameter that names the lock", () =>
     Effect.gen(function*() {
       // @ts-expect-error an untyped program cannot see that the parameter may be missing
       const needsToken = requireLockToken<Request>({ lock: ({ params }) => params["id"] })

@@ -62,7 +62,7 @@ const done = { status: 200, body: "done" }
 const both = [["node:http", nodeHttp], ["effect/http", effectHttp]] as const
 
 describe.each(both)("The middleware for %s", (_, serve) => {
-  it.live("admits the highest token and rejects an older one", () =>
+  it.live("the middleware admits the highest token and rejects an older one", () =>
     Effect.gen(function*() {
       const send = yield* serve()
       for (const token of ["33", "33", "34"]) assert.deepInclude(yield* send("PUT", "/a", token), done)
@@ -72,7 +72,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
       assert.deepInclude(yield* send("PUT", "/b", "1"), done)
     }))
 
-  it.live("rejects a mutating request whose token is missing or malformed", () =>
+  it.live("the middleware rejects a mutating request whose token is missing or malformed", () =>
     Effect.gen(function*() {
       const send = yield* serve()
       for (const method of ["POST", "PUT", "PATCH", "DELETE"]) {
@@ -88,7 +88,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
 })
 
 describe.each(both)("The middleware for %s", (_, serve) => {
-  it.live("starts no request of a new holder until the old holder's request has completed", () =>
+  it.live("the middleware starts no request of a new holder until the old holder's request has completed", () =>
     Effect.gen(function*() {
       const begun = yield* Deferred.make<void>()
       const finish = yield* Deferred.make<void>()
@@ -115,7 +115,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
       assert.deepStrictEqual(settled, ["begin /old", "end /old", "begin /new", "end /new"])
     }))
 
-  it.live("checks every token of shared holders, in any order", () =>
+  it.live("the middleware checks every token of shared holders, in any order", () =>
     Effect.gen(function*() {
       const check: CheckEffect = (lock, token) =>
         token === 99 ? Effect.fail("unreachable") : Effect.succeed(lock === "/pool" && token !== 6)
@@ -125,7 +125,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
       assert.deepInclude(yield* send("POST", "/pool", "99"), { status: 503 })
     }))
 
-  it.live("also calls `check` in exclusive mode, to reject a previous holder", () =>
+  it.live("the middleware also calls `check` in exclusive mode, to reject a previous holder", () =>
     Effect.gen(function*() {
       const send = yield* serve({ check: (_, token) => Effect.succeed(token === 8) })
       assert.deepInclude(yield* send("POST", "/a", "7"), { status: 412 })
@@ -133,14 +133,14 @@ describe.each(both)("The middleware for %s", (_, serve) => {
       assert.deepInclude(yield* send("POST", "/a", "7"), { status: 412 })
     }))
 
-  it.live("does not record a made-up token if `check` is set", () =>
+  it.live("the middleware does not record a made-up token if `check` is set", () =>
     Effect.gen(function*() {
       const send = yield* serve({ check: (_, token) => Effect.succeed(token === 8) })
       assert.deepInclude(yield* send("POST", "/a", "9007199254740991"), { status: 412 })
       assert.deepInclude(yield* send("POST", "/a", "8"), done)
     }))
 
-  it.live("checks a token again after it has waited for a previous holder", () =>
+  it.live("the middleware checks a token again after it has waited for a previous holder", () =>
     Effect.gen(function*() {
       const begun = yield* Deferred.make<void>()
       const asked = yield* Deferred.make<void>()
@@ -165,7 +165,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
 })
 
 describe("The middleware for node:http", () => {
-  it.live("admits no request after an internal error", () =>
+  it.live("the middleware admits no request after an internal error", () =>
     Effect.gen(function*() {
       const lock = () => {
         throw new Error("no name for this")
@@ -174,7 +174,7 @@ describe("The middleware for node:http", () => {
       assert.deepInclude(yield* send("POST", "/a", "7"), { status: 500 })
     }))
 
-  it.live("is not affected by a client that has already disconnected", () =>
+  it.live("a request whose client has already disconnected does not block the next holder", () =>
     Effect.gen(function*() {
       const asked = yield* Deferred.make<void>()
       const gone = yield* Deferred.make<void>()
@@ -195,7 +195,7 @@ describe("The middleware for node:http", () => {
       assert.deepInclude(yield* send("PUT", "/a", "6"), done)
     }))
 
-  it("requires `check` in shared mode", () => {
+  it("requireLockToken requires `check` in shared mode", () => {
     // @ts-expect-error an untyped program can omit it
     assert.throws(() => requireLockToken({ lock: () => "a", mode: "shared" }), TypeError)
   })

@@ -74,7 +74,7 @@ describe("The chapters", () => {
     assert.isAbove(chapter.rules.length, 1)
   })
 
-  it("cite only functions that exist in the source", () => {
+  it("the chapters cite only functions that exist in the source", () => {
     for (const { implementedBy } of Object.values(rules)) {
       const [file, name] = implementedBy.split(".")
       const source = readFileSync(join(import.meta.dirname, `../../src/${file}.ts`), "utf8")

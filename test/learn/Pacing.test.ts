@@ -30,7 +30,7 @@ const pacesOf = ({ initial, steps }: Chapter) => {
 }
 
 describe("Playback", () => {
-  it("completes each step within 20 seconds, and is never idle for 3 seconds without a status line", () => {
+  it("each step plays within 20 seconds, and is never idle for 3 seconds without a status line", () => {
     for (const chapter of chapters) {
       for (const [at, { idleSeconds, seconds }] of pacesOf(chapter).entries()) {
         assert.isBelow(idleSeconds, 3, `${chapter.id}, step ${at + 1}`)
@@ -39,7 +39,7 @@ describe("Playback", () => {
     }
   })
 
-  it("shows two leaders for at least 100 ms, whenever the first one is partitioned", () => {
+  it("the simulation shows two leaders for at least 100 ms after the first leader is partitioned", () => {
     for (let cut = 330; cut <= 480; cut += 10) {
       const timeline = new Timeline(1).do(cut, ["isolate", "node5"])
       const moments = Array.from({ length: 300 }, (_, step) => cut + 2 * step)
@@ -50,7 +50,7 @@ describe("Playback", () => {
 })
 
 describe("The lock", () => {
-  it("is granted in request order while nodes are killed or frozen", () => {
+  it("the simulated lock is granted in request order while nodes are killed or frozen", () => {
     for (let seed = 1; seed <= 25; seed++) {
       const rng = new Rng(seed)
       let timeline = new Timeline(seed)

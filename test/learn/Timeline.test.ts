@@ -44,7 +44,7 @@ const assertAgreed = ({ nodes: all }: World) => {
 }
 
 describe("A timeline", () => {
-  it("yields byte-identical states regardless of the order in which times are visited", () => {
+  it("a timeline yields byte-identical states regardless of the order in which times are visited", () => {
     for (let seed = 1; seed <= 2; seed++) {
       const rng = new Rng(seed)
       const script = randomScript(seed)
@@ -56,14 +56,14 @@ describe("A timeline", () => {
     }
   })
 
-  it("keeps committed entries identical on all nodes under random actions", () => {
+  it("a timeline keeps committed entries identical on all nodes under random actions", () => {
     for (let seed = 100; seed < 115; seed++) {
       const timeline = new Timeline(seed, randomScript(seed, 40))
       for (let time = 250; time <= 3500; time += 250) assertAgreed(timeline.at(time))
     }
   })
 
-  it("keeps the past and discards the future when an action is inserted", () => {
+  it("a timeline keeps the past and discards the future when an action is inserted", () => {
     const before = new Timeline(3, [{ at: 500, action: ["kill", "node1"] }, { at: 900, action: ["start", "node1"] }])
     before.at(1200)
     const after = before.do(700, ["kill", "node2"])
@@ -73,7 +73,7 @@ describe("A timeline", () => {
     assert.strictEqual(fingerprint(new Timeline(3, after.script).at(1200)), fingerprint(after.at(1200)))
   })
 
-  it("steps forward and backward through the same event times", () => {
+  it("a timeline steps forward and backward through the same event times", () => {
     const timeline = new Timeline(5)
     const times = [300]
     for (let step = 0; step < 20; step++) times.push(timeline.after(times.at(-1)!))
@@ -83,7 +83,7 @@ describe("A timeline", () => {
     }
   })
 
-  it("ignores unknown or malformed actions", () => {
+  it("a timeline ignores unknown or malformed actions", () => {
     const world = advance(begin(1), 500)
     for (
       const action of [["constructor", "node1"], ["kill", "node9"], ["cut", "node1", "node1"], ["kill"], [""]] as const
@@ -94,7 +94,7 @@ describe("A timeline", () => {
 })
 
 describe("A permalink", () => {
-  it("round-trips the seed, the time and the actions", () => {
+  it("a permalink round-trips the seed, the time and the actions", () => {
     const scenario = { seed: 7, time: 1234.5, script: new Timeline(7, randomScript(7)).script }
     const text = Permalink.encode(scenario)
     assert.match(text, /^[\w./-]+$/)
@@ -102,7 +102,7 @@ describe("A permalink", () => {
     assert.deepStrictEqual(Permalink.decode("7/0/"), { seed: 7, time: 0, script: [] })
   })
 
-  it("decodes to null if it is malformed", () => {
+  it("a malformed permalink decodes to null", () => {
     for (const text of ["", "x/1/", "1/x/", "1/1/x-kill", "1/9999999/", "1/1/99999999-kill-node1"]) {
       assert.isNull(Permalink.decode(text), text)
     }

@@ -63,7 +63,7 @@ const promiseScenarios: Readonly<Record<string, (client: PromiseClient, restrict
 
 describe.each(Object.entries(permissions))("A client with %s", (_, allowed) => {
   for (const [name, scenario] of Object.entries(effectScenarios)) {
-    inCluster(`completes ${name} without TestClock advancing`, function*() {
+    inCluster(`${name} completes without TestClock advancing`, function*() {
       const other = yield* (yield* TestCluster).client()
       yield* other.locks.acquire("held")
       const { allow, locks } = yield* TestClient
@@ -73,7 +73,7 @@ describe.each(Object.entries(permissions))("A client with %s", (_, allowed) => {
 
   afterEach(() => void vi.useRealTimers())
 
-  it.each(Object.entries(promiseScenarios))("completes %s without fake timers advancing", async (_, scenario) => {
+  it.each(Object.entries(promiseScenarios))("%s completes without fake timers advancing", async (_, scenario) => {
     vi.useFakeTimers()
     const start = Date.now()
     await using cluster = createTestCluster()

@@ -16,7 +16,7 @@ describe("The promise test cluster", () => {
   beforeEach(() => void (cluster = createTestCluster()))
   afterEach(() => cluster.close())
 
-  it("makes a client lose a lock on demand, and grants it to the next waiter", async () => {
+  it("client.lose ends a lock on demand, and the next waiter gets it", async () => {
     const client = await cluster.createClient()
     const other = await cluster.createClient({ label: "other" })
     const running = client.withLock("a", ({ signal }) => untilAborted(signal)).catch(reasonOf)
@@ -31,7 +31,7 @@ describe("The promise test cluster", () => {
     assert.throws(() => client.lose("a"), /holds no lock "a"/)
   })
 
-  it("rejects with the error classes of `holdfast/promise`", async () => {
+  it("a test client rejects with the error classes of `holdfast/promise`", async () => {
     const client = await cluster.createClient()
     await (await cluster.createClient()).acquire("a")
     assert.instanceOf(await client.tryAcquire("a").catch((error: unknown) => error), LockHeld)
@@ -41,7 +41,7 @@ describe("The promise test cluster", () => {
     assert.throws(() => client.allow("nonsense"), /nonsense/)
   })
 
-  it("rejects if a condition throws or an option is invalid", async () => {
+  it("`until` rejects if its condition throws, and createClient rejects an invalid option", async () => {
     const condition = () => {
       throw new Error("a wrong condition")
     }
@@ -51,7 +51,7 @@ describe("The promise test cluster", () => {
   })
 })
 
-describe("With fake timers", () => {
+describe("The promise test cluster with fake timers", () => {
   beforeEach(() => {
     vi.useFakeTimers()
     cluster = createTestCluster()

@@ -15,7 +15,7 @@ const reasonOf = (exit: Exit.Exit<unknown, unknown>): string => {
 }
 
 describe("TestCluster", () => {
-  inCluster("grants, queues and releases like a real cluster, without time advancing", function*() {
+  inCluster("TestCluster grants, queues and releases like a real cluster, without time advancing", function*() {
     const cluster = yield* TestCluster
     const locks = yield* LockClient
     const { locks: others } = yield* cluster.client({ label: "other" })
@@ -31,7 +31,7 @@ describe("TestCluster", () => {
     assert.deepStrictEqual(holders, [])
   })
 
-  inCluster("rejects a client whose key lacks a permission or is revoked", function*() {
+  inCluster("TestCluster rejects a client whose key lacks a permission or is revoked", function*() {
     const { allow, locks } = yield* TestClient
     const tagOf = (name: string) => Effect.map(Effect.flip(Effect.scoped(locks.acquire(name))), ({ _tag }) => _tag)
     const early = yield* locks.acquire("early", { ttl: "10 seconds" })
@@ -48,7 +48,7 @@ describe("TestCluster", () => {
     yield* Effect.scoped(locks.acquire("deploy"))
   })
 
-  it("expires a disconnected client's lock when the program provides TestClock itself", async () => {
+  it("a disconnected client's lock expires when the program provides its own TestClock", async () => {
     const program = Effect.gen(function*() {
       const { disconnect, locks } = yield* TestClient
       const lock = yield* locks.acquire("a", { ttl: "10 seconds" })
@@ -62,7 +62,7 @@ describe("TestCluster", () => {
     assert.strictEqual(state, "lost")
   })
 
-  inCluster("keeps a lock for as long as its client renews it", function*() {
+  inCluster("TestCluster keeps a lock for as long as its client renews it", function*() {
     const cluster = yield* TestCluster
     const lock = yield* (yield* LockClient).acquire("a")
     yield* TestClock.adjust("10 minutes")
@@ -70,7 +70,7 @@ describe("TestCluster", () => {
     assert.deepStrictEqual((yield* cluster.look("a")).holders.map(({ label }) => label), ["program"])
   })
 
-  inCluster("times out a wait at its deadline, and not before", function*() {
+  inCluster("TestCluster times out a wait at its deadline, and not before", function*() {
     const { client } = yield* TestCluster
     yield* (yield* LockClient).acquire("a")
     const { locks: others } = yield* client()
@@ -81,7 +81,7 @@ describe("TestCluster", () => {
     assert.strictEqual((yield* Fiber.join(waiting))._tag, "WaitTimeout")
   })
 
-  inCluster("delivers lock events to watchers", function*() {
+  inCluster("TestCluster delivers lock events to watchers", function*() {
     const locks = yield* LockClient
     const told = yield* Effect.forkChild(
       Stream.runCollect(Stream.take(locks.watch("a"), 2)),
@@ -94,7 +94,7 @@ describe("TestCluster", () => {
 })
 
 describe("TestClient", () => {
-  inCluster("loses a lock on demand, after which other clients can acquire it", function*() {
+  inCluster("TestClient.lose ends a lock on demand, after which other clients can acquire it", function*() {
     const { lose } = yield* TestClient
     const { client } = yield* TestCluster
     const locks = yield* LockClient
@@ -110,7 +110,7 @@ describe("TestClient", () => {
     assert.match(String(yield* Effect.exit(lose("a"))), /holds no lock \\?"a\\?"/)
   })
 
-  inCluster("keeps its lock until 90% of the TTL when disconnected, and then loses it", function*() {
+  inCluster("a disconnected TestClient keeps its lock until 90% of the TTL, and then loses it", function*() {
     const { disconnect, reconnect } = yield* TestClient
     const lock = yield* (yield* LockClient).acquire("a")
     yield* disconnect
@@ -123,7 +123,7 @@ describe("TestClient", () => {
     assert.strictEqual(yield* again.state, "held")
   })
 
-  inCluster("resumes after a long pause before its timers fire, and finds its lock lost", function*() {
+  inCluster("a TestClient that resumes from a long pause finds its lock lost before its timers fire", function*() {
     const { pause } = yield* TestClient
     const { client } = yield* TestCluster
     const locks = yield* LockClient
@@ -148,7 +148,7 @@ describe("TestClient", () => {
     assert.strictEqual(reasonOf(yield* Fiber.await(working)), "expired")
   })
 
-  inCluster("keeps its lock through a pause shorter than its lease", function*() {
+  inCluster("a TestClient keeps its lock through a pause shorter than its lease", function*() {
     const { pause } = yield* TestClient
     const lock = yield* (yield* LockClient).acquire("a")
     yield* play(pause("5 seconds"))
@@ -156,7 +156,7 @@ describe("TestClient", () => {
     yield* lock.assertHeld
   })
 
-  inCluster("retries after a lost response, and holds one grant", function*() {
+  inCluster("a TestClient retries after a lost response, and holds one grant", function*() {
     const { loseAnswers } = yield* TestClient
     const cluster = yield* TestCluster
     const locks = yield* LockClient
@@ -170,7 +170,7 @@ describe("TestClient", () => {
   })
 
   for (const first of ["grant", "cancel"] as const) {
-    inCluster(`releases a grant that races with cancellation, with the ${first} first`, function*() {
+    inCluster(`a grant that races with cancellation is released, with the ${first} first`, function*() {
       const { raceGrantWithCancel } = yield* TestClient
       const cluster = yield* TestCluster
       const locks = yield* LockClient
@@ -183,7 +183,7 @@ describe("TestClient", () => {
     })
   }
 
-  inCluster("dies in raceGrantWithCancel if the lock is not free", function*() {
+  inCluster("raceGrantWithCancel dies if the lock is not free", function*() {
     const { raceGrantWithCancel } = yield* TestClient
     const locks = yield* LockClient
     yield* locks.acquire("a")
@@ -210,7 +210,7 @@ describe("loseAtEveryAwait", () => {
       }))
     })
 
-  it.effect("runs the program once for each await, and finally undisturbed", () =>
+  it.effect("loseAtEveryAwait runs the program once for each await, and finally without a fault", () =>
     Effect.gen(function*() {
       const written: Array<number> = []
       const exits = yield* loseAtEveryAwait("a", write(written, true))
@@ -224,7 +224,7 @@ describe("loseAtEveryAwait", () => {
       assert.deepStrictEqual(written.filter((holders) => holders === 0), [])
     }))
 
-  it.effect("exposes a program that does not check its lock", () =>
+  it.effect("loseAtEveryAwait exposes a program that does not check its lock", () =>
     Effect.gen(function*() {
       const written: Array<number> = []
       yield* loseAtEveryAwait("a", write(written, false))

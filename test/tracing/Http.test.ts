@@ -28,7 +28,7 @@ const traced = <A, E>(use: (port: number) => Effect.Effect<A, E>) => {
 const parentOf = ({ parent }: Tracer.Span) => parent._tag === "Some" ? parent.value.spanId : null
 
 describe("A trace over HTTP", () => {
-  it.live("continues on the node as a child of the client's span", () =>
+  it.live("the node's span for an HTTP request is a child of the client's span", () =>
     Effect.gen(function*() {
       const spans = yield* traced((port) =>
         Effect.gen(function*() {
@@ -56,7 +56,7 @@ describe("A trace over HTTP", () => {
       ])
     }))
 
-  it.live("starts on the node if the header is absent or malformed, except for pages and probes", () =>
+  it.live("the node starts a trace for an API request whose traceparent is absent or malformed", () =>
     Effect.gen(function*() {
       const spans = yield* traced((port) =>
         Effect.gen(function*() {

@@ -12,7 +12,7 @@ const tracingTo = (settings: Parameters<typeof Otlp.layer>[0]) =>
   Effect.map(Layer.build(Otlp.layer(settings, "node1")), (context) => Context.get(context, Tracing.Tracing))
 
 describe("The OTLP exporter", () => {
-  it.live("sends spans as configured, and flushes when it stops", () =>
+  it.live("the OTLP exporter sends spans as configured, and flushes when it stops", () =>
     Effect.gen(function*() {
       const collector = yield* makeCollector
       const settings = { ...collector.settings, protocol: "http/protobuf" as const, headers: { "x-key": "1" } }
@@ -25,7 +25,7 @@ describe("The OTLP exporter", () => {
       assert.deepStrictEqual([headers["content-type"], headers["x-key"]], ["application/x-protobuf", "1"])
     }))
 
-  it.live("logs once when exports fail, and once when they recover", () => {
+  it.live("the OTLP exporter logs once when exports fail, and once when they recover", () => {
     const logged: Array<string> = []
     const logger = Logger.map(Logger.formatJson, (line) => void logged.push(line))
     return Effect.gen(function*() {
@@ -39,7 +39,7 @@ describe("The OTLP exporter", () => {
     }).pipe(Effect.provide(Logger.layer([logger])))
   })
 
-  it("follows the parent, or samples a subset of what any higher ratio samples", () => {
+  it("the sampler follows the parent's decision, or samples by the trace ID and the ratio", () => {
     const [low, high] = ["0".repeat(18), "f".repeat(18)]
     const half = Otlp.samplerOf({ followsParent: true, ratio: 0.5 })
     assert.isTrue(half({ traceId: "0".repeat(32), sampled: true }))
@@ -56,7 +56,7 @@ describe("The OTLP exporter", () => {
     assert.isTrue(all!({ traceId: "0".repeat(32), sampled: true }))
   })
 
-  it("records a root span only if its trace id is sampled", () => {
+  it("a root span is recorded only if its trace ID is sampled", () => {
     const kept: Array<string> = []
     const { spans, tracer } = makeRecording()
     const tracing = Tracing.make(tracer, Otlp.samplerOf({ followsParent: true, ratio: 0.5 }), () => 0n)

@@ -74,7 +74,7 @@ const millisOf = ({ endTimeUnixNano, startTimeUnixNano }: Span) =>
   Number(BigInt(endTimeUnixNano) - BigInt(startTimeUnixNano)) / 1e6
 
 describe("A trace of an acquire", () => {
-  clusterTest("extends from the program's span to the grant, at the leader and through a follower", function*() {
+  clusterTest("a trace extends from the program's span to the grant, directly or through a follower", function*() {
     const { client, clientOfFollower, faults, inProgram, leader, spansOf } = yield* makeTraced()
     const one = yield* client()
     yield* during(Effect.scoped(one.acquire("before")))
@@ -99,7 +99,7 @@ describe("A trace of an acquire", () => {
     assert.notInclude(told, "an owner")
   })
 
-  clusterTest("shows the wait in the queue, and the reason for a rejection", function*() {
+  clusterTest("a trace shows the wait in the queue, and the reason for a rejection", function*() {
     const { client, inProgram, leader, spansOf } = yield* makeTraced()
     const one = yield* client()
     const held = yield* during(one.acquire("a"))
@@ -123,7 +123,7 @@ describe("A trace of an acquire", () => {
     ])
   })
 
-  clusterTest("has the leader's own write also if all followers were quicker", function*() {
+  clusterTest("a trace includes the leader's own disk write even if all followers were faster", function*() {
     const { client, cluster, inProgram, leader, spansOf } = yield* makeTraced()
     const one = yield* client()
     cluster.disk(leader).trouble("slow")
@@ -132,7 +132,7 @@ describe("A trace of an acquire", () => {
     assert.include((yield* spansOf("quick", 8)).map(({ name }) => name), "raft.append")
   })
 
-  clusterTest("starts on the node for a client that does not trace", function*() {
+  clusterTest("a trace starts on the node for a client that does not trace", function*() {
     const { client, leader, spansOf } = yield* makeTraced()
     const one = yield* client()
     yield* during(Effect.scoped(one.acquire("a")).pipe(Effect.withSpan("of nobody")))
@@ -140,7 +140,7 @@ describe("A trace of an acquire", () => {
     assert.strictEqual(first, "rpc Acquire (leader) Granted")
   })
 
-  clusterTest("continues under the span of an in-process caller, such as the HTTP server", function*() {
+  clusterTest("a trace continues under the span of an in-process caller, such as the HTTP server", function*() {
     const { cluster, leader, spansOf } = yield* makeTraced()
     const traceId = "4bf92f3577b34da6a3ce929d0e0e4736"
     const parent = Tracer.externalSpan({ traceId, spanId: "00f067aa0ba902b7", sampled: true })
@@ -153,7 +153,7 @@ describe("A trace of an acquire", () => {
     assert.strictEqual(spans[0]?.traceId, traceId)
   })
 
-  clusterTest("ends at a node that does not trace", function*() {
+  clusterTest("a trace ends at a node that does not trace", function*() {
     const { client, clientOfFollower, cluster, faults, inProgram, leader, silent, spansOf } = yield* makeTraced()
     for (const id of cluster.others(leader)) {
       silent.add(id)
@@ -173,7 +173,7 @@ describe("A trace of an acquire", () => {
     assert.deepStrictEqual(treeOf(spans, described(leader)), ["nightly (program)", "  holdfast.acquire a (program)"])
   })
 
-  clusterTest("is recorded by no node if the program does not sample it", function*() {
+  clusterTest("no node records a trace that the program does not sample", function*() {
     const { client, collector, inProgram } = yield* makeTraced()
     const one = yield* client()
     const unrecorded = Effect.withSpan("nightly", { sampled: false })
@@ -182,7 +182,7 @@ describe("A trace of an acquire", () => {
     assert.deepStrictEqual(collector.requests, [])
   })
 
-  clusterTest("is none, and nothing is sent, where nobody traces", function*() {
+  clusterTest("nothing is sent to the collector if neither the program nor any node traces", function*() {
     const { client, clientOfFollower, collector } = yield* makeTraced(new Set(ids))
     const one = yield* client()
     yield* during(Effect.scoped(one.acquire("a")).pipe(Effect.withSpan("of nobody")))

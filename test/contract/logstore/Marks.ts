@@ -16,7 +16,7 @@ const recoveredOf = (fixture: Fixture) => use(fixture, ({ recovered }) => Effect
 
 export const marks = (on: On): void => {
   it.effect(
-    "counts only the boots that wrote something",
+    "the boot count includes only the starts that wrote something",
     on(Effect.fnUntraced(function*(fixture) {
       for (const boots of [1, 2, 3]) {
         for (const _ of ["this one writes nothing", "nor does this"]) {
@@ -28,7 +28,7 @@ export const marks = (on: On): void => {
   )
 
   it.effect(
-    "records a boot with its first successful write",
+    "the boot count increases with the first successful write after a start",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) =>
         Effect.gen(function*() {
@@ -49,7 +49,7 @@ export const marks = (on: On): void => {
   )
 
   it.effect(
-    "keeps the most recently written mark of each store",
+    "a log store keeps the most recently written high-water mark of each peer's store",
     on(Effect.fnUntraced(function*(fixture) {
       assert.strictEqual((yield* recoveredOf(fixture)).peers.size, 0)
       yield* use(fixture, (store) =>
@@ -63,7 +63,7 @@ export const marks = (on: On): void => {
   )
 
   it.effect(
-    "keeps the marks of the 64 most recently updated stores",
+    "a log store keeps the high-water marks of the 64 most recently updated peer stores",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) =>
         Effect.gen(function*() {

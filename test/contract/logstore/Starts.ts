@@ -13,7 +13,7 @@ const to = (index: number) => LogIndex.make(index)
 
 export const starts = (on: On): void => {
   it.effect(
-    "starts after the compacted entry, and keeps that entry's position",
+    "a compacted log starts after the compacted entry, and keeps that entry's position",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) =>
         Effect.gen(function*() {
@@ -32,7 +32,7 @@ export const starts = (on: On): void => {
   )
 
   it.effect(
-    "can compact the whole log, including entries of the same write",
+    "a log store can compact the whole log, including entries of the same write",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) => write(store, { hardState: term1, entries: entriesOf(1, 3), compactTo: to(3) }))
       assert.deepStrictEqual(yield* reopened(fixture), {
@@ -46,7 +46,7 @@ export const starts = (on: On): void => {
   )
 
   it.effect(
-    "ignores a compaction of entries that are already compacted",
+    "a log store ignores a compaction of entries that are already compacted",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) =>
         Effect.gen(function*() {
@@ -64,7 +64,7 @@ export const starts = (on: On): void => {
 
   // More rows than one write deletes. The remaining ones must never be read again.
   it.effect(
-    "never returns compacted entries, even while their rows still exist",
+    "a log store never returns compacted entries, even while their rows still exist",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) => write(store, { hardState: term1, entries: entriesOf(1, 500), compactTo: to(499) }))
       const ahead = placeOf(entryAt(700))
@@ -76,7 +76,7 @@ export const starts = (on: On): void => {
   )
 
   it.effect.each([["ahead of its end", 20], ["in its middle", 3], ["at its start", 0]] as const)(
-    "drops the whole log for a snapshot %s",
+    "a log store drops the whole log for a snapshot %s",
     ([, index]) =>
       on(Effect.fnUntraced(function*(fixture) {
         const place = placeOf(entryAt(index, { term: 2 }))
@@ -90,7 +90,7 @@ export const starts = (on: On): void => {
   )
 
   it.effect(
-    "treats moving the start backward as a defect",
+    "moving the start of the log backward is a defect",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) =>
         Effect.gen(function*() {
@@ -104,7 +104,7 @@ export const starts = (on: On): void => {
   )
 
   it.effect(
-    "keeps its start when the write that moves it fails",
+    "the start of the log is unchanged after a failed compaction or reset",
     on(Effect.fnUntraced(function*(fixture) {
       yield* use(fixture, (store) =>
         Effect.gen(function*() {

@@ -29,7 +29,7 @@ const sender = Effect.fnUntraced(function*(makeFixture: MakeFixture, index: numb
 
 export const transfers = (on: On, makeFixture: MakeFixture): void => {
   it.effect(
-    "receives, loads and durably adopts a snapshot",
+    "a snapshot store receives, loads and durably adopts a snapshot",
     on(Effect.fnUntraced(function*(fixture) {
       const { store: from, stored } = yield* sender(makeFixture, 7)
       yield* use(fixture, (store) =>
@@ -55,7 +55,7 @@ export const transfers = (on: On, makeFixture: MakeFixture): void => {
   )
 
   it.effect(
-    "resumes an interrupted transfer, also after a restart",
+    "a snapshot store resumes an interrupted transfer, also after a restart",
     on(Effect.fnUntraced(function*(fixture) {
       const { store: from, stored } = yield* sender(makeFixture, 7)
       yield* use(fixture, (store) =>
@@ -80,7 +80,7 @@ export const transfers = (on: On, makeFixture: MakeFixture): void => {
   )
 
   it.effect(
-    "ignores duplicate bytes, bytes after a gap and bytes past the end",
+    "a snapshot store ignores duplicate bytes, bytes after a gap and bytes past the end",
     on(Effect.fnUntraced(function*(fixture) {
       const { store: from, stored } = yield* sender(makeFixture, 7)
       const whole = yield* from.read(stored, 0, stored.bytes)
@@ -100,7 +100,7 @@ export const transfers = (on: On, makeFixture: MakeFixture): void => {
   )
 
   it.effect(
-    "rejects a snapshot with a flipped bit, and receives it again",
+    "a snapshot store rejects a received snapshot with a flipped bit, and can receive it again",
     on(Effect.fnUntraced(function*(fixture) {
       const { store: from, stored } = yield* sender(makeFixture, 7)
       const store = yield* fixture.open
@@ -125,12 +125,12 @@ export const transfers = (on: On, makeFixture: MakeFixture): void => {
 
   it.effect.each(
     [
-      ["of which a part is missing", (stored: StoredSnapshot) => stored, 100],
-      ["that is longer", (stored: StoredSnapshot) => ({ ...stored, bytes: stored.bytes - 1 }), Infinity],
+      ["that is incomplete", (stored: StoredSnapshot) => stored, 100],
+      ["that is longer than announced", (stored: StoredSnapshot) => ({ ...stored, bytes: stored.bytes - 1 }), Infinity],
       ["of another state", (stored: StoredSnapshot) => ({ ...stored, snapshot: snapshotAt(8) }), Infinity],
       ["with another checksum", (stored: StoredSnapshot) => ({ ...stored, checksum: "0".repeat(64) }), Infinity]
     ] as const
-  )("does not adopt a snapshot %s", ([, change, end]) =>
+  )("a snapshot store does not adopt a snapshot %s", ([, change, end]) =>
     on(Effect.fnUntraced(function*(fixture) {
       const { store: from, stored } = yield* sender(makeFixture, 7)
       const whole = yield* from.read(stored, 0, stored.bytes)
@@ -143,7 +143,7 @@ export const transfers = (on: On, makeFixture: MakeFixture): void => {
     }))())
 
   it.effect(
-    "keeps only the partial file of the most recent transfer",
+    "a snapshot store keeps only the partial file of the most recent transfer",
     on(Effect.fnUntraced(function*(fixture) {
       const [one, two] = [yield* sender(makeFixture, 7), yield* sender(makeFixture, 8)]
       const store = yield* fixture.open
@@ -156,7 +156,7 @@ export const transfers = (on: On, makeFixture: MakeFixture): void => {
   )
 
   it.effect(
-    "keeps its current snapshot when the disk fails during adoption",
+    "a snapshot store keeps its current snapshot when the disk fails during adoption",
     on(Effect.fnUntraced(function*(fixture) {
       const { store: from, stored } = yield* sender(makeFixture, 7)
       yield* use(fixture, (store) =>

@@ -8,7 +8,7 @@ import { collect, expectNext, expectSilence, linked, MiB, n1, n2, n3, type On, r
 
 export const congestion = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   test(
-    "offer drops messages beyond the backlog limit of a slow peer, and keeps that link and all others",
+    "offer drops messages beyond a slow peer's backlog limit, and keeps all connections open",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       const c = yield* harness.open(n3)
@@ -72,7 +72,7 @@ export const congestion = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "a waiting send returns when the link ends",
+    "a blocked send returns when the peer connection ends",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       b.gate = Effect.never

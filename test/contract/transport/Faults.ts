@@ -10,7 +10,7 @@ import { collect, expectNext, expectSilence, linked, n1, n2, n3, type On, range 
 
 export const faults = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   test(
-    "a partition disconnects both nodes and drops messages, and the link returns after the repair",
+    "a partition disconnects both nodes and drops messages, and they reconnect after it heals",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       yield* harness.partition(n1, n2)
@@ -28,7 +28,7 @@ export const faults = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "an unresponsive link times out, but not early, and returns after the repair",
+    "an unresponsive peer connection times out, and is reestablished after the repair",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       yield* harness.hold(n1, n2)
@@ -47,7 +47,7 @@ export const faults = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test.each([[n1, n2], [n2, n1]])(
-    "a link times out if only one direction is unresponsive: %s to %s",
+    "a peer connection times out if only one direction is unresponsive: %s to %s",
     ([from, to]) =>
       on(Effect.fnUntraced(function*(harness) {
         const [a, b] = yield* linked(harness)
@@ -59,7 +59,7 @@ export const faults = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "a link survives an outage shorter than the timeout without losing messages",
+    "a peer connection survives an outage shorter than the timeout without losing messages",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       yield* harness.hold(n1, n2)
@@ -72,7 +72,7 @@ export const faults = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "a partition between two nodes does not affect their other links",
+    "a partition between two nodes does not affect their connections to a third node",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       const c = yield* harness.open(n3)
@@ -89,7 +89,7 @@ export const faults = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "Connected and Disconnected alternate and enclose all messages under repeated faults",
+    "Connected and Disconnected alternate under repeated faults, with messages only in between",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       for (const round of range(12)) {

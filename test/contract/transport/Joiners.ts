@@ -8,7 +8,7 @@ import { expectLink, listPeers } from "./Peers.ts"
 
 export const joiners = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   test(
-    "are peers from their admission until they disconnect",
+    "a joining node is a peer from its admission until it disconnects",
     on(Effect.fnUntraced(function*(harness) {
       const a = yield* harness.open(n1, [])
       const scope = yield* Scope.make()
@@ -24,7 +24,7 @@ export const joiners = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "remain peers after a disconnect once they are listed",
+    "a joining node that has been added to the peer list is dialed again after a disconnect",
     on(Effect.fnUntraced(function*(harness) {
       const a = yield* harness.open(n1, [], "itself")
       const scope = yield* Scope.make()

@@ -34,7 +34,7 @@ export const links = (test: Vitest.Tester<Scope.Scope>, on: On, agreed: number):
   )
 
   test(
-    "a restarted peer is linked again, with its new hello",
+    "a restarted peer reconnects with its new hello",
     on(Effect.fnUntraced(function*(harness) {
       const a = yield* harness.open(n1)
       const scope = yield* Scope.make()

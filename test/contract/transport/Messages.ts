@@ -16,7 +16,7 @@ export const messages = (
   agreed: number
 ): void => {
   test(
-    "arrive in order in both directions",
+    "messages arrive in order in both directions",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       for (const n of range(500)) {
@@ -29,7 +29,7 @@ export const messages = (
   )
 
   test(
-    "that are sent in one call arrive in one event",
+    "messages that are sent in one call arrive in one event",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       yield* a.offer(n2, [numbered(1), numbered(2)])
@@ -41,7 +41,7 @@ export const messages = (
   )
 
   test.prop(
-    "of every kind arrive intact, as far as the version can encode them",
+    "messages of every kind arrive intact, as far as the protocol version can encode them",
     { sent: Schema.Array(PeerMessage) },
     ({ sent }) =>
       Effect.scoped(Effect.gen(function*() {
@@ -58,7 +58,7 @@ export const messages = (
   )
 
   test(
-    "are dropped if addressed to an unlinked peer, an unknown node or the sender itself",
+    "messages are dropped if addressed to an unlinked peer, an unknown node or the sender itself",
     on(Effect.fnUntraced(function*(harness) {
       const a = yield* harness.open(n1)
       for (const nobody of [n2, NodeId.make("n9"), n1]) {
@@ -75,7 +75,7 @@ export const messages = (
   )
 
   test(
-    "that exceed one frame together are split and all arrive",
+    "messages that together exceed one frame are split across frames and all arrive",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       yield* Effect.forkScoped(a.send(n2, range(17).map((n) => numbered(n, MiB))))

@@ -36,7 +36,7 @@ export const expectLink = Effect.fnUntraced(function*(harness: Harness, a: TestN
 
 export const peers = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   test(
-    "are dialed once they are listed, and not before",
+    "a peer is dialed once it is in the peer list, and not before",
     on(Effect.fnUntraced(function*(harness) {
       const a = yield* harness.open(n1, [])
       const b = yield* harness.open(n2, [])
@@ -48,7 +48,7 @@ export const peers = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "are disconnected and rejected with a reason when removed, and linked again when listed",
+    "a removed peer is disconnected and rejected, and reconnects when it is added again",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       const c = yield* harness.open(n3)
@@ -73,7 +73,7 @@ export const peers = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "keep their link when only their address changes",
+    "a peer keeps its connection when only its address changes",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       yield* a.setPeers(new Map([[n2, harness.nowhere]]))
@@ -83,7 +83,7 @@ export const peers = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "are dialed at their announced address if the configured one is unreachable, also after a restart",
+    "a peer is dialed at its announced address if the configured address is unreachable",
     on(Effect.fnUntraced(function*(harness) {
       const a = yield* harness.open(n1, [])
       yield* a.setPeers(new Map([[n2, harness.nowhere]]))
@@ -98,7 +98,7 @@ export const peers = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "are dialed at their configured address if the announced one is unreachable",
+    "a peer is dialed at its configured address if the announced address is unreachable",
     on(Effect.fnUntraced(function*(harness) {
       const a = yield* harness.open(n1)
       for (let times = 0; times < 2; times++) {
@@ -115,7 +115,7 @@ export const peers = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "are not dialed at an address that a rejected node announced",
+    "an address that a rejected node announced is never dialed",
     on(Effect.fnUntraced(function*(harness) {
       const a = yield* harness.open(n1, [])
       a.admit = () => unknownNode
@@ -132,7 +132,7 @@ export const peers = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "that are removed and immediately added get a new link, with Disconnected before Connected",
+    "a peer that is removed and immediately added again causes Disconnected and then Connected",
     on(Effect.fnUntraced(function*(harness) {
       const [a, b] = yield* linked(harness)
       const gate = yield* Latch.make()

@@ -8,7 +8,7 @@ import { collect, expectNext, expectSilence, n1, n2, n3, next, numbersIn, type O
 
 export const refusals = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   test(
-    "a rejected node receives the reason, and is linked once the peer admits it",
+    "a rejected node receives the reason, and connects once the peer admits it",
     on(Effect.fnUntraced(function*(harness) {
       const b = yield* harness.open(n2)
       b.admit = ({ nodeId }) => nodeId === n1 ? unknownNode : null
@@ -26,7 +26,7 @@ export const refusals = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
   )
 
   test(
-    "messages from a rejected node are not delivered, and other links keep working",
+    "messages from a rejected node are not delivered, and other connections keep working",
     on(Effect.fnUntraced(function*(harness) {
       const a = yield* harness.open(n1)
       a.admit = ({ nodeId }) => nodeId === n2 ? unknownNode : null
