@@ -16,7 +16,6 @@ export {
 export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/VersionedProblems.ts"
 export { LockLost, type LossReason, NoNodeAnswers, Unavailable } from "./client/ClientErrors.ts"
 export type { Freed } from "./client/ForceRelease.ts"
-export { type Notice } from "./client/Notice.ts"
 export type {
   DurationInput,
   FreeOptions,
@@ -27,5 +26,6 @@ export type {
 } from "./client/promise/Options.ts"
 export { createClient } from "./client/promise/PromiseClient.ts"
 export type { ClientOptions } from "./client/promise/PromiseClientOptions.ts"
-export type { Holder, Leader, LockEvent, LockInfo } from "./client/promise/ReadTypes.ts"
+export type { Holder, Leader, LockEvent, LockInfo } from "./client/promise/ResultTypes.ts"
 export type { Client, Election, Held, Lock, LockState, Work } from "./client/promise/Types.ts"
+export { type Notice } from "./client/RevocationNotice.ts"

@@ -4,7 +4,7 @@
  * Requests are not retried.
  */
 import { Effect, Random } from "effect"
-import type { Message } from "../../src/ports/etcd/grpc/Message.ts"
+import type { Message } from "../../src/ports/etcd/grpc/Protobuf.ts"
 import { ownerOf, sessionOf } from "../../src/ports/etcd/Leases.ts"
 import * as Messages from "../../src/ports/etcd/Messages.ts"
 import { open } from "../../test/ports/etcd/support/RawEtcd.ts"

@@ -5,7 +5,7 @@
 import { Console, Effect } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { newKey } from "../../src/cli/NewKey.ts"
+import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKey.ts"
 import { runToEnd } from "../../test/e2e/harness/Holdfast.ts"
 import { tempDir } from "../../test/e2e/harness/TestCluster.ts"

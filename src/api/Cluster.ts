@@ -6,8 +6,8 @@
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
+import { NodePast, NodeView, Overview, Past, raftState } from "./ClusterOverview.ts"
 import type { Fields } from "./Fields.ts"
-import { NodePast, NodeView, Overview, Past, raftState } from "./Overview.ts"
 import {
   bodyErrors,
   ChangeInProgress,

@@ -7,7 +7,7 @@
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, OpenApi } from "effect/http-api"
 import { type Fields, LockMode, orElse, SessionId } from "./Fields.ts"
-import { Explanation, History, waitingOn } from "./LockInsight.ts"
+import { Explanation, History, waitingOn } from "./LockDiagnostics.ts"
 import { makeSearchOptions } from "./LockSearch.ts"
 import { lockCursor } from "./Pagination.ts"
 import {

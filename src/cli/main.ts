@@ -3,7 +3,7 @@
  */
 import { run } from "./commands/Holdfast.ts"
 import { normalizeEnv } from "./process/EnvNormalization.ts"
-import { runMain } from "./process/Teardown.ts"
+import { runMain } from "./process/ExitHandler.ts"
 
 normalizeEnv(process.env)
 runMain(run(process.argv.slice(2)))

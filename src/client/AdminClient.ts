@@ -9,7 +9,7 @@ import type { RpcClientError } from "effect/rpc"
 import type { HostAndPort } from "../api/Address.ts"
 import { firstRelease, type Leadership, type Members, type SnapshotTaken, type Status } from "../api/Cluster.ts"
 import type { NodeId } from "../api/Fields.ts"
-import type { Explanation, History } from "../api/LockInsight.ts"
+import type { Explanation, History } from "../api/LockDiagnostics.ts"
 import type { LockPage } from "../api/Locks.ts"
 import {
   type ChangeInProgress,
@@ -29,7 +29,7 @@ import {
   type NoNodeAnswers,
   unreachableError
 } from "./ClientErrors.ts"
-import { connect, type RpcNode } from "./RpcNode.ts"
+import { connect, type RpcNode } from "./RpcNodeConnection.ts"
 import { expandNodes } from "./transport/NodeResolution.ts"
 
 type NotChanged = ChangeInProgress | ChangeRefused | NotAllowed | Unavailable

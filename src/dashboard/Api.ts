@@ -5,10 +5,10 @@
  */
 import type { WhoAmI } from "../api/Access.ts"
 import type { Status, Transfer } from "../api/Cluster.ts"
-import type { Explanation, History } from "../api/LockInsight.ts"
+import type { Overview, Past } from "../api/ClusterOverview.ts"
+import type { Explanation, History } from "../api/LockDiagnostics.ts"
 import type { AcquireAlone, Free, Freed, Grant, LockPage, LockView, Release } from "../api/Locks.ts"
 import type { SearchOptions } from "../api/LockSearch.ts"
-import type { Overview, Past } from "../api/Overview.ts"
 import type { SessionPage } from "../api/Sessions.ts"
 
 /** The error for a request that received no HTTP response. */

@@ -2,7 +2,7 @@
  * Derives the health of the cluster from what each node reports about itself and its peer connections: a headline, the
  * faults, when they began and what they mean for clients. A node that responds is not necessarily part of the quorum.
  */
-import type { NodeInOverview, NodeView } from "../api/Overview.ts"
+import type { NodeInOverview, NodeView } from "../api/ClusterOverview.ts"
 import { readTimeoutMs } from "./Api.ts"
 import { count, dateTime, enumerate, shortDuration } from "./Format.ts"
 

@@ -2,7 +2,7 @@
  * The recent history of the cluster as a series of samples with node roles and operation rates. The series starts with
  * the samples that the nodes have recorded, and continues with samples that the page polls.
  */
-import type { NodePast, NodeView } from "../api/Overview.ts"
+import type { NodePast, NodeView } from "../api/ClusterOverview.ts"
 
 type Recorded = NodePast["samples"][number]
 

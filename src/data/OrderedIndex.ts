@@ -5,7 +5,7 @@
  * than merge-at-half"). Keys inserted in order cost a few comparisons each and fill their nodes. New items are buffered
  * outside the tree until the next read, so a short-lived item costs almost nothing.
  */
-import { BriefMap } from "./BriefMap.ts"
+import { BriefMap } from "./ShortLivedMap.ts"
 
 export class OrderedIndex<K, T> {
   readonly #keyOf: (item: T) => K

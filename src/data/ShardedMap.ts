@@ -4,7 +4,7 @@
  * A `Map` that outgrows its table rehashes all entries at once. With a million keys, that stalls a node for 100 ms or
  * more. Here each resize copies only one shard. The order of entries is unspecified.
  */
-import { BriefMap } from "./BriefMap.ts"
+import { BriefMap } from "./ShortLivedMap.ts"
 
 export class ShardedMap<K extends string, T> {
   /** The shards. A small map has a single shard, which is split into `shardCount` shards when it is full. */

@@ -6,7 +6,7 @@
  * requests are rejected, and beyond `releasesMax` the oldest release is evicted. Time-dependent fields, such as the
  * time left, are recomputed rather than stored.
  */
-import { BriefMap } from "../data/BriefMap.ts"
+import { BriefMap } from "../data/ShortLivedMap.ts"
 import { bytesOf } from "../data/StringSize.ts"
 import type { Claim } from "./Claim.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"

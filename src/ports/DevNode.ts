@@ -5,7 +5,7 @@
 import { Layer } from "effect"
 import { DevControl } from "../server/DevControl.ts"
 import { LinkCuts, makeLinkCuts } from "../transport/LinkCuts.ts"
-import { SingleNode } from "./SingleNode.ts"
+import { SingleNode } from "./ProductionNode.ts"
 
 const layer = (control: DevControl) =>
   SingleNode.layer.pipe(

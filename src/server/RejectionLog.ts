@@ -3,7 +3,7 @@
  * them as "the lock is held", so the node's rate-limited log may be the only place that shows the cause.
  */
 import { Clock, Effect, FiberSet } from "effect"
-import { countRejection } from "./metrics/Traffic.ts"
+import { countRejection } from "./metrics/TrafficCounters.ts"
 
 export interface Rejection {
   /** The name of the rejected command or call, such as `SET`. Used as a metric label. */

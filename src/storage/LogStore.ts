@@ -6,7 +6,7 @@ import { Context, type Effect, Schema } from "effect"
 import type { HardState } from "../raft/Action.ts"
 import type { Entry, LogIndex, Position } from "../raft/Entry.ts"
 import type { NodeId, StoreId } from "../raft/Membership.ts"
-import type { PeerMark } from "./PeerMark.ts"
+import type { PeerMark } from "./StoreHighWaterMark.ts"
 
 /** A batch of changes to the log store. The batch is applied atomically, in the order of these fields. */
 export interface LogWrite {

@@ -4,10 +4,10 @@
  */
 import { Effect, Random, Stream } from "effect"
 import { formatAddress } from "../config/PeerList.ts"
+import { ConnectionEnded, logEnded, type Medium, type OpenWire } from "./ByteTransport.ts"
 import { Connection } from "./Connection.ts"
 import { Frame, smallBodyBytesMax } from "./Frame.ts"
 import { asDialer, type HandshakeResult, type LinkOptions, unexpectedFrame, withHandshakeTimeout } from "./Handshake.ts"
-import { ConnectionEnded, logEnded, type Medium, type OpenWire } from "./Medium.ts"
 import type { Peer, PeerAddress } from "./Peer.ts"
 
 const backoffMillisMin = 20

@@ -14,7 +14,7 @@ import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
 import * as Framing from "../net/Framing.ts"
 import { fromBytes, type Layout } from "../net/WireSchema.ts"
-import { ConnectionEnded } from "./Medium.ts"
+import { ConnectionEnded } from "./ByteTransport.ts"
 import { PeerMessage } from "./PeerMessage.ts"
 import { Hello, Refusal } from "./Transport.ts"
 

@@ -5,6 +5,7 @@
  * slots are full the oldest handshake is evicted, so idle connections cannot lock a peer out.
  */
 import { Effect, FiberSet, Stream } from "effect"
+import { ConnectionEnded, logEnded, type Medium, type OpenWire } from "./ByteTransport.ts"
 import { Connection } from "./Connection.ts"
 import { bodyBytesMax } from "./Frame.ts"
 import {
@@ -14,7 +15,6 @@ import {
   unexpectedFrame,
   withHandshakeTimeout
 } from "./Handshake.ts"
-import { ConnectionEnded, logEnded, type Medium, type OpenWire } from "./Medium.ts"
 import { isSameProcess, logRejection, type Peer } from "./Peer.ts"
 import type { Peers } from "./Peers.ts"
 import type { Hello, Refusal } from "./Transport.ts"

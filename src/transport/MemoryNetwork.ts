@@ -6,7 +6,7 @@
 import { Cause, Clock, Context, Duration, Effect, Latch, Layer } from "effect"
 import type { BytePull } from "../net/Framing.ts"
 import type { NodeId } from "../raft/Membership.ts"
-import { ConnectionEnded, type Medium, type OpenWire, type Wire } from "./Medium.ts"
+import { ConnectionEnded, type Medium, type OpenWire, type Wire } from "./ByteTransport.ts"
 import { type Address, TransportError } from "./Transport.ts"
 
 export interface PartitionOptions {

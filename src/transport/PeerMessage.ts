@@ -7,7 +7,7 @@ import { Term } from "../raft/Entry.ts"
 import { StoreId } from "../raft/Membership.ts"
 import { RaftMessage } from "../raft/RaftMessage.ts"
 import { Snapshot } from "../raft/Snapshot.ts"
-import { PeerMark } from "../storage/PeerMark.ts"
+import { PeerMark } from "../storage/StoreHighWaterMark.ts"
 import { AdminAsk, AdminOutcome } from "./AdminRequest.ts"
 
 export const PeerMessage = Schema.TaggedUnion({

@@ -8,9 +8,9 @@
 import { Effect, type Fiber, FiberSet, Option, type Scope } from "effect"
 import { parseAddress } from "../config/PeerList.ts"
 import type { NodeId } from "../raft/Membership.ts"
+import type { Medium } from "./ByteTransport.ts"
 import { keepDialing } from "./Dialer.ts"
 import type { LinkOptions } from "./Handshake.ts"
-import type { Medium } from "./Medium.ts"
 import { isLinkEncrypted, Peer } from "./Peer.ts"
 import type { Address, Hello, Refusal } from "./Transport.ts"
 

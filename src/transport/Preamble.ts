@@ -9,7 +9,7 @@
  */
 import { Result } from "effect"
 import type { FrameFormat } from "../net/Framing.ts"
-import { ConnectionEnded } from "./Medium.ts"
+import { ConnectionEnded } from "./ByteTransport.ts"
 
 export interface Versions {
   readonly oldest: number

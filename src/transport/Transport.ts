@@ -6,7 +6,7 @@
 import { Context, Data, type Effect, Schema, type Scope } from "effect"
 import { LogIndex } from "../raft/Entry.ts"
 import { ClusterId, NodeId, StoreId } from "../raft/Membership.ts"
-import { PeerMark } from "../storage/PeerMark.ts"
+import { PeerMark } from "../storage/StoreHighWaterMark.ts"
 import type { PeerMessage } from "./PeerMessage.ts"
 
 /** What each side of a connection reports about itself in the handshake. The field names are part of the protocol. */

@@ -2,7 +2,7 @@
 import { assert, layer } from "@effect/vitest"
 import { Deferred, Effect, Option } from "effect"
 import { parseAddress } from "../../src/api/Address.ts"
-import { connect } from "../../src/client/RpcNode.ts"
+import { connect } from "../../src/client/RpcNodeConnection.ts"
 import { watchEvents, type WatchUpdate } from "../../src/client/RpcWatch.ts"
 import { json, post, send } from "../ports/http/RawHttp.ts"
 import * as RealNode from "./support/RealNode.ts"

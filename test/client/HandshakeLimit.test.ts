@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type AddressInfo, createServer } from "node:net"
-import { newKey } from "../../src/cli/NewKey.ts"
+import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { CurrentCredentials } from "../../src/client/transport/Credentials.ts"
 import { dial } from "../../src/client/transport/Dial.ts"
 import { until } from "../e2e/harness/Until.ts"

@@ -5,7 +5,7 @@ import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { createServer, request } from "node:http"
 import type { AddressInfo } from "node:net"
-import { parseNode } from "../../src/client/transport/HttpNode.ts"
+import { parseNode } from "../../src/client/transport/NodeUrl.ts"
 import { createClient, InvalidRequest } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 

@@ -5,7 +5,7 @@
 import { Effect, Schedule } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { newKey } from "../../src/cli/NewKey.ts"
+import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKey.ts"
 import { request } from "../e2e/harness/Http.ts"
 import { calm, makeNodes, settled, tempDir } from "../e2e/harness/TestCluster.ts"

@@ -4,7 +4,7 @@
 import { Effect } from "effect"
 import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
-import { newKey } from "../../src/cli/NewKey.ts"
+import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { until } from "../e2e/harness/Until.ts"
 import * as Proxy from "./Proxy.ts"
 import {

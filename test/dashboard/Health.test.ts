@@ -1,6 +1,6 @@
 /** The dashboard's assessment of cluster health: the headline, when each fault began, and replication lag. */
 import { assert, beforeEach, describe, it, vi } from "@effect/vitest"
-import type { NodeInOverview, NodeView } from "../../src/api/Overview.ts"
+import type { NodeInOverview, NodeView } from "../../src/api/ClusterOverview.ts"
 import { timeOfDay } from "../../src/dashboard/Format.ts"
 import { describeNode, fallbackNodes, healthOf, lagOf, withStartTimes } from "../../src/dashboard/Health.ts"
 

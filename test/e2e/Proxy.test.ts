@@ -4,7 +4,7 @@
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Fiber, Layer } from "effect"
-import { OwnOrigins } from "../../src/ports/http/Origin.ts"
+import { OwnOrigins } from "../../src/ports/http/CrossOriginCheck.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import * as Browser from "./harness/Browser.ts"
 import { freePorts } from "./harness/FreePorts.ts"

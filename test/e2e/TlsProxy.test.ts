@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Result } from "effect"
 import { format, hashOf, make } from "../../src/access/AccessKey.ts"
-import { newKey } from "../../src/cli/NewKey.ts"
+import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import type { ClientOptions } from "../../src/client/ClientOptions.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"

@@ -13,7 +13,7 @@ import * as FairScheduler from "../../src/net/FairScheduler.ts"
 import type { StartBatch } from "../../src/ports/rpc/ClientStreams.ts"
 import { batchSchema } from "../../src/ports/rpc/OperationLimits.ts"
 import { RpcConnection } from "../../src/ports/rpc/RpcConnection.ts"
-import { makeTraffic } from "../../src/server/metrics/Traffic.ts"
+import { makeTraffic } from "../../src/server/metrics/TrafficCounters.ts"
 
 /** Counts the requests that start between two turns. */
 class Pace {

@@ -19,7 +19,7 @@ describe("Replica", () => {
       "node/Dispatcher.ts",
       "node/Turn.ts",
       "node/NodeStatus.ts",
-      "node/metrics/Readings.ts"
+      "node/metrics/MetricsSample.ts"
     ])
   })
 

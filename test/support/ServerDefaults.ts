@@ -1,9 +1,9 @@
 /** The settings and counters that the server's layers require. A test overrides one by providing it outside. */
 import { type Context, Effect, Layer, Option } from "effect"
 import { defaults, Limits } from "../../src/api/Limits.ts"
-import { OwnOrigins } from "../../src/ports/http/Origin.ts"
+import { OwnOrigins } from "../../src/ports/http/CrossOriginCheck.ts"
 import { PlainHttp } from "../../src/server/access/Caller.ts"
-import { makeTraffic, Traffic } from "../../src/server/metrics/Traffic.ts"
+import { makeTraffic, Traffic } from "../../src/server/metrics/TrafficCounters.ts"
 import { tlsDefaults } from "./TlsDefaults.ts"
 
 const orDefault = <I, S>(service: Context.Key<I, S>, fallback: () => NoInfer<S>): Layer.Layer<I> =>

@@ -4,10 +4,10 @@
  */
 import { Effect, Queue, type Scope } from "effect"
 import type { NodeId } from "../../src/raft/Membership.ts"
+import type { ConnectionEnded, Medium, OpenWire } from "../../src/transport/ByteTransport.ts"
 import { Connection } from "../../src/transport/Connection.ts"
 import { Frame } from "../../src/transport/Frame.ts"
 import { asAcceptor, asDialer, type HandshakeRejected } from "../../src/transport/Handshake.ts"
-import type { ConnectionEnded, Medium, OpenWire } from "../../src/transport/Medium.ts"
 import { ourVersions } from "../../src/transport/Protocol.ts"
 import type { Hello } from "../../src/transport/Transport.ts"
 import { helloOf } from "./Node.ts"

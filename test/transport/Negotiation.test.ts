@@ -4,7 +4,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
-import { newKey } from "../../src/cli/NewKey.ts"
+import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import { Connection } from "../../src/transport/Connection.ts"
 import { Frame } from "../../src/transport/Frame.ts"

@@ -5,8 +5,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect } from "effect"
 import { connect } from "node:net"
-import { newKey } from "../../src/cli/NewKey.ts"
-import type { ConnectionEnded, OpenWire, Side } from "../../src/transport/Medium.ts"
+import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
+import type { ConnectionEnded, OpenWire, Side } from "../../src/transport/ByteTransport.ts"
 import { tcpMedium } from "../../src/transport/TransportTcp.ts"
 import { freePort, host } from "./TcpHarness.ts"
 

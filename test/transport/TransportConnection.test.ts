@@ -4,9 +4,9 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, FiberSet, Scheduler } from "effect"
+import type { Wire } from "../../src/transport/ByteTransport.ts"
 import { Connection } from "../../src/transport/Connection.ts"
 import { Frame, smallBodyBytesMax } from "../../src/transport/Frame.ts"
-import type { Wire } from "../../src/transport/Medium.ts"
 import { Peer } from "../../src/transport/Peer.ts"
 import { ourVersions } from "../../src/transport/Protocol.ts"
 import { bytesOf } from "./Bytes.ts"

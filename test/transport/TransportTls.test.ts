@@ -2,7 +2,7 @@
  * Runs the transport contract over TLS, with a cluster key on every node.
  */
 import { it } from "@effect/vitest"
-import { newKey } from "../../src/cli/NewKey.ts"
+import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { transportContract } from "../contract/Transport.ts"
 import { tcpHarnessOf } from "./TcpHarness.ts"
 

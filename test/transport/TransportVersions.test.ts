@@ -3,8 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue, Result } from "effect"
+import { ConnectionEnded } from "../../src/transport/ByteTransport.ts"
 import { decodeFrame, encodeFrame, Frame } from "../../src/transport/Frame.ts"
-import { ConnectionEnded } from "../../src/transport/Medium.ts"
 import type { PeerMessage } from "../../src/transport/PeerMessage.ts"
 import { ourVersions, versionOf } from "../../src/transport/Protocol.ts"
 import { noKeys } from "./Bytes.ts"

@@ -4,9 +4,9 @@
  * other message types are embedded as `SchemaBinary`.
  */
 import { Redacted, Schema } from "effect"
-import { bySchema, kindBySchema, type Mutable } from "../../data/BySchema.ts"
 import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
+import { bySchema, kindBySchema, type Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { laterFields } from "../../lock/AcquireParams.ts"
 import { fromBytes, type Layout } from "../../net/WireSchema.ts"
 import { type Acquire, Group, Operation, Outcome } from "./StreamProtocol.ts"

@@ -10,7 +10,7 @@ import { Address } from "../Address.ts"
 import { Leadership, Members, SnapshotTaken, Status } from "../Cluster.ts"
 import { WatchEvent } from "../Events.ts"
 import { Consistency, EventId, NodeId } from "../Fields.ts"
-import { Explanation, History } from "../LockInsight.ts"
+import { Explanation, History } from "../LockDiagnostics.ts"
 import { LockPage } from "../Locks.ts"
 import {
   ChangeInProgress,

@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
-import type { Explanation } from "../../api/LockInsight.ts"
+import type { Explanation } from "../../api/LockDiagnostics.ts"
 import { deadlockMessage } from "../../client/LockMessages.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"

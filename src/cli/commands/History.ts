@@ -3,7 +3,7 @@
  */
 import { DateTime, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import type { Hold } from "../../api/LockInsight.ts"
+import type { Hold } from "../../api/LockDiagnostics.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"

@@ -10,7 +10,7 @@ import { makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { formatAddress } from "../../config/PeerList.ts"
 import { format } from "../../net/ClusterKey.ts"
 import { writeAtomically } from "../AtomicFile.ts"
-import { newKey } from "../NewKey.ts"
+import { newKey } from "../ClusterKeyGenerator.ts"
 import type { PlannedNode } from "./ClusterPlan.ts"
 import { DevFailed } from "./DevFailed.ts"
 

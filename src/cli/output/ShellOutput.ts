@@ -5,7 +5,7 @@
 import { Console, Effect, type Exit } from "effect"
 import type { Grant } from "../../api/Locks.ts"
 import { lost } from "../ExitCodes.ts"
-import { exitStatus } from "../process/Teardown.ts"
+import { exitStatus } from "../process/ExitHandler.ts"
 
 /** Quotes arbitrary text for a POSIX shell. Inside single quotes, only a single quote needs escaping. */
 export const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`

@@ -8,7 +8,7 @@
  */
 import { Queue } from "effect"
 import type { Group, Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
-import { BriefMap } from "../../data/BriefMap.ts"
+import { BriefMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
 import type { Call, CallOptions, CallSession } from "./Call.ts"
 

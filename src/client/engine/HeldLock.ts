@@ -7,7 +7,7 @@
 import { Effect } from "effect"
 import type { Notice as NoticeMessage } from "../../api/rpc/StreamProtocol.ts"
 import { LockLost, type LossReason } from "../ClientErrors.ts"
-import type { Notice } from "../Notice.ts"
+import type { Notice } from "../RevocationNotice.ts"
 import type { CallResult } from "./Call.ts"
 import { notKeptMessage } from "./CallErrors.ts"
 import { type ClientSession, type GrantId, type Handle, lostFraction } from "./ClientSession.ts"

@@ -5,7 +5,7 @@
  *
  * An acquire without an explicit owner gets a unique owner, and does not use this module.
  */
-import { BriefMap } from "../../data/BriefMap.ts"
+import { BriefMap } from "../../data/ShortLivedMap.ts"
 import type { AcquireAttempt } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 import type { Handle } from "./ClientSession.ts"

@@ -6,7 +6,7 @@
  * A long-waiting acquire would let the window grow without limit, so the acquire is periodically resent with a new
  * sequence number. The node still treats it as the same waiter.
  */
-import { BriefMap } from "../../data/BriefMap.ts"
+import { BriefMap } from "../../data/ShortLivedMap.ts"
 
 /** The window size at which a session stops taking new acquires. The node's limit is higher, to allow releases. */
 const windowMax = 2_048

@@ -24,7 +24,7 @@ import {
 import { defaultEnvironment, type Environment } from "./Environment.ts"
 import type { ClientOptions } from "./PromiseClientOptions.ts"
 import { doWhileHeld, lockOf, signalOf } from "./PromiseLock.ts"
-import type { LockEvent, LockInfo } from "./ReadTypes.ts"
+import type { LockEvent, LockInfo } from "./ResultTypes.ts"
 import { run, until } from "./RunPromise.ts"
 import type * as Types from "./Types.ts"
 

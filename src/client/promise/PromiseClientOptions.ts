@@ -2,7 +2,7 @@
  * The options of `createClient`: which nodes to use, how to authenticate, and the defaults for locks.
  */
 import type { KeySource } from "../transport/Credentials.ts"
-import type { HttpHeaders } from "../transport/HttpNode.ts"
+import type { HttpHeaders } from "../transport/NodeUrl.ts"
 import type { DurationInput } from "./Types.ts"
 
 /**

@@ -4,7 +4,7 @@
 /// <reference lib="esnext.disposable" />
 import type { Freed } from "../ForceRelease.ts"
 import type { FreeOptions, LockOptions, ModeOptions, WorkOptions } from "./Options.ts"
-import type { Leader, LockEvent, LockInfo } from "./ReadTypes.ts"
+import type { Leader, LockEvent, LockInfo } from "./ResultTypes.ts"
 
 export type * from "./Options.ts"
 

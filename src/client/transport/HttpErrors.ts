@@ -3,7 +3,7 @@
  */
 import { HttpClientError } from "effect/http"
 import { codeOf, CredentialsError, describeConnectError } from "../ClientErrors.ts"
-import { HeadersError } from "./HttpNode.ts"
+import { HeadersError } from "./NodeUrl.ts"
 
 /** Returns the message if the request failed with a `CredentialsError` before being sent. Otherwise returns null. */
 export const describeCredentialsError = (error: unknown): string | null => {

@@ -15,7 +15,7 @@ import { endSession, renewalOutcome } from "../../older/client/HttpSessions.ts"
 import { type NodeVersion, withVersionListener } from "../../older/client/NodeVersion.ts"
 import { tooOld } from "../../older/client/OlderNode.ts"
 import { type Credentials, CurrentCredentials } from "./Credentials.ts"
-import { withKey } from "./HttpNode.ts"
+import { withKey } from "./NodeUrl.ts"
 import { dialVerified, resolveHost } from "./TlsDial.ts"
 
 // Nodes enforce their own limits, so the client enforces none.

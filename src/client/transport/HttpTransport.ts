@@ -15,8 +15,8 @@ import { NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.
 import { WatchCursor } from "../WatchCursor.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
 import { describeHttpError } from "./HttpErrors.ts"
-import type { HttpNode } from "./HttpNode.ts"
 import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
+import type { HttpNode } from "./NodeUrl.ts"
 
 /** How long a node has to respond to the first request, excluding the DNS lookup. */
 const timeoutMillis = 3_000

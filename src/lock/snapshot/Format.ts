@@ -15,9 +15,9 @@
  * - Format 5 adds whether revisions are enabled, and the keys of claims.
  */
 import { Schema } from "effect"
-import { bySchema } from "../../data/BySchema.ts"
 import type { ByteReader } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"
+import { bySchema } from "../../data/EmbeddedSchemaCodec.ts"
 import { Wish } from "../AcquireParams.ts"
 import type { Phase } from "../Claim.ts"
 import { FencingToken, LockName } from "../Identifiers.ts"

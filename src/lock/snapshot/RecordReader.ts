@@ -4,8 +4,8 @@
  * The bytes are checksummed and come from this program, but are still validated: a dangling reference, a misplaced
  * record or a duplicate throws. No other code sees the tables until reading is complete.
  */
-import { kindBySchema } from "../../data/BySchema.ts"
 import { type ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
+import { kindBySchema } from "../../data/EmbeddedSchemaCodec.ts"
 import { type Wish, wishOf } from "../AcquireParams.ts"
 import { Claim, type Phase } from "../Claim.ts"
 import type { FencingToken, LockMode, LockName, RequestId, SessionHash } from "../Identifiers.ts"

@@ -3,9 +3,9 @@
  * hashes and boot IDs only once. All other kinds are schema-encoded. Every node encodes and decodes every command, so
  * the layout must be fast.
  */
-import { bySchema, kindBySchema, type Mutable } from "../../data/BySchema.ts"
 import type { ByteReader } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"
+import { bySchema, kindBySchema, type Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { isShort, plain, type Wish, wishOf } from "../../lock/AcquireParams.ts"
 import type { LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
 import {

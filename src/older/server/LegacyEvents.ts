@@ -2,7 +2,7 @@
  * Translates events and histories for clients of the first release, whose streams fail on an unknown enum value.
  */
 import type { WatchEvent } from "../../api/Events.ts"
-import type { History } from "../../api/LockInsight.ts"
+import type { History } from "../../api/LockDiagnostics.ts"
 
 /** Reports a force-release as `max-hold`, because clients of the first release do not know the reason `freed`. */
 const known = <Reason>(reason: Reason): Reason | "max-hold" => reason === "freed" ? "max-hold" : reason

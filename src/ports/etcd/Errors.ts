@@ -7,7 +7,7 @@ import { InvalidRequest, NoLeader, OutcomeUnknown, Overloaded, SessionExpired } 
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { isNotAllowed, type NotAllowed, Unauthenticated } from "../../api/VersionedProblems.ts"
 import type { KeysRejected } from "../../lock/keys/KeySchema.ts"
-import { restoreMessage } from "../../server/locks/RestorePeriod.ts"
+import { restoreMessage } from "../../server/locks/PostRestoreDelay.ts"
 import { portMessage } from "../../server/RejectionLog.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"
 

@@ -8,7 +8,7 @@ import type { Socket } from "node:net"
 import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
-import { Traffic } from "../../server/metrics/Traffic.ts"
+import { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import * as Port from "../Port.ts"
 import * as Dispatcher from "./Dispatcher.ts"
 

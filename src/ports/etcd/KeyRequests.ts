@@ -16,7 +16,7 @@ import type {
   KeyValue
 } from "../../lock/keys/KeySchema.ts"
 import { contains } from "../../lock/keys/KeyView.ts"
-import { decodeValue, encodeValue } from "../../server/locks/ValueBytes.ts"
+import { decodeValue, encodeValue } from "../../server/locks/BinaryValueEncoding.ts"
 import { type Backend, type Client, leaseSession } from "./Backend.ts"
 import { invalid, unsupported } from "./Errors.ts"
 import { authorizeRange, mayAcquire } from "./KeyPermissions.ts"

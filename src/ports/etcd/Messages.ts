@@ -16,7 +16,7 @@ import {
   repeatedBytes,
   repeatedInt,
   string
-} from "./grpc/Message.ts"
+} from "./grpc/Protobuf.ts"
 
 export const Empty = message({})
 

@@ -9,11 +9,11 @@ import { HttpRouter, HttpServerError, HttpServerRequest, HttpServerRespondable, 
 import { ForbiddenOrigin, InternalError, MethodNotAllowed, NotFound, OutcomeUnknown } from "../../api/Problems.ts"
 import { Tracing } from "../../node/tracing/Tracing.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
-import { countResponse, Traffic } from "../../server/metrics/Traffic.ts"
+import { countResponse, Traffic } from "../../server/metrics/TrafficCounters.ts"
 import { aroundHttp } from "../../server/ServerSpans.ts"
 import { OwnCertificate } from "../../transport/keys/Certificate.ts"
 import { apiVersion } from "./ApiVersion.ts"
-import { isCrossOriginWrite, OwnOrigins } from "./Origin.ts"
+import { isCrossOriginWrite, OwnOrigins } from "./CrossOriginCheck.ts"
 import type { Paths } from "./RouteTable.ts"
 
 export const layer = (paths: Paths) =>

@@ -4,6 +4,7 @@
  */
 import { Effect } from "effect"
 import { checkName } from "./Client.ts"
+import type { CommandTurn } from "./CommandSequencer.ts"
 import type { Budget, Pacer } from "./CpuBudget.ts"
 import {
   checkArity,
@@ -17,7 +18,6 @@ import {
 } from "./Errors.ts"
 import type { Flush } from "./Flush.ts"
 import { keyCommands, keysOf, unconditionalWrite } from "./KeyCommands.ts"
-import type { CommandTurn } from "./Pipeline.ts"
 import { nullArray, ok, type Pushes, RedisError, type Reply, Status } from "./Reply.ts"
 import { type Command, type CommandArgs, oversized, type Protocol } from "./Resp.ts"
 import { runScript } from "./Scripts.ts"

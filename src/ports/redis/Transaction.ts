@@ -7,9 +7,9 @@
  */
 import { Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
+import type { CommandTurn } from "./CommandSequencer.ts"
 import type { Pacer } from "./CpuBudget.ts"
 import { orErrorReply, Rejection } from "./Errors.ts"
-import type { CommandTurn } from "./Pipeline.ts"
 import type { Reply } from "./Reply.ts"
 import {
   type Change,

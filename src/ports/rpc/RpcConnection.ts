@@ -13,7 +13,7 @@ import { closeGracefully } from "../../net/ConnectionLimiter.ts"
 import type { FramingError } from "../../net/Framing.ts"
 import { identityOf, type TlsIdentity } from "../../net/TlsIdentity.ts"
 import { type Caller, callerOf, unauthenticatedBytesMax } from "../../server/access/Caller.ts"
-import type { Traffic } from "../../server/metrics/Traffic.ts"
+import type { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import type { ClientStreams, StartBatch } from "./ClientStreams.ts"
 import type { CheckedGroup } from "./OperationLimits.ts"
 

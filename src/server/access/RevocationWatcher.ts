@@ -5,7 +5,7 @@
 import { Clock, Effect, FiberSet } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { NotAllowed } from "../../api/VersionedProblems.ts"
-import { BriefMap } from "../../data/BriefMap.ts"
+import { BriefMap } from "../../data/ShortLivedMap.ts"
 import type { Caller } from "./Caller.ts"
 import type { Operation } from "./RequiredPermissions.ts"
 

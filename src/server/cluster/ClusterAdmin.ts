@@ -23,7 +23,7 @@ import { NodeId } from "../../raft/Membership.ts"
 import type { SnapshotStoreError } from "../../storage/SnapshotStore.ts"
 import type { AdminAsk, AdminOutcome, AdminRefusal } from "../../transport/AdminRequest.ts"
 import { orUnavailable, withDiagnosis } from "../locks/ErrorMapping.ts"
-import { Traffic } from "../metrics/Traffic.ts"
+import { Traffic } from "../metrics/TrafficCounters.ts"
 import { ClusterStatus } from "./ClusterStatus.ts"
 
 export class ClusterAdmin extends Context.Service<ClusterAdmin, {

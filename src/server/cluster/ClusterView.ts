@@ -3,9 +3,9 @@
  */
 import { Clock, Context, Effect, Layer } from "effect"
 import { HttpClientRequest, HttpClientResponse } from "effect/http"
-import { type NodeInOverview, NodePast, NodeView, type Overview, type Past } from "../../api/Overview.ts"
+import { type NodeInOverview, NodePast, NodeView, type Overview, type Past } from "../../api/ClusterOverview.ts"
 import { losses, returns } from "../../lock/EndReason.ts"
-import type { Readings } from "../../node/metrics/Readings.ts"
+import type { Readings } from "../../node/metrics/MetricsSample.ts"
 import type { MemberStatus } from "../../node/NodeStatus.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { LinkCuts } from "../../transport/LinkCuts.ts"

@@ -6,7 +6,7 @@
  */
 import { Effect } from "effect"
 import { NoLeader, OutcomeUnknown } from "../../api/Problems.ts"
-import { BriefMap } from "../../data/BriefMap.ts"
+import { BriefMap } from "../../data/ShortLivedMap.ts"
 
 export class Draining {
   readonly #waiting = new BriefMap<() => void, true>()

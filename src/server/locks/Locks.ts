@@ -11,7 +11,7 @@
  */
 import { Context, Effect } from "effect"
 import type { Consistency } from "../../api/Fields.ts"
-import type { Explanation, History } from "../../api/LockInsight.ts"
+import type { Explanation, History } from "../../api/LockDiagnostics.ts"
 import type { Acquire, Free, Freed, Grant, LockPage, LockView, Waiting } from "../../api/Locks.ts"
 import type { LockPageOptions, SearchOptions } from "../../api/LockSearch.ts"
 import type { InvalidRequest, NodeTooOld, NotHolder, Unavailable, Unreadable } from "../../api/Problems.ts"

@@ -4,7 +4,7 @@
  */
 import { Effect } from "effect"
 import type { Consistency } from "../../api/Fields.ts"
-import type { Explanation, History, Hold } from "../../api/LockInsight.ts"
+import type { Explanation, History, Hold } from "../../api/LockDiagnostics.ts"
 import type { NodeTooOld, Unreadable } from "../../api/Problems.ts"
 import { FencingToken, LockName } from "../../lock/Identifiers.ts"
 import type { LockExplained, LockHolds } from "../../lock/LockDetails.ts"

@@ -6,7 +6,7 @@
  * alive. Optional fields are assigned rather than spread, because this is the hot path.
  */
 import { Effect, FiberSet, Schedule, type Tracer } from "effect"
-import type { Mutable } from "../../data/BySchema.ts"
+import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { type Said, wishOf } from "../../lock/AcquireParams.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
 import type { KeyTxn } from "../../lock/keys/KeySchema.ts"

@@ -7,10 +7,10 @@ import { RaftNode } from "../../node/RaftNode.ts"
 import { FileStates } from "../../transport/keys/WatchedKeyFiles.ts"
 import { expiriesOf } from "../access/ExpiryWarnings.ts"
 import { Exposition } from "./Exposition.ts"
-import { collectLocks, collectNode, collectRaft } from "./NodeSamples.ts"
-import { collectFiles, collectRuntime, collectTraffic } from "./PortSamples.ts"
+import { collectLocks, collectNode, collectRaft } from "./NodeCollectors.ts"
+import { collectFiles, collectRuntime, collectTraffic } from "./PortCollectors.ts"
 import { RuntimeProbe } from "./RuntimeProbe.ts"
-import { Traffic } from "./Traffic.ts"
+import { Traffic } from "./TrafficCounters.ts"
 
 export class Metrics extends Context.Service<Metrics, {
   /** Renders the current metric values without contacting any other node. */

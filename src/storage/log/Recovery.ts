@@ -7,7 +7,7 @@ import type { HardState } from "../../raft/Action.ts"
 import type { Entry, LogIndex, Position, Term } from "../../raft/Entry.ts"
 import type { NodeId, StoreId } from "../../raft/Membership.ts"
 import type { Recovered } from "../LogStore.ts"
-import type { PeerMark } from "../PeerMark.ts"
+import type { PeerMark } from "../StoreHighWaterMark.ts"
 import { failure } from "./LogErrors.ts"
 import {
   type BootRow,

@@ -12,7 +12,7 @@ import type { HardState } from "../../raft/Action.ts"
 import { type Entry, entryBytes, type Position } from "../../raft/Entry.ts"
 import type { StoreId } from "../../raft/Membership.ts"
 import { type LogStoreError, peerMarksMax } from "../LogStore.ts"
-import type { PeerMark } from "../PeerMark.ts"
+import type { PeerMark } from "../StoreHighWaterMark.ts"
 import { attempt, attemptWithRetry } from "./LogErrors.ts"
 import {
   checksumOfBoots,

@@ -9,7 +9,7 @@ import type { HardState } from "../../raft/Action.ts"
 import type { Entry, LogIndex, Position, Term } from "../../raft/Entry.ts"
 import type { StoreId } from "../../raft/Membership.ts"
 import type { LogStore, LogStoreError, LogWrite } from "../LogStore.ts"
-import type { PeerMark } from "../PeerMark.ts"
+import type { PeerMark } from "../StoreHighWaterMark.ts"
 
 /** The position before the first entry of a new log. */
 export const logStart: Position = { index: 0 as LogIndex, term: 0 as Term, time: 0 }

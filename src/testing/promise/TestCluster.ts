@@ -10,7 +10,7 @@ import { checkOptions, clientOptionNames, ifValid } from "../../client/promise/A
 import { defaultEnvironment } from "../../client/promise/Environment.ts"
 import { clientOver } from "../../client/promise/PromiseClient.ts"
 import type { ClientOptions } from "../../client/promise/PromiseClientOptions.ts"
-import type { LockInfo } from "../../client/promise/ReadTypes.ts"
+import type { LockInfo } from "../../client/promise/ResultTypes.ts"
 import { run } from "../../client/promise/RunPromise.ts"
 import type { Client, LockMode } from "../../client/promise/Types.ts"
 import { type ClientControls, MemoryCluster } from "../MemoryCluster.ts"

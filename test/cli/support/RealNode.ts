@@ -6,7 +6,7 @@ import { Context, Effect, Layer, Logger, Schedule } from "effect"
 import { flags } from "../../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import { SingleNode } from "../../../src/ports/SingleNode.ts"
+import { SingleNode } from "../../../src/ports/ProductionNode.ts"
 import { freePorts } from "../../e2e/harness/FreePorts.ts"
 import { directory } from "./Directory.ts"
 

@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import { TestConsole } from "effect/testing"
 import { stripVTControlCharacters } from "node:util"
 import { run } from "../../../src/cli/commands/Holdfast.ts"
-import { exitStatus } from "../../../src/cli/process/Teardown.ts"
+import { exitStatus } from "../../../src/cli/process/ExitHandler.ts"
 
 export interface Ran {
   readonly code: number

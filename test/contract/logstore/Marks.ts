@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { StoreId } from "../../../src/raft/Membership.ts"
-import type { PeerMark } from "../../../src/storage/PeerMark.ts"
+import type { PeerMark } from "../../../src/storage/StoreHighWaterMark.ts"
 import { hardStateOf } from "../../storage/log/Entries.ts"
 import { type Fixture, type On, use, write } from "./Fixture.ts"
 

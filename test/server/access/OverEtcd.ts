@@ -1,7 +1,7 @@
 /** What clients of etcd can ask for, over a connection within the machine. */
 import { Effect } from "effect"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
-import type { Message } from "../../../src/ports/etcd/grpc/Message.ts"
+import type { Message } from "../../../src/ports/etcd/grpc/Protobuf.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
 import { open } from "../../ports/etcd/support/RawEtcd.ts"

@@ -2,7 +2,7 @@
 import { Cause, Effect, Exit, Stream } from "effect"
 import { RpcClient, type RpcGroup, RpcMiddleware } from "effect/rpc"
 import { NodeRpcs, RpcAuthentication } from "../../../src/api/rpc/NodeRpcs.ts"
-import { protocolTo, type RpcNode } from "../../../src/client/RpcNode.ts"
+import { protocolTo, type RpcNode } from "../../../src/client/RpcNodeConnection.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
 import { type ClosedNode, type Probes, proofsBy, toResult } from "./SecuredNode.ts"
 

@@ -1,7 +1,7 @@
 /** The permissions of each principal in the table in `src/server/access/Principal.ts`. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { newKey } from "../../../src/cli/NewKey.ts"
+import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"

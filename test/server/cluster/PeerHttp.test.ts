@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Result } from "effect"
 import { HttpClientRequest } from "effect/http"
-import { newKey } from "../../../src/cli/NewKey.ts"
+import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { PeerHttp } from "../../../src/server/cluster/PeerHttp.ts"

@@ -7,7 +7,7 @@ import { Effect, Logger } from "effect"
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import { setAsideOnce } from "../../../src/storage/log/Rejoin.ts"
+import { setAsideOnce } from "../../../src/storage/log/MoveDataAside.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 
 /** Moves the data aside, and returns the logged warning. */

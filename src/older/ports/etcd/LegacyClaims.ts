@@ -18,7 +18,7 @@ import type { GrpcError } from "../../../ports/etcd/grpc/GrpcError.ts"
 import { splitKey } from "../../../ports/etcd/KeyRanges.ts"
 import { ownerOf, parseLease } from "../../../ports/etcd/Leases.ts"
 import type * as Messages from "../../../ports/etcd/Messages.ts"
-import { decodeValue } from "../../../server/locks/ValueBytes.ts"
+import { decodeValue } from "../../../server/locks/BinaryValueEncoding.ts"
 
 export type Key =
   /**

@@ -13,7 +13,7 @@ import { mayAcquire } from "../../../ports/etcd/KeyPermissions.ts"
 import { queueLockOf, rangeOf } from "../../../ports/etcd/KeyRanges.ts"
 import { leaseMin } from "../../../ports/etcd/Leases.ts"
 import * as Messages from "../../../ports/etcd/Messages.ts"
-import { encodeValue } from "../../../server/locks/ValueBytes.ts"
+import { encodeValue } from "../../../server/locks/BinaryValueEncoding.ts"
 import {
   awaitGrant,
   beforeKey,

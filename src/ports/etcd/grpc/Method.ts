@@ -4,7 +4,7 @@
 import { Effect, type Scope, Stream } from "effect"
 import type { Call } from "./Call.ts"
 import type { GrpcError } from "./GrpcError.ts"
-import type { Message } from "./Message.ts"
+import type { Message } from "./Protobuf.ts"
 
 export interface Method<Client> {
   readonly serve: (call: Call, client: Client) => Effect.Effect<void, GrpcError>

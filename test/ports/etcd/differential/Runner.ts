@@ -9,7 +9,7 @@
 import { setTimeout } from "node:timers/promises"
 import { inspect, isDeepStrictEqual } from "node:util"
 import { statuses } from "../../../../src/ports/etcd/grpc/GrpcError.ts"
-import type { Decoded } from "../../../../src/ports/etcd/grpc/Message.ts"
+import type { Decoded } from "../../../../src/ports/etcd/grpc/Protobuf.ts"
 import { leaseMin } from "../../../../src/ports/etcd/Leases.ts"
 import * as Messages from "../../../../src/ports/etcd/Messages.ts"
 import { Rng } from "../../../../src/sim/Rng.ts"

@@ -4,7 +4,7 @@
  */
 /* oxlint-disable no-await-in-loop -- the steps of a sequence depend on each other */
 import { statuses } from "../../../../src/ports/etcd/grpc/GrpcError.ts"
-import type { Decoded, Message } from "../../../../src/ports/etcd/grpc/Message.ts"
+import type { Decoded, Message } from "../../../../src/ports/etcd/grpc/Protobuf.ts"
 import * as Messages from "../../../../src/ports/etcd/Messages.ts"
 import type { GrpcClient, GrpcStream, Result } from "../support/GrpcClient.ts"
 import type { Fields, Revision, Step } from "./Steps.ts"

@@ -4,7 +4,7 @@
  */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from "node:http2"
 import { framed, headerBytes } from "../../../../src/ports/etcd/grpc/Call.ts"
-import type { Message } from "../../../../src/ports/etcd/grpc/Message.ts"
+import type { Message } from "../../../../src/ports/etcd/grpc/Protobuf.ts"
 
 export interface Status {
   /** 0 is success, and -1 a call that ended without a status. */

@@ -1,6 +1,6 @@
 /** Wraps `GrpcClient` for tests and benchmarks that are written as Effect programs. */
 import { Effect } from "effect"
-import type { Message } from "../../../../src/ports/etcd/grpc/Message.ts"
+import type { Message } from "../../../../src/ports/etcd/grpc/Protobuf.ts"
 import { GrpcClient, type Metadata } from "./GrpcClient.ts"
 
 /** The connection ends with the scope. An interruption cancels a call. */

@@ -6,7 +6,7 @@ import { Cause, Exit } from "effect"
 import { CliError } from "effect/cli"
 import { NoLeader, OutcomeUnknown } from "../../../src/api/Problems.ts"
 import { UsageError } from "../../../src/cli/CommandErrors.ts"
-import { exitStatus } from "../../../src/cli/process/Teardown.ts"
+import { exitStatus } from "../../../src/cli/process/ExitHandler.ts"
 import { NoNodeAnswers } from "../../../src/client/ClientErrors.ts"
 import { WrongSettings } from "../../../src/config/SettingsError.ts"
 

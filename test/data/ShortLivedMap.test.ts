@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { getHeapStatistics, setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
-import { BriefMap } from "../../src/data/BriefMap.ts"
+import { BriefMap } from "../../src/data/ShortLivedMap.ts"
 
 setFlagsFromString("--expose-gc")
 const collect = runInNewContext("gc") as (options?: { readonly type: "minor" }) => void

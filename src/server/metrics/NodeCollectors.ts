@@ -2,8 +2,8 @@
  * Collects the metrics of Raft, the node and the lock table for a scrape.
  */
 import { departures, losses, returns } from "../../lock/EndReason.ts"
+import type { Readings } from "../../node/metrics/MetricsSample.ts"
 import type { NodeMetrics } from "../../node/metrics/NodeMetrics.ts"
-import type { Readings } from "../../node/metrics/Readings.ts"
 import { roleNames } from "../PublicNames.ts"
 import type { Exposition } from "./Exposition.ts"
 

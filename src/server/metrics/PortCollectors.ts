@@ -6,7 +6,7 @@ import type { Expiry } from "../access/ExpiryWarnings.ts"
 import { permissionNames } from "../PublicNames.ts"
 import type { Exposition } from "./Exposition.ts"
 import type { RuntimeReading } from "./RuntimeProbe.ts"
-import type { Traffic } from "./Traffic.ts"
+import type { Traffic } from "./TrafficCounters.ts"
 
 export const collectTraffic = (to: Exposition, traffic: Traffic): void => {
   to.gauge("http_requests_open", "HTTP requests in flight.", traffic.httpRequestsOpen)
