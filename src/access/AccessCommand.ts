@@ -53,7 +53,7 @@ export const AccessCommand = Schema.TaggedUnion({
 })
 export type AccessCommand = typeof AccessCommand.Type
 
-export const AccessRefusal = Schema.Literals([
+export const AccessRejectionReason = Schema.Literals([
   "no-such-account",
   "no-such-key",
   "known-key",
@@ -63,13 +63,13 @@ export const AccessRefusal = Schema.Literals([
   "too-many-keys",
   "too-many-rights"
 ])
-export type AccessRefusal = typeof AccessRefusal.Type
+export type AccessRejectionReason = typeof AccessRejectionReason.Type
 
 export const AccessReply = Schema.TaggedUnion({
   /** The command succeeded. A node has applied the command once its count of access changes reaches `changes`. */
   AccessChanged: { changes: Schema.Number },
   /** The command was rejected and changed nothing. */
-  AccessRefused: { reason: AccessRefusal }
+  AccessRefused: { reason: AccessRejectionReason }
 })
 export type AccessReply = typeof AccessReply.Type
 

@@ -68,11 +68,11 @@ export type AccessState = typeof AccessState.Type
 export const empty: AccessState = { isClosed: false, needsKey: false, changes: 0, accounts: [], acts: [] }
 
 /** The initial state of a cluster that was bootstrapped with a cluster key. */
-export const foundedClosed: AccessState = { ...empty, isClosed: true, needsKey: true }
+export const initialWithAuthentication: AccessState = { ...empty, isClosed: true, needsKey: true }
 
 /** The name of the account that applies to clients without an access key. */
 export const anonymous = "anonymous"
 
 export const accountsMax = 10_000
 export const keysMax = 8
-export const actsMax = 1_000
+export const accessLogEntriesMax = 1_000

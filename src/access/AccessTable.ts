@@ -4,14 +4,14 @@
  * The access table shares the Raft log and snapshots with the lock table. Its timestamps come from log entries, never
  * from a clock. Key expiry is checked by the node that receives a request, not by this table.
  */
-import type { AccessCommand, AccessRefusal, AccessReply } from "./AccessCommand.ts"
+import type { AccessCommand, AccessRejectionReason, AccessReply } from "./AccessCommand.ts"
 import {
+  accessLogEntriesMax,
   type AccessState,
   type Account,
   type AccountLimits,
   accountsMax,
   type Act,
-  actsMax,
   anonymous,
   empty,
   idOf,
@@ -125,7 +125,7 @@ export class AccessTable {
     return JSON.stringify(this.state, sortKeys)
   }
 
-  #perform(command: AccessCommand, now: number): AccessRefusal | null {
+  #perform(command: AccessCommand, now: number): AccessRejectionReason | null {
     switch (command._tag) {
       case "MakeKey":
         return this.#makeKey(command, now)
@@ -142,7 +142,7 @@ export class AccessTable {
     }
   }
 
-  #makeKey(command: Of<"MakeKey">, now: number): AccessRefusal | null {
+  #makeKey(command: Of<"MakeKey">, now: number): AccessRejectionReason | null {
     const { account: name, endsAt, hash, limits, may, pin } = command
     const found = this.#accounts.get(name)
     if (name === anonymous || (found === undefined && may === null)) return "no-rights"
@@ -164,7 +164,7 @@ export class AccessTable {
     return null
   }
 
-  #setRights(command: Of<"SetRights">, now: number): AccessRefusal | null {
+  #setRights(command: Of<"SetRights">, now: number): AccessRejectionReason | null {
     const { account: name, limits, may } = command
     const account = this.#accounts.get(name) ?? (name === anonymous ? { name, madeAt: now, keys: [] } : undefined)
     if (account === undefined) return "no-such-account"
@@ -174,7 +174,7 @@ export class AccessTable {
     return null
   }
 
-  #revoke(command: Of<"Revoke">, now: number): AccessRefusal | null {
+  #revoke(command: Of<"Revoke">, now: number): AccessRejectionReason | null {
     const { account: name, key } = command
     const account = this.#accounts.get(name)
     if (account === undefined) return "no-such-account"
@@ -207,7 +207,7 @@ export class AccessTable {
   }
 
   #record({ by, from }: AccessCommand, at: number, done: Omit<Act, "at" | "by" | "from">): void {
-    this.#acts = [...this.#acts.slice(1 - actsMax), { at, by, from, ...done }]
+    this.#acts = [...this.#acts.slice(1 - accessLogEntriesMax), { at, by, from, ...done }]
   }
 }
 

@@ -17,10 +17,10 @@ export const permissionFor = (kind: LockPermission, name: string): string | null
 }
 
 /** The hint when opening a session is denied. `NAME` is a placeholder, because the node does not know the lock yet. */
-export const someLock = "acquire:NAME"
+export const placeholderPermission = "acquire:NAME"
 
 /** Replaces the `NAME` placeholder in a "permission denied" message with the lock that the client is acquiring. */
 export const forLock = (detail: string, lock: string): string =>
-  detail.endsWith(` ${someLock}`)
-    ? detail.slice(0, -someLock.length) + quoted(permissionFor("acquire", lock) ?? someLock)
+  detail.endsWith(` ${placeholderPermission}`)
+    ? detail.slice(0, -placeholderPermission.length) + quoted(permissionFor("acquire", lock) ?? placeholderPermission)
     : detail

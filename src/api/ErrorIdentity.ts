@@ -8,7 +8,9 @@ const className = Symbol.for("holdfast/error")
 const inspect = Symbol.for("nodejs.util.inspect.custom")
 
 /** Makes `instanceof` match any copy of each error class by name, and makes Node.js print instances as errors. */
-export const knowEachOther = (classes: Readonly<Record<string, abstract new(...given: never) => Error>>): void => {
+export const matchInstanceofByName = (
+  classes: Readonly<Record<string, abstract new(...given: never) => Error>>
+): void => {
   for (const [name, one] of Object.entries(classes)) {
     Object.defineProperty(one.prototype, className, { value: name })
     Object.defineProperty(one.prototype, inspect, { value: undefined })

@@ -54,7 +54,7 @@ const heldNamesMax = 64
 const reasonBytesMax = 512
 
 /** Describes the valid values of each request field, as a phrase that follows "must be". */
-export const makeSentences = (limits: Limits) => ({
+export const describeConstraints = (limits: Limits) => ({
   body: "a JSON object",
   name: `1 to ${count(limits.nameBytesMax)} bytes of UTF-8, percent-encoded in a URL, other than "." and "..", ` +
     "and without NUL",
@@ -114,7 +114,7 @@ const AccountLimits = Schema.Struct({
   rate: accountLimit
 }).annotate({ identifier: "AccountLimits" })
 
-export type Field = keyof ReturnType<typeof makeSentences>
+export type Field = keyof ReturnType<typeof describeConstraints>
 
 export type Fields = ReturnType<typeof makeFields>
 
@@ -122,7 +122,7 @@ export type Fields = ReturnType<typeof makeFields>
 export const EventId = Schema.String.check(Schema.isPattern(/^(0|[1-9]\d{0,14})\.(0|[1-9]\d{0,8})$/))
 
 export const makeFields = (limits: Limits) => {
-  const constraints = makeSentences(limits)
+  const constraints = describeConstraints(limits)
   const described = <S extends Schema.Top>(field: Field, schema: S) =>
     schema.annotate({ description: constraints[field] })
   return {

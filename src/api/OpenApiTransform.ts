@@ -8,14 +8,14 @@
  */
 import { securitySchemes } from "./Authentication.ts"
 import { fieldDescription } from "./FieldDescriptions.ts"
-import { makeSentences } from "./Fields.ts"
+import { describeConstraints } from "./Fields.ts"
 import type { Limits } from "./Limits.ts"
 import { operationDescriptions, parameterExamples } from "./OperationDescriptions.ts"
 
 type Json = Readonly<Record<string, unknown>>
 
 export const transformOpenApi = (limits: Limits) => {
-  const constraints = makeSentences(limits)
+  const constraints = describeConstraints(limits)
   const overrides = schemaOverrides(limits)
   return (description: Json): Json => {
     const described = describeFields(
@@ -73,7 +73,7 @@ const withDescription = (operation: Json): Json => {
 const namedExample = (value: unknown) => ({ default: { value } })
 
 const schemaOverrides = (limits: Limits): ReadonlyMap<string, Json> => {
-  const constraints = makeSentences(limits)
+  const constraints = describeConstraints(limits)
   return new Map<string, Json>([
     ["session", { type: "string", description: constraints.session }],
     ["cursor", { type: "string", description: constraints.cursor }],

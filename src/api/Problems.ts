@@ -9,7 +9,7 @@
  */
 import { Effect, Schema } from "effect"
 import { HttpApiError, HttpApiSchema } from "effect/http-api"
-import { knowEachOther } from "./ErrorIdentity.ts"
+import { matchInstanceofByName } from "./ErrorIdentity.ts"
 import { LockMode } from "./Fields.ts"
 import { Holder } from "./Holder.ts"
 import { detail, kind, problems, type Slug } from "./ProblemKinds.ts"
@@ -274,7 +274,7 @@ export const writeErrors = [ForbiddenOrigin, InvalidRequest] as const
 export const bodyErrors = [...writeErrors, TooLarge, UnsupportedMediaType] as const
 
 // Lists every error class in this file that the package exports.
-knowEachOther({
+matchInstanceofByName({
   InvalidRequest,
   LockHeld,
   ModeConflict,

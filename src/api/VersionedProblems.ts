@@ -4,8 +4,8 @@
  */
 import { Schema } from "effect"
 import { HttpApiError } from "effect/http-api"
-import { AccessRefusal } from "../access/AccessCommand.ts"
-import { knowEachOther } from "./ErrorIdentity.ts"
+import { AccessRejectionReason } from "../access/AccessCommand.ts"
+import { matchInstanceofByName } from "./ErrorIdentity.ts"
 import { detail, kind } from "./ProblemKinds.ts"
 
 /** One step of a deadlock cycle: a client that holds or waits for this lock, and waits for the next step's lock. */
@@ -91,8 +91,8 @@ export const isNotAllowed = (value: unknown): value is NotAllowed =>
 export class AccessRefused extends HttpApiError.Problem<AccessRefused>()("AccessRefused", kind("access-refused"), {
   detail: Schema.String,
   /** Why the change was rejected. `not-ready` means that a member is not ready for authentication to be enabled. */
-  reason: Schema.Literals([...AccessRefusal.literals, "not-ready"])
+  reason: Schema.Literals([...AccessRejectionReason.literals, "not-ready"])
 }) {}
 
 // Lists every error class in this file that the package exports.
-knowEachOther({ Deadlock, Forbidden, NodeTooOld, Unauthenticated })
+matchInstanceofByName({ Deadlock, Forbidden, NodeTooOld, Unauthenticated })

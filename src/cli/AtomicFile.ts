@@ -4,7 +4,7 @@
  */
 import { Effect, FileSystem, Option, Path, type PlatformError, Schema, Stream } from "effect"
 import { randomBytes } from "node:crypto"
-import { fileFault, isUnsyncable } from "../config/FileErrors.ts"
+import { describeFileError, isUnsyncable } from "../config/FileErrors.ts"
 
 /** Writes a file atomically. `check` validates the temporary file before the rename, and its result is returned. */
 export const writeAtomically = Effect.fnUntraced(function*<E, R, A, E2>(
@@ -68,7 +68,10 @@ const alreadyExists = (path: string) =>
   new CannotWrite({ message: `${path} already exists; choose another name or move the existing file` })
 
 const orWriteError = <A, R>(path: string, operation: Effect.Effect<A, PlatformError.PlatformError, R>) =>
-  Effect.mapError(operation, (error) => new CannotWrite({ message: `cannot write ${path}: ${fileFault(error)}` }))
+  Effect.mapError(
+    operation,
+    (error) => new CannotWrite({ message: `cannot write ${path}: ${describeFileError(error)}` })
+  )
 
 /** The error for a file that could not be written. No partial file is left behind. */
 class CannotWrite extends Schema.TaggedError<CannotWrite>()("CannotWrite", { message: Schema.String }) {}

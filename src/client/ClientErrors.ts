@@ -3,7 +3,7 @@
  */
 import { Schema } from "effect"
 import { RpcClientError } from "effect/rpc"
-import { knowEachOther } from "../api/ErrorIdentity.ts"
+import { matchInstanceofByName } from "../api/ErrorIdentity.ts"
 import type { Problem } from "../api/rpc/StreamProtocol.ts"
 import { ProtocolMismatch } from "../api/rpc/Wire.ts"
 import { Forbidden, type NotAllowed, Unauthenticated } from "../api/VersionedProblems.ts"
@@ -122,7 +122,7 @@ export class NodeLost extends Schema.TaggedError<NodeLost>()("NodeLost", {
 }) {}
 
 // Makes `instanceof` work for the exported errors across the package's entry points.
-knowEachOther({ LockLost, NoNodeAnswers, Unavailable })
+matchInstanceofByName({ LockLost, NoNodeAnswers, Unavailable })
 
 export const isConnectionError = (error: unknown): error is RpcClientError.RpcClientError =>
   error instanceof RpcClientError.RpcClientError

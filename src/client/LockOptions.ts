@@ -2,7 +2,7 @@
  * Validates the options of an acquire before any request is sent. An error names the invalid option.
  */
 import { Clock, Duration, Effect, Option } from "effect"
-import { type Field, makeSentences } from "../api/Fields.ts"
+import { describeConstraints, type Field } from "../api/Fields.ts"
 import { defaults as limits } from "../api/Limits.ts"
 import { InvalidRequest } from "../api/Problems.ts"
 import type { AcquireOptions, BaseWorkOptions } from "./AcquireOptions.ts"
@@ -151,7 +151,7 @@ const zeroTakeBack = "`takeBack: 0` means \"not set\" and does not revoke the lo
 export const isName = (name: string): boolean => isSendableString(name) && !/^\.{0,2}$|\0/.test(name)
 
 export const invalidField = (field: Field): InvalidRequest =>
-  new InvalidRequest({ field, detail: `\`${field}\` must be ${makeSentences(limits)[field]}.` })
+  new InvalidRequest({ field, detail: `\`${field}\` must be ${describeConstraints(limits)[field]}.` })
 
 export const invalidName = invalidField("name")
 

@@ -3,7 +3,7 @@
  * machine, so they are advertised only if `peers` uses them too.
  */
 import type { NodeId } from "../raft/Membership.ts"
-import type { DoorPorts } from "./CompatPorts.ts"
+import type { CompatPortConfig } from "./CompatPorts.ts"
 import { formatAddress, isWildcard, type Peers } from "./PeerList.ts"
 
 interface Listening {
@@ -27,7 +27,7 @@ export const ownAddresses = (config: Listening) => ({
 
 /** Returns the advertised addresses of the Redis and etcd ports, if those ports are enabled. */
 export const ownCompatAddresses = (
-  config: Listening & DoorPorts
+  config: Listening & CompatPortConfig
 ): { readonly redis?: string; readonly etcd?: string } => ({
   ...config.redisPort !== null && { redis: addressOf(config, config.redisPort) },
   ...config.etcdPort !== null && { etcd: addressOf(config, config.etcdPort) }

@@ -3,19 +3,24 @@
  */
 import { formatAddress } from "./PeerList.ts"
 
-export const doors = [{ setting: "redisPort", name: "Redis" }, { setting: "etcdPort", name: "etcd" }] as const
+export const compatPortSettings = [{ setting: "redisPort", name: "Redis" }, {
+  setting: "etcdPort",
+  name: "etcd"
+}] as const
 
-export type DoorPorts = { readonly [Door in (typeof doors)[number]["setting"]]: number | null }
+export type CompatPortConfig = { readonly [Door in (typeof compatPortSettings)[number]["setting"]]: number | null }
 
-export interface OpenDoor {
-  readonly setting: keyof DoorPorts
+export interface EnabledCompatPort {
+  readonly setting: keyof CompatPortConfig
   readonly name: string
   readonly port: number
   readonly address: string
 }
 
-export const openDoors = (config: DoorPorts & { readonly host: string }): ReadonlyArray<OpenDoor> =>
-  doors.flatMap((door) => {
+export const enabledCompatPorts = (
+  config: CompatPortConfig & { readonly host: string }
+): ReadonlyArray<EnabledCompatPort> =>
+  compatPortSettings.flatMap((door) => {
     const port = config[door.setting]
     return port === null ? [] : [{ ...door, port, address: formatAddress({ host: config.host, port }) }]
   })

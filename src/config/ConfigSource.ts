@@ -4,10 +4,10 @@
  */
 import { Effect, FileSystem, Schema } from "effect"
 import * as ConfigFile from "./ConfigFile.ts"
-import { fileFault } from "./FileErrors.ts"
+import { describeFileError } from "./FileErrors.ts"
 import { flagName, variableName } from "./Setting.ts"
 import { keys } from "./Settings.ts"
-import { shown, unknownSetting, WrongSettings } from "./SettingsError.ts"
+import { SettingsError, shown, unknownSetting } from "./SettingsError.ts"
 
 export interface ConfigSource {
   readonly values: Readonly<Record<string, unknown>>
@@ -80,17 +80,19 @@ const Settings = Schema.Record(Schema.String, Schema.Unknown)
 export const file = Effect.fnUntraced(function*(path: string) {
   const fs = yield* FileSystem.FileSystem
   const content = yield* fs.readFile(path).pipe(
-    Effect.mapError((error) => WrongSettings.about(`the config file ${path} cannot be read: ${fileFault(error)}`))
+    Effect.mapError((error) =>
+      SettingsError.about(`the config file ${path} cannot be read: ${describeFileError(error)}`)
+    )
   )
   const json = yield* Effect.fromResult(ConfigFile.parse(content)).pipe(
-    Effect.mapError((fault) => WrongSettings.about(`the config file ${path} ${fault}`))
+    Effect.mapError((fault) => SettingsError.about(`the config file ${path} ${fault}`))
   )
   const settings = yield* Schema.decodeUnknownEffect(Settings)(json).pipe(
-    Effect.mapError(() => WrongSettings.about(`the config file ${path} must contain a JSON object, not ${shown(json)}`))
+    Effect.mapError(() => SettingsError.about(`the config file ${path} must contain a JSON object, not ${shown(json)}`))
   )
   const unknownNames = Object.keys(settings).filter((name) => !keys.includes(name))
   if (unknownNames.length > 0) {
-    return yield* new WrongSettings({ errors: unknownNames.map((name) => unknownSetting(name, path, keys)) })
+    return yield* new SettingsError({ errors: unknownNames.map((name) => unknownSetting(name, path, keys)) })
   }
   const values = Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== null))
   return { values, place: (key) => `"${key}" in ${path}`, unknownNames } satisfies ConfigSource

@@ -2,7 +2,7 @@
  * Constraints between pairs of settings. A constraint is checked only if both values are valid, because an invalid
  * value already has its own error.
  */
-import { doors } from "./CompatPorts.ts"
+import { compatPortSettings } from "./CompatPorts.ts"
 import type { Values } from "./Settings.ts"
 import type { ParsedSettings } from "./SettingsReader.ts"
 
@@ -58,7 +58,7 @@ const constraints: ReadonlyArray<Constraint> = [
   differentFrom("httpPort", "raftPort"),
   differentFrom("rpcPort", "raftPort"),
   differentFrom("rpcPort", "httpPort"),
-  ...doors.flatMap(({ setting }) => [
+  ...compatPortSettings.flatMap(({ setting }) => [
     differentFrom(setting, "raftPort"),
     differentFrom(setting, "httpPort"),
     differentFrom(setting, "rpcPort")

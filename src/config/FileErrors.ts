@@ -4,7 +4,7 @@
 import type { PlatformError } from "effect"
 import { constants } from "node:os"
 
-export const fileFault = ({ message, reason: { cause } }: PlatformError.PlatformError): string =>
+export const describeFileError = ({ message, reason: { cause } }: PlatformError.PlatformError): string =>
   cause instanceof Error ? describeError(cause) : message
 
 // Node has no name for EDQUOT: its `code` is "Unknown system error -122".

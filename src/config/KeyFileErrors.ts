@@ -7,7 +7,7 @@ import { userInfo } from "node:os"
 import { dirname } from "node:path"
 import { describeError } from "./FileErrors.ts"
 
-export const readFault = (path: string, thrown: unknown): string => {
+export const describeReadError = (path: string, thrown: unknown): string => {
   if (!(thrown instanceof Error)) return "no error"
   return (thrown as NodeJS.ErrnoException).code === "EACCES" ? forbidden(path, ownUid()) : describeError(thrown)
 }

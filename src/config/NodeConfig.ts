@@ -10,7 +10,7 @@ import type { ConfigSource } from "./ConfigSource.ts"
 import { checkConstraints } from "./Constraints.ts"
 import type { Peers } from "./PeerList.ts"
 import { timings, type Values } from "./Settings.ts"
-import { WrongSettings } from "./SettingsError.ts"
+import { SettingsError } from "./SettingsError.ts"
 import { read } from "./SettingsReader.ts"
 import { checkTls, type Tls, tlsOf } from "./TlsSettings.ts"
 import { unknownNames, warningsOf } from "./Warnings.ts"
@@ -77,7 +77,7 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   static readonly load: (
     sources: ReadonlyArray<ConfigSource>,
     joins?: boolean
-  ) => Effect.Effect<Loaded, WrongSettings> = Effect
+  ) => Effect.Effect<Loaded, SettingsError> = Effect
     .fnUntraced(function*(sources, joins = false) {
       const parsed = yield* read(sources)
       const cluster = clusterOf(parsed, joins)
@@ -93,7 +93,7 @@ export class NodeConfig extends Context.Service<NodeConfig, {
       ]
       if (Result.isFailure(cluster) || errors.length > 0) {
         // A missing setting may be present under a misspelled name.
-        return yield* new WrongSettings({ errors: [...errors, ...unknownNames(sources)] })
+        return yield* new SettingsError({ errors: [...errors, ...unknownNames(sources)] })
       }
       // There are no errors, so every setting has a valid value.
       const values = parsed.values as Values
@@ -105,7 +105,7 @@ export class NodeConfig extends Context.Service<NodeConfig, {
     })
 
   /** A layer that loads the configuration from the sources and logs any warnings. */
-  static readonly layer = (sources: ReadonlyArray<ConfigSource>): Layer.Layer<NodeConfig, WrongSettings> =>
+  static readonly layer = (sources: ReadonlyArray<ConfigSource>): Layer.Layer<NodeConfig, SettingsError> =>
     Layer.effect(
       NodeConfig,
       Effect.gen(function*() {

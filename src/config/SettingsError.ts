@@ -5,7 +5,7 @@
 import { Schema } from "effect"
 import { nearestOf } from "./SpellingSuggestion.ts"
 
-export class WrongSettings extends Schema.TaggedError<WrongSettings>()("WrongSettings", {
+export class SettingsError extends Schema.TaggedError<SettingsError>()("SettingsError", {
   errors: Schema.Array(Schema.String)
 }) {
   override get message() {
@@ -14,7 +14,7 @@ export class WrongSettings extends Schema.TaggedError<WrongSettings>()("WrongSet
       : `${this.errors.length} settings are wrong:\n${this.errors.map((line) => `  ${line}`).join("\n")}`
   }
 
-  static readonly about = (error: string): WrongSettings => new WrongSettings({ errors: [error] })
+  static readonly about = (error: string): SettingsError => new SettingsError({ errors: [error] })
 }
 
 /** Formats a value for an error message, truncated if it is long. */

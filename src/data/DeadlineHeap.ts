@@ -19,7 +19,7 @@ export interface Due {
  * two that differ by n may be barely more than n - 1 apart. A period of n has fully elapsed only when the difference
  * exceeds n.
  */
-export const overAt = (deadline: number): number => deadline + 1
+export const elapsedAt = (deadline: number): number => deadline + 1
 
 /** The `slot` of an item that is not in a heap. */
 export const absent = -1

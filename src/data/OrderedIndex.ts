@@ -5,14 +5,14 @@
  * than merge-at-half"). Keys inserted in order cost a few comparisons each and fill their nodes. New items are buffered
  * outside the tree until the next read, so a short-lived item costs almost nothing.
  */
-import { BriefMap } from "./ShortLivedMap.ts"
+import { ShortLivedMap } from "./ShortLivedMap.ts"
 
 export class OrderedIndex<K, T> {
   readonly #keyOf: (item: T) => K
   readonly #compare: (left: K, right: K) => number
   #root: Node<K, T> = { items: [] }
   /** Recently added items, buffered until they are inserted into the tree. */
-  readonly #buffer = new BriefMap<K, T>()
+  readonly #buffer = new ShortLivedMap<K, T>()
 
   constructor(keyOf: (item: T) => K, compare: (left: K, right: K) => number) {
     this.#keyOf = keyOf

@@ -4,11 +4,11 @@
  * A `Map` that outgrows its table rehashes all entries at once. With a million keys, that stalls a node for 100 ms or
  * more. Here each resize copies only one shard. The order of entries is unspecified.
  */
-import { BriefMap } from "./ShortLivedMap.ts"
+import { ShortLivedMap } from "./ShortLivedMap.ts"
 
 export class ShardedMap<K extends string, T> {
   /** The shards. A small map has a single shard, which is split into `shardCount` shards when it is full. */
-  #shards: ReadonlyArray<BriefMap<K, T>> = [new BriefMap()]
+  #shards: ReadonlyArray<ShortLivedMap<K, T>> = [new ShortLivedMap()]
   #size = 0
 
   get size(): number {
@@ -35,13 +35,13 @@ export class ShardedMap<K extends string, T> {
     return isFound
   }
 
-  #shardOf(key: K): BriefMap<K, T> {
+  #shardOf(key: K): ShortLivedMap<K, T> {
     return this.#shards.length === 1 ? this.#shards[0]! : this.#shards[hashOf(key) & (shardCount - 1)]!
   }
 
   #split(): void {
     const [all] = this.#shards
-    this.#shards = Array.from({ length: shardCount }, () => new BriefMap())
+    this.#shards = Array.from({ length: shardCount }, () => new ShortLivedMap())
     for (const [key, item] of all!) this.#shardOf(key).set(key, item)
   }
 }

@@ -5,7 +5,7 @@
  * old generation, only a rare full collection frees it. Until then, it keeps all later tables and their entries alive,
  * and the program pauses while V8 copies them. A copy of the map has fresh tables that no old table points to.
  */
-export class BriefMap<K, V> {
+export class ShortLivedMap<K, V> {
   #map = new Map<K, V>()
   /** How many entries were added since the last copy. */
   #added = 0

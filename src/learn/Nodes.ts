@@ -26,7 +26,7 @@ export const makeNode = (id: NodeId, members: ReadonlyArray<Member>, now: number
   state: initial({
     self: id,
     storeId: StoreId.make(`disk-of-${id}`),
-    clusterIdToMint: ClusterId.make("learn"),
+    newClusterId: ClusterId.make("learn"),
     initialMembers: members,
     hardState: { term: Term.make(0), votedFor: null },
     entries: [],
@@ -50,7 +50,7 @@ export const restarted = (node: Node, now: number): Node => {
     state: initial({
       self,
       storeId,
-      clusterIdToMint: node.state.clusterIdToMint,
+      newClusterId: node.state.newClusterId,
       initialMembers: node.state.initialMembers,
       hardState: { term, votedFor },
       start: log.start,

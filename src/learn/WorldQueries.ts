@@ -2,7 +2,7 @@
  * Queries on the simulated cluster, which the chapters use to detect what is on screen.
  */
 import { LockName } from "../lock/Identifiers.ts"
-import type { LockExplained } from "../lock/LockDetails.ts"
+import type { LockExplanation } from "../lock/LockDetails.ts"
 import { logIndex } from "../raft/Entry.ts"
 import * as RaftLog from "../raft/RaftLog.ts"
 import { membersOf, quorumOf, type RaftState } from "../raft/RaftState.ts"
@@ -29,7 +29,7 @@ export const down = ({ nodes }: World): ReadonlyArray<Node> => nodes.filter(({ i
 export const holds = (world: World, name: string): boolean => clientOf(world, name)!.token > 0
 
 /** Returns the state of the lock on the running node that has applied the most entries. */
-export const lockOf = ({ nodes }: World): LockExplained | undefined => {
+export const lockOf = ({ nodes }: World): LockExplanation | undefined => {
   const mostAdvanced = nodes.filter(({ isUp }) => isUp).toSorted((a, b) => b.machine.index - a.machine.index)[0]
   return mostAdvanced && read(mostAdvanced.machine).explain(LockName.make(lockName), 0)
 }

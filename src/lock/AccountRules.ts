@@ -68,7 +68,7 @@ export const revoke = (state: LockState, { account, by, isNow }: Revoked): void 
   const sessions = [...state.sessionOrder.from(0)].filter((session) => session.account === account)
   for (const session of sessions) {
     state.changing(session).takenBack = { by, reason: "revoked", until: 0 }
-    state.toTell.add(session.hash)
+    state.sessionsToNotify.add(session.hash)
     if (isNow) state.endSession(session, "expired")
     else leaveQueues(state, session)
   }

@@ -5,7 +5,7 @@
  * module, the rules that use the field, and the places where clients set it.
  */
 import { Schema } from "effect"
-import { Count, LockMode, Ms, msNamed } from "./Identifiers.ts"
+import { Count, LockMode, Ms, msWithWireName } from "./Identifiers.ts"
 
 /** The acquire parameters of the first release. Only these fit the compact binary encoding. */
 const originalFields = {
@@ -13,9 +13,9 @@ const originalFields = {
   /** The permit limit of the lock. */
   permits: Count,
   /** How long the lock is withheld from other clients after this grant expires. */
-  lockDelayMs: msNamed("lockDelayMillis"),
+  lockDelayMs: msWithWireName("lockDelayMillis"),
   /** The maximum duration of the grant, regardless of renewals. */
-  maxHoldMs: Schema.optionalKey(msNamed("maxHoldMillis")),
+  maxHoldMs: Schema.optionalKey(msWithWireName("maxHoldMillis")),
   /** A string that other clients can read with the lock. */
   value: Schema.optionalKey(Schema.String)
 }
@@ -38,24 +38,24 @@ export const later = {
   holding: Schema.optionalKey(Schema.Array(HeldLockRef))
 }
 
-export const Wish = Schema.Struct({ ...originalFields, ...later })
-export type Wish = typeof Wish.Type
+export const AcquireParams = Schema.Struct({ ...originalFields, ...later })
+export type AcquireParams = typeof AcquireParams.Type
 
 /**
  * The default acquire parameters, which nearly all acquires use. Grants and waiters share this object to save memory.
  */
-export const plain: Wish = { mode: "exclusive", permits: 1, lockDelayMs: 0 }
+export const plain: AcquireParams = { mode: "exclusive", permits: 1, lockDelayMs: 0 }
 
 /**
  * Acquire parameters as supplied by a client or a decoder: possibly mixed with other fields, and with defaults omitted.
  */
-export type Said = { readonly [Key in keyof Wish]?: Wish[Key] | undefined }
+export type AcquireInput = { readonly [Key in keyof AcquireParams]?: AcquireParams[Key] | undefined }
 
-const fields = Object.keys(Wish.fields) as ReadonlyArray<keyof Wish>
-export const laterFields = Object.keys(later) as ReadonlyArray<keyof typeof later>
+const fields = Object.keys(AcquireParams.fields) as ReadonlyArray<keyof AcquireParams>
+export const newerParamNames = Object.keys(later) as ReadonlyArray<keyof typeof later>
 
 // This runs for every acquire, so the fields are spelled out. A loop over a list would be many times slower.
-const isPlain = (input: Said): boolean =>
+const isPlain = (input: AcquireInput): boolean =>
   (input.mode ?? "exclusive") === "exclusive" && (input.permits ?? 1) === 1 && (input.lockDelayMs ?? 0) === 0 &&
   input.maxHoldMs === undefined && input.value === undefined && (input.take ?? 1) === 1 && input.resize !== true &&
   input.takeBackMs === undefined && (input.holding ?? noLocks).length === 0
@@ -67,13 +67,13 @@ const noLocks: ReadonlyArray<HeldLockRef> = []
  * field. The state machine cannot ignore the 0 itself: in logs of earlier releases, it force-releases the lock and must
  * do so in every replay. To force-release a lock immediately, clients use `free`.
  */
-export const dropZeroGracePeriod = <Asked extends Said>(asked: Asked): Asked => {
+export const dropZeroGracePeriod = <Asked extends AcquireInput>(asked: Asked): Asked => {
   if (asked.takeBackMs !== 0) return asked
   const { takeBackMs: _, ...rest } = asked
   return rest as Asked
 }
 
-export const wishOf = (input: Said): Wish => {
+export const acquireParamsOf = (input: AcquireInput): AcquireParams => {
   if (isPlain(input)) return plain
   const wish: Record<string, unknown> = { ...plain }
   for (const field of fields) if (input[field] !== undefined) wish[field] = input[field]
@@ -81,12 +81,12 @@ export const wishOf = (input: Said): Wish => {
   if (wish["take"] === 1) delete wish["take"]
   if (wish["resize"] === false) delete wish["resize"]
   if (input.holding?.length === 0) delete wish["holding"]
-  return wish as unknown as Wish
+  return wish as unknown as AcquireParams
 }
 
 /**
  * Whether the parameters fit the compact binary encoding. Parameters with newer fields are encoded by their schema, in
  * a form that the first release rejects.
  */
-export const isShort = (wish: Wish): boolean =>
+export const fitsCompactEncoding = (wish: AcquireParams): boolean =>
   wish === plain || Object.keys(wish).every((field) => field in originalFields)

@@ -2,7 +2,7 @@
  * Applies one log entry: expires everything that is due, removes the waiters of revoked accounts, and runs the commands
  * in order. Eligible waiters are granted after each step.
  */
-import { overAt } from "../data/DeadlineHeap.ts"
+import { elapsedAt } from "../data/DeadlineHeap.ts"
 import { revoke, type Revoked } from "./AccountRules.ts"
 import { acquire } from "./AcquireRules.ts"
 import { grantAfterRestoreDelay } from "./AfterRestore.ts"
@@ -49,7 +49,7 @@ export const applyEntry = (
 
 const noRevocations: ReadonlyArray<Revoked> = []
 
-// A period of n milliseconds has elapsed when a timestamp is later by more than n: see `overAt`.
+// A period of n milliseconds has elapsed when a timestamp is later by more than n: see `elapsedAt`.
 //
 // Everything due expires before any lock is granted again. A session or waiter that expires at this timestamp therefore
 // never gets a lock, and deadlines delayed by an election do not start a chain of grants in the past.
@@ -65,7 +65,7 @@ const expireDue = (state: LockState): void => {
 
 /** Returns the next time at which the lock state changes without a command, such as a session expiry. */
 export const nextDeadline = ({ deadlines, grantsAfter, heldBack, time }: LockState): number | undefined => {
-  const ends = deadlines.first && overAt(deadlines.first.deadline)
+  const ends = deadlines.first && elapsedAt(deadlines.first.deadline)
   return heldBack.first === undefined ? ends : Math.min(ends ?? Infinity, Math.max(grantsAfter, time + 1))
 }
 

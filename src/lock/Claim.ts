@@ -8,7 +8,7 @@
  */
 import type { Created } from "../data/CreationList.ts"
 import { absent, type Due } from "../data/DeadlineHeap.ts"
-import type { Wish } from "./AcquireParams.ts"
+import type { AcquireParams } from "./AcquireParams.ts"
 import type { FencingToken, LockMode, Owner, RequestId } from "./Identifiers.ts"
 import type { ClaimKey } from "./keys/KeyView.ts"
 import type { Lock } from "./Lock.ts"
@@ -20,7 +20,7 @@ export type Phase = "waiting" | "held" | "delayed"
 export interface ClaimRequest {
   readonly request: RequestId
   readonly owner: Owner
-  readonly wish: Wish
+  readonly wish: AcquireParams
   readonly seq?: number | undefined
 }
 
@@ -57,7 +57,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
    * The original acquire parameters. Later attempts update only `holding`. After a snapshot is loaded, fields that the
    * claim's phase does not use are missing.
    */
-  wish: Wish
+  wish: AcquireParams
   readonly order: number
 
   phase: Phase = "waiting"

@@ -2,7 +2,7 @@
  * Rewrites a command into the form that the leader appends to the log. Everything that depends on client and node
  * versions is decided here, so that a logged command has the same effect on every node.
  */
-import { dropZeroGracePeriod, wishOf } from "./AcquireParams.ts"
+import { acquireParamsOf, dropZeroGracePeriod } from "./AcquireParams.ts"
 import type { Claim } from "./Claim.ts"
 import { grantsOf, mayForceRelease } from "./ForceReleaseRules.ts"
 import { type FencingToken, type LockName, ownToken, type SessionHash } from "./Identifiers.ts"
@@ -16,7 +16,7 @@ import { accountOf } from "./MemoryQuota.ts"
  * Rewrites a command into the form that the leader logs. With authentication enabled, it also prevents an account from
  * interfering with the locks of other accounts.
  */
-export const addressed = (state: LockState, command: LockCommand, isClosed: boolean): LockCommand => {
+export const prepareForLog = (state: LockState, command: LockCommand, isClosed: boolean): LockCommand => {
   switch (command._tag) {
     case "RenewSession":
       return renewalOf(state, command)
@@ -48,7 +48,7 @@ const acquireOf = (state: LockState, command: Acquire): Acquire => {
   const { takeBackMs } = command.wish
   if (takeBackMs === undefined) return command
   return takeBackMs === 0
-    ? { ...command, wish: wishOf(dropZeroGracePeriod(command.wish)) }
+    ? { ...command, wish: acquireParamsOf(dropZeroGracePeriod(command.wish)) }
     : { ...command, ...noticeFields(holdersOf(state, command)) }
 }
 
@@ -67,7 +67,7 @@ const restrictHolding = (state: LockState, command: Acquire): Acquire => {
   }
   return holding.every(isOwn)
     ? command
-    : { ...command, wish: wishOf({ ...command.wish, holding: holding.filter(isOwn) }) }
+    : { ...command, wish: acquireParamsOf({ ...command.wish, holding: holding.filter(isOwn) }) }
 }
 
 /**

@@ -62,7 +62,7 @@ const endsWithoutNotice = ({ tells, withinMs }: ForceRelease): boolean => within
 /** Whether the caller may also force-release the other locks that would end with this grant. */
 export const mayForceRelease = (holder: Claim, taking: ForceRelease): boolean => {
   const { mayEnd, wholeSession, withinMs } = taking
-  // The leader has already checked an immediate force-release: see `addressed`.
+  // The leader has already checked an immediate force-release: see `prepareForLog`.
   const isDecided = withinMs === 0 && wholeSession !== true
   if (mayEnd === undefined || isDecided || endsAlone(holder, taking)) return true
   return grantsIn(holder.session, Infinity).every(({ lock }) =>
@@ -138,7 +138,7 @@ const revokeImmediately = (state: LockState, holder: Claim, taking: ForceRelease
   const alsoEnds = endsAlone(holder, taking) ? [] : otherLocksOf(session, lock.name)
   state.changing(holder).notice = noticeFor(taking)
   state.expire(holder, "freed")
-  if (taking.tells === true) state.toTell.add(session.hash)
+  if (taking.tells === true) state.sessionsToNotify.add(session.hash)
   return { endsInMs: 0, alsoEnds }
 }
 
@@ -157,7 +157,7 @@ const takeGrant = (state: LockState, holder: Claim, taking: ForceRelease) => {
     state.deadlines.schedule(holder, ends)
     state.recorder.noticed(holder, noticeOf(taking), ends - state.time)
   }
-  state.toTell.add(holder.session.hash)
+  state.sessionsToNotify.add(holder.session.hash)
   return { endsInMs: holder.deadline - state.time, alsoEnds: [] }
 }
 
@@ -176,7 +176,7 @@ const takeSession = (state: LockState, { lock, session }: Claim, taking: ForceRe
       state.recorder.noticed(claim, noticeOf(taking), Math.min(claim.deadline, lastEndOf(session)) - state.time)
     }
   }
-  state.toTell.add(session.hash)
+  state.sessionsToNotify.add(session.hash)
   return { endsInMs: lastEndOf(session) - state.time, alsoEnds }
 }
 

@@ -51,13 +51,13 @@ export const Ms = Schema.Number
  * The binary encoding identifies a field by the FNV-1a hash of its name. A renamed field keeps its original name in the
  * encoding, so that nodes of all releases remain compatible.
  */
-export const namedInBytes = (name: string) => {
+export const withWireName = (name: string) => {
   let hash = 0x811c_9dc5
   for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), 0x0100_0193)
   return SchemaBinary.fieldId(hash >>> 0)
 }
 
-export const msNamed = (name: string): typeof Ms => Ms.pipe(namedInBytes(name))
+export const msWithWireName = (name: string): typeof Ms => Ms.pipe(withWireName(name))
 
 /** A non-negative integer. */
 export const Count = Schema.Number

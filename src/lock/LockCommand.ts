@@ -5,8 +5,8 @@
  * contain no clock readings: the entry has a timestamp, and times in commands are durations.
  */
 import { Schema } from "effect"
-import { isShort, Wish, wishOf } from "./AcquireParams.ts"
-import { FencingToken, LockName, Ms, msNamed, Owner, RequestId, Seq, SessionHash } from "./Identifiers.ts"
+import { AcquireParams, acquireParamsOf, fitsCompactEncoding } from "./AcquireParams.ts"
+import { FencingToken, LockName, Ms, msWithWireName, Owner, RequestId, Seq, SessionHash } from "./Identifiers.ts"
 import { KeyTxn } from "./keys/KeySchema.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
 
@@ -17,7 +17,7 @@ import type { FormatVersion } from "./snapshot/Format.ts"
 const account = Schema.optionalKey(Schema.String)
 
 /** The implicit session that an acquire creates: see `mint` in `Acquire`. A TTL of Infinity means no expiry. */
-export const Mint = Schema.Struct({ ttlMs: msNamed("ttlMillis"), label: Schema.String, account })
+export const Mint = Schema.Struct({ ttlMs: msWithWireName("ttlMillis"), label: Schema.String, account })
 export type Mint = typeof Mint.Type
 
 /**
@@ -77,7 +77,7 @@ export const FlatCommand = Schema.TaggedUnion({
   OpenSession: {
     request: RequestId,
     session: SessionHash,
-    ttlMs: msNamed("ttlMillis"),
+    ttlMs: msWithWireName("ttlMillis"),
     label: Schema.String,
     /** Whether the client supports revocation notices. Older nodes skip this field. */
     notices: Schema.optionalKey(Schema.Boolean),
@@ -109,8 +109,8 @@ export const FlatCommand = Schema.TaggedUnion({
     lock: LockName,
     session: SessionHash,
     owner: Owner,
-    ...Wish.fields,
-    waitMs: msNamed("waitMillis"),
+    ...AcquireParams.fields,
+    waitMs: msWithWireName("waitMillis"),
     seq: Schema.optionalKey(Seq),
     seqDone: Schema.optionalKey(Seq),
     mint: Schema.optionalKey(Mint),
@@ -165,7 +165,7 @@ export const FlatCommand = Schema.TaggedUnion({
 export type FlatCommand = typeof FlatCommand.Type
 
 type FlatAcquire = typeof FlatCommand.cases.Acquire.Type
-export type Acquire = Omit<FlatAcquire, keyof Wish> & { readonly wish: Wish }
+export type Acquire = Omit<FlatAcquire, keyof AcquireParams> & { readonly wish: AcquireParams }
 
 export type LockCommand = Exclude<FlatCommand, FlatAcquire> | Acquire
 
@@ -186,11 +186,11 @@ export const flatten = (command: LockCommand): FlatCommand => {
 }
 
 export const gather = (command: FlatCommand): LockCommand =>
-  command._tag === "Acquire" ? gatherAcquire(command) : command
+  command._tag === "Acquire" ? unflattenAcquire(command) : command
 
-export const gatherAcquire = (flat: FlatAcquire): Acquire => {
-  const others = Object.entries(flat).filter(([field]) => !(field in Wish.fields))
-  return { ...Object.fromEntries(others) as Omit<FlatAcquire, keyof Wish>, wish: wishOf(flat) }
+export const unflattenAcquire = (flat: FlatAcquire): Acquire => {
+  const others = Object.entries(flat).filter(([field]) => !(field in AcquireParams.fields))
+  return { ...Object.fromEntries(others) as Omit<FlatAcquire, keyof AcquireParams>, wish: acquireParamsOf(flat) }
 }
 
 /**
@@ -203,7 +203,7 @@ export const formatFor = (command: LockCommand): FormatVersion => {
       return isPlainRenewal(command) ? 2 : 4
     case "Acquire":
       if (command.mint?.ttlMs === Infinity) return 4
-      return isShort(command.wish) ? 2 : 3
+      return fitsCompactEncoding(command.wish) ? 2 : 3
     case "Free":
       return 3
     case "SetValue":

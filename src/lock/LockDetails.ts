@@ -8,7 +8,7 @@ import { Schema } from "effect"
 import { findDeadlock } from "./Deadlock.ts"
 import { endReasons } from "./EndReason.ts"
 import { noticesForLock } from "./ForceReleaseRules.ts"
-import { Count, FencingToken, LockMode, type LockName, Ms, msNamed, namedInBytes, Owner } from "./Identifiers.ts"
+import { Count, FencingToken, LockMode, type LockName, Ms, msWithWireName, Owner, withWireName } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import * as LockReader from "./LockReader.ts"
 import { account, InCircle, Notice } from "./LockReply.ts"
@@ -22,24 +22,24 @@ const Waiter = Schema.Struct({
   label: Schema.String,
   owner: Owner,
   mode: LockMode,
-  waitedMs: msNamed("waitedMillis"),
+  waitedMs: msWithWireName("waitedMillis"),
   /** The time until the wait times out. */
-  waitEndsInMs: msNamed("waitEndsInMillis"),
+  waitEndsInMs: msWithWireName("waitEndsInMillis"),
   /** The estimated time until the waiter is granted the lock, or null if there is no estimate. */
-  estimatedWaitMs: Schema.NullOr(Ms).pipe(namedInBytes("estimateMillis")),
+  estimatedWaitMs: Schema.NullOr(Ms).pipe(withWireName("estimateMillis")),
   account
 })
 
-export const LockExplained = Schema.Struct({
+export const LockExplanation = Schema.Struct({
   view: LockView,
   /** The first 1,000 waiters, in queue order. */
   queue: Schema.Array(Waiter),
   /** The median duration of the lock's past grants (null if there are none), and the number of those grants. */
-  typicalHoldMs: Schema.NullOr(Ms).pipe(namedInBytes("typicalHoldMillis")),
+  typicalHoldMs: Schema.NullOr(Ms).pipe(withWireName("typicalHoldMillis")),
   holdsSeen: Count,
   /** The estimated wait of a new exclusive acquire, and an upper bound on that wait. */
-  waitMs: Schema.NullOr(Ms).pipe(namedInBytes("estimateMillis")),
-  atMostMs: Schema.NullOr(Ms).pipe(namedInBytes("atMostMillis")),
+  waitMs: Schema.NullOr(Ms).pipe(withWireName("estimateMillis")),
+  atMostMs: Schema.NullOr(Ms).pipe(withWireName("atMostMillis")),
   /** The grants that are being force-released; absent if there are none. */
   notices: Schema.optionalKey(Schema.Array(Notice)),
   /** The wait-for cycle, if part of the queue is deadlocked and can only time out. */
@@ -47,7 +47,7 @@ export const LockExplained = Schema.Struct({
   /** The locks that the holder is waiting for, if any: see `waitingOn`. */
   waitingOn: Schema.optionalKey(Schema.Array(WaitingStep))
 })
-export type LockExplained = typeof LockExplained.Type
+export type LockExplanation = typeof LockExplanation.Type
 
 const PresentHold = Schema.Struct({
   token: FencingToken,
@@ -55,7 +55,7 @@ const PresentHold = Schema.Struct({
   owner: Owner,
   mode: LockMode,
   grantedWall: Schema.Number,
-  heldMs: msNamed("heldMillis"),
+  heldMs: msWithWireName("heldMillis"),
   account
 })
 
@@ -66,7 +66,7 @@ const PastHold = Schema.Struct({
   mode: LockMode,
   grantedWall: Schema.Number,
   endedWall: Schema.Number,
-  heldMs: msNamed("heldMillis"),
+  heldMs: msWithWireName("heldMillis"),
   reason: Schema.Literals(endReasons),
   account
 })
@@ -79,7 +79,7 @@ export const LockHolds = Schema.Struct({
 })
 export type LockHolds = typeof LockHolds.Type
 
-export const explain = (state: LockState, name: LockName, now: number): LockExplained => {
+export const explain = (state: LockState, name: LockName, now: number): LockExplanation => {
   const view = LockReader.lock(state, name, now)
   const lock = state.locks.get(name)
   const lengths = lengthsOf(state.recorder.history.of(name))
@@ -102,7 +102,7 @@ const diagnosticsOf = (
   state: LockState,
   lock: Lock,
   now: number
-): Pick<LockExplained, "notices" | "circle" | "waitingOn"> => {
+): Pick<LockExplanation, "notices" | "circle" | "waitingOn"> => {
   const notices = noticesForLock(lock, now)
   // No claim overtakes the queue. So if any waiter is stuck, the last one is stuck too.
   const circle = lock.firstWaiting && findDeadlock(lock.last!, (holder) => state.waitFor.of(holder))

@@ -4,10 +4,10 @@
 import { Schema } from "effect"
 import { Count, FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
 import { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/KeySchema.ts"
-import { LockExplained, LockHolds } from "./LockDetails.ts"
-import { SearchAnswer, SearchQuery } from "./LockSearch.ts"
+import { LockExplanation, LockHolds } from "./LockDetails.ts"
+import { SearchQuery, SearchResult } from "./LockSearch.ts"
 import type { LockTable } from "./LockTable.ts"
-import { HolderInside, LockKeys, LockView, OwnClaim, SessionDetail, SessionView } from "./LockView.ts"
+import { HolderWithSession, LockKeys, LockView, OwnClaim, SessionDetail, SessionView } from "./LockView.ts"
 
 export const LockQuery = Schema.TaggedUnion({
   Lock: { lock: LockName },
@@ -41,26 +41,26 @@ export const LockQuery = Schema.TaggedUnion({
 })
 export type LockQuery = typeof LockQuery.Type
 
-export const LockAnswer = Schema.TaggedUnion({
+export const LockQueryResult = Schema.TaggedUnion({
   Lock: { view: LockView },
   Locks: { locks: Schema.Array(LockView), cursor: Schema.NullOr(LockName) },
   Sessions: { sessions: Schema.Array(SessionView), cursor: Schema.NullOr(Count) },
   Check: { valid: Schema.Boolean },
-  Holders: { holders: Schema.Array(HolderInside) },
+  Holders: { holders: Schema.Array(HolderWithSession) },
   Claim: { claim: Schema.NullOr(OwnClaim) },
   Session: { found: Schema.NullOr(SessionDetail) },
-  Search: SearchAnswer,
-  Explain: { explained: LockExplained },
+  Search: SearchResult,
+  Explain: { explained: LockExplanation },
   History: { history: LockHolds },
   Keys: LockKeys.fields,
   KeyRead: { outcome: KeyOutcome },
   KeyEvents: KeyEventPage.fields,
   TouchedKeys: TouchedKeys.fields
 })
-export type LockAnswer = typeof LockAnswer.Type
+export type LockQueryResult = typeof LockQueryResult.Type
 
 /** Runs a query against the applied state, with times relative to `now` on the replicated clock. */
-export const answer = (table: LockTable, query: LockQuery, now: number): LockAnswer => {
+export const answer = (table: LockTable, query: LockQuery, now: number): LockQueryResult => {
   switch (query._tag) {
     case "Lock":
       return { _tag: "Lock", view: table.lock(query.lock, now) }

@@ -9,7 +9,7 @@ import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.t
 import type { Lock } from "./Lock.ts"
 import type { LockState } from "./LockState.ts"
 import type {
-  HolderInside,
+  HolderWithSession,
   LockPage,
   LockPageOptions,
   LockView,
@@ -52,7 +52,7 @@ export const sessions = (state: LockState, { cursor = 0, limit }: SessionPageOpt
   return { sessions: page, cursor: null }
 }
 
-export const holders = (state: LockState, name: LockName, now: number): ReadonlyArray<HolderInside> => {
+export const holders = (state: LockState, name: LockName, now: number): ReadonlyArray<HolderWithSession> => {
   const found = state.locks.get(name)
   if (found === undefined) return []
   return holdersOf(found, now).map((holder) => ({ ...holder, session: found.findHolder(holder.token)!.session.hash }))

@@ -5,7 +5,7 @@
  * request. Replies do not identify the session, because the node that received the call already knows it.
  */
 import { Schema } from "effect"
-import { Count, FencingToken, LockMode, LockName, Ms, msNamed, Owner, RequestId } from "./Identifiers.ts"
+import { Count, FencingToken, LockMode, LockName, Ms, msWithWireName, Owner, RequestId } from "./Identifiers.ts"
 import { KeyOutcome } from "./keys/KeySchema.ts"
 
 /** The client's authenticated account. Absent if the client presented no key. */
@@ -29,12 +29,12 @@ export const Holder = Schema.Struct({
   owner: Owner,
   mode: LockMode,
   token: FencingToken,
-  heldMs: msNamed("heldMillis"),
+  heldMs: msWithWireName("heldMillis"),
   /** The time until the session expires unless renewed, or until the hold ends, whichever is sooner. */
-  expiresInMs: msNamed("expiresInMillis"),
+  expiresInMs: msWithWireName("expiresInMillis"),
   expires,
   /** The time until the maximum hold ends. Present only if the holder specified `maxHoldMs`. */
-  holdEndsInMs: Schema.optionalKey(msNamed("holdEndsInMillis")),
+  holdEndsInMs: Schema.optionalKey(msWithWireName("holdEndsInMillis")),
   value: Schema.optionalKey(Schema.String),
   /** The number of permits held; absent if 1. */
   take: Schema.optionalKey(Count),
@@ -67,10 +67,10 @@ export const Notice = Schema.Struct({
 export type Notice = typeof Notice.Type
 
 export const LockReply = Schema.TaggedUnion({
-  SessionOpened: { ttlMs: msNamed("ttlMillis"), expiresInMs: msNamed("expiresInMillis") },
+  SessionOpened: { ttlMs: msWithWireName("ttlMillis"), expiresInMs: msWithWireName("expiresInMillis") },
   SessionRenewed: {
-    ttlMs: msNamed("ttlMillis"),
-    expiresInMs: msNamed("expiresInMillis"),
+    ttlMs: msWithWireName("ttlMillis"),
+    expiresInMs: msWithWireName("expiresInMillis"),
     expires,
     /** The grants that are being force-released; absent if there are none. */
     notices: Schema.optionalKey(Schema.Array(Notice))
@@ -89,16 +89,20 @@ export const LockReply = Schema.TaggedUnion({
     mode: LockMode,
     owner: Owner,
     token: FencingToken,
-    ttlMs: msNamed("ttlMillis"),
-    expiresInMs: msNamed("expiresInMillis"),
+    ttlMs: msWithWireName("ttlMillis"),
+    expiresInMs: msWithWireName("expiresInMillis"),
     expires,
-    holdEndsInMs: Schema.optionalKey(msNamed("holdEndsInMillis"))
+    holdEndsInMs: Schema.optionalKey(msWithWireName("holdEndsInMillis"))
   },
   /**
    * A non-blocking acquire failed because the lock is taken. The reply lists up to `holdersListedMax` holders, oldest
    * first.
    */
-  LockHeld: { holders: Schema.Array(Holder), queueLength: Count, lockDelayLeftMs: msNamed("lockDelayLeftMillis") },
+  LockHeld: {
+    holders: Schema.Array(Holder),
+    queueLength: Count,
+    lockDelayLeftMs: msWithWireName("lockDelayLeftMillis")
+  },
   WaitTimedOut: {},
   /**
    * The acquire conflicts with the lock's current mode or permit limit, or with an earlier acquire by the same session

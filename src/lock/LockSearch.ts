@@ -45,13 +45,13 @@ const FoundLock = Schema.Struct({
 const Ranked = Schema.Struct({ rank: Schema.Union([Schema.Number, Schema.String]), lock: FoundLock })
 export type Ranked = typeof Ranked.Type
 
-export const SearchAnswer = {
+export const SearchResult = {
   found: Schema.Array(Ranked),
   /** The cursor for the next query; null if the scan is complete. */
   after: Schema.NullOr(Cursor)
 }
-const Answer = Schema.Struct(SearchAnswer)
-export type SearchAnswer = typeof Answer.Type
+const Answer = Schema.Struct(SearchResult)
+export type SearchResult = typeof Answer.Type
 
 /**
  * Whether locks are scanned in the requested sort order, so that a search can stop as soon as it has enough matches.
@@ -61,12 +61,12 @@ export const isSorted = (order: LockOrder): boolean => order === "name" || order
 export const first = <A extends Pick<Ranked, "rank">>(found: ReadonlyArray<A>, limit: number): ReadonlyArray<A> =>
   found.toSorted(({ rank: left }, { rank: right }) => left < right ? -1 : left > right ? 1 : 0).slice(0, limit)
 
-export const search = (state: LockState, query: SearchQuery, now: number): SearchAnswer => {
+export const search = (state: LockState, query: SearchQuery, now: number): SearchResult => {
   const { limit, order } = query
   const found: Array<Match> = []
   let after: SearchQuery["after"] = null
   let scanned = 0
-  const answer = (after: SearchQuery["after"]): SearchAnswer => ({
+  const answer = (after: SearchQuery["after"]): SearchResult => ({
     found: first(found, limit).map(({ lock, rank }) => ({ rank, lock: viewOf(state, lock, now) })),
     after
   })

@@ -12,7 +12,7 @@ import { OrderedIndex } from "../data/OrderedIndex.ts"
 import { ShardedMap } from "../data/ShardedMap.ts"
 import { compareUtf8 } from "../data/Utf8Order.ts"
 import { AccountUsageTable } from "./AccountUsage.ts"
-import { wishOf } from "./AcquireParams.ts"
+import { acquireParamsOf } from "./AcquireParams.ts"
 import { Claim } from "./Claim.ts"
 import type { EndReason } from "./EndReason.ts"
 import { EventRecorder, hasQueuedEvent } from "./EventRecorder.ts"
@@ -61,7 +61,7 @@ export class LockState {
   readonly accounts = new AccountUsageTable()
   /** The grants that are being force-released, and the sessions that have yet to be notified. */
   readonly noticed = new PendingRevocations()
-  readonly toTell = new Set<SessionHash>()
+  readonly sessionsToNotify = new Set<SessionHash>()
   held = 0
   waiting = 0
   #left: Array<Lock> = []
@@ -178,7 +178,7 @@ export class LockState {
 
   setValue(claim: Claim, value: string): void {
     const before = bytesOfParams(claim.wish)
-    this.revisions.modify(claim, () => this.changing(claim).wish = wishOf({ ...claim.wish, value }))
+    this.revisions.modify(claim, () => this.changing(claim).wish = acquireParamsOf({ ...claim.wish, value }))
     this.records.growClaim(claim, bytesOfParams(claim.wish) - before)
     this.recorder.changed(claim)
   }

@@ -9,7 +9,7 @@ import type { Revoked } from "./AccountRules.ts"
 import type { LimitsOf } from "./AccountUsage.ts"
 import { type AfterRestore, afterRestore, type RestoreOptions } from "./AfterRestore.ts"
 import { applyEntry, nextDeadline } from "./ApplyEntry.ts"
-import { addressed } from "./CommandVersioning.ts"
+import { prepareForLog } from "./CommandVersioning.ts"
 import type { Note } from "./EventRecorder.ts"
 import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
 import { keyEvents, touchedKeys } from "./keys/KeyEvents.ts"
@@ -17,15 +17,15 @@ import type { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } fr
 import { readKeys } from "./keys/KeyTxnRules.ts"
 import type { LockCommand } from "./LockCommand.ts"
 import * as LockDetails from "./LockDetails.ts"
-import type { LockExplained, LockHolds } from "./LockDetails.ts"
+import type { LockExplanation, LockHolds } from "./LockDetails.ts"
 import type { LockEvent } from "./LockEvent.ts"
 import * as LockReader from "./LockReader.ts"
 import type { Settled } from "./LockReply.ts"
 import * as LockSearch from "./LockSearch.ts"
-import type { SearchAnswer, SearchQuery } from "./LockSearch.ts"
+import type { SearchQuery, SearchResult } from "./LockSearch.ts"
 import { LockState } from "./LockState.ts"
 import type {
-  HolderInside,
+  HolderWithSession,
   LockKeys,
   LockPage,
   LockPageOptions,
@@ -37,7 +37,7 @@ import type {
   SessionPageOptions,
   Totals
 } from "./LockView.ts"
-import { type NoRoom, noRoomFor } from "./MemoryQuota.ts"
+import { checkQuota, type QuotaExceeded } from "./MemoryQuota.ts"
 import type { FormatVersion, Part } from "./snapshot/Format.ts"
 import { SnapshotDecoder } from "./snapshot/SnapshotDecoder.ts"
 import { SnapshotEncoder } from "./snapshot/SnapshotEncoder.ts"
@@ -66,9 +66,9 @@ export interface LockTable {
   /** Returns the events of the latest log entry in order, and clears them. */
   readonly takeEvents: () => ReadonlyArray<LockEvent>
   /** The sessions whose clients should renew immediately, because the reply will contain a revocation notice. */
-  readonly takeToTell: () => ReadonlyArray<SessionHash>
+  readonly takeSessionsToNotify: () => ReadonlyArray<SessionHash>
   /** Rewrites a command into the form that the leader must append to the log. */
-  readonly addressed: (command: LockCommand, isClosed: boolean) => LockCommand
+  readonly prepareForLog: (command: LockCommand, isClosed: boolean) => LockCommand
   /** The timestamp of the latest entry. */
   readonly time: number
   readonly hasSessions: boolean
@@ -86,7 +86,7 @@ export interface LockTable {
    * Checks whether the command would make the state exceed `bytesMax`, or its account exceed its share. `inFlight` is
    * the number of bytes that in-flight commands, including this one, will add. Returns undefined if the command fits.
    */
-  readonly noRoomFor: (command: LockCommand, inFlight: number, bytesMax: number) => NoRoom | undefined
+  readonly checkQuota: (command: LockCommand, inFlight: number, bytesMax: number) => QuotaExceeded | undefined
   /** Returns the earliest time at which a session, grant, wait or lock-delay is due to end. */
   readonly nextDeadline: () => number | undefined
   /** Returns the state of one lock. An idle or unknown lock is reported as free. */
@@ -94,15 +94,15 @@ export interface LockTable {
   /** The locks that are held, waited for or in lock-delay, ordered by the UTF-8 bytes of their names. */
   readonly locks: (options: LockPageOptions, now: number) => LockPage
   /** Scans one chunk of locks for a search, and returns its top matches in the requested order (see `LockSearch`). */
-  readonly search: (query: SearchQuery, now: number) => SearchAnswer
+  readonly search: (query: SearchQuery, now: number) => SearchResult
   /** Returns a page of sessions, in creation order. */
   readonly sessions: (options: SessionPageOptions, now: number) => SessionPage
   /** The lock with its queue and wait estimates. */
-  readonly explain: (name: LockName, now: number) => LockExplained
+  readonly explain: (name: LockName, now: number) => LockExplanation
   /** The current holders of the lock and its recorded past holders. */
   readonly history: (name: LockName, now: number) => LockHolds
   /** The current holders with their session hashes. */
-  readonly holders: (name: LockName, now: number) => ReadonlyArray<HolderInside>
+  readonly holders: (name: LockName, now: number) => ReadonlyArray<HolderWithSession>
   /** Returns the first holder of each of the named locks. */
   readonly keys: (names: ReadonlyArray<LockName>, now: number) => LockKeys
   /** Runs a read-only etcd transaction against the locks (see `keys/`). */
@@ -173,11 +173,11 @@ const tableOf = (initial: LockState): LockTable => {
     },
     apply: (time, commands, note, revoked) => applyEntry(state, { time, commands, note, revoked }),
     takeEvents: () => state.recorder.takeEvents(),
-    addressed: (command, isClosed) => addressed(state, command, isClosed),
-    takeToTell: () => {
-      if (state.toTell.size === 0) return noSessions
-      const hashes = [...state.toTell]
-      state.toTell.clear()
+    prepareForLog: (command, isClosed) => prepareForLog(state, command, isClosed),
+    takeSessionsToNotify: () => {
+      if (state.sessionsToNotify.size === 0) return noSessions
+      const hashes = [...state.sessionsToNotify]
+      state.sessionsToNotify.clear()
       return hashes
     },
     get time() {
@@ -198,7 +198,7 @@ const tableOf = (initial: LockState): LockTable => {
       ...state.queueHeads.waitingSince()
     }),
     bytes: () => state.records.bytes,
-    noRoomFor: (command, inFlight, bytesMax) => noRoomFor(state, command, state.records.bytes + inFlight, bytesMax),
+    checkQuota: (command, inFlight, bytesMax) => checkQuota(state, command, state.records.bytes + inFlight, bytesMax),
     nextDeadline: () => nextDeadline(state),
     ...readsOf(() => state),
     digest: () => [...StateDigest.lines(state)].join("\n"),

@@ -5,7 +5,7 @@
  * waiter past its deadline shows 0 until a log entry ends it.
  */
 import { Schema } from "effect"
-import { Count, FencingToken, LockMode, LockName, Ms, msNamed, Owner, SessionHash } from "./Identifiers.ts"
+import { Count, FencingToken, LockMode, LockName, Ms, msWithWireName, Owner, SessionHash } from "./Identifiers.ts"
 import { account, expires, Holder, kept } from "./LockReply.ts"
 
 export const LockView = Schema.Struct({
@@ -17,15 +17,15 @@ export const LockView = Schema.Struct({
   holders: Schema.Array(Holder),
   queueLength: Count,
   /** The time until the lock's last lock-delay ends. */
-  lockDelayLeftMs: msNamed("lockDelayLeftMillis"),
+  lockDelayLeftMs: msWithWireName("lockDelayLeftMillis"),
   /** The token of the latest grant since the lock was last idle. */
   lastToken: Schema.NullOr(FencingToken)
 })
 export type LockView = typeof LockView.Type
 
 /** A holder with its session hash, which is enough to release or renew it. Internal to the server; never exposed. */
-export const HolderInside = Schema.Struct({ ...Holder.fields, session: SessionHash })
-export type HolderInside = typeof HolderInside.Type
+export const HolderWithSession = Schema.Struct({ ...Holder.fields, session: SessionHash })
+export type HolderWithSession = typeof HolderWithSession.Type
 
 /** An atomic read of several locks, which the server uses to prepare a `Transact` command. */
 export const LockKeys = Schema.Struct({
@@ -36,7 +36,7 @@ export const LockKeys = Schema.Struct({
      * The lock's first holder. `deadline` is the expiry of its session on the replicated clock, and is absent if the
      * session never expires.
      */
-    holder: Schema.NullOr(Schema.Struct({ ...HolderInside.fields, deadline: Schema.optionalKey(Schema.Number) })),
+    holder: Schema.NullOr(Schema.Struct({ ...HolderWithSession.fields, deadline: Schema.optionalKey(Schema.Number) })),
     /** Whether the lock has a holder, a lock-delay or a waiter. */
     busy: Schema.Boolean,
     /** The time left of a lock-delay; absent if there is none. */
@@ -102,8 +102,8 @@ export interface Totals {
 /** The public view of a session. It omits the session's ID and hash, which other clients could misuse. */
 export const SessionView = Schema.Struct({
   label: Schema.String,
-  ttlMs: msNamed("ttlMillis"),
-  expiresInMs: msNamed("expiresInMillis"),
+  ttlMs: msWithWireName("ttlMillis"),
+  expiresInMs: msWithWireName("expiresInMillis"),
   expires,
   holds: Count,
   waits: Count,

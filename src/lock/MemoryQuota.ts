@@ -16,10 +16,10 @@ import { bytesOfClaim, bytesOfKey, bytesOfParams, bytesOfSession } from "./Recor
  * The result of a failed quota check: `full` if the whole quota is exhausted, or a `LimitReached` reply if only the
  * account's share is exhausted.
  */
-export type NoRoom = "full" | Extract<LockReply, { readonly _tag: "LimitReached" }>
+export type QuotaExceeded = "full" | Extract<LockReply, { readonly _tag: "LimitReached" }>
 
 /** An upper bound on the bytes that the command adds. */
-export const bytesAskedBy = (command: LockCommand): number => {
+export const bytesAddedBy = (command: LockCommand): number => {
   if (command._tag === "OpenSession") return bytesOfSession(command.label)
   if (command._tag === "SetValue") return bytesOfParams({ ...plain, value: command.value })
   if (command._tag === "Transact") return command.changes.reduce((bytes, change) => bytes + bytesOfChange(change), 0)
@@ -46,12 +46,12 @@ const bytesOfPut = (operation: KeyOperation): number => {
  * Checks a command against the memory quota, and returns undefined if it fits. `bytes` is the size of the state plus
  * all in-flight commands, including this command.
  */
-export const noRoomFor = (
+export const checkQuota = (
   state: LockState,
   command: LockCommand,
   bytes: number,
   bytesMax: number
-): NoRoom | undefined => {
+): QuotaExceeded | undefined => {
   const share = bytesMax * shareOfAccount
   // If the total is within one share, no account can exceed its share.
   if (bytes <= share || !isNew(state, command)) return undefined
@@ -64,7 +64,7 @@ export const noRoomFor = (
  */
 const isNew = (state: LockState, command: LockCommand): boolean => {
   if (command._tag === "SetValue") return true
-  if (command._tag === "Transact" || command._tag === "KeyTxn") return bytesAskedBy(command) > 0
+  if (command._tag === "Transact" || command._tag === "KeyTxn") return bytesAddedBy(command) > 0
   if (command._tag !== "OpenSession" && command._tag !== "Acquire") return false
   const session = state.sessions.get(command.session)
   if (session === undefined) return command._tag === "OpenSession" || command.mint !== undefined
@@ -89,7 +89,7 @@ export const accountOf = (state: LockState, command: LockCommand): string | unde
  * Checks whether an account exceeds its share of the memory quota. Sessions or locks for which the account has an
  * explicit limit do not count toward the share.
  */
-const checkShare = (state: LockState, account: string | undefined, share: number): NoRoom | undefined => {
+const checkShare = (state: LockState, account: string | undefined, share: number): QuotaExceeded | undefined => {
   const use = account === undefined ? undefined : state.accounts.of(account)
   const limits = use && state.accounts.limitsOf(use.name)
   if (use === undefined || limits === undefined) return undefined

@@ -8,7 +8,7 @@
  */
 import { CreationList } from "../data/CreationList.ts"
 import { bytesOf } from "../data/StringSize.ts"
-import { plain, type Wish } from "./AcquireParams.ts"
+import { type AcquireParams, plain } from "./AcquireParams.ts"
 import { Claim } from "./Claim.ts"
 import type { ClaimKey } from "./keys/KeyView.ts"
 import type { Lock } from "./Lock.ts"
@@ -46,10 +46,12 @@ export class RecordList extends CreationList<Session | Lock | Claim> {
 
 export const bytesOfSession = (label: string): number => sessionBytes + bytesOf(label)
 
-export const bytesOfClaim = (lock: string, { owner, wish }: { readonly owner: string; readonly wish: Wish }): number =>
-  claimBytes + bytesOf(lock) + bytesOf(owner) + bytesOfParams(wish)
+export const bytesOfClaim = (
+  lock: string,
+  { owner, wish }: { readonly owner: string; readonly wish: AcquireParams }
+): number => claimBytes + bytesOf(lock) + bytesOf(owner) + bytesOfParams(wish)
 
-export const bytesOfParams = (wish: Wish): number => {
+export const bytesOfParams = (wish: AcquireParams): number => {
   if (wish === plain) return 0
   const { holding = nothing, value = "" } = wish
   return holding.reduce((bytes, { name }) => bytes + keptBytes + bytesOf(name), paramsBytes + bytesOf(value))
@@ -58,7 +60,7 @@ export const bytesOfParams = (wish: Wish): number => {
 export const bytesOfKey = (key: ClaimKey | undefined): number =>
   key === undefined ? 0 : keyBytes + bytesOf(key.name ?? "")
 
-const nothing: NonNullable<Wish["holding"]> = []
+const nothing: NonNullable<AcquireParams["holding"]> = []
 
 // These sizes include table entries and string headers.
 const sessionBytes = 400

@@ -30,16 +30,16 @@ export const release = (state: LockState, command: Release): void => {
 const releaseIn = (state: LockState, session: Session, command: Release): LockReply => {
   const { lock, owner, seq, token } = command
   const holder = state.locks.get(lock)?.findHolder(token)
-  const isTheirs = holder?.session === session && (owner === undefined || holder.owner === owner)
-  const kind = isTheirs || session.memory?.hasReleased(lock, owner, token) ? "Released" : "NotHolder"
+  const isOwnGrant = holder?.session === session && (owner === undefined || holder.owner === owner)
+  const kind = isOwnGrant || session.memory?.hasReleased(lock, owner, token) ? "Released" : "NotHolder"
   const outcome: ReleaseOutcome = { kind, lock, owner: holder?.owner ?? owner, token }
   state.note(session, seq, outcome)
   acknowledgeLoss(state, session, lock, token)
-  if (isTheirs) {
+  if (isOwnGrant) {
     state.noteRelease(session, outcome)
     state.end(holder, "released")
   }
-  return kind === "Released" ? { _tag: kind, ended: isTheirs } : notHeldReply(command)
+  return kind === "Released" ? { _tag: kind, ended: isOwnGrant } : notHeldReply(command)
 }
 
 /**

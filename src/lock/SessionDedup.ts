@@ -6,7 +6,7 @@
  * requests are rejected, and beyond `releasesMax` the oldest release is evicted. Time-dependent fields, such as the
  * time left, are recomputed rather than stored.
  */
-import { BriefMap } from "../data/ShortLivedMap.ts"
+import { ShortLivedMap } from "../data/ShortLivedMap.ts"
 import { bytesOf } from "../data/StringSize.ts"
 import type { Claim } from "./Claim.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
@@ -68,7 +68,7 @@ export type DedupResult = Claim | Outcome | "Stale" | "Full" | undefined
 export class SessionDedup {
   /** The highest sequence number that the client has acknowledged. Initially below any valid sequence number. */
   #seqDone = -1
-  readonly #outcomes = new BriefMap<number, Claim | Outcome>()
+  readonly #outcomes = new ShortLivedMap<number, Claim | Outcome>()
   readonly #releases: Array<ReleaseOutcome> = []
   #releaseCount = 0
   #releasesBytes = 0

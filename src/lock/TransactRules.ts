@@ -2,7 +2,7 @@
  * Atomic conditional changes to several locks, for Redis transactions and scripts, and the read that prepares them.
  * Every condition is checked before the first change, so a transaction takes effect completely or not at all.
  */
-import { wishOf } from "./AcquireParams.ts"
+import { acquireParamsOf } from "./AcquireParams.ts"
 import { acquire } from "./AcquireRules.ts"
 import type { Claim } from "./Claim.ts"
 import type { LockName, RequestId } from "./Identifiers.ts"
@@ -114,7 +114,16 @@ const checkRevocation = (state: LockState, changes: ReadonlyArray<LockChange>): 
 const apply = (state: LockState, change: LockChange, request: RequestId): ReadonlyArray<number> => {
   if (change._tag === "Take") {
     const { _tag, lock, session, value, ...mint } = change
-    acquire(state, { _tag: "Acquire", request, lock, session, owner: "", wish: wishOf({ value }), waitMs: 0, mint })
+    acquire(state, {
+      _tag: "Acquire",
+      request,
+      lock,
+      session,
+      owner: "",
+      wish: acquireParamsOf({ value }),
+      waitMs: 0,
+      mint
+    })
     return [state.lastToken]
   }
   const holder = firstHolder(state, change.lock)!

@@ -5,7 +5,7 @@
  * history there is no estimate. The upper bound on the wait is a separate value, known only if every holder has a
  * `maxHold`.
  */
-import { overAt } from "../data/DeadlineHeap.ts"
+import { elapsedAt } from "../data/DeadlineHeap.ts"
 import type { Claim } from "./Claim.ts"
 import type { LockMode } from "./Identifiers.ts"
 import { defaultLimits } from "./Limits.ts"
@@ -38,7 +38,7 @@ export const typicalHold = (lengths: ReadonlyArray<number>, now: number): HoldOf
 }
 
 /** The time until the first timestamp past the deadline. */
-const left = (deadline: number, now: number): number => Math.max(0, overAt(deadline) - now)
+const left = (deadline: number, now: number): number => Math.max(0, elapsedAt(deadline) - now)
 
 const untilEnd = ({ deadline, session }: Claim, now: number): number => left(Math.min(deadline, session.deadline), now)
 
@@ -49,8 +49,8 @@ const untilEnd = ({ deadline, session }: Claim, now: number): number => left(Mat
 export const maximumHold = (now: number): HoldOf => (claim) => {
   if (claim.phase === "delayed") return left(claim.deadline, now)
   if (claim.session.isLeft) return untilEnd(claim, now)
-  const hold = claim.phase === "held" ? left(claim.deadline, now) : overAt(claim.wish.maxHoldMs ?? Infinity)
-  return claim.wish.lockDelayMs === 0 ? hold : hold + overAt(claim.wish.lockDelayMs)
+  const hold = claim.phase === "held" ? left(claim.deadline, now) : elapsedAt(claim.wish.maxHoldMs ?? Infinity)
+  return claim.wish.lockDelayMs === 0 ? hold : hold + elapsedAt(claim.wish.lockDelayMs)
 }
 
 /** The estimated time until each waiter is granted the lock, and the same estimate for a new acquire. */

@@ -13,7 +13,7 @@ import * as RaftLog from "../raft/RaftLog.ts"
 import { isLeading, leaderOf, memberOf, membersOf, type RaftState, wasMember } from "../raft/RaftState.ts"
 import { andThen, type Step } from "../raft/Step.ts"
 import * as Transfer from "../raft/Transfer.ts"
-import type { AdminAsk, AdminOutcome, AdminRefusal } from "../transport/AdminRequest.ts"
+import type { AdminOutcome, AdminRefusal, AdminRequest } from "../transport/AdminRequest.ts"
 import type { PeerMessageOf } from "../transport/PeerMessage.ts"
 import type { Environment } from "./Environment.ts"
 import { RequestFailed } from "./NodeErrors.ts"
@@ -39,7 +39,7 @@ type Stage =
 
 interface PendingAdmin {
   readonly request: string
-  readonly ask: AdminAsk
+  readonly ask: AdminRequest
   /** The peer that forwarded the request; null if the request originates on this node. */
   readonly origin: NodeId | null
   readonly settle: (outcome: AdminOutcome) => void
@@ -72,7 +72,7 @@ export class Administration {
   }
 
   /** Enqueues a request and waits a bounded time for its outcome. Interruption ends the wait but not the request. */
-  submit(request: string, ask: AdminAsk): Effect.Effect<AdminOutcome, RequestFailed> {
+  submit(request: string, ask: AdminRequest): Effect.Effect<AdminOutcome, RequestFailed> {
     return Effect.callback((resume) => {
       const isEnqueued = this.#enqueue(request, ask, (outcome) => resume(Effect.succeed(outcome)))
       if (!isEnqueued) resume(Effect.fail(new RequestFailed({ reason: "overloaded" })))
@@ -141,7 +141,7 @@ export class Administration {
     }
   }
 
-  #enqueue(request: string, ask: AdminAsk, settle: PendingAdmin["settle"]): boolean {
+  #enqueue(request: string, ask: AdminRequest, settle: PendingAdmin["settle"]): boolean {
     if (this.#pending.size >= pendingMax) return false
     const pending = this.#makePending({ request, ask, origin: null, settle })
     return Queue.offerUnsafe(this.#deps.inbox, { _tag: "AdminSubmitted", pending })
@@ -200,7 +200,7 @@ export class Administration {
 }
 
 /** Returns the reason to reject the request, "done" if there is nothing to do, or null if the request can start. */
-const validate = (state: RaftState, ask: AdminAsk): AdminRefusal | "done" | null => {
+const validate = (state: RaftState, ask: AdminRequest): AdminRefusal | "done" | null => {
   const result = ask._tag === "Change"
     ? validateChange(state, ask.change)
     : ask.to === state.self

@@ -9,7 +9,7 @@ import * as RaftLog from "../raft/RaftLog.ts"
 import { leaderOf, type RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/Snapshot.ts"
 import type { Environment } from "./Environment.ts"
-import { EventLog, type Happening } from "./EventLog.ts"
+import { type ClusterEvent, EventLog } from "./EventLog.ts"
 import type { LockStore } from "./LockStore.ts"
 import type { MemoryQuota } from "./MemoryQuota.ts"
 import type { Requests } from "./requests/Requests.ts"
@@ -106,7 +106,7 @@ export class Applier {
     const index = logIndex(this.#index + 1)
     const entry = RaftLog.entryAt(state.log, index)!
     const startedAt = traces?.now()
-    const { access, events, requests: contained, settled, toTell } = lockStore.apply(entry)
+    const { access, events, requests: contained, settled, sessionsToNotify } = lockStore.apply(entry)
     if (startedAt !== undefined) traces?.applied(index, startedAt, settled, (request) => requests.get(request))
     memoryQuota.applied(index)
     this.#bytes += entryBytes(entry)
@@ -115,7 +115,7 @@ export class Applier {
     const startsTerm = entry.term !== this.#term
     metrics.applied(index, now, settled, events)
     this.events.add(index, startsTerm ? [leaderEvent(state, entry.term), ...events] : events)
-    for (const session of toTell) for (const listener of this.#noticeListeners) listener(session)
+    for (const session of sessionsToNotify) for (const listener of this.#noticeListeners) listener(session)
     if (startsTerm) this.#startTerm(state, entry.term)
     // A node that replays a long log at startup has no requests yet.
     if (requests.size === 0) return
@@ -141,7 +141,7 @@ export class Applier {
 }
 
 /** Builds the event for a new term. The log does not record leaders, so the leader of a past term is null. */
-const leaderEvent = (state: RaftState, term: Term): Happening => ({
+const leaderEvent = (state: RaftState, term: Term): ClusterEvent => ({
   kind: "leader",
   term,
   leaderId: state.term === term ? leaderOf(state) : null

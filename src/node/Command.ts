@@ -3,14 +3,14 @@
  */
 import { Schema } from "effect"
 import { type AccessAnswer, AccessCommand, type AccessQuery, type AccessReply } from "../access/AccessCommand.ts"
-import { FlatCommand, flatten, gatherAcquire, type LockCommand } from "../lock/LockCommand.ts"
-import type { LockAnswer, LockQuery } from "../lock/LockQuery.ts"
+import { FlatCommand, flatten, type LockCommand, unflattenAcquire } from "../lock/LockCommand.ts"
+import type { LockQuery, LockQueryResult } from "../lock/LockQuery.ts"
 import type { LockReply } from "../lock/LockReply.ts"
 
 export type Command = LockCommand | AccessCommand
 export type Reply = LockReply | AccessReply
 export type Query = LockQuery | AccessQuery
-export type Answer = LockAnswer | AccessAnswer
+export type Answer = LockQueryResult | AccessAnswer
 
 /** The schema of all commands as they are encoded, with the options of an acquire flattened. */
 export const WireCommand = Schema.Union([FlatCommand, AccessCommand])
@@ -18,7 +18,8 @@ export type WireCommand = typeof WireCommand.Type
 
 export const toWire = (command: Command): WireCommand => command._tag === "Acquire" ? flatten(command) : command
 
-export const fromWire = (command: WireCommand): Command => command._tag === "Acquire" ? gatherAcquire(command) : command
+export const fromWire = (command: WireCommand): Command =>
+  command._tag === "Acquire" ? unflattenAcquire(command) : command
 
 export const isAccess = (command: Command): command is AccessCommand => accessTags.has(command._tag)
 

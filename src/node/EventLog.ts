@@ -9,7 +9,7 @@ import type { LockEvent } from "../lock/LockEvent.ts"
 import type { Term } from "../raft/Entry.ts"
 import type { NodeId } from "../raft/Membership.ts"
 
-export type Happening = LockEvent | {
+export type ClusterEvent = LockEvent | {
   readonly kind: "leader"
   readonly term: Term
   /** Null on a node that learned of the term only from the log. */
@@ -22,16 +22,16 @@ export interface Position {
   readonly n: number
 }
 
-export interface Numbered {
+export interface PositionedEvent {
   readonly position: Position
-  readonly happening: Happening
+  readonly happening: ClusterEvent
 }
 
 /** Why events are missing: a snapshot replaced their log entries, or they were evicted from the ring buffer. */
 export type Missing = "snapshot" | "forgotten"
 
 export interface Read {
-  readonly events: ReadonlyArray<Numbered>
+  readonly events: ReadonlyArray<PositionedEvent>
   /** Why events after the requested position are missing; null if no event is missing. */
   readonly missing: Missing | null
   /** The position for the next read. */
@@ -39,7 +39,7 @@ export interface Read {
 }
 
 export class EventLog {
-  readonly #ring: Array<Numbered | undefined> = []
+  readonly #ring: Array<PositionedEvent | undefined> = []
   readonly #countMax: number
   readonly #listeners = new Set<() => void>()
   /** The sequence numbers of the oldest event in the ring buffer and of the next event to be added. */
@@ -65,7 +65,7 @@ export class EventLog {
     return endOf(this.#lastIndex)
   }
 
-  add(index: number, events: ReadonlyArray<Happening>): void {
+  add(index: number, events: ReadonlyArray<ClusterEvent>): void {
     for (let at = 0; at < events.length; at++) {
       if (this.#next - this.#first === this.#countMax) this.#completeAfter = this.#at(this.#first++).position
       this.#ring[this.#next++ % this.#countMax] = { position: { index, n: at + 1 }, happening: events[at]! }
@@ -123,7 +123,7 @@ export class EventLog {
     return low
   }
 
-  #at(count: number): Numbered {
+  #at(count: number): PositionedEvent {
     return this.#ring[count % this.#countMax]!
   }
 }

@@ -4,7 +4,7 @@
  * setting.
  */
 import { Effect } from "effect"
-import { foundedClosed } from "../access/AccessState.ts"
+import { initialWithAuthentication } from "../access/AccessState.ts"
 import { AccessTable } from "../access/AccessTable.ts"
 import { type Entry, LogIndex } from "../raft/Entry.ts"
 import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"

@@ -4,7 +4,7 @@
  */
 import { Context, Layer } from "effect"
 import type { AccessReply } from "../access/AccessCommand.ts"
-import { foundedClosed } from "../access/AccessState.ts"
+import { initialWithAuthentication } from "../access/AccessState.ts"
 import { AccessTable } from "../access/AccessTable.ts"
 import type { AccountLimits } from "../lock/AccountUsage.ts"
 import type { Note } from "../lock/EventRecorder.ts"
@@ -30,7 +30,7 @@ export interface Applied {
   /** The lock events that the entry caused. */
   readonly events: ReadonlyArray<LockEvent>
   /** The sessions that should renew immediately to receive a revocation notice. */
-  readonly toTell: ReadonlyArray<SessionHash>
+  readonly sessionsToNotify: ReadonlyArray<SessionHash>
 }
 
 /** Loads a snapshot block by block. The current state is replaced only when the whole snapshot has been loaded. */
@@ -46,7 +46,7 @@ export class LockStore extends Context.Service<LockStore, {
   readonly encode: (commands: ReadonlyArray<Command>, note: Note) => Uint8Array<ArrayBuffer>
   /** Applies a log entry. Must be called once for each committed entry, in order. */
   readonly apply: (entry: Entry) => Applied
-  readonly answer: (query: LockQuery.LockQuery, now: number) => LockQuery.LockAnswer
+  readonly answer: (query: LockQuery.LockQuery, now: number) => LockQuery.LockQueryResult
   /** Returns the queue position of one of this node's waiting clients, according to the applied state. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
   readonly hasSession: (session: SessionHash) => boolean
@@ -61,7 +61,7 @@ export class LockStore extends Context.Service<LockStore, {
   /** The approximate memory usage of the lock state. */
   readonly bytes: () => number
   /** Checks whether a command would exceed the memory limit. */
-  readonly noRoomFor: LockTable["noRoomFor"]
+  readonly checkQuota: LockTable["checkQuota"]
   /** The accounts and their permissions in the applied state. Installing a snapshot replaces the object. */
   readonly access: () => AccessTable
   /** Begins a snapshot of the current state. Entries may be applied meanwhile. Only one snapshot can be open. */
@@ -115,7 +115,7 @@ export class LockStore extends Context.Service<LockStore, {
       format: () => table.format === 2 && accessTable.isKept ? 3 : table.format,
       totals: () => table.totals(),
       bytes: () => table.bytes(),
-      noRoomFor: (command, reservedBytes, bytesMax) => table.noRoomFor(command, reservedBytes, bytesMax),
+      checkQuota: (command, reservedBytes, bytesMax) => table.checkQuota(command, reservedBytes, bytesMax),
       access: () => accessTable,
       snapshot: () => table.snapshot(undefined, partsOf(accessTable)),
       restoring: () => {
@@ -131,7 +131,10 @@ export class LockStore extends Context.Service<LockStore, {
   })
 }
 
-const notificationsOf = (table: LockTable) => ({ events: table.takeEvents(), toTell: table.takeToTell() })
+const notificationsOf = (table: LockTable) => ({
+  events: table.takeEvents(),
+  sessionsToNotify: table.takeSessionsToNotify()
+})
 
 const limitsIn = (access: AccessTable, name: string): AccountLimits | undefined => {
   const account = access.account(name)

@@ -6,7 +6,7 @@
  * is reserved when a command is accepted, not only when it is applied.
  */
 import { Context, Effect } from "effect"
-import { bytesAskedBy, type NoRoom } from "../lock/MemoryQuota.ts"
+import { bytesAddedBy, type QuotaExceeded } from "../lock/MemoryQuota.ts"
 import type { LogIndex } from "../raft/Entry.ts"
 import { membersOf, type RaftState } from "../raft/RaftState.ts"
 import * as CoalescedTimers from "../time/CoalescedTimers.ts"
@@ -24,7 +24,7 @@ export interface MemoryUsage {
 }
 
 interface Dependencies {
-  readonly lockStore: Pick<LockStore["Service"], "bytes" | "noRoomFor">
+  readonly lockStore: Pick<LockStore["Service"], "bytes" | "checkQuota">
   readonly memoryLimit: number
   readonly peers: Pick<Peers, "get">
 }
@@ -52,12 +52,12 @@ export class MemoryQuota {
   }
 
   /** Reserves memory for a command, or returns the reason for rejecting the command. Called only on the leader. */
-  reserve(state: RaftState, command: Command): NoRoom | undefined {
+  reserve(state: RaftState, command: Command): QuotaExceeded | undefined {
     const limit = this.#limit(state)
     if (limit === 0 || isAccess(command)) return undefined
-    const bytes = bytesAskedBy(command)
+    const bytes = bytesAddedBy(command)
     if (bytes === 0) return undefined
-    const rejection = this.#deps.lockStore.noRoomFor(command, this.#reservedBytes + bytes, limit)
+    const rejection = this.#deps.lockStore.checkQuota(command, this.#reservedBytes + bytes, limit)
     if (rejection === undefined) {
       this.#reservedBytes += bytes
       this.#unproposedBytes += bytes

@@ -16,7 +16,7 @@ import { formatAddress } from "../config/PeerList.ts"
 import { version } from "../config/Version.ts"
 import type { LockName, Owner, RequestId, SessionHash } from "../lock/Identifiers.ts"
 import type { LockCommand } from "../lock/LockCommand.ts"
-import type { LockAnswer, LockQuery } from "../lock/LockQuery.ts"
+import type { LockQuery, LockQueryResult } from "../lock/LockQuery.ts"
 import type { LockReply } from "../lock/LockReply.ts"
 import type { Place } from "../lock/LockView.ts"
 import type { Member } from "../raft/Membership.ts"
@@ -25,7 +25,7 @@ import type { Snapshot } from "../raft/Snapshot.ts"
 import { LogStore, type LogStoreError } from "../storage/LogStore.ts"
 import { SnapshotStore, type SnapshotStoreError, type StoredSnapshot } from "../storage/SnapshotStore.ts"
 import { monotonicMillis } from "../time/Timer.ts"
-import type { AdminAsk, AdminOutcome } from "../transport/AdminRequest.ts"
+import type { AdminOutcome, AdminRequest } from "../transport/AdminRequest.ts"
 import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import { Transport } from "../transport/Transport.ts"
 import type { Answer, Query } from "./Command.ts"
@@ -82,9 +82,9 @@ export class RaftNode extends Context.Service<RaftNode, {
    */
   readonly onNotice: (listener: (session: SessionHash) => void) => () => void
   /** A linearizable read. */
-  readonly query: (query: LockQuery) => Effect.Effect<LockAnswer, RequestFailed>
+  readonly query: (query: LockQuery) => Effect.Effect<LockQueryResult, RequestFailed>
   /** A read of this node's applied state, which may be stale. */
-  readonly queryStale: (query: LockQuery) => Effect.Effect<LockAnswer>
+  readonly queryStale: (query: LockQuery) => Effect.Effect<LockQueryResult>
   /** Returns a waiter's queue position in this node's applied state, or null if the owner is not waiting. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner) => Effect.Effect<Place | null>
   /** Whether the session exists in this node's applied state. */
@@ -115,7 +115,7 @@ export class RaftNode extends Context.Service<RaftNode, {
   /** The bytes of a snapshot file. Fails with `gone` if a newer snapshot has replaced it. */
   readonly readSnapshot: (stored: StoredSnapshot) => Stream.Stream<Uint8Array, SnapshotStoreError>
   /** Executes an administrative request on the leader. */
-  readonly administer: (ask: AdminAsk) => Effect.Effect<AdminOutcome, RequestFailed>
+  readonly administer: (ask: AdminRequest) => Effect.Effect<AdminOutcome, RequestFailed>
   /** Transfers leadership, if this node is leader, within a bounded time. Call before a graceful shutdown. */
   readonly handOver: Effect.Effect<void>
   /** Waits for the node to stop by itself, and then fails with the cause. Never succeeds. */
@@ -172,7 +172,7 @@ const makeOperations = (
     },
     onSettled: (listener) => replica.requests.onSettled(listener),
     onNotice: (listener) => applier.onNotice(listener),
-    query: (query) => read<LockAnswer>(query),
+    query: (query) => read<LockQueryResult>(query),
     queryStale,
     place: (lock, session, owner) => Effect.sync(() => lockStore.place(lock, session, owner, applier.time)),
     hasSession: (session) => lockStore.hasSession(session),
@@ -202,8 +202,8 @@ const initialState = Effect.fnUntraced(function*({ entries, hardState, snapshot,
     .filter(([id]) => !joins || id !== self)
     .map(([nodeId, address]): Member => ({ nodeId, raft: formatAddress(address), voter: true, storeId: null }))
   const settings = { ...defaultSettings, retainedEntries }
-  const clusterIdToMint = mint(yield* randomHex(16), (yield* ClusterKeys) !== null)
-  return initial({ self, storeId, clusterIdToMint, initialMembers, hardState, snapshot, start, entries, settings })
+  const newClusterId = mint(yield* randomHex(16), (yield* ClusterKeys) !== null)
+  return initial({ self, storeId, newClusterId, initialMembers, hardState, snapshot, start, entries, settings })
 })
 
 const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snapshot | null) {

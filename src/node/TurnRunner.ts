@@ -86,7 +86,7 @@ const sendBeforeWrite = (
   const isBacklogged = sendMessages(outbox, leader?.replicators, task)
   const offers = task.actions.filter((action) => action._tag === "SendSnapshot")
   // Yield once, so that pending socket writes leave before the disk write blocks this thread.
-  const mustYield = isBacklogged || outbox.links.holdsBack?.() === true
+  const mustYield = isBacklogged || outbox.links.hasUnflushedWrites?.() === true
   if (offers.length === 0) return mustYield && Effect.as(Effect.yieldNow, false)
   const offered = Effect.forEach(offers, ({ message, to }) => snapshotSender.offer(to, message), { discard: true })
   return Effect.as(mustYield ? Effect.andThen(offered, Effect.yieldNow) : offered, false)

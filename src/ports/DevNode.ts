@@ -5,10 +5,10 @@
 import { Layer } from "effect"
 import { DevControl } from "../server/DevControl.ts"
 import { LinkCuts, makeLinkCuts } from "../transport/LinkCuts.ts"
-import { SingleNode } from "./ProductionNode.ts"
+import { ProductionNode } from "./ProductionNode.ts"
 
 const layer = (control: DevControl) =>
-  SingleNode.layer.pipe(
+  ProductionNode.layer.pipe(
     Layer.provide([Layer.succeed(DevControl, control), Layer.sync(LinkCuts, makeLinkCuts)])
   )
 

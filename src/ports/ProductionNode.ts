@@ -21,7 +21,7 @@ import { PeerHttp } from "../server/cluster/PeerHttp.ts"
 import { Events } from "../server/events/Events.ts"
 import { LocalNode } from "../server/LocalNode.ts"
 import * as ClusterLocks from "../server/locks/ClusterLocks.ts"
-import * as RestorePeriod from "../server/locks/PostRestoreDelay.ts"
+import * as PostRestoreDelay from "../server/locks/PostRestoreDelay.ts"
 import { Metrics } from "../server/metrics/Metrics.ts"
 import { layerTraffic } from "../server/metrics/TrafficCounters.ts"
 import * as LogStoreSqlite from "../storage/log/LogStoreSqlite.ts"
@@ -34,9 +34,9 @@ import * as TransportTcp from "../transport/TransportTcp.ts"
 import * as EtcdPort from "./etcd/EtcdPort.ts"
 import { OwnOrigins } from "./http/CrossOriginCheck.ts"
 import * as HttpRoutes from "./http/HttpRoutes.ts"
-import * as HttpServerNode from "./http/HttpServerLayer.ts"
+import * as HttpServerLayer from "./http/HttpServerLayer.ts"
 import * as RedisPort from "./redis/RedisPort.ts"
-import * as RpcServerNode from "./rpc/RpcServerLayer.ts"
+import * as RpcServerLayer from "./rpc/RpcServerLayer.ts"
 
 const fromConfig = <A, E, R>(layer: (config: NodeConfig["Service"]) => Layer.Layer<A, E, R>) =>
   Layer.unwrap(Effect.map(NodeConfig, layer))
@@ -54,13 +54,13 @@ const transport = LinkCuts.layerTransport.pipe(
 const http = fromConfig(({ host, httpPort, keepAliveMillis, ownOrigins }) =>
   HttpRoutes.layer.pipe(
     Layer.provide([
-      HttpServerNode.layer({ host, port: httpPort, keepAliveMillis }),
+      HttpServerLayer.layer({ host, port: httpPort, keepAliveMillis }),
       Layer.succeed(OwnOrigins, new Set(ownOrigins))
     ])
   )
 )
 
-const rpc = fromConfig(({ host, rpcPort }) => RpcServerNode.layer({ host, port: rpcPort }))
+const rpc = fromConfig(({ host, rpcPort }) => RpcServerLayer.layer({ host, port: rpcPort }))
 
 const redis = fromConfig(({ host, redisPort }) =>
   redisPort === null
@@ -97,7 +97,7 @@ const guarded = GuardedServices.layer.pipe(Layer.provide(services), Layer.provid
 
 const layer = leadershipTransfer.pipe(
   Layer.provideMerge(
-    Layer.mergeAll(http, rpc, redis, etcd, ExpiryWarnings.layer, NoAuthWarning.layer, RestorePeriod.layer)
+    Layer.mergeAll(http, rpc, redis, etcd, ExpiryWarnings.layer, NoAuthWarning.layer, PostRestoreDelay.layer)
   ),
   Layer.provide([guarded, LocalNode.layer]),
   Layer.provideMerge(node),
@@ -116,4 +116,4 @@ const layer = leadershipTransfer.pipe(
   Layer.provide(SecureRandom.layerWebCrypto)
 )
 
-export const SingleNode = { layer }
+export const ProductionNode = { layer }

@@ -35,7 +35,7 @@ export const follow = (state: RaftState, from: NodeId, { term }: { readonly term
 }
 
 const isFollowing = ({ role }: RaftState, leader: NodeId): boolean =>
-  role._tag === "Follower" && role.leader === leader && role.leaderHeard
+  role._tag === "Follower" && role.leader === leader && role.isLeaderActive
 
 const accept = (state: RaftState, from: NodeId, message: AppendEntries): Step => {
   const fresh = message.entries.slice(RaftLog.firstNew(state.log, message.entries))

@@ -22,7 +22,7 @@ type Vote = Extract<RaftMessage, { _tag: "Vote" }>
 
 /** Handles the minimum election timeout passing without contact from the leader. This node may now grant votes. */
 export const leaderSilent = (state: RaftState): Step =>
-  nothing(state.role._tag === "Follower" ? { ...state, role: { ...state.role, leaderHeard: false } } : state)
+  nothing(state.role._tag === "Follower" ? { ...state, role: { ...state.role, isLeaderActive: false } } : state)
 
 /**
  * Handles the election timeout by starting a pre-vote, which tests whether this node could win without raising the
@@ -131,7 +131,7 @@ export const onRequestVote = (state: RaftState, from: NodeId, message: RequestVo
 
 // This never applies to a leader: if a candidate requests the leader's vote, a majority has already lost contact with
 // the leader.
-const hasLeaderContact = ({ role }: RaftState): boolean => role._tag === "Follower" && role.leaderHeard
+const hasLeaderContact = ({ role }: RaftState): boolean => role._tag === "Follower" && role.isLeaderActive
 
 const answerPreVote = (state: RaftState, to: NodeId, message: RequestVote): Action => {
   const granted = message.term > state.term && state.role._tag !== "Leader" && !hasLeaderContact(state) &&

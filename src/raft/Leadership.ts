@@ -55,7 +55,7 @@ const openingPayload = (state: RaftState, votes: Votes): Payload => {
   if (state.log.lastIndex > 0) return { _tag: "Noop" }
   const storeOf = (id: NodeId) => votes.get(id) ?? state.links.get(id)?.storeId ?? null
   const members = state.initialMembers.map((member) => ({ ...member, storeId: storeOf(member.nodeId) }))
-  return { _tag: "Config", membership: { clusterId: state.clusterIdToMint, members } }
+  return { _tag: "Config", membership: { clusterId: state.newClusterId, members } }
 }
 
 /** Appends a batch of commands as one entry. Does nothing on a non-leader or during a leadership transfer. */

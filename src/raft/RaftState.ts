@@ -42,7 +42,7 @@ export interface Follower {
    * Whether the leader has sent a message within the minimum election timeout. While true, this node grants no votes
    * (dissertation §4.2.3).
    */
-  readonly leaderHeard: boolean
+  readonly isLeaderActive: boolean
 }
 
 /** The voters that have voted for this candidate, each with its store ID. */
@@ -114,7 +114,7 @@ export interface RaftState {
   readonly self: NodeId
   readonly storeId: StoreId
   /** The cluster ID to use if this node becomes the first leader of a new cluster. */
-  readonly clusterIdToMint: ClusterId
+  readonly newClusterId: ClusterId
   /** The configured members, which apply until the log contains a membership. */
   readonly initialMembers: ReadonlyArray<Member>
   readonly term: Term
@@ -143,7 +143,7 @@ export const isLeading = (state: RaftState): state is Leading => state.role._tag
 export interface InitialOptions {
   readonly self: NodeId
   readonly storeId: StoreId
-  readonly clusterIdToMint: ClusterId
+  readonly newClusterId: ClusterId
   readonly initialMembers: ReadonlyArray<Member>
   readonly hardState: HardState
   /**
@@ -170,7 +170,7 @@ export const initial = (options: InitialOptions): RaftState => {
     settings: options.settings ?? defaultSettings,
     self: options.self,
     storeId: options.storeId,
-    clusterIdToMint: options.clusterIdToMint,
+    newClusterId: options.newClusterId,
     initialMembers: options.initialMembers,
     term: hardState.term,
     votedFor: hardState.votedFor,
@@ -194,7 +194,7 @@ const recoveredConfigs = ({ entries, snapshot }: InitialOptions): ReadonlyArray<
 export const followerOf = (leader: NodeId | null): Follower => ({
   _tag: "Follower",
   leader,
-  leaderHeard: leader !== null
+  isLeaderActive: leader !== null
 })
 
 export const hardStateOf = (state: RaftState): HardState => ({ term: state.term, votedFor: state.votedFor })

@@ -36,7 +36,7 @@ export interface OfSession {
 }
 
 /** The parameters of an acquire, apart from the caller's identity and the wait time. */
-export interface Wish {
+export interface AcquireParams {
   readonly mode: Mode
   readonly permits: number
   readonly lockDelayMs: number
@@ -58,7 +58,7 @@ export interface Acquire {
   readonly lock: string
   readonly session: string
   readonly owner: string
-  readonly wish: Wish
+  readonly wish: AcquireParams
   readonly waitMs: number
   readonly seq?: number
   readonly seqDone?: number

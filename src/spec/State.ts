@@ -4,7 +4,17 @@
  * It is plain data. Nothing derivable is stored, so it cannot become inconsistent. Sessions and locks are kept in
  * creation order.
  */
-import type { Acquire, Deadlock, Limits, ModeConflict, Plain, Release, Reply, Settled, Wish } from "./Commands.ts"
+import type {
+  Acquire,
+  AcquireParams,
+  Deadlock,
+  Limits,
+  ModeConflict,
+  Plain,
+  Release,
+  Reply,
+  Settled
+} from "./Commands.ts"
 
 /** The caller that force-releases a lock, and its reason. */
 export interface Taker {
@@ -96,7 +106,7 @@ export interface Claim {
   /** Whether the revocation notice is repeated until the client acknowledges it, even after the grant has ended. */
   tells: boolean
   /** The other locks that the caller holds while it waits, as listed by its latest attempt. */
-  keeps: NonNullable<Wish["holding"]>
+  keeps: NonNullable<AcquireParams["holding"]>
   /** The etcd key that created this claim, and (in `queuedAt`) the create revision of that key. */
   key?: string
   queuedAt?: number
@@ -143,4 +153,4 @@ export const isMinting = (claim: Claim): boolean => claim.session.mint?.request 
 export const takeOf = ({ asked: { wish: { take = 1 } } }: Pick<Claim, "asked">): number => take
 
 /** The permit limit that an acquire requests. Shared mode has no limit, and counts as 1 like an exclusive lock. */
-export const limitOf = ({ mode, permits }: Wish): number => mode === "shared" ? 1 : permits
+export const limitOf = ({ mode, permits }: AcquireParams): number => mode === "shared" ? 1 : permits

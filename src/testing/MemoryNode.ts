@@ -31,7 +31,7 @@ const make = Effect.gen(function*() {
 
   const apply = (commands: ReadonlyArray<LockCommand>, revoked?: ReadonlyArray<Revoked>): void => {
     const settled = table.apply(now(), commands, undefined, revoked)
-    notifyAll(noticeListeners, table.takeToTell())
+    notifyAll(noticeListeners, table.takeSessionsToNotify())
     events.add(++index, table.takeEvents())
     events.wake()
     settleAll(waiting, settled)
@@ -42,7 +42,7 @@ const make = Effect.gen(function*() {
   const propose: RaftNode["Service"]["propose"] = (commandOf, _, settle) => {
     const command = commandOf(RequestId.make(`test/${requests += 1}`))
     waiting.set(command.request, settle)
-    apply([table.addressed(command, access.isClosed)])
+    apply([table.prepareForLog(command, access.isClosed)])
     return () => waiting.delete(command.request)
   }
   const query: RaftNode["Service"]["queryStale"] = (query) =>

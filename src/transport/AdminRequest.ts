@@ -6,13 +6,13 @@ import { Change } from "../raft/Changes.ts"
 import { Term } from "../raft/Entry.ts"
 import { NodeId } from "../raft/Membership.ts"
 
-export const AdminAsk = Schema.TaggedUnion({
+export const AdminRequest = Schema.TaggedUnion({
   /** A membership change. */
   Change: { change: Change },
   /** A leadership transfer to the given node. If `to` is null, the most up-to-date voter is chosen. */
   Transfer: { to: Schema.NullOr(NodeId) }
 })
-export type AdminAsk = typeof AdminAsk.Type
+export type AdminRequest = typeof AdminRequest.Type
 
 export const AdminRefusal = Schema.Literals([
   "in-progress",

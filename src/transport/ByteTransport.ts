@@ -17,7 +17,7 @@ export interface Medium {
   /** Listens until the scope closes. `accept` is called for each connection and must not block. */
   readonly listen: (accept: (open: OpenWire) => void) => Effect.Effect<void, TransportError, Scope.Scope>
   /** Whether any written bytes are still buffered until the next iteration of the event loop. */
-  readonly holdsBack?: () => boolean
+  readonly hasUnflushedWrites?: () => boolean
 }
 
 /** Opens a raw connection, which is destroyed when the scope closes. */

@@ -34,7 +34,7 @@ export const openLinks = Effect.fnUntraced(function*(
     send: (to, messages) => sendSupported(peers.get(to), messages, writeWhenDrained),
     write: (to, messages) => broadcast(peers, to, messages),
     setPeers: (listed) => Effect.sync(() => peers.setListed(listed)),
-    holdsBack: medium.holdsBack ?? (() => false)
+    hasUnflushedWrites: medium.hasUnflushedWrites ?? (() => false)
   }
 })
 

@@ -8,7 +8,7 @@ import { StoreId } from "../raft/Membership.ts"
 import { RaftMessage } from "../raft/RaftMessage.ts"
 import { Snapshot } from "../raft/Snapshot.ts"
 import { PeerMark } from "../storage/StoreHighWaterMark.ts"
-import { AdminAsk, AdminOutcome } from "./AdminRequest.ts"
+import { AdminOutcome, AdminRequest } from "./AdminRequest.ts"
 
 export const PeerMessage = Schema.TaggedUnion({
   Raft: { message: RaftMessage },
@@ -27,7 +27,7 @@ export const PeerMessage = Schema.TaggedUnion({
   /** The request was not executed, because the receiver is not the leader or is overloaded. */
   Refuse: { request: Schema.String, reason: Schema.Literals(["not-leader", "overloaded"]) },
   /** An administrative request for the leader. `AdminAnswer` carries the outcome. */
-  Admin: { request: Schema.String, ask: AdminAsk },
+  Admin: { request: Schema.String, ask: AdminRequest },
   AdminAnswer: { request: Schema.String, outcome: AdminOutcome },
   /** The high-water marks of all members' stores, which the leader broadcasts to detect stale data directories. */
   Marks: { marks: Schema.Array(Schema.Struct({ ...PeerMark.fields, storeId: StoreId })) },

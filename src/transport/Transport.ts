@@ -130,7 +130,7 @@ export interface Links {
    */
   readonly setPeers: (peers: ReadonlyMap<NodeId, Address>) => Effect.Effect<void>
   /** Whether any written bytes are still buffered until the next iteration of the event loop. */
-  readonly holdsBack?: () => boolean
+  readonly hasUnflushedWrites?: () => boolean
 }
 
 export class TransportError extends Schema.TaggedError<TransportError>()("TransportError", {

@@ -50,7 +50,7 @@ export const tcpMedium = (listenAt: Address): Medium => {
         onFailure: unreachable
       }),
     listen: (accept) => listen(listenAt, accept, unflushed),
-    holdsBack: () => unflushed.size > 0
+    hasUnflushedWrites: () => unflushed.size > 0
   }
 }
 

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Schema } from "effect"
 import type { AccessCommand, AccessReply } from "../../src/access/AccessCommand.ts"
-import { accountsMax, actsMax, keysMax } from "../../src/access/AccessState.ts"
+import { accessLogEntriesMax, accountsMax, keysMax } from "../../src/access/AccessState.ts"
 import { AccessTable } from "../../src/access/AccessTable.ts"
 
 const asked = { request: "a/b/1", by: "ann", from: "127.0.0.1" }
@@ -113,7 +113,7 @@ describe("The access table", () => {
     assert.deepStrictEqual(outcomes(table, makeKey("one more", "x")), ["too-many-accounts"])
     const more = Array.from({ length: keysMax }, (_, n) => makeKey("a0", `more${n}`))
     assert.strictEqual(outcomes(table, ...more).at(-1), "too-many-keys")
-    assert.strictEqual(table.state.acts.length, actsMax)
+    assert.strictEqual(table.state.acts.length, accessLogEntriesMax)
     assert.deepStrictEqual(table.state.acts.at(-1)?.keys, [`more${keysMax - 2}`])
   })
 })

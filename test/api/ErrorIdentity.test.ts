@@ -3,13 +3,13 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
-import { knowEachOther } from "../../src/api/ErrorIdentity.ts"
+import { matchInstanceofByName } from "../../src/api/ErrorIdentity.ts"
 
 /** Creates one copy of the error classes. */
 const copy = () => {
   class Held extends Schema.TaggedError<Held>()("Held", { by: Schema.String }) {}
   class Lost extends Schema.TaggedError<Lost>()("Lost", {}) {}
-  knowEachOther({ Held, Lost })
+  matchInstanceofByName({ Held, Lost })
   return { Held, Lost }
 }
 

@@ -7,7 +7,7 @@ import { Context, Effect, Layer, Stream } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { join } from "node:path"
 import type { AccessCommand } from "../../src/access/AccessCommand.ts"
-import { foundedClosed } from "../../src/access/AccessState.ts"
+import { initialWithAuthentication } from "../../src/access/AccessState.ts"
 import { AccessTable } from "../../src/access/AccessTable.ts"
 import { restoreLockTable } from "../../src/lock/LockTable.ts"
 import { accessIn, partsOf } from "../../src/node/LockStore.ts"
@@ -69,7 +69,10 @@ describe("Restoring a backup with access keys", () => {
       const kept = yield* restore("kept")
       assert.strictEqual((yield* accessOf(kept.dataDir)).digest(), access.digest())
       const forgotten = yield* restore("forgotten", "--forget-keys")
-      assert.strictEqual((yield* accessOf(forgotten.dataDir)).digest(), new AccessTable(foundedClosed).digest())
+      assert.strictEqual(
+        (yield* accessOf(forgotten.dataDir)).digest(),
+        new AccessTable(initialWithAuthentication).digest()
+      )
       for (const { stdout } of [kept, forgotten]) {
         assert.match(stdout, /^Authentication is enabled, as in the old cluster: /m)
         assert.match(stdout, / --peers solo@h:9081 --cluster-key-file FILE; /)

@@ -3,7 +3,7 @@
  */
 import { assert, describe } from "@effect/vitest"
 import { TestClock } from "effect/testing"
-import type { Numbered, Position } from "../../src/node/EventLog.ts"
+import type { Position, PositionedEvent } from "../../src/node/EventLog.ts"
 import type { RaftNode } from "../../src/node/RaftNode.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
@@ -13,7 +13,7 @@ const start: Position = { index: 0, n: 0 }
 const told = ({ events }: RaftNode["Service"]) => events.read(start, 1000).events
 
 /** Only the nodes that took part in a past term know its leader. */
-const line = ({ happening, position }: Numbered) =>
+const line = ({ happening, position }: PositionedEvent) =>
   `${position.index}.${position.n} ` +
   (happening.kind === "leader" ? `term ${happening.term}` : `${happening.kind} ${happening.lock} ${happening.token}`)
 

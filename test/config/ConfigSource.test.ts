@@ -13,7 +13,7 @@ const readFile = Effect.fnUntraced(function*(content: string | Uint8Array) {
   const path = yield* fs.makeTempFileScoped({ suffix: ".json" })
   yield* fs.writeFile(path, typeof content === "string" ? new TextEncoder().encode(content) : content)
   return yield* Source.file(path).pipe(
-    Effect.catchTag("WrongSettings", ({ message }) => Effect.fail(message.replaceAll(path, "x.json")))
+    Effect.catchTag("SettingsError", ({ message }) => Effect.fail(message.replaceAll(path, "x.json")))
   )
 }, Effect.scoped)
 

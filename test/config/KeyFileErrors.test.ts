@@ -31,7 +31,7 @@ it.effect.skipIf(!isRoot)(
       const module = join(import.meta.dirname, "../../src/config/KeyFileErrors.ts")
       const program = `
       import { readFileSync } from "node:fs"
-      import { readFault } from ${JSON.stringify(module)}
+      import { describeReadError } from ${JSON.stringify(module)}
       process.setgid(12345)
       process.setuid(12345)
       try { console.log(String(readFileSync(${JSON.stringify(file)}))) }

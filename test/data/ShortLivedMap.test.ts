@@ -1,10 +1,10 @@
 /**
- * Compares `BriefMap` with `Map`, in behavior and in retained heap.
+ * Compares `ShortLivedMap` with `Map`, in behavior and in retained heap.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { getHeapStatistics, setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
-import { BriefMap } from "../../src/data/ShortLivedMap.ts"
+import { ShortLivedMap } from "../../src/data/ShortLivedMap.ts"
 
 setFlagsFromString("--expose-gc")
 const collect = runInNewContext("gc") as (options?: { readonly type: "minor" }) => void
@@ -30,9 +30,9 @@ const leftBy = (table: Table): number => {
   return getHeapStatistics().used_heap_size - before
 }
 
-describe("BriefMap", () => {
+describe("ShortLivedMap", () => {
   it("matches the contents and order of a Map across many internal copies", () => {
-    const [brief, plain] = [new BriefMap<number, number>(), new Map<number, number>()]
+    const [brief, plain] = [new ShortLivedMap<number, number>(), new Map<number, number>()]
     for (let n = 0; n < 5_000; n++) {
       const key = (n * 7_919) % 257
       brief.set(key, n)
@@ -49,7 +49,7 @@ describe("BriefMap", () => {
   })
 
   it("retains far less garbage than a Map between full collections", () => {
-    const [brief, plain] = [leftBy(new BriefMap()), leftBy(new Map())]
+    const [brief, plain] = [leftBy(new ShortLivedMap()), leftBy(new Map())]
     assert.isAbove(plain, 1_000_000)
     assert.isBelow(brief, plain / 5)
   })

@@ -7,7 +7,7 @@ import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import type { LockAnswer, LockQuery } from "../../src/lock/LockQuery.ts"
+import type { LockQuery, LockQueryResult } from "../../src/lock/LockQuery.ts"
 import * as Backup from "../../src/node/backup/Backup.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
 import { LockStore } from "../../src/node/LockStore.ts"
@@ -94,7 +94,7 @@ describe("The data directory of 3bde2ce", () => {
   it.effect("opens with its locks, queue, sessions and history", () =>
     Effect.gen(function*() {
       const { replayed, table } = yield* start
-      const query = (fields: object): LockAnswer => table.answer(fields as LockQuery, replayed.at(-1)!.time)
+      const query = (fields: object): LockQueryResult => table.answer(fields as LockQuery, replayed.at(-1)!.time)
       const page = { limit: 100, cursor: null }
       assert.deepEqual(minutes(query({ _tag: "Locks", prefix: "", ...page })), { _tag: "Locks", locks, cursor: null })
       assert.deepEqual(minutes(query({ _tag: "Sessions", ...page })), { _tag: "Sessions", sessions, cursor: null })

@@ -33,7 +33,7 @@ export interface Subject {
 
 /**
  * Properties of decoded values that were renamed in the source, from the released name to the current ones. An entry
- * here does not excuse different bytes: a schema field also needs `namedInBytes`.
+ * here does not excuse different bytes: a schema field also needs `withWireName`.
  */
 export const renamedProperties: Readonly<Record<string, ReadonlyArray<string>>> = {
   atMostMillis: ["atMostMs"],

@@ -96,7 +96,7 @@ describe("For any history", () => {
   )
 
   it.prop("grants expire neither early nor late", histories, ({ history }) => {
-    // At the deadline, up to one millisecond may remain: see `overAt`.
+    // At the deadline, up to one millisecond may remain: see `elapsedAt`.
     let alive = new Map<number, number>()
     play(history, ({ commands, table, time }) => {
       const present = holdersOf(table, time)

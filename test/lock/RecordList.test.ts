@@ -3,7 +3,7 @@
  * accurate for both small and large records, including after a restart.
  */
 import { assert, describe, it } from "@effect/vitest"
-import type { Said } from "../../src/lock/AcquireParams.ts"
+import type { AcquireInput } from "../../src/lock/AcquireParams.ts"
 import type { LockCommand } from "../../src/lock/LockCommand.ts"
 import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
@@ -22,7 +22,7 @@ const apply = (table: LockTable, commands: ReadonlyArray<LockCommand>): void => 
 
 const long = (length: number, at: number): string => String(at).padStart(length, "-")
 const hour = 3_600_000
-const held = (at: number, options: Said & { readonly lock?: string; readonly owner?: string } = {}) =>
+const held = (at: number, options: AcquireInput & { readonly lock?: string; readonly owner?: string } = {}) =>
   acquire(`node1/3f9a02bc11ef/${at}`, `s${at % 50}`, { lock: `jobs/${at}`, ...options })
 
 /** For each workload: the number of iterations, and the commands of each iteration. */

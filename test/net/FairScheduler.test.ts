@@ -30,7 +30,7 @@ class Pace {
   })
 }
 
-const limits = { handshakeMillisMax: 1e4, silenceMillisMax: 1e4, requestsMax: 1e5, unreadBytesMax: 1e9 }
+const limits = { handshakeMillisMax: 1e4, idleMillisMax: 1e4, requestsMax: 1e5, unreadBytesMax: 1e9 }
 
 /** A socket whose client reads nothing. Each echoed keep-alive counts as a request. */
 const socketOf = (pace: Pace) =>

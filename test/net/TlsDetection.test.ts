@@ -198,7 +198,7 @@ describe("A node with a key that stops", () => {
   it.live("does not wait for connections that have sent nothing", () =>
     Effect.gen(function*() {
       const stop = Effect.scoped(Effect.gen(function*() {
-        const services = yield* Layer.build(Layer.provide(HttpTestServer.layer({ letGoMillisMax: 60_000 }), keys))
+        const services = yield* Layer.build(Layer.provide(HttpTestServer.layer({ drainMillisMax: 60_000 }), keys))
         const port = yield* Effect.provide(HttpTestServer.port, services)
         const silent = yield* Effect.provideService(open(port), Scope.Scope, yield* Scope.make())
         return silent

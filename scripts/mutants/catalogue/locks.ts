@@ -72,16 +72,16 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   {
     name: "a release does not check the session and owner",
     file: "lock/ReleaseRules.ts",
-    from: "const isTheirs = holder?.session === session && (owner === undefined || holder.owner === owner)",
-    to: "const isTheirs = holder !== undefined"
+    from: "const isOwnGrant = holder?.session === session && (owner === undefined || holder.owner === owner)",
+    to: "const isOwnGrant = holder !== undefined"
   },
   {
     name: "a release frees the current holder regardless of the token",
     file: "lock/ReleaseRules.ts",
     from: "const holder = state.locks.get(lock)?.findHolder(token)\n" +
-      "  const isTheirs = holder?.session === session && (owner === undefined || holder.owner === owner)",
+      "  const isOwnGrant = holder?.session === session && (owner === undefined || holder.owner === owner)",
     to: "const first = state.locks.get(lock)?.first\n  const holder = first?.phase === \"held\" ? first : undefined\n" +
-      "  const isTheirs = holder !== undefined"
+      "  const isOwnGrant = holder !== undefined"
   },
   {
     name: "a release wakes no waiter",

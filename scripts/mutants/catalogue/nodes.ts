@@ -46,7 +46,7 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   {
     name: "any node serves a linearizable read from its local state",
     file: "node/RaftNode.ts",
-    from: "read<LockAnswer>(query)",
+    from: "read<LockQueryResult>(query)",
     to: "queryStale(query)"
   },
   {

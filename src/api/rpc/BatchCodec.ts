@@ -7,7 +7,7 @@ import { Redacted, Schema } from "effect"
 import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
 import { bySchema, kindBySchema, type Mutable } from "../../data/EmbeddedSchemaCodec.ts"
-import { laterFields } from "../../lock/AcquireParams.ts"
+import { newerParamNames } from "../../lock/AcquireParams.ts"
 import { fromBytes, type Layout } from "../../net/WireSchema.ts"
 import { type Acquire, Group, Operation, Outcome } from "./StreamProtocol.ts"
 
@@ -151,7 +151,7 @@ const readOperation = (from: ByteReader): Operation => {
 const fitsLayout = (acquire: Acquire): boolean => {
   const { lockDelayMs = 0, maxHoldMs = 0, permits = 0, traceparent, waitMs } = acquire
   return traceparent === undefined && isNatural(waitMs) && isNatural(permits) && isNatural(lockDelayMs) &&
-    isNatural(maxHoldMs) && laterFields.every((field) => acquire[field] === undefined)
+    isNatural(maxHoldMs) && newerParamNames.every((field) => acquire[field] === undefined)
 }
 
 const isNatural = (value: number): boolean => Number.isSafeInteger(value) && value >= 0

@@ -26,7 +26,7 @@ import {
 import { Forbidden, Unauthenticated } from "../VersionedProblems.ts"
 
 /** The fields of an acquire that an older node may not support. */
-export { laterFields } from "../../lock/AcquireParams.ts"
+export { newerParamNames } from "../../lock/AcquireParams.ts"
 
 /** The ID of an operation, chosen by the client and unique within the stream. */
 const id = Schema.Natural

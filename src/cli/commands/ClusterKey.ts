@@ -6,7 +6,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { Buffer } from "node:buffer"
 import type { AccountView } from "../../api/Access.ts"
 import { CurrentCredentials } from "../../client/transport/Credentials.ts"
-import { fileFault } from "../../config/FileErrors.ts"
+import { describeFileError } from "../../config/FileErrors.ts"
 import { type ClusterKey, curlPin, format, parse } from "../../net/ClusterKey.ts"
 import { writeAtomically } from "../AtomicFile.ts"
 import { newKey } from "../ClusterKeyGenerator.ts"
@@ -72,7 +72,7 @@ const replace = Effect.fnUntraced(function*(file: string, keys: ReadonlyArray<Cl
   const fs = yield* FileSystem.FileSystem
   const path = yield* Effect.mapError(
     fs.realPath(file),
-    (error) => unusable(file, `cannot be found: ${fileFault(error)}`)
+    (error) => unusable(file, `cannot be found: ${describeFileError(error)}`)
   )
   yield* writeAtomically(path, Stream.make(Buffer.from(format(keys))), () => Effect.void, { replaces: true })
 })
@@ -137,7 +137,7 @@ const namedFile = (file: Option.Option<string>): Effect.Effect<string, UsageErro
 const keysIn = Effect.fnUntraced(function*(path: string) {
   const fs = yield* FileSystem.FileSystem
   const text = yield* fs.readFileString(path).pipe(
-    Effect.mapError((error) => unusable(path, `cannot be read: ${fileFault(error)}`))
+    Effect.mapError((error) => unusable(path, `cannot be read: ${describeFileError(error)}`))
   )
   return yield* Effect.mapError(Effect.fromResult(parse(text)), (fault) => unusable(path, fault))
 })

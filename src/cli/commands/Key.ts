@@ -6,7 +6,7 @@ import { Argument, Command, Flag } from "effect/cli"
 import { anonymous } from "../../access/AccessState.ts"
 import { checked, Permissions, words } from "../../access/Permissions.ts"
 import type { AccountView, KeyMade, WhoAmI } from "../../api/Access.ts"
-import { makeFields, makeSentences } from "../../api/Fields.ts"
+import { describeConstraints, makeFields } from "../../api/Fields.ts"
 import { defaults } from "../../api/Limits.ts"
 import { writeAtomically } from "../AtomicFile.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
@@ -21,7 +21,7 @@ import { accessRequest, locksHeld, requestFromEach, truncatedList } from "../req
 const flags = { nodes: nodesFlag, json: jsonFlag }
 
 const fields = makeFields(defaults)
-const sentences = makeSentences(defaults)
+const sentences = describeConstraints(defaults)
 
 const account = Argument.String("account").pipe(
   Argument.filter(Schema.is(fields.account), () => sentences.account),

@@ -14,7 +14,7 @@ import { MemoryLimit } from "../../node/MemoryQuota.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import * as Otlp from "../../node/tracing/Otlp.ts"
 import { type DevControl, DevNode } from "../../ports/DevNode.ts"
-import { SingleNode } from "../../ports/ProductionNode.ts"
+import { ProductionNode } from "../../ports/ProductionNode.ts"
 import { setAsideOnce } from "../../storage/log/MoveDataAside.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import * as HealthSocket from "../daemon/HealthSocket.ts"
@@ -134,7 +134,7 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
 })
 
 /** Selects the node's layer. Only a node started by `holdfast dev` accepts fault injection requests. */
-const nodeLayer = (control: DevControl | null) => control === null ? SingleNode.layer : DevNode.layer(control)
+const nodeLayer = (control: DevControl | null) => control === null ? ProductionNode.layer : DevNode.layer(control)
 
 const awaitStdinEnd = Effect.gen(function*() {
   const { stdin } = yield* Stdio.Stdio

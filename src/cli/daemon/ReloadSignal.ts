@@ -5,7 +5,7 @@
  */
 import { Effect, Latch, Layer } from "effect"
 import { closeSync, openSync } from "node:fs"
-import { LookNow } from "../../transport/keys/WatchedKeyFiles.ts"
+import { ReloadRequested } from "../../transport/keys/WatchedKeyFiles.ts"
 
 export interface ReloadSignal {
   /** Triggers a reload and returns true, or returns false if the signal should stop the node. */
@@ -25,7 +25,7 @@ export const make = (
       Effect.runSync(reload.release)
       return true
     },
-    layer: Layer.succeed(LookNow, reload.await)
+    layer: Layer.succeed(ReloadRequested, reload.await)
   }
 }
 

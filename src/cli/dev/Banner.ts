@@ -1,7 +1,7 @@
 /**
  * The banner that `holdfast dev` prints once its cluster is up: the nodes' addresses, and which nodes have exited.
  */
-import { doors, openDoors } from "../../config/CompatPorts.ts"
+import { compatPortSettings, enabledCompatPorts } from "../../config/CompatPorts.ts"
 import { formatAddress } from "../../config/PeerList.ts"
 import { version } from "../../config/Version.ts"
 import { defaultNodes } from "../flags/NodesFlag.ts"
@@ -61,8 +61,8 @@ const nodesHint = (rpc: string): ReadonlyArray<string> =>
 
 /** The addresses of the Redis and etcd ports, if enabled. */
 const compatPortLines = (nodes: ReadonlyArray<ShownNode>): ReadonlyArray<string> => {
-  const open = nodes.flatMap(({ node: { config } }) => openDoors(config))
-  const lines = doors.flatMap(({ name, setting }) => {
+  const open = nodes.flatMap(({ node: { config } }) => enabledCompatPorts(config))
+  const lines = compatPortSettings.flatMap(({ name, setting }) => {
     const addresses = open.filter((port) => port.setting === setting).map(({ address }) => address)
     return addresses.length === 0 ? [] : [`${name} lock clients can connect to ${addresses.join(", ")}.`]
   })

@@ -3,16 +3,16 @@
  * `holdfast start` would validate them, before the first node starts.
  */
 import { Array, Effect } from "effect"
-import { type DoorPorts, doors, openDoors } from "../../config/CompatPorts.ts"
+import { type CompatPortConfig, compatPortSettings, enabledCompatPorts } from "../../config/CompatPorts.ts"
 import { environment, preset } from "../../config/ConfigSource.ts"
 import { type Loaded, NodeConfig } from "../../config/NodeConfig.ts"
 import { formatAddress, isWildcard } from "../../config/PeerList.ts"
 import { flagName } from "../../config/Setting.ts"
-import { WrongSettings } from "../../config/SettingsError.ts"
+import { SettingsError } from "../../config/SettingsError.ts"
 import type { Color } from "../output/Style.ts"
 import { clusterKeyFileIn } from "./Secrets.ts"
 
-export interface DevOptions extends Partial<DoorPorts> {
+export interface DevOptions extends Partial<CompatPortConfig> {
   readonly nodes: number
   readonly httpPort: number
   readonly raftPort: number
@@ -45,7 +45,7 @@ export const plan = Effect.fnUntraced(function*(options: DevOptions, variables: 
       )
   )
   const [conflict] = portConflicts(nodes)
-  if (conflict !== undefined) return yield* WrongSettings.about(conflict)
+  if (conflict !== undefined) return yield* SettingsError.about(conflict)
   return nodes satisfies Plan
 })
 
@@ -63,7 +63,7 @@ const valuesOf = (options: DevOptions, host: string) => {
     httpPort: httpPort + position,
     raftPort: raftPort + position,
     rpcPort: rpcPort + position,
-    ...Object.fromEntries(doors.flatMap(({ setting }) => {
+    ...Object.fromEntries(compatPortSettings.flatMap(({ setting }) => {
       const port = options[setting] ?? null
       return port === null ? [] : [[setting, port + position]]
     })),
@@ -80,9 +80,9 @@ const hostOf = (variables: Variables): string => {
 }
 
 /** Reads the first node's Redis and etcd ports from flags or the environment. Later nodes use the following ports. */
-const compatPortsOf = (options: DevOptions, variables: Variables): Partial<DoorPorts> => {
+const compatPortsOf = (options: DevOptions, variables: Variables): Partial<CompatPortConfig> => {
   const { values } = environment(variables)
-  return Object.fromEntries(doors.flatMap(({ setting }) => {
+  return Object.fromEntries(compatPortSettings.flatMap(({ setting }) => {
     const port = options[setting] ?? Number(values[setting])
     return Number.isInteger(port) ? [[setting, port]] : []
   }))
@@ -106,7 +106,7 @@ export const portsOf = ({ config }: PlannedNode): ReadonlyArray<NamedPort> => {
     { port: httpPort, name: `HTTP of ${nodeId}`, flag: "--http-port" },
     { port: raftPort, name: `Raft of ${nodeId}`, flag: "--raft-port" },
     { port: rpcPort, name: `RPC of ${nodeId}`, flag: "--rpc-port" },
-    ...openDoors(config).map(({ name, port, setting }) => ({
+    ...enabledCompatPorts(config).map(({ name, port, setting }) => ({
       port,
       name: `${name} of ${nodeId}`,
       flag: `--${flagName(setting)}`

@@ -3,8 +3,8 @@
  * so readers never see a partial version.
  */
 import { Effect, FileSystem, Path, Semaphore } from "effect"
-import { openDoors } from "../../config/CompatPorts.ts"
-import { fileFault } from "../../config/FileErrors.ts"
+import { enabledCompatPorts } from "../../config/CompatPorts.ts"
+import { describeFileError } from "../../config/FileErrors.ts"
 import { formatAddress } from "../../config/PeerList.ts"
 import type { PlannedNode } from "./ClusterPlan.ts"
 import { DevFailed } from "./DevFailed.ts"
@@ -32,7 +32,7 @@ export const make = Effect.fnUntraced(function*(dataDir: string, nodes: Readonly
       http: formatAddress({ host: config.host, port: config.httpPort }),
       raft: formatAddress({ host: config.host, port: config.raftPort }),
       rpc: formatAddress({ host: config.host, port: config.rpcPort }),
-      ...Object.fromEntries(openDoors(config).map(({ address, name }) => [name.toLowerCase(), address])),
+      ...Object.fromEntries(enabledCompatPorts(config).map(({ address, name }) => [name.toLowerCase(), address])),
       dataDir: path.resolve(config.dataDir)
     }))
   })
@@ -44,7 +44,7 @@ export const make = Effect.fnUntraced(function*(dataDir: string, nodes: Readonly
     Effect.scoped,
     Effect.andThen(fs.rename(temporary, target)),
     oneAtATime.withPermits(1),
-    Effect.mapError((error) => new DevFailed({ message: `cannot write ${target}: ${fileFault(error)}` }))
+    Effect.mapError((error) => new DevFailed({ message: `cannot write ${target}: ${describeFileError(error)}` }))
   )
   // A file from an earlier run would point scripts to nodes that no longer exist.
   yield* Effect.ignore(fs.remove(target))

@@ -10,7 +10,7 @@ import { Effect } from "effect"
 import type { SessionId } from "../../api/Fields.ts"
 import { SessionExpired } from "../../api/Problems.ts"
 import type { Notice, Operation, Problem } from "../../api/rpc/StreamProtocol.ts"
-import { BriefMap } from "../../data/ShortLivedMap.ts"
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { WaitGroup } from "../../data/WaitGroup.ts"
 import { unsupportedField } from "../../older/client/OlderNode.ts"
 import type { LossReason } from "../ClientErrors.ts"
@@ -100,9 +100,9 @@ export class ClientSession implements CallSession {
   readonly claims = new OwnedClaims()
   readonly notices = new RevocationNotices()
   /** The handles whose locks are still held. */
-  readonly #held = new BriefMap<Handle, true>()
+  readonly #held = new ShortLivedMap<Handle, true>()
   /** The held locks that have their own expiry time, set by `maxHold` or by a force-release. */
-  readonly #expiring = new BriefMap<Handle, true>()
+  readonly #expiring = new ShortLivedMap<Handle, true>()
   /** The handles whose `withLock`, `withLocks` or `lead` work is still running, even if the lock has been lost. */
   readonly #working = new Set<Handle>()
   /** The number of handles that have not been released. Lost locks count, because their holders may still be busy. */

@@ -8,7 +8,7 @@
  */
 import { Queue } from "effect"
 import type { Group, Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
-import { BriefMap } from "../../data/ShortLivedMap.ts"
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
 import type { Call, CallOptions, CallSession } from "./Call.ts"
 
@@ -66,7 +66,7 @@ export class Dispatcher {
   /** Maps each node address that was tried to the reason why the node did not respond. */
   readonly nodeErrors = new Map<string, string>()
   /** All pending calls, keyed by the ID of their latest attempt. */
-  readonly #pending = new BriefMap<number, Call>()
+  readonly #pending = new ShortLivedMap<number, Call>()
   #lastId = 0
   #isConnected = false
   #isClosed = false

@@ -5,14 +5,14 @@
  *
  * An acquire without an explicit owner gets a unique owner, and does not use this module.
  */
-import { BriefMap } from "../../data/ShortLivedMap.ts"
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { AcquireAttempt } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 import type { Handle } from "./ClientSession.ts"
 
 /** One session's `OwnedClaim` objects, by lock and owner. An entry is removed when it has no attempts or handles. */
 export class OwnedClaims {
-  readonly #claims = new BriefMap<string, OwnedClaim>()
+  readonly #claims = new ShortLivedMap<string, OwnedClaim>()
 
   has(name: string, owner: string): boolean {
     return this.#claims.has(keyOf(name, owner))

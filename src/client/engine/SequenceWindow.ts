@@ -6,7 +6,7 @@
  * A long-waiting acquire would let the window grow without limit, so the acquire is periodically resent with a new
  * sequence number. The node still treats it as the same waiter.
  */
-import { BriefMap } from "../../data/ShortLivedMap.ts"
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 
 /** The window size at which a session stops taking new acquires. The node's limit is higher, to allow releases. */
 const windowMax = 2_048
@@ -22,9 +22,9 @@ export class SequenceWindow {
   #last = 0
   #doneThrough = 0
   /** The sequence numbers of requests that finished out of order, above `#doneThrough`. */
-  readonly #done = new BriefMap<number, true>()
+  readonly #done = new ShortLivedMap<number, true>()
   /** The waiting acquires, ordered by sequence number. */
-  readonly #waiters = new BriefMap<Waiter, true>()
+  readonly #waiters = new ShortLivedMap<Waiter, true>()
 
   /** The sequence number up to which all requests are done, inclusive. */
   get doneThrough(): number {

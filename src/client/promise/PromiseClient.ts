@@ -43,12 +43,12 @@ import type * as Types from "./Types.ts"
  */
 export const createClient = (options: ClientOptions): Promise<Types.Client> =>
   // If the options are missing altogether, the error reports the missing `nodes`.
-  ifValid(checkOptions(options, clientOptionNames), () => clientOver(() => engineOf({ ...options })))
+  ifValid(checkOptions(options, clientOptionNames), () => clientFromEngine(() => engineOf({ ...options })))
 
 /**
  * Creates a promise client on top of the given engine. `environment` supplies the clock, scheduler and logger.
  */
-export const clientOver = (
+export const clientFromEngine = (
   engineOf: () => Layer.Layer<Engine, InvalidRequest>,
   environment: Environment = defaultEnvironment
 ): Promise<Types.Client> => {

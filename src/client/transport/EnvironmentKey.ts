@@ -7,7 +7,7 @@ import type { Buffer } from "node:buffer"
 import { readFile, stat } from "node:fs/promises"
 import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import * as ConfigFile from "../../config/ConfigFile.ts"
-import { readFault } from "../../config/KeyFileErrors.ts"
+import { describeReadError } from "../../config/KeyFileErrors.ts"
 import { CredentialsError, type NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
 import { ClientTransport } from "./ClientTransport.ts"
 import { authenticated, type Credentials, credentialsFromKey, CurrentCredentials } from "./Credentials.ts"
@@ -41,7 +41,7 @@ const readKeyText = (path: string): Effect.Effect<string, CredentialsError> =>
 export const readKeyFile = (path: string): Effect.Effect<Buffer, CredentialsError> =>
   Effect.tryPromise({
     try: () => readFile(path),
-    catch: (thrown) => credentialsError(path, `cannot be read: ${readFault(path, thrown)}`)
+    catch: (thrown) => credentialsError(path, `cannot be read: ${describeReadError(path, thrown)}`)
   })
 
 export const credentialsError = (source: string, why: string): CredentialsError =>

@@ -85,7 +85,7 @@ export const rules = {
   expiry: {
     text: "Sessions expire by log time, which is the same on every node.",
     ...paper("8", 13),
-    implementedBy: "lock/ApplyEntry.endWhatIsDue"
+    implementedBy: "lock/ApplyEntry.expireDue"
   },
   compaction: {
     text: "Entries covered by a snapshot can be deleted. The index and term of the last one are kept.",

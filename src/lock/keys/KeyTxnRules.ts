@@ -5,7 +5,7 @@
  */
 import { compareUtf8 } from "../../data/Utf8Order.ts"
 import { checkClaimLimits } from "../AccountRules.ts"
-import { wishOf } from "../AcquireParams.ts"
+import { acquireParamsOf } from "../AcquireParams.ts"
 import type { Claim } from "../Claim.ts"
 import type { RequestId } from "../Identifiers.ts"
 import type { Acquire, KeyTxnCommand } from "../LockCommand.ts"
@@ -238,7 +238,7 @@ const prepareCreate = (state: LockState, { lease, range, value }: KeyPut, reques
   if (lock?.find(session, owner) !== undefined) throw new Rejection("several-keys")
   // The grant's own reply must not settle the transaction's request.
   const attempt = `${request}/key` as RequestId
-  const wish = wishOf({ value: value || undefined })
+  const wish = acquireParamsOf({ value: value || undefined })
   const acquire: Acquire = { _tag: "Acquire", request: attempt, lock: name, session: hash, owner, wish, waitMs }
   const limit = session.use && checkClaimLimits(state, session.use, lock, acquire)
   if (limit !== undefined) throw new LimitReached(limit)

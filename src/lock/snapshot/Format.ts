@@ -18,7 +18,7 @@ import { Schema } from "effect"
 import type { ByteReader } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"
 import { bySchema } from "../../data/EmbeddedSchemaCodec.ts"
-import { Wish } from "../AcquireParams.ts"
+import { AcquireParams } from "../AcquireParams.ts"
 import type { Phase } from "../Claim.ts"
 import { FencingToken, LockName } from "../Identifiers.ts"
 import type { Outcome } from "../SessionDedup.ts"
@@ -112,7 +112,7 @@ const notice = { by: Schema.String, reason: Schema.optionalKey(Schema.String) }
  */
 const Extensions = Schema.Struct({
   /** For a claim: its complete acquire parameters. */
-  wish: Schema.optionalKey(Wish),
+  wish: Schema.optionalKey(AcquireParams),
   notice: Schema.optionalKey(Schema.Struct({ ...notice, tells: Schema.optionalKey(Schema.Boolean) })),
   /** The etcd key data of a holder or waiter, since format 5 (see `ClaimKey`). */
   key: Schema.optionalKey(Schema.Struct({

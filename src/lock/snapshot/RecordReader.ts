@@ -6,7 +6,7 @@
  */
 import { type ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
 import { kindBySchema } from "../../data/EmbeddedSchemaCodec.ts"
-import { type Wish, wishOf } from "../AcquireParams.ts"
+import { type AcquireParams, acquireParamsOf } from "../AcquireParams.ts"
 import { Claim, type Phase } from "../Claim.ts"
 import type { FencingToken, LockMode, LockName, RequestId, SessionHash } from "../Identifiers.ts"
 import { Lock } from "../Lock.ts"
@@ -105,7 +105,7 @@ export class RecordReader {
   }
 
   #readClaim(from: ByteReader, order: number, { key, notice, wish }: Extensions): void {
-    const long = wish && wishOf(wish)
+    const long = wish && acquireParamsOf(wish)
     const flags = from.byte()
     const phase = phases[flags & phaseMask]
     if (phase === undefined) throw new MalformedSnapshot("a claim has an unknown phase")
@@ -113,7 +113,7 @@ export class RecordReader {
     const deadline = flags & claimFlags.deadline ? this.#time(from.number()) : Infinity
     if (phase === "delayed" && deadline === Infinity) throw new MalformedSnapshot("a lock-delay has no deadline")
     const claim = phase === "delayed"
-      ? new Claim(lock, ended, { ...noRequest, wish: long ?? wishOf({ mode: modeOf(flags) }) }, order, 0)
+      ? new Claim(lock, ended, { ...noRequest, wish: long ?? acquireParamsOf({ mode: modeOf(flags) }) }, order, 0)
       : this.#readActiveClaim(from, lock, order, flags, phase, long)
     claim.phase = phase
     claim.notice = notice
@@ -121,7 +121,14 @@ export class RecordReader {
     this.#put(claim, deadline)
   }
 
-  #readActiveClaim(from: ByteReader, lock: Lock, order: number, flags: number, phase: Phase, long?: Wish): Claim {
+  #readActiveClaim(
+    from: ByteReader,
+    lock: Lock,
+    order: number,
+    flags: number,
+    phase: Phase,
+    long?: AcquireParams
+  ): Claim {
     const token = phase === "held" ? this.#token(from.count()) : undefined
     const session = this.#sessionOf(order - from.count())
     const since = this.#time(-from.number())
@@ -136,7 +143,7 @@ export class RecordReader {
       maxHoldMs: flags & claimFlags.maxHold ? from.number() : undefined
     }
     const seq = flags & claimFlags.seq ? from.count() : undefined
-    const acquire = { owner, request, wish: long ?? wishOf(short), seq }
+    const acquire = { owner, request, wish: long ?? acquireParamsOf(short), seq }
     const claim = new Claim(lock, session, acquire, order, since)
     claim.token = token
     claim.grantedWall = grantedWall

@@ -6,7 +6,7 @@
  * numbers to waiters) is omitted.
  */
 import type { ByteWriter } from "../../data/ByteWriter.ts"
-import { isShort } from "../AcquireParams.ts"
+import { fitsCompactEncoding } from "../AcquireParams.ts"
 import { Claim } from "../Claim.ts"
 import { Lock } from "../Lock.ts"
 import type { Deadlock } from "../LockReply.ts"
@@ -37,9 +37,9 @@ const extensionsOf = (record: Session | Lock | Claim, moment: SnapshotHeader): E
   if (record instanceof Session) return sessionExtensionsOf(record, moment)
   const { key, notice, phase, wish } = record
   const isNoticed = notice !== undefined && phase === "held"
-  if (!isNoticed && isShort(wish) && key === undefined) return undefined
+  if (!isNoticed && fitsCompactEncoding(wish) && key === undefined) return undefined
   return {
-    ...(isShort(wish) ? undefined : { wish }),
+    ...(fitsCompactEncoding(wish) ? undefined : { wish }),
     ...(isNoticed ? { notice: notice as Notice } : undefined),
     ...(key && { key })
   }

@@ -8,9 +8,9 @@ import { Effect, FileSystem, Layer, Stream } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Hex } from "effect/encoding"
 import { basename } from "node:path"
-import { empty, foundedClosed } from "../../access/AccessState.ts"
+import { empty, initialWithAuthentication } from "../../access/AccessState.ts"
 import { AccessTable } from "../../access/AccessTable.ts"
-import { fileFault } from "../../config/FileErrors.ts"
+import { describeFileError } from "../../config/FileErrors.ts"
 import type { AfterRestore } from "../../lock/AfterRestore.ts"
 import type { SnapshotReader } from "../../lock/LockTable.ts"
 import { ClusterId, type NodeId } from "../../raft/Membership.ts"
@@ -57,7 +57,7 @@ const requireEmpty = Effect.fnUntraced(function*(dataDir: string) {
   const fs = yield* FileSystem.FileSystem
   const names = yield* fs.readDirectory(dataDir).pipe(
     Effect.catchIf(({ reason }) => reason._tag === "NotFound", () => Effect.succeed(noNames)),
-    Effect.mapError((error) => new BackupRefused({ message: `${dataDir} cannot be used: ${fileFault(error)}` }))
+    Effect.mapError((error) => new BackupRefused({ message: `${dataDir} cannot be used: ${describeFileError(error)}` }))
   )
   if (names.includes(RestoreMarker.name)) return
   if (names.includes(basename(LogFile.pathIn(dataDir)))) {
@@ -90,7 +90,9 @@ const write = Effect.fnUntraced(function*(backup: Backup, clusterId: ClusterId, 
   const log = yield* LogStore
   const snapshots = yield* SnapshotStore
   const { snapshot: { index, term }, table } = backup
-  const access = forgetKeys ? new AccessTable(backup.access.isClosed ? foundedClosed : empty) : backup.access
+  const access = forgetKeys
+    ? new AccessTable(backup.access.isClosed ? initialWithAuthentication : empty)
+    : backup.access
   const members = [{ nodeId, raft, voter: true, storeId: log.recovered.storeId }]
   const position = { index, term, time: table.time }
   const snapshot = { ...position, configIndex: index, membership: { clusterId, members } }

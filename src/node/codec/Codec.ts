@@ -12,7 +12,7 @@ import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
 import type { Note } from "../../lock/EventRecorder.ts"
 import { FlatCommand, formatFor, gather, type LockCommand } from "../../lock/LockCommand.ts"
-import { LockAnswer, LockQuery } from "../../lock/LockQuery.ts"
+import { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
 import { LockReply } from "../../lock/LockReply.ts"
 import { type Command, fromWire, toWire, WireCommand } from "../Command.ts"
 import { readCommands, writeCommands } from "./CommandBytes.ts"
@@ -40,7 +40,7 @@ export const command: Codec<Command> = {
 export const query = make(Schema.Union([LockQuery, AccessQuery]))
 
 /** The outcome of a request: a state machine reply or a query result. */
-export const outcome = make(Schema.Union([LockReply, LockAnswer, AccessReply, AccessAnswer]))
+export const outcome = make(Schema.Union([LockReply, LockQueryResult, AccessReply, AccessAnswer]))
 
 const flatCommands = make(Schema.Array(FlatCommand))
 const accessCommands = make(Schema.Array(AccessCommand))

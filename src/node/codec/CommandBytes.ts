@@ -6,7 +6,7 @@
 import type { ByteReader } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"
 import { bySchema, kindBySchema, type Mutable } from "../../data/EmbeddedSchemaCodec.ts"
-import { isShort, plain, type Wish, wishOf } from "../../lock/AcquireParams.ts"
+import { type AcquireParams, acquireParamsOf, fitsCompactEncoding, plain } from "../../lock/AcquireParams.ts"
 import type { LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
 import {
   type Acquire,
@@ -52,7 +52,7 @@ export const readCommands = (from: ByteReader): ReadonlyArray<LockCommand> => {
 const writeCommand = (to: ByteWriter, interned: Map<string, number>, command: LockCommand): void => {
   switch (command._tag) {
     case "Acquire":
-      return isShort(command.wish) && command.mint?.account === undefined
+      return fitsCompactEncoding(command.wish) && command.mint?.account === undefined
         ? writeAcquire(to, interned, command)
         : commandBySchema.write(to, flatten(command))
     case "Release":
@@ -174,10 +174,10 @@ const readAcquire = (from: ByteReader, interned: Array<string>): Acquire => {
   return acquire
 }
 
-const readWish = (from: ByteReader, flags: number, permits: number): Wish => {
+const readWish = (from: ByteReader, flags: number, permits: number): AcquireParams => {
   const lockDelayMs = from.number()
   if ((flags & (1 | 2 | 32)) === 0 && permits === 1 && lockDelayMs === 0) return plain
-  return wishOf({
+  return acquireParamsOf({
     mode: (flags & 32) === 0 ? "exclusive" : "shared",
     permits,
     lockDelayMs,

@@ -4,7 +4,7 @@
  * A request is settled exactly once, by its first outcome: a reply from the local state machine or a response from the
  * leader. Until then it is retried with each new leader, once it is certain that no earlier attempt can still commit.
  */
-import { BriefMap } from "../../data/ShortLivedMap.ts"
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { Term } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { Answer, Command, Query, Reply } from "../Command.ts"
@@ -59,7 +59,7 @@ export const makePending = (
 })
 
 export class Requests {
-  readonly #table = new BriefMap<string, Pending>()
+  readonly #table = new ShortLivedMap<string, Pending>()
   readonly #listeners = new Set<() => void>()
   readonly #countMax: number
   readonly #bytesMax: number

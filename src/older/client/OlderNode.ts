@@ -3,7 +3,7 @@
  * that changes its meaning is rejected locally, with an error that names the node.
  */
 import { NodeTooOld } from "../../api/Problems.ts"
-import { type Group, laterFields, type Operation, type Outcome } from "../../api/rpc/StreamProtocol.ts"
+import { type Group, newerParamNames, type Operation, type Outcome } from "../../api/rpc/StreamProtocol.ts"
 
 export const toLegacyBatch = (
   groups: ReadonlyArray<Group>,
@@ -43,7 +43,7 @@ const unknownTo = (operation: Operation): string | null => {
   if (operation._tag === "Free") return "free"
   if (operation._tag === "RenewSession") return operation.ttlMs === undefined ? null : "ttlMs"
   if (operation._tag !== "Acquire") return null
-  return laterFields.find((field) => field !== hint && operation[field] !== undefined) ?? null
+  return newerParamNames.find((field) => field !== hint && operation[field] !== undefined) ?? null
 }
 
 const withoutHints = (operation: Operation): Operation => {

@@ -2,7 +2,7 @@
  * Keeps commands out of the log until every member can read them, because a node that cannot apply an entry must stop.
  * A permission that some member does not know is also kept out, since that member would reject the account.
  */
-import { wishOf } from "../../lock/AcquireParams.ts"
+import { acquireParamsOf } from "../../lock/AcquireParams.ts"
 import { formatFor } from "../../lock/LockCommand.ts"
 import type { FormatVersion } from "../../lock/snapshot/Format.ts"
 import { type Answer, type Command, isAccess, type Query, type Reply } from "../../node/Command.ts"
@@ -101,5 +101,5 @@ export const readable = (
  */
 const withoutHint = (command: Command): Command | null =>
   command._tag === "Acquire" && command.wish.holding !== undefined
-    ? { ...command, wish: wishOf({ ...command.wish, holding: undefined }) }
+    ? { ...command, wish: acquireParamsOf({ ...command.wish, holding: undefined }) }
     : null

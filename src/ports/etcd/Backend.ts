@@ -7,7 +7,7 @@ import type { Limits } from "../../api/Limits.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
-import type { LockAnswer, LockQuery } from "../../lock/LockQuery.ts"
+import type { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
 import { type Caller, CurrentCaller } from "../../server/access/Caller.ts"
 import type { Guard } from "../../server/access/Guard.ts"
@@ -72,7 +72,7 @@ export const asClient = <A, E>({ caller }: Client, effect: Effect.Effect<A, E>):
 export const queryLocal = <Query extends LockQuery>(
   { node }: Pick<Backend, "node">,
   query: Query
-): Effect.Effect<Extract<LockAnswer, Pick<Query, "_tag">>> => node.queryStale(query) as Effect.Effect<never>
+): Effect.Effect<Extract<LockQueryResult, Pick<Query, "_tag">>> => node.queryStale(query) as Effect.Effect<never>
 
 /** Builds the header for a response that reads no keys. As in etcd, the header carries this node's local revision. */
 export const localHeader = (backend: Backend): Effect.Effect<{ readonly revision: bigint }> =>

@@ -13,7 +13,7 @@ import type { Decoded } from "./grpc/Protobuf.ts"
 import { toKeyValue, toRange } from "./KeyRequests.ts"
 import { currentRevision } from "./Kv.ts"
 import * as Messages from "./Messages.ts"
-import { Compacted, Follower, type WatchHub } from "./WatchHub.ts"
+import { Compacted, Watcher, type WatchHub } from "./WatchHub.ts"
 
 export interface WatchContext extends Backend {
   readonly hub: WatchHub
@@ -55,7 +55,7 @@ export const openWatch = Effect.fnUntraced(function*(
     const run = yield* LegacyWatch.open(context, client, { ...request, key })
     return { revision: 1n, run: (deliver) => run(filtered(deliver)), deliveredThrough: () => null }
   }
-  const watcher = new Follower(startRevision === 0n ? revision + 1 : Number(startRevision))
+  const watcher = new Watcher(startRevision === 0n ? revision + 1 : Number(startRevision))
   return {
     revision: BigInt(revision),
     run: (deliver) =>

@@ -16,7 +16,7 @@ import { prefixOf } from "./KeyRanges.ts"
 /** A watcher's position has been compacted. `oldest` is the first revision that can still be watched. */
 export class Compacted extends Data.TaggedError("Compacted")<{ readonly oldest: number }> {}
 
-export class Follower {
+export class Watcher {
   /** The next revision to deliver. All earlier events have been delivered. */
   next: number
   /** The first revision since the watcher's last read that may have changed one of its keys. */
@@ -35,9 +35,9 @@ export class WatchHub {
   readonly #backend: Backend
   readonly #takeTurn: FairScheduler.TakeTurn
   readonly #inTurn: FairScheduler.TakeTurn
-  readonly #byKey = new Map<string, Set<Follower>>()
+  readonly #byKey = new Map<string, Set<Watcher>>()
   /** Range watchers, indexed first by the length of the range's prefix and then by the prefix. */
-  readonly #byPrefix = new Map<number, Map<string, Set<Follower>>>()
+  readonly #byPrefix = new Map<number, Map<string, Set<Watcher>>>()
   /** The revision up to which the hub has notified its watchers of all changes. */
   #revision = 0
   #stopListening: (() => void) | undefined = undefined
@@ -49,7 +49,7 @@ export class WatchHub {
   }
 
   /** Returns the revision up to which a watcher has delivered all events. */
-  deliveredThrough({ changedAt, next, wake }: Follower): number {
+  deliveredThrough({ changedAt, next, wake }: Watcher): number {
     return wake !== undefined && changedAt === Infinity ? this.#revision : Math.min(next - 1, this.#revision)
   }
 
@@ -57,7 +57,7 @@ export class WatchHub {
   follow<E>(
     client: Client,
     range: KeyRange,
-    watcher: Follower,
+    watcher: Watcher,
     deliver: (events: ReadonlyArray<KeyEvent>, revision: number) => Effect.Effect<void, E>
   ): Effect.Effect<never, E | Compacted | GrpcError> {
     const backend = this.#backend
@@ -81,7 +81,7 @@ export class WatchHub {
   }
 
   /** Registers a watcher, and returns a function that unregisters it. */
-  #add(range: KeyRange, watcher: Follower): () => void {
+  #add(range: KeyRange, watcher: Watcher): () => void {
     if (this.#stopListening === undefined) {
       this.#revision = this.#touched(null).revision
       this.#listen()
@@ -89,7 +89,7 @@ export class WatchHub {
     const prefix = prefixOf(range)
     const index = range.end === undefined ? this.#byKey : this.#byPrefix.get(prefix.length) ?? new Map()
     if (index !== this.#byKey) this.#byPrefix.set(prefix.length, index)
-    const watchers: Set<Follower> = index.get(prefix) ?? new Set()
+    const watchers: Set<Watcher> = index.get(prefix) ?? new Set()
     index.set(prefix, watchers.add(watcher))
     return () => {
       watchers.delete(watcher)
@@ -114,10 +114,10 @@ export class WatchHub {
     })
   }
 
-  #markChanged(): ReadonlyArray<Follower> {
+  #markChanged(): ReadonlyArray<Watcher> {
     const { revision, touched } = this.#touched(this.#revision)
-    const first = new Map<Set<Follower>, number>()
-    const mark = (watchers: Set<Follower> | undefined, at: number): void => {
+    const first = new Map<Set<Watcher>, number>()
+    const mark = (watchers: Set<Watcher> | undefined, at: number): void => {
       if (watchers !== undefined && !first.has(watchers)) first.set(watchers, at)
     }
     for (const index of touched === null ? [this.#byKey, ...this.#byPrefix.values()] : []) {
@@ -130,7 +130,7 @@ export class WatchHub {
       }
     }
     this.#revision = revision
-    const changed: Array<Follower> = []
+    const changed: Array<Watcher> = []
     for (const [watchers, at] of first) {
       for (const watcher of watchers) {
         if (watcher.changedAt === Infinity) changed.push(watcher)
@@ -142,7 +142,7 @@ export class WatchHub {
 }
 
 /** Waits for a change to the watcher's keys, then skips unrelated revisions so that an idle watch is not compacted. */
-const awaitChange = (watcher: Follower): Effect.Effect<void> =>
+const awaitChange = (watcher: Watcher): Effect.Effect<void> =>
   Effect.callback((resume) => {
     watcher.wake = () => {
       if (watcher.changedAt === Infinity) return

@@ -26,7 +26,7 @@ export interface Options {
   /** How long a connection may be idle. Default: 620,000. */
   readonly keepAliveMillis?: number | undefined
   /** How long a shutdown waits for requests before it interrupts them. Default: 2,000. */
-  readonly letGoMillisMax?: number | undefined
+  readonly drainMillisMax?: number | undefined
 }
 
 export const layer = (options: Options) =>
@@ -55,7 +55,7 @@ export const layer = (options: Options) =>
     }
     const drainConnections = Effect.andThen(
       Effect.sync(() => server.close()),
-      limiter.drain(isDone, options.letGoMillisMax ?? 2000)
+      limiter.drain(isDone, options.drainMillisMax ?? 2000)
     )
     return Context.make(HttpServer.HttpServer, withoutUpgrades(http, server)).pipe(
       Context.add(HttpConnections, { drainConnections })

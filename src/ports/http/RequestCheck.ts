@@ -14,7 +14,7 @@ import {
 } from "effect/http"
 import { type HttpApiEndpoint, HttpApiError, type HttpApiGroup } from "effect/http-api"
 import * as Api from "../../api/Api.ts"
-import { makeSentences } from "../../api/Fields.ts"
+import { describeConstraints } from "../../api/Fields.ts"
 import { Limits } from "../../api/Limits.ts"
 import { InternalError, InvalidRequest, TooLarge, type Unreadable, UnsupportedMediaType } from "../../api/Problems.ts"
 import { unauthenticatedBytesMax } from "../../server/access/Caller.ts"
@@ -28,7 +28,7 @@ export const layer = Layer.effect(
   Api.RequestCheck,
   Effect.gen(function*() {
     const limits = yield* Limits
-    const sentences = makeSentences(limits)
+    const sentences = describeConstraints(limits)
     const readBody = yield* makeReadBody(limits, sentences)
     return (handle, route) => {
       const { endpoint } = route

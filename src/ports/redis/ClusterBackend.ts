@@ -15,7 +15,7 @@ import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { LockName, SessionHash } from "../../lock/Identifiers.ts"
 import type { Expectation, LockChange } from "../../lock/LockCommand.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
-import type { HolderInside } from "../../lock/LockView.ts"
+import type { HolderWithSession } from "../../lock/LockView.ts"
 import { commitInSteps, readInSteps } from "../../older/ports/redis/LegacyCommit.ts"
 import { CurrentCaller } from "../../server/access/Caller.ts"
 import { LocalNode } from "../../server/LocalNode.ts"
@@ -139,7 +139,7 @@ class ClusterBackend implements Backend {
     )
   }
 
-  #held(name: string, holder: HolderInside, deadline: number | undefined): KeyState {
+  #held(name: string, holder: HolderWithSession, deadline: number | undefined): KeyState {
     const { account, expires, expiresInMs, label, session, token, value = "" } = holder
     const isRedis = isRedisSession(session)
     const isOwn = isRedis && this.#mayChange(name, account)

@@ -21,7 +21,7 @@ interface Running {
   readonly completed: Deferred.Deferred<void>
 }
 
-export class Pipeline {
+export class CommandSequencer {
   #running: Running | null = null
 
   /** Waits until no command is running. */

@@ -8,7 +8,7 @@ import { Cause, Deferred, Effect, FiberSet } from "effect"
 import type { Socket } from "node:net"
 import type { ClientMemory, MemoryUser } from "./ClientMemory.ts"
 import { type CommandDispatcher, sizeOf } from "./CommandDispatcher.ts"
-import { Pipeline } from "./CommandSequencer.ts"
+import { CommandSequencer } from "./CommandSequencer.ts"
 import type { Pacer } from "./CpuBudget.ts"
 import { overLimit, Rejection } from "./Errors.ts"
 import { type Pushes, RedisError, type Reply } from "./Reply.ts"
@@ -41,7 +41,7 @@ type Run = (effect: Effect.Effect<void>) => unknown
 export class Connection implements MemoryUser {
   readonly #options: ConnectionOptions
   readonly #parser: CommandParser
-  readonly #pipeline = new Pipeline()
+  readonly #pipeline = new CommandSequencer()
   /** Pending replies in command order. A reply's text is null until its command has completed. */
   readonly #replies: Array<{ text: string | null }> = []
   readonly #stopped = Deferred.makeUnsafe<void>()

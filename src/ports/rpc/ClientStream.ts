@@ -13,7 +13,7 @@ import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.t
 import type { StreamVersion } from "../../api/rpc/Wire.ts"
 import { isNotAllowed } from "../../api/VersionedProblems.ts"
 import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
-import { BriefMap } from "../../data/ShortLivedMap.ts"
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { Granted, LockReply } from "../../lock/LockReply.ts"
 import { type Caller, CurrentCaller } from "../../server/access/Caller.ts"
@@ -49,7 +49,7 @@ export class ClientStream {
   #outcomes: Array<Outcome> = []
   readonly #options: ClientStreamOptions
   /** For each operation in flight, the function that unsubscribes from its outcome. */
-  readonly #inFlight = new BriefMap<number, () => void>()
+  readonly #inFlight = new ShortLivedMap<number, () => void>()
   readonly #hashes = new Map<string, SessionHashes>()
 
   constructor(options: ClientStreamOptions) {

@@ -6,11 +6,11 @@
  * gets an error response and the rest of the batch proceeds.
  */
 import { Result, Schema, SchemaGetter, SchemaIssue, SchemaParser, Struct } from "effect"
-import { type Field, makeFields, makeSentences } from "../../api/Fields.ts"
+import { describeConstraints, type Field, makeFields } from "../../api/Fields.ts"
 import type { Limits } from "../../api/Limits.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { batchLayout } from "../../api/rpc/BatchCodec.ts"
-import { type Acquire, Group, laterFields, Operation } from "../../api/rpc/StreamProtocol.ts"
+import { type Acquire, Group, newerParamNames, Operation } from "../../api/rpc/StreamProtocol.ts"
 import { fromBytes } from "../../net/WireSchema.ts"
 
 const Rejected = Schema.TaggedStruct("Rejected", { id: Schema.Natural, problem: InvalidRequest })
@@ -41,7 +41,7 @@ const withinLimits = (limits: Limits): Schema.Codec<Operation> => {
   const { label, name: lock, owner, token, ttlMs, waitMs, withinMs } = fields
   const optional = <Key extends keyof typeof fields>(...keys: ReadonlyArray<Key>) =>
     Struct.map(Struct.pick(fields, keys), Schema.optionalKey)
-  const acquireOptions = optional("permits", "lockDelayMs", "maxHoldMs", "value", ...laterFields)
+  const acquireOptions = optional("permits", "lockDelayMs", "maxHoldMs", "value", ...newerParamNames)
   const { Acquire, Check, EndSession, Free, Look, OpenSession, Ping, Release, RenewSession } = Operation.cases
   return Schema.toType(Schema.Union([
     Schema.Struct({ ...Acquire.fields, lock, owner, waitMs, ...acquireOptions }).check(hasValidPermits),
@@ -64,7 +64,7 @@ const hasValidPermits = Schema.makeFilter(({ mode, permits = 1, take = 1 }: Acqu
 /** Creates a validator that returns an error for the first field that exceeds a limit, or null for valid input. */
 export const make = (limits: Limits): (operation: Operation) => InvalidRequest | null => {
   const validate = SchemaParser.decodeResult(withinLimits(limits))
-  const constraints = makeSentences(limits)
+  const constraints = describeConstraints(limits)
   return (operation) => {
     const result = validate(operation)
     if (Result.isSuccess(result)) return null

@@ -21,7 +21,7 @@ export interface ConnectionLimits {
   /** The timeout for a client's first message. */
   readonly handshakeMillisMax: number
   /** The maximum time between a client's messages. An idle client sends pings to stay connected. */
-  readonly silenceMillisMax: number
+  readonly idleMillisMax: number
   /** The limit on `effect/rpc` requests in flight. */
   readonly requestsMax: number
   /** The limit on response bytes that the client has not read. */
@@ -109,12 +109,12 @@ export class RpcConnection {
 
   /** Destroys the connection when no message arrives within the timeout. */
   closeWhenIdle(): Effect.Effect<void> {
-    const { handshakeMillisMax, silenceMillisMax } = this.#options.limits
+    const { handshakeMillisMax, idleMillisMax } = this.#options.limits
     return Effect.gen({ self: this }, function*() {
       yield* Effect.sleep(handshakeMillisMax)
       while (this.#isActive) {
         this.#isActive = false
-        yield* Effect.sleep(silenceMillisMax)
+        yield* Effect.sleep(idleMillisMax)
       }
       this.#net.destroy()
     })

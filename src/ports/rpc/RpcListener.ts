@@ -40,7 +40,7 @@ export class RpcPort extends Context.Service<RpcPort, {
 const defaultLimits: ConnectionLimits = {
   handshakeMillisMax: 10_000,
   // A client pings every five seconds.
-  silenceMillisMax: 30_000,
+  idleMillisMax: 30_000,
   requestsMax: 16_384,
   unreadBytesMax: 64 * 1024 * 1024
 }

@@ -4,7 +4,7 @@
  */
 import { Clock, Context, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
-import type { AccessCommand, AccessRefusal } from "../../access/AccessCommand.ts"
+import type { AccessCommand, AccessRejectionReason } from "../../access/AccessCommand.ts"
 import { type AccessKey, format, hashOf, make as makeKey } from "../../access/AccessKey.ts"
 import { type Account, type AccountLimits, type Act, anonymous, idOf } from "../../access/AccessState.ts"
 import type {
@@ -232,7 +232,7 @@ const viewWith = (lastUseOf: Guard["Service"]["lastUseOf"]) => ({ keys, limits, 
   }))
 })
 
-const toProblem = (reason: AccessRefusal, command: Change): AccessRefused | NotFound => {
+const toProblem = (reason: AccessRejectionReason, command: Change): AccessRefused | NotFound => {
   const account = "account" in command ? command.account : anonymous
   if (reason === "no-such-account") return new NotFound({ detail: `There is no account ${account}.` })
   if (reason === "no-such-key") return new NotFound({ detail: `${account} has no key with this ID.` })
@@ -247,15 +247,16 @@ const withoutNotFound = <A, E, R>(effect: Effect.Effect<A, E | NotFound, R>) =>
     R
   >
 
-const details: Record<Exclude<AccessRefusal, "no-such-account" | "no-such-key">, (account: string) => string> = {
-  "no-rights": (account) =>
-    account === anonymous
-      ? "anonymous stands for all clients without a key, so it cannot have one."
-      : `${account} is a new account: specify its permissions, for example --allow 'acquire:jobs/*'.`,
-  "other-rights": (account) =>
-    `${account} has different permissions. To change them: holdfast key set-permissions ${account} PERMISSION…`,
-  "known-key": () => "This key already exists.",
-  "too-many-accounts": () => "The cluster has reached its limit of 10,000 accounts. Revoke an unused one.",
-  "too-many-keys": (account) => `${account} has reached its limit of 8 keys. Revoke an unused one.`,
-  "too-many-rights": () => "An account can have at most 64 permissions."
-}
+const details: Record<Exclude<AccessRejectionReason, "no-such-account" | "no-such-key">, (account: string) => string> =
+  {
+    "no-rights": (account) =>
+      account === anonymous
+        ? "anonymous stands for all clients without a key, so it cannot have one."
+        : `${account} is a new account: specify its permissions, for example --allow 'acquire:jobs/*'.`,
+    "other-rights": (account) =>
+      `${account} has different permissions. To change them: holdfast key set-permissions ${account} PERMISSION…`,
+    "known-key": () => "This key already exists.",
+    "too-many-accounts": () => "The cluster has reached its limit of 10,000 accounts. Revoke an unused one.",
+    "too-many-keys": (account) => `${account} has reached its limit of 8 keys. Revoke an unused one.`,
+    "too-many-rights": () => "An account can have at most 64 permissions."
+  }

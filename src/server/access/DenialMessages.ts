@@ -2,7 +2,7 @@
  * The messages for denied requests. Each gives the cause and the remedy.
  */
 import type { Act } from "../../access/AccessState.ts"
-import { permissionFor, quoted, someLock } from "../../access/PermissionHints.ts"
+import { permissionFor, placeholderPermission, quoted } from "../../access/PermissionHints.ts"
 import { type ClusterPermission, includes, type LockPermission } from "../../access/Permissions.ts"
 import { wallTime } from "../WallTime.ts"
 
@@ -85,7 +85,7 @@ export const forbidden = (account: string, may: ReadonlyArray<string>, missing: 
 const describe = (
   missing: Exclude<MissingPermission, "cluster key">
 ): readonly [action: string, permission: string | null] => {
-  if (missing === "some acquire") return ["acquire any lock", someLock]
+  if (missing === "some acquire") return ["acquire any lock", placeholderPermission]
   if (typeof missing === "string") return [clusterActions[missing], missing]
   const { kind, name } = missing
   return [`${lockActions[kind]} ${JSON.stringify(name)}`, permissionFor(kind, name)]

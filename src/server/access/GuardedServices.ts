@@ -9,7 +9,7 @@ import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterAdmin } from "../cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../cluster/ClusterStatus.ts"
 import { ClusterView } from "../cluster/ClusterView.ts"
-import { type Audience, Events } from "../events/Events.ts"
+import { Events, type WatcherAccess } from "../events/Events.ts"
 import type { WatcherQuota } from "../events/WatcherLimits.ts"
 import type { AcquirePrimitives } from "../locks/Acquire.ts"
 import { Locks } from "../locks/Locks.ts"
@@ -130,7 +130,7 @@ export const guardEvents = (
       const [first = `${options.prefix}*`] = scopes()
       // Every endpoint declares these errors.
       const untilDenied = failWhenDenied(guard, caller, "watch", first) as Effect.Effect<never>
-      const audience: Audience = { scopes, untilDenied, quota: quotaOf(access(), caller) }
+      const audience: WatcherAccess = { scopes, untilDenied, quota: quotaOf(access(), caller) }
       return allowed(guard, "watch", first, events.watch(options, audience))
     })
 })
@@ -139,7 +139,7 @@ export const guardEvents = (
  * Returns a function that yields the lock names and prefixes that the caller may currently watch. Permissions can
  * change while a stream is open.
  */
-const scopesOf = (guard: Guard["Service"], caller: Caller, prefix: string): Audience["scopes"] => {
+const scopesOf = (guard: Guard["Service"], caller: Caller, prefix: string): WatcherAccess["scopes"] => {
   const scopesBy = (permissions: Permissions | null) => permissions?.within("look", prefix) ?? [`${prefix}*`]
   let permissions = guard.permissionsOf(caller)
   let scopes = scopesBy(permissions)

@@ -5,7 +5,7 @@
 import { Clock, Effect, FiberSet } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { NotAllowed } from "../../api/VersionedProblems.ts"
-import { BriefMap } from "../../data/ShortLivedMap.ts"
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { Caller } from "./Caller.ts"
 import type { Operation } from "./RequiredPermissions.ts"
 
@@ -29,7 +29,7 @@ export const makeRevocationWatcher = Effect.fnUntraced(function*(
 ) {
   const run = yield* FiberSet.makeRuntime()
   const clock = yield* Clock.Clock
-  const watches = new BriefMap<Watch, true>()
+  const watches = new ShortLivedMap<Watch, true>()
   let isRunning = false
   const checkAll = (): Effect.Effect<void> =>
     Effect.suspend(() => {

@@ -21,7 +21,7 @@ import type { SnapshotRefused } from "../../node/NodeErrors.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { NodeId } from "../../raft/Membership.ts"
 import type { SnapshotStoreError } from "../../storage/SnapshotStore.ts"
-import type { AdminAsk, AdminOutcome, AdminRefusal } from "../../transport/AdminRequest.ts"
+import type { AdminOutcome, AdminRefusal, AdminRequest } from "../../transport/AdminRequest.ts"
 import { orUnavailable, withDiagnosis } from "../locks/ErrorMapping.ts"
 import { Traffic } from "../metrics/TrafficCounters.ts"
 import { ClusterStatus } from "./ClusterStatus.ts"
@@ -59,7 +59,7 @@ const make = Effect.gen(function*() {
   const { status } = yield* ClusterStatus
   const traffic = yield* Traffic
   const recordBackup = Effect.map(Clock.currentTimeMillis, (now) => void (traffic.backupMillis = now))
-  const administer = (request: AdminAsk) =>
+  const administer = (request: AdminRequest) =>
     withDiagnosis(
       node,
       orUnavailable(Effect.flatMap(node.administer(request), (outcome) => toResult(request, outcome)))
@@ -83,7 +83,7 @@ const make = Effect.gen(function*() {
 })
 
 const toResult = (
-  request: AdminAsk,
+  request: AdminRequest,
   outcome: AdminOutcome
 ): Effect.Effect<Leadership, ChangeInProgress | ChangeRefused | NotFound | NoLeader | OutcomeUnknown> => {
   switch (outcome._tag) {
@@ -104,7 +104,7 @@ const unknownOutcome = {
   Transfer: "The outcome is unknown. Check which node is the leader before you retry."
 } as const
 
-const toProblem = (request: AdminAsk, reason: AdminRefusal): ChangeInProgress | ChangeRefused | NotFound => {
+const toProblem = (request: AdminRequest, reason: AdminRefusal): ChangeInProgress | ChangeRefused | NotFound => {
   if (reason === "in-progress") return new ChangeInProgress({})
   if (reason === "no-such-member") {
     return new NotFound({ detail: `${targetOf(request)} is not a member of this cluster.` })
@@ -112,7 +112,7 @@ const toProblem = (request: AdminAsk, reason: AdminRefusal): ChangeInProgress | 
   return new ChangeRefused({ reason, detail: details[reason](targetOf(request)) })
 }
 
-const targetOf = (request: AdminAsk): string =>
+const targetOf = (request: AdminRequest): string =>
   request._tag === "Change" ? request.change.nodeId : request.to ?? "Another node"
 
 const details: Record<RefusalReason, (target: string) => string> = {

@@ -2,7 +2,7 @@
  * Reads the event log on behalf of many watchers. Watchers with the same filter (`View`) and position share one batch,
  * which is filtered and encoded only once.
  */
-import type { EventLog, Happening, Missing, Position, Read } from "../../node/EventLog.ts"
+import type { ClusterEvent, EventLog, Missing, Position, Read } from "../../node/EventLog.ts"
 import { Batch, idOf, SharedEvent, toWatchEvent } from "./EventBatch.ts"
 
 /** A watcher's event filter: the lock names and prefixes that it receives, and the event format that it supports. */
@@ -26,7 +26,7 @@ export const makeView = (scopes: ReadonlyArray<string>, isLegacy: boolean): View
 }
 
 /** Whether an event passes a watcher's filter. Leader changes always pass, and changes of a lock's value never do. */
-const matches = ({ names, prefixes }: View, event: Happening): boolean => {
+const matches = ({ names, prefixes }: View, event: ClusterEvent): boolean => {
   if (event.kind === "leader") return true
   const { kind, lock } = event
   return kind !== "changed" && (names.has(lock) || prefixes.some((prefix) => lock.startsWith(prefix)))

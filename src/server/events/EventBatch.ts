@@ -4,7 +4,7 @@
  */
 import type { WatchEvent } from "../../api/Events.ts"
 import type { LockEvent } from "../../lock/LockEvent.ts"
-import type { Numbered, Position } from "../../node/EventLog.ts"
+import type { Position, PositionedEvent } from "../../node/EventLog.ts"
 import { toLegacyEvent } from "../../older/server/LegacyEvents.ts"
 import { wallTime } from "../WallTime.ts"
 
@@ -74,7 +74,7 @@ export const positionOf = (id: string): Position => {
  * Converts a node event to an API event. The fields are in the order of the API's schemas, so `JSON.stringify` produces
  * the same output as schema encoding.
  */
-export const toWatchEvent = ({ happening, position }: Numbered): WatchEvent => {
+export const toWatchEvent = ({ happening, position }: PositionedEvent): WatchEvent => {
   const id = idOf(position)
   if (happening.kind === "leader") {
     return { id, event: "leader", data: { term: happening.term, leaderId: happening.leaderId } }

@@ -16,7 +16,7 @@ import { type Log, makeWatcher, type Watcher } from "./Watcher.ts"
 import { WatcherLimits, type WatcherQuota } from "./WatcherLimits.ts"
 
 /** A watcher's permissions and quota, as determined by the authorization layer. */
-export interface Audience {
+export interface WatcherAccess {
   /** The names and prefixes (ending in `*`) that the watcher may read. Called again for each batch. */
   readonly scopes: () => ReadonlyArray<string>
   /** An effect that fails when the watcher loses its permission. The event stream then fails too. */
@@ -31,7 +31,7 @@ export class Events extends Context.Service<Events, {
    */
   readonly watch: (
     options: WatchOptions,
-    audience?: Audience
+    audience?: WatcherAccess
   ) => Effect.Effect<Stream.Stream<Batch>, Overloaded>
   /** Ends every stream with the reason `stopping`. */
   readonly drain: Effect.Effect<void>
@@ -63,13 +63,13 @@ export const makeEvents = Effect.fnUntraced(function*(log: Log) {
   })
 })
 
-const unrestricted = ({ prefix }: WatchOptions): Audience => {
+const unrestricted = ({ prefix }: WatchOptions): WatcherAccess => {
   const scopes = [`${prefix}*`]
   return { scopes: () => scopes, untilDenied: Effect.never, quota: { account: null, mayUseReserve: false } }
 }
 
 /** Returns a function that yields the watcher's event filter, rebuilding it only when the watcher's scopes change. */
-const viewOf = ({ words }: WatchOptions, { scopes }: Audience): () => View => {
+const viewOf = ({ words }: WatchOptions, { scopes }: WatcherAccess): () => View => {
   let known = scopes()
   let view = makeView(known, words !== 2)
   return () => {
@@ -83,7 +83,7 @@ const viewOf = ({ words }: WatchOptions, { scopes }: Audience): () => View => {
  * Creates the effect that pulls a watcher's next batch. One fiber per stream waits for loss of permission, because
  * racing every batch against it would be expensive.
  */
-const pullOf = Effect.fnUntraced(function*(fanOut: FanOut, watcher: Watcher, { untilDenied }: Audience) {
+const pullOf = Effect.fnUntraced(function*(fanOut: FanOut, watcher: Watcher, { untilDenied }: WatcherAccess) {
   let denial: Effect.Effect<never> | null = null
   let onDenied = () => {}
   const awaitDenial = Effect.onError(untilDenied, (cause) =>

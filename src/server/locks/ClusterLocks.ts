@@ -4,7 +4,7 @@
  */
 import { Effect, Layer, Schema } from "effect"
 import { SecureRandom } from "effect/crypto"
-import { type Field, makeFields, makeSentences } from "../../api/Fields.ts"
+import { describeConstraints, type Field, makeFields } from "../../api/Fields.ts"
 import { Limits } from "../../api/Limits.ts"
 import type { Free, Freed } from "../../api/Locks.ts"
 import { InvalidRequest, type NodeTooOld, NotHolder } from "../../api/Problems.ts"
@@ -44,7 +44,7 @@ export const layer = Layer.effect(
  * Creates the limit check for the Redis and etcd ports, with the same field schemas and error messages as the HTTP API.
  */
 const makeCheckLimits = (limits: Limits): LockPrimitives["checkLimits"] => {
-  const [fields, sentences] = [makeFields(limits), makeSentences(limits)]
+  const [fields, sentences] = [makeFields(limits), describeConstraints(limits)]
   const [isName, isValue, isTtl] = [Schema.is(fields.name), Schema.is(fields.value), Schema.is(fields.ttlMs)]
   const invalid = (field: Field) => new InvalidRequest({ field, detail: `\`${field}\` must be ${sentences[field]}.` })
   return ({ lock, ttlMs, value }) => {

@@ -6,10 +6,10 @@
  */
 import { Effect } from "effect"
 import { NoLeader, OutcomeUnknown } from "../../api/Problems.ts"
-import { BriefMap } from "../../data/ShortLivedMap.ts"
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 
 export class Draining {
-  readonly #waiting = new BriefMap<() => void, true>()
+  readonly #waiting = new ShortLivedMap<() => void, true>()
   isDone = false
 
   /** Fails all pending requests, and rejects all later requests. */

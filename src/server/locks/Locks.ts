@@ -20,7 +20,7 @@ import type { OpenSession, SessionOpened, SessionPage, SessionPageOptions } from
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { KeyOutcome, KeyTxn } from "../../lock/keys/KeySchema.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
-import type { HolderInside, LockKeys, OwnClaim, SessionDetail } from "../../lock/LockView.ts"
+import type { HolderWithSession, LockKeys, OwnClaim, SessionDetail } from "../../lock/LockView.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import { type AcquireError, type AcquirePrimitives, makeAcquire } from "./Acquire.ts"
 import { awaitReply, type ReplyOf } from "./Propose.ts"
@@ -59,7 +59,7 @@ export interface LockPrimitives extends AcquirePrimitives {
   readonly holders: (
     name: string,
     consistency: Consistency
-  ) => Effect.Effect<ReadonlyArray<HolderInside>, NodeTooOld | Unreadable>
+  ) => Effect.Effect<ReadonlyArray<HolderWithSession>, NodeTooOld | Unreadable>
   /** Returns the grant or queue position of one owner in a session, or null. Used by the Redis and etcd ports. */
   readonly claim: (
     name: string,

@@ -7,9 +7,9 @@ import type { Consistency } from "../../api/Fields.ts"
 import type { Explanation, History, Hold } from "../../api/LockDiagnostics.ts"
 import type { NodeTooOld, Unreadable } from "../../api/Problems.ts"
 import { FencingToken, LockName } from "../../lock/Identifiers.ts"
-import type { LockExplained, LockHolds } from "../../lock/LockDetails.ts"
-import type { LockAnswer, LockQuery } from "../../lock/LockQuery.ts"
-import { first, isSorted, type Ranked, type SearchAnswer, type SearchQuery } from "../../lock/LockSearch.ts"
+import type { LockExplanation, LockHolds } from "../../lock/LockDetails.ts"
+import type { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
+import { first, isSorted, type Ranked, type SearchQuery, type SearchResult } from "../../lock/LockSearch.ts"
 import type { RaftNode } from "../../node/RaftNode.ts"
 import { wallTime } from "../WallTime.ts"
 import type { Draining } from "./Drain.ts"
@@ -21,7 +21,7 @@ import type { ReplyOf } from "./Propose.ts"
 type Run<E> = <Query extends LockQuery>(
   query: Query,
   consistency: Consistency
-) => Effect.Effect<Extract<LockAnswer, Pick<Query, "_tag">>, E>
+) => Effect.Effect<Extract<LockQueryResult, Pick<Query, "_tag">>, E>
 
 export const makeReads = (node: RaftNode["Service"], draining: Draining) => {
   const send = (query: LockQuery, consistency: Consistency): Effect.Effect<{ readonly _tag: string }, Unreadable> =>
@@ -99,7 +99,7 @@ const makeSearch = (run: Run<NodeTooOld | Unreadable>): LockPrimitives["search"]
     let after: SearchQuery["after"] = cursor === undefined ? null : LockName.make(cursor)
     do {
       const remaining = isSorted(order) ? limit - best.length : limit
-      const chunk: SearchAnswer = yield* run({ _tag: "Search", ...query, limit: remaining, after }, consistency)
+      const chunk: SearchResult = yield* run({ _tag: "Search", ...query, limit: remaining, after }, consistency)
       best = first([...best, ...chunk.found], limit)
       after = chunk.after
       yield* Effect.yieldNow
@@ -110,7 +110,7 @@ const makeSearch = (run: Run<NodeTooOld | Unreadable>): LockPrimitives["search"]
     }
   })
 
-const toExplanation = ({ circle, notices, queue, view, waitingOn, ...estimate }: LockExplained): Explanation => ({
+const toExplanation = ({ circle, notices, queue, view, waitingOn, ...estimate }: LockExplanation): Explanation => ({
   ...view,
   queue: queue.map((waiter, index) => ({ position: index + 1, ...waiter })),
   estimate,

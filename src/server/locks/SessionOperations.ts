@@ -7,7 +7,7 @@
  */
 import { Effect, FiberSet, Schedule, type Tracer } from "effect"
 import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
-import { type Said, wishOf } from "../../lock/AcquireParams.ts"
+import { type AcquireInput, acquireParamsOf } from "../../lock/AcquireParams.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
 import type { KeyTxn } from "../../lock/keys/KeySchema.ts"
 import {
@@ -34,7 +34,7 @@ export interface MayEnd {
   readonly mayEnd?: ReadonlyArray<string>
 }
 
-export interface AcquireOperation extends Said, MayEnd {
+export interface AcquireOperation extends AcquireInput, MayEnd {
   readonly _tag: "Acquire"
   readonly lock: string
   readonly owner: string
@@ -244,7 +244,7 @@ const acquireOf = (
   seqDone: number | undefined
 ): Acquire => {
   const { lock, mayEnd, owner, seq, waitMs } = operation
-  const wish = wishOf(operation)
+  const wish = acquireParamsOf(operation)
   const acquire: Mutable<Acquire> = { _tag: "Acquire", request, lock: lock as LockName, session, owner, wish, waitMs }
   if (seq !== undefined) acquire.seq = seq
   if (seqDone !== undefined) acquire.seqDone = seqDone

@@ -3,7 +3,7 @@
  * releases locks. Occasionally it cancels, pauses, force-releases, ends its session, or crashes. A client relies on its
  * locks until its local deadline, so the service must honor its guarantees until then.
  */
-import { type Wish as Asked, wishOf } from "../../lock/AcquireParams.ts"
+import { type AcquireParams as Asked, acquireParamsOf } from "../../lock/AcquireParams.ts"
 import { FencingToken, LockName, type SessionHash } from "../../lock/Identifiers.ts"
 import type { Free } from "../../lock/LockCommand.ts"
 import type { Deadlock, Granted, LockReply, Notice } from "../../lock/LockReply.ts"
@@ -198,7 +198,9 @@ export class SimClient {
         request,
         lock,
         owner,
-        wish: wishOf(this.#now() - requestedAt < clients.patienceMillis / 2 ? requested : { ...requested, holding }),
+        wish: acquireParamsOf(
+          this.#now() - requestedAt < clients.patienceMillis / 2 ? requested : { ...requested, holding }
+        ),
         // The remaining wait, so that a retry does not extend the timeout.
         waitMs: Math.max(0, Math.floor(waitsUntil - this.#now())),
         ...lease.numbered(seq)

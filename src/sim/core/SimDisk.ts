@@ -67,7 +67,7 @@ export const stateOn = (
   initial({
     self,
     storeId,
-    clusterIdToMint: ClusterId.make(`minted-by-${storeId}`),
+    newClusterId: ClusterId.make(`minted-by-${storeId}`),
     initialMembers,
     hardState,
     start: log.start,

@@ -49,7 +49,7 @@ export class SimMachine {
     if (entry.index !== this.index + 1) throw new Error(`entry ${entry.index} is applied after ${this.index}`)
     const settled = this.table.apply(entry.time, commandsOf(entry))
     this.table.takeEvents()
-    for (const session of this.table.takeToTell()) this.takenBack.add(session)
+    for (const session of this.table.takeSessionsToNotify()) this.takenBack.add(session)
     this.index = entry.index
     let hash = mix(mix(this.hash, entry.term), entry.time)
     for (const { reply, request } of settled) hash = mixReply(mixText(hash, request), reply)

@@ -71,7 +71,7 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   apply: (entry) => {
     applied()
     const requests = commandsOf(entry).flatMap((command) => "request" in command ? [command.request] : [])
-    return { requests, settled: machine().apply(entry), events: [], toTell: [] }
+    return { requests, settled: machine().apply(entry), events: [], sessionsToNotify: [] }
   },
   nextDeadline: () => machine().table.nextDeadline(),
   hasSessions: () => machine().table.hasSessions,
@@ -84,7 +84,7 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   access: unsupported,
   totals: unsupported,
   bytes: unsupported,
-  noRoomFor: unsupported,
+  checkQuota: unsupported,
   snapshot: unsupported,
   restoring: unsupported
 })

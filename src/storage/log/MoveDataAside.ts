@@ -8,7 +8,7 @@
 import { Effect, FileSystem, Path, type PlatformError } from "effect"
 import { existsSync, mkdirSync, readdirSync, renameSync } from "node:fs"
 import { basename, join } from "node:path"
-import { fileFault } from "../../config/FileErrors.ts"
+import { describeFileError } from "../../config/FileErrors.ts"
 import * as DataDirectory from "./DataDirectory.ts"
 import { attempt, failure } from "./LogErrors.ts"
 import * as LogFile from "./LogFile.ts"
@@ -36,7 +36,7 @@ export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
 })
 
 const orNotWritable = <A, R>(dataDir: string, done: Effect.Effect<A, PlatformError.PlatformError, R>) =>
-  Effect.mapError(done, (error) => failure("not-writable", dataDir, fileFault(error), error))
+  Effect.mapError(done, (error) => failure("not-writable", dataDir, describeFileError(error), error))
 
 /** Moves the data to a subdirectory and returns its path, or null without data. The directory must not be in use. */
 export const setAside = Effect.fnUntraced(function*(dataDir: string) {

@@ -8,7 +8,7 @@
 import { Clock, Context, Effect, Layer, ManagedRuntime } from "effect"
 import { checkOptions, clientOptionNames, ifValid } from "../../client/promise/ArgumentChecks.ts"
 import { defaultEnvironment } from "../../client/promise/Environment.ts"
-import { clientOver } from "../../client/promise/PromiseClient.ts"
+import { clientFromEngine } from "../../client/promise/PromiseClient.ts"
 import type { ClientOptions } from "../../client/promise/PromiseClientOptions.ts"
 import type { LockInfo } from "../../client/promise/ResultTypes.ts"
 import { run } from "../../client/promise/RunPromise.ts"
@@ -134,7 +134,7 @@ export const createTestCluster = (): TestCluster => {
     run(runtime, Effect.flatMap(MemoryCluster, use), undefined)
   const clients = new Map<Client, ClientControls>()
   const join = (controls: ClientControls): Promise<TestClient> =>
-    clientOver(() => controls.engine, environment).then((client) => {
+    clientFromEngine(() => controls.engine, environment).then((client) => {
       clients.set(client, controls)
       return Object.assign(client, faultsOf(controls))
     })

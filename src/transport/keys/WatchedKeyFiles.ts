@@ -8,7 +8,7 @@
 import { Context, Effect, type Result, type Scope } from "effect"
 import { readFile } from "node:fs/promises"
 import { pemOf } from "../../config/ConfigFile.ts"
-import { readFault } from "../../config/KeyFileErrors.ts"
+import { describeReadError } from "../../config/KeyFileErrors.ts"
 import { TransportError } from "../Transport.ts"
 import { makeWarningDedup } from "../WarningDedup.ts"
 
@@ -26,7 +26,9 @@ export const FileStates = Context.Reference<Map<string, FileState>>("node/keys/F
 })
 
 /** An effect that completes when an immediate reload of the key files is requested. */
-export const LookNow = Context.Reference<Effect.Effect<void>>("node/keys/LookNow", { defaultValue: () => Effect.never })
+export const ReloadRequested = Context.Reference<Effect.Effect<void>>("node/keys/LookNow", {
+  defaultValue: () => Effect.never
+})
 
 export interface Options<A> {
   /** The metric label for this set of files. */
@@ -81,7 +83,7 @@ export const open = Effect.fnUntraced(
 export const watch = Effect.fnUntraced(
   function*<A>(options: Options<A>): Effect.fn.Return<() => A, TransportError, Scope.Scope> {
     const { look, now } = yield* open(options)
-    const reloadRequested = yield* LookNow
+    const reloadRequested = yield* ReloadRequested
     const pause = Effect.raceFirst(Effect.sleep(reloadIntervalMillis), reloadRequested)
     yield* Effect.forkScoped(Effect.forever(Effect.andThen(pause, look)))
     return now
@@ -103,7 +105,8 @@ const read = Effect.fnUntraced(function*<A>(
   const texts = yield* Effect.forEach(files, ({ name, path }) =>
     Effect.tryPromise({
       try: () => readFile(path).then(pemOf),
-      catch: (thrown) => new TransportError({ message: `${name} ${path} cannot be read: ${readFault(path, thrown)}` })
+      catch: (thrown) =>
+        new TransportError({ message: `${name} ${path} cannot be read: ${describeReadError(path, thrown)}` })
     }))
   if (before !== null && texts.every((text, at) => text === before.texts[at])) return before
   return { texts, value: yield* Effect.fromResult(parse(...texts)) }

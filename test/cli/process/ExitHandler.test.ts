@@ -8,7 +8,7 @@ import { NoLeader, OutcomeUnknown } from "../../../src/api/Problems.ts"
 import { UsageError } from "../../../src/cli/CommandErrors.ts"
 import { exitStatus } from "../../../src/cli/process/ExitHandler.ts"
 import { NoNodeAnswers } from "../../../src/client/ClientErrors.ts"
-import { WrongSettings } from "../../../src/config/SettingsError.ts"
+import { SettingsError } from "../../../src/config/SettingsError.ts"
 
 const help = (...errors: ReadonlyArray<CliError.NonShowHelpErrors>) =>
   new CliError.ShowHelp({ commandPath: ["holdfast"], errors })
@@ -49,6 +49,6 @@ describe("A command", () => {
   it("a command exits with 70 and a stack trace after a defect", () => {
     const { code, message } = exitStatus(Exit.failCause(Cause.die(new Error("broken invariant: x"))))
     assert.strictEqual(code, 70)
-    assert.match(message ?? "", /^this is a bug: Error: broken invariant: x\n +at .*Teardown\.test\.ts/)
+    assert.match(message ?? "", /^this is a bug: Error: broken invariant: x\n +at .*ExitHandler\.test\.ts/)
   })
 })

@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import { join } from "node:path"
-import { LookNow } from "../../../src/transport/keys/WatchedKeyFiles.ts"
+import { ReloadRequested } from "../../../src/transport/keys/WatchedKeyFiles.ts"
 import { directory } from "./Directory.ts"
 import * as RealNode from "./RealNode.ts"
 import { holdfast } from "./running.ts"
@@ -14,7 +14,7 @@ export const start = Effect.gen(function*() {
   // By default the node would reload the file only every ten seconds.
   const { rpc } = yield* Effect.provideService(
     RealNode.start(yield* directory, { clusterKeyFile }),
-    LookNow,
+    ReloadRequested,
     Effect.sleep("2 seconds")
   )
   process.env["HOLDFAST_CLUSTER_KEY_FILE"] = clusterKeyFile

@@ -13,7 +13,7 @@ const ttlMs = 1_000
 const leading = (hears: boolean) => {
   const table = makeLockTable()
   const apply = (time: number, ...commands: ReadonlyArray<LockCommand>) =>
-    table.apply(time, commands.map((command) => table.addressed(command, false))).map(({ reply }) => reply)
+    table.apply(time, commands.map((command) => table.prepareForLog(command, false))).map(({ reply }) => reply)
   apply(0, { ...open("ann", ttlMs), ...(hears && { notices: true }) })
   apply(0, acquire("a", "ann", { lock: "a" }), acquire("b", "ann", { lock: "b" }))
   return { table, apply }
@@ -33,7 +33,7 @@ describe("A holder that supports revocation notices", () => {
   it("is notified of an immediate force-release with every renewal until it releases the lock", () => {
     const { apply, table } = leading(true)
     assert.deepInclude(apply(10, free("f", "a", { withinMs: 0, reason: "stuck" }))[0], { alsoEnds: [] })
-    assert.deepStrictEqual(table.takeToTell().map(String), ["ann"])
+    assert.deepStrictEqual(table.takeSessionsToNotify().map(String), ["ann"])
     for (const time of [300, 600]) {
       assert.deepStrictEqual<unknown>(apply(time, renew("ann")), [renewed({ ...lost, reason: "stuck" })])
     }

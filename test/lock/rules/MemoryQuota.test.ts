@@ -17,7 +17,7 @@ const tableOfTwo = (): LockTable => {
 }
 
 const verdict = (table: LockTable, command: LockCommand, bytesMax = table.bytes()): string => {
-  const refusal = table.noRoomFor(command, 1, bytesMax)
+  const refusal = table.checkQuota(command, 1, bytesMax)
   return refusal === undefined ? "goes on" : refusal === "full" ? refusal : `${refusal.limit} of ${refusal.account}`
 }
 

@@ -2,17 +2,17 @@
  * Lock search by name, holder and wait time, and the wait-for chains in its results.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { first, type LockOrder, type SearchAnswer, type SearchQuery } from "../../../src/lock/LockSearch.ts"
+import { first, type LockOrder, type SearchQuery, type SearchResult } from "../../../src/lock/LockSearch.ts"
 import { restoreLockTable } from "../../../src/lock/LockTable.ts"
 import { acquire, name, queue, release } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
 const everything = { within: ["*"], contains: "", holder: "", order: "name", limit: 99, after: null } as const
 
-const ask = (story: Story, query: Partial<SearchQuery>): SearchAnswer =>
+const ask = (story: Story, query: Partial<SearchQuery>): SearchResult =>
   story.table.search({ ...everything, ...query }, story.table.time)
 
-const namesOf = ({ found }: SearchAnswer): ReadonlyArray<string> => found.map(({ lock }) => lock.name)
+const namesOf = ({ found }: SearchResult): ReadonlyArray<string> => found.map(({ lock }) => lock.name)
 
 /** ann holds two locks and waits for a third; bob and cyd wait for her locks. */
 const tangled = () => {
@@ -82,7 +82,7 @@ describe("A lock search", () => {
     story.at(1, ...names.map((lock) => acquire(lock, "ann", { lock })))
     story.at(2, ...names.map((lock) => queue(`w${lock}`, "bob", { lock })))
     for (const order of ["name", "held", "waiting", "waited"] as const) {
-      let found: SearchAnswer["found"] = []
+      let found: SearchResult["found"] = []
       let after: SearchQuery["after"] = null
       let queries = 0
       do {

@@ -1,15 +1,15 @@
 /**
  * Command builders. The defaults are lock `l`, owner `""`, exclusive mode and no wait.
  */
-import { plain, type Said, type Wish } from "../../../src/lock/AcquireParams.ts"
+import { type AcquireInput, type AcquireParams, plain } from "../../../src/lock/AcquireParams.ts"
 import { FencingToken, LockName, RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import {
   type Abandon,
   type Acquire,
   type Free,
-  gatherAcquire,
   type LockCommand,
-  type Release
+  type Release,
+  unflattenAcquire
 } from "../../../src/lock/LockCommand.ts"
 
 export const name = (lock: string) => LockName.make(lock)
@@ -56,19 +56,19 @@ export const end = (session: string, request = `end ${session}`): LockCommand =>
   ...who(request, session)
 })
 
-type AcquireOptions = Partial<Omit<Acquire, "_tag" | "request" | "session" | "lock">> & Said & {
+type AcquireOptions = Partial<Omit<Acquire, "_tag" | "request" | "session" | "lock">> & AcquireInput & {
   readonly lock?: string
 }
 
 export const acquire = (request: string, session: string, { lock = "l", wish, ...options }: AcquireOptions = {}) =>
-  gatherAcquire({
+  unflattenAcquire({
     _tag: "Acquire",
     ...who(request, session),
     owner: "",
     waitMs: 0,
     ...plain,
     ...wish,
-    ...options as Partial<Acquire & Wish>,
+    ...options as Partial<Acquire & AcquireParams>,
     lock: name(lock)
   })
 

@@ -2,7 +2,7 @@
  * Plausible bugs to inject into a lock table, to show that the comparison with the specification detects them. Each one
  * wraps `apply` and alters its input or output.
  */
-import type { Wish } from "../../../src/lock/AcquireParams.ts"
+import type { AcquireParams } from "../../../src/lock/AcquireParams.ts"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { Settled } from "../../../src/lock/LockReply.ts"
 import type { LockTable } from "../../../src/lock/LockTable.ts"
@@ -22,11 +22,11 @@ const answered =
     as(table.apply(time, commands))
 
 /** Ignores this field of an acquire. */
-const without = (field: keyof Wish): Plant =>
+const without = (field: keyof AcquireParams): Plant =>
   understood((command) => {
     if (command._tag !== "Acquire") return command
     const others = Object.entries(command.wish).filter(([other]) => other !== field)
-    return { ...command, wish: Object.fromEntries(others) as unknown as Wish }
+    return { ...command, wish: Object.fromEntries(others) as unknown as AcquireParams }
   })
 
 export const plants: Readonly<Record<string, Plant>> = {

@@ -19,7 +19,7 @@ describe("A snapshot that could not be written", () => {
           return disk.isFull ? failure("full", "disk", "ENOSPC") : Effect.never
         })
       const state = node({ log: Array.from({ length: 30 }, () => 1) })
-      const lockStore = { apply: () => ({ requests: [], settled: [], events: [], toTell: [] }) }
+      const lockStore = { apply: () => ({ requests: [], settled: [], events: [], sessionsToNotify: [] }) }
       const config = { snapshots: { bytesMin: 1, entries: 1_000_000, retainedEntries: 0 } }
       const { replica: { applier, snapshotter } } = yield* makeReplica(state, {
         config,

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
 import { TestClock } from "effect/testing"
-import { Follower } from "../../../src/ports/etcd/WatchHub.ts"
+import { Watcher } from "../../../src/ports/etcd/WatchHub.ts"
 import { client, memoryCluster, memoryPort } from "./support/MemoryPort.ts"
 
 /** Writes more text than the log keeps, in changes of one key. */
@@ -15,7 +15,7 @@ it.effect("An idle follower is not compacted by changes of other keys", () =>
   Effect.gen(function*() {
     const port = yield* memoryPort
     const from = Number((yield* port.range({ key: Buffer.from("idle") })).header!.revision) + 1
-    const follow = port.context.hub.follow(client, { start: "idle/", end: "idle0" }, new Follower(from), Effect.fail)
+    const follow = port.context.hub.follow(client, { start: "idle/", end: "idle0" }, new Watcher(from), Effect.fail)
     const first = yield* Effect.forkChild(Effect.flip(follow), { startImmediately: true })
     yield* overflow(port, "busy")
     yield* port.txn({ success: [{ put: { key: Buffer.from("idle/a"), lease: yield* port.lease } }] })
@@ -28,7 +28,7 @@ it.effect("A follower whose client does not read is compacted instead of skippin
     const port = yield* memoryPort
     const from = Number((yield* port.range({ key: Buffer.from("busy") })).header!.revision) + 1
     const reading = yield* Latch.make()
-    const follow = port.context.hub.follow(client, { start: "busy" }, new Follower(from), () => reading.await)
+    const follow = port.context.hub.follow(client, { start: "busy" }, new Watcher(from), () => reading.await)
     const ended = yield* Effect.forkChild(Effect.flip(follow), { startImmediately: true })
     yield* overflow(port, "busy")
     yield* reading.open

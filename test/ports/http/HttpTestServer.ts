@@ -10,7 +10,7 @@ import type { Limits } from "../../../src/api/Limits.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import * as HttpRoutes from "../../../src/ports/http/HttpRoutes.ts"
-import * as HttpServerNode from "../../../src/ports/http/HttpServerLayer.ts"
+import * as HttpServerLayer from "../../../src/ports/http/HttpServerLayer.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
 import type { Guard } from "../../../src/server/access/Guard.ts"
 import * as GuardedServices from "../../../src/server/access/GuardedServices.ts"
@@ -78,7 +78,7 @@ const overview: Overview = {
   ]
 }
 
-export interface Options extends Partial<HttpServerNode.Options> {
+export interface Options extends Partial<HttpServerLayer.Options> {
   readonly recorder?: Recorder
   readonly adminRecorder?: AdminRecorder
   readonly ready?: boolean
@@ -106,7 +106,7 @@ export const layer = (
   }: Options = {}
 ) =>
   HttpRoutes.layer.pipe(
-    Layer.provideMerge(HttpServerNode.layer({ host: "127.0.0.1", port: 0, ...options })),
+    Layer.provideMerge(HttpServerLayer.layer({ host: "127.0.0.1", port: 0, ...options })),
     Layer.provide(GuardedServices.layer),
     Layer.provide(locks ?? Layer.effect(Locks, makeLocks(recorder, stubborn))),
     Layer.provide(Layer.effect(Events, makeEvents(eventLog))),

@@ -13,7 +13,7 @@ import * as HttpTestServer from "./HttpTestServer.ts"
 import { encode, exchange, json, open, parse, post, send, until } from "./RawHttp.ts"
 
 /** The shutdown timeout, far longer than a shutdown takes when no client delays it. */
-const letGoMillisMax = 60_000
+const drainMillisMax = 60_000
 
 const waiting = post("/v1/locks/a/acquire", { ttlMs: 5000, waitMs: 3_600_000 })
 
@@ -60,10 +60,10 @@ describe("A node that stops", () => {
 
   it.live("a stopping server responds to all waiting requests immediately", () =>
     Effect.gen(function*() {
-      const { answer, port, recorder, tookMillis } = yield* stop({ letGoMillisMax })
+      const { answer, port, recorder, tookMillis } = yield* stop({ drainMillisMax })
       assert.strictEqual(answer.status, 504)
       assert.strictEqual(json(answer)["type"], "/problems/outcome-unknown")
-      assert.isBelow(tookMillis, letGoMillisMax)
+      assert.isBelow(tookMillis, drainMillisMax)
       assert.strictEqual(recorder.waiting, 0)
       assert.strictEqual(yield* refusal(port), "ECONNREFUSED")
     }))
@@ -72,18 +72,18 @@ describe("A node that stops", () => {
     Effect.gen(function*() {
       const scope = yield* Scope.make()
       const recorder = makeRecorder()
-      const server = yield* Layer.buildWithScope(HttpTestServer.layer({ letGoMillisMax, recorder }), scope)
+      const server = yield* Layer.buildWithScope(HttpTestServer.layer({ drainMillisMax, recorder }), scope)
       const port = yield* Effect.provide(HttpTestServer.port, server)
       const slow = yield* Effect.forkChild(exchange(port, encode(post("/v1/locks/slow/acquire", { ttlMs: 5000 }))))
       yield* until(() => recorder.calls.length === 1)
       const [took] = yield* Effect.timed(Scope.close(scope, Exit.void))
       assert.strictEqual(parse(yield* Fiber.join(slow)).status, 200)
-      assert.isBelow(Duration.toMillis(took), letGoMillisMax)
+      assert.isBelow(Duration.toMillis(took), drainMillisMax)
     }))
 
   it.live("a stopping server interrupts a stuck request after the timeout, and still responds to it", () =>
     Effect.gen(function*() {
-      const { answer, recorder, tookMillis } = yield* stop({ stubborn: true, letGoMillisMax: 200 })
+      const { answer, recorder, tookMillis } = yield* stop({ stubborn: true, drainMillisMax: 200 })
       assert.strictEqual(answer.status, 504)
       assert.include(json(answer)["detail"], "stopping")
       // Node's timers round to whole milliseconds.

@@ -6,7 +6,7 @@ import type { Status } from "../../../src/api/Cluster.ts"
 import type { NotAllowed } from "../../../src/api/VersionedProblems.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import { type Options as TcpOptions, RpcPort } from "../../../src/ports/rpc/RpcListener.ts"
-import * as RpcServerNode from "../../../src/ports/rpc/RpcServerLayer.ts"
+import * as RpcServerLayer from "../../../src/ports/rpc/RpcServerLayer.ts"
 import { ClusterAdmin } from "../../../src/server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
 import { Events, makeEvents } from "../../../src/server/events/Events.ts"
@@ -40,7 +40,7 @@ export const layer = (
     ...options
   }: Options = {}
 ) =>
-  RpcServerNode.layer({ host: "127.0.0.1", port: 0, ...options }).pipe(
+  RpcServerLayer.layer({ host: "127.0.0.1", port: 0, ...options }).pipe(
     Layer.provide(Layer.sync(ClusterAdmin, () => ({ ...makeAdmin(recorder), ...admin }))),
     Layer.provide(Layer.effect(Events, makeEvents(eventLog))),
     Layer.provide(Layer.effect(Locks, makeLocks(locks, false))),

@@ -106,7 +106,7 @@ describe("The RPC port with low limits", () => {
       assert.isFalse(raw.isEnded())
       yield* TestClock.adjust("1 millis")
       yield* TestClock.withLive(until(raw.isEnded))
-    }).pipe(Effect.scoped, limited({ handshakeMillisMax: 500, silenceMillisMax: 1500 })))
+    }).pipe(Effect.scoped, limited({ handshakeMillisMax: 500, idleMillisMax: 1500 })))
 
   it.live("the RPC port closes connections beyond the limit", () =>
     Effect.gen(function*() {

@@ -173,7 +173,7 @@ describe("§5.2 Leader election", () => {
       assert.deepStrictEqual(state.role, {
         _tag: "Follower",
         leader: state.links.keys().next().value!,
-        leaderHeard: true
+        isLeaderActive: true
       })
     }
   })

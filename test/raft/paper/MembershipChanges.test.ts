@@ -99,7 +99,7 @@ describe("dissertation §4.1, safety", () => {
     const empty = initial({
       self: node().self,
       storeId: storeOf("n1"),
-      clusterIdToMint: node().clusterIdToMint,
+      newClusterId: node().newClusterId,
       initialMembers: [],
       hardState: { term: node().term, votedFor: null },
       entries: []

@@ -241,7 +241,7 @@ export class Cluster {
     return RaftState.initial({
       self: NodeId.make(name),
       storeId,
-      clusterIdToMint: ClusterId.make(`minted-by-${name}`),
+      newClusterId: ClusterId.make(`minted-by-${name}`),
       initialMembers: joins ? [] : membershipOf({ ...this.#options, recorded: [] }).members,
       hardState,
       start: log.start,

@@ -73,7 +73,7 @@ export const node = (options: NodeOptions = {}): RaftState.RaftState => {
   const state = RaftState.initial({
     self: NodeId.make(self),
     storeId: storeOf(self),
-    clusterIdToMint: ClusterId.make(`minted-by-${self}`),
+    newClusterId: ClusterId.make(`minted-by-${self}`),
     initialMembers: membersOf({ voters, learners, recorded: [] }),
     hardState: {
       term: Term.make(options.term ?? log.at(-1) ?? 0),

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { empty, foundedClosed } from "../../../src/access/AccessState.ts"
+import { empty, initialWithAuthentication } from "../../../src/access/AccessState.ts"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
 import { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
@@ -40,7 +40,7 @@ it.effect("A node with a cluster key warns once when it knows that authenticatio
     yield* warnings
     now.isReady = true
     assert.strictEqual(yield* warnings, 1)
-    now.access = new AccessTable(foundedClosed)
+    now.access = new AccessTable(initialWithAuthentication)
     yield* warnings
     now.access = new AccessTable(empty)
     assert.strictEqual(yield* warnings, 2)

@@ -5,11 +5,11 @@ import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { Guard } from "../../../src/server/access/Guard.ts"
 import { guardEvents } from "../../../src/server/access/GuardedServices.ts"
-import type { Audience } from "../../../src/server/events/Events.ts"
+import type { WatcherAccess } from "../../../src/server/events/Events.ts"
 import { accountWith, as, change, live, operator, withKey } from "./Accounts.ts"
 
 const quotaOf = Effect.fnUntraced(function*(caller: Caller) {
-  const quotas: Array<Audience["quota"] | undefined> = []
+  const quotas: Array<WatcherAccess["quota"] | undefined> = []
   const events = guardEvents(yield* Guard, (yield* RaftNode).access, {
     watch: (_, audience) =>
       Effect.sync(() => {

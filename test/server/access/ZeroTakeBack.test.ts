@@ -37,8 +37,8 @@ describe("An acquire with takeBackMs 0", () => {
     const table = LockTable.makeLockTable()
     table.apply(0, [open("ann", 1_000), open("bob", 1_000), acquire("first", "ann")])
     const sent = acquire("second", "bob", { takeBackMs: 0 })
-    assert.deepStrictEqual(table.addressed(sent, false), acquire("second", "bob"))
-    assert.strictEqual(table.apply(1, [table.addressed(sent, false)])[0]?.reply._tag, "LockHeld")
+    assert.deepStrictEqual(table.prepareForLog(sent, false), acquire("second", "bob"))
+    assert.strictEqual(table.apply(1, [table.prepareForLog(sent, false)])[0]?.reply._tag, "LockHeld")
   })
 
   it("still force-releases the lock when an existing log entry is replayed", () => {

@@ -4,7 +4,7 @@ import { Effect, Layer, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import { join } from "node:path"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import * as RestorePeriod from "../../../src/server/locks/PostRestoreDelay.ts"
+import * as PostRestoreDelay from "../../../src/server/locks/PostRestoreDelay.ts"
 import { writeBackup } from "../../cli/support/BackupFile.ts"
 import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
@@ -51,7 +51,7 @@ describe("The period after a restore", () => {
       let warnings = 0
       const node = Layer.succeed(RaftNode, { heldBackMillis: () => heldBackMillis } as RaftNode["Service"])
       const logger = Logger.layer([Logger.make(() => void (warnings += 1))])
-      yield* Layer.build(Layer.provide(RestorePeriod.layer, [node, logger]))
+      yield* Layer.build(Layer.provide(PostRestoreDelay.layer, [node, logger]))
       yield* TestClock.adjust("15 minutes")
       assert.strictEqual(warnings, 2)
       heldBackMillis = 0

@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { pickAt } from "../../../src/sim/Fault.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
-import type { AdminAsk } from "../../../src/transport/AdminRequest.ts"
+import type { AdminRequest } from "../../../src/transport/AdminRequest.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost } from "./NodeHost.ts"
 import type { NodeStats } from "./NodeStats.ts"
@@ -57,7 +57,7 @@ export class NodeOperator {
     )
   }
 
-  #drawRequest(host: NodeHost): AdminAsk {
+  #drawRequest(host: NodeHost): AdminRequest {
     const isTransfer = this.#rng.chance(0.4)
     const { id: nodeId } = host
     // If a disk is already lost, removing another node could cost the quorum.

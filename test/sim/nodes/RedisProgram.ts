@@ -8,7 +8,7 @@ import { LockName } from "../../../src/lock/Identifiers.ts"
 import { makeClient } from "../../../src/ports/redis/Client.ts"
 import * as ClusterBackend from "../../../src/ports/redis/ClusterBackend.ts"
 import { CommandDispatcher } from "../../../src/ports/redis/CommandDispatcher.ts"
-import { Pipeline } from "../../../src/ports/redis/CommandSequencer.ts"
+import { CommandSequencer } from "../../../src/ports/redis/CommandSequencer.ts"
 import { Pacer } from "../../../src/ports/redis/CpuBudget.ts"
 import { Failover } from "../../../src/ports/redis/Failover.ts"
 import { RedisError } from "../../../src/ports/redis/Reply.ts"
@@ -160,7 +160,7 @@ const send = Effect.fnUntraced(function*(context: SessionlessContext, ...text: R
   const { cluster: { up }, rng, scenario: { clients } } = context
   if (up.length === 0) return noReply
   const dispatcher = yield* connect(context, pickAt(up, rng.next()))
-  const pipeline = new Pipeline()
+  const pipeline = new CommandSequencer()
   const response = dispatcher.execute(text, pipeline.start(0))
   const successor = Effect.delay(Effect.andThen(pipeline.ready, Effect.never), Math.ceil(rng.next() * 50))
   const reply = yield* Effect.timeoutOption(Effect.raceFirst(response, successor), clients.patienceMillis)

@@ -4,7 +4,7 @@
  * snapshot.
  */
 import { Effect } from "effect"
-import type { Numbered, Position } from "../../../src/node/EventLog.ts"
+import type { Position, PositionedEvent } from "../../../src/node/EventLog.ts"
 import type { StoredSnapshot } from "../../../src/storage/SnapshotStore.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost, Running } from "./NodeHost.ts"
@@ -72,5 +72,5 @@ export class ReplicaAgreement {
 }
 
 /** Omits the leader of a term, which only nodes that were running at the time know. */
-const describe = (events: ReadonlyArray<Numbered>): string =>
+const describe = (events: ReadonlyArray<PositionedEvent>): string =>
   JSON.stringify(events, (key, value) => key === "leaderId" || key === "position" ? undefined : value)

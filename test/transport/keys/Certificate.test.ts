@@ -8,7 +8,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { certificateFiles, parse } from "../../../src/transport/keys/Certificate.ts"
-import { FileStates, LookNow, open, watch } from "../../../src/transport/keys/WatchedKeyFiles.ts"
+import { FileStates, open, ReloadRequested, watch } from "../../../src/transport/keys/WatchedKeyFiles.ts"
 import { directory } from "../../cli/support/Directory.ts"
 import { makeLogs } from "../Logs.ts"
 
@@ -91,7 +91,7 @@ describe("A node whose certificate changes", () => {
       writeFileSync(keyFile, first.privateKey)
       const now = yield* Effect.provideService(
         watch(certificateFiles({ certFile, keyFile })),
-        LookNow,
+        ReloadRequested,
         Effect.sleep("20 millis")
       )
       writeFileSync(certFile, second.certificate)

@@ -4,7 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
-import { empty, foundedClosed } from "../../../src/access/AccessState.ts"
+import { empty, initialWithAuthentication } from "../../../src/access/AccessState.ts"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import * as KeyRequirement from "../../../src/node/KeyRequirement.ts"
@@ -49,11 +49,11 @@ it.effect("A node without the cluster key starts only if its data does not requi
     // Authentication was about to be enabled, but that was abandoned.
     assert.isTrue(yield* ofLog(false, require(true), require(false)))
     assert.isTrue(yield* startsOn(new AccessTable(empty), []))
-    assert.isFalse(yield* startsOn(new AccessTable(foundedClosed), []))
-    assert.isTrue(yield* startsOn(new AccessTable(foundedClosed), [entryOf(open, 7)]))
+    assert.isFalse(yield* startsOn(new AccessTable(initialWithAuthentication), []))
+    assert.isTrue(yield* startsOn(new AccessTable(initialWithAuthentication), [entryOf(open, 7)]))
   }))
 
 it.effect("A node with the cluster key starts on any data", () =>
   Effect.gen(function*() {
-    assert.isTrue(yield* startsOn(new AccessTable(foundedClosed), [founding(true)]))
+    assert.isTrue(yield* startsOn(new AccessTable(initialWithAuthentication), [founding(true)]))
   }).pipe(Effect.provideService(ClusterKeys, Effect.succeed([]))))
