@@ -235,7 +235,7 @@ export class NodeCluster {
 /** Errors that mean that the node is no longer a member. */
 const outside = /was removed from its cluster|is not a member of the cluster/
 
-const impossible = /has the data of cluster|has gone back in time/
+const impossible = /has the data of cluster|has a stale data directory/
 
 /** Nodes that join the cluster later, in runs with an operator. More than seven nodes take too long to simulate. */
 const sparesOf = ({ changeMillis, spares, voters }: Scenario): number =>
