@@ -27,7 +27,7 @@ const replayAccess = (access: AccessTable, entries: ReadonlyArray<Entry>): Acces
   let table = new AccessTable(access.state)
   for (const entry of entries) {
     const { payload } = entry
-    if (isSecureBootstrap(entry)) table = new AccessTable(foundedClosed)
+    if (isSecureBootstrap(entry)) table = new AccessTable(initialWithAuthentication)
     else if (payload._tag === "Command" && Codec.hasAccess(payload.bytes)) {
       table.applyAll(Codec.batch.decode(payload.bytes).access ?? [], 0)
     }

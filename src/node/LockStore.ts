@@ -88,7 +88,7 @@ export class LockStore extends Context.Service<LockStore, {
         const access = commands.filter(isAccess)
         const rest = access.length === 0 ? commands as ReadonlyArray<LockCommand> : commands.filter(isLockCommand)
         const batch = {
-          commands: renewalsFirst(rest).map((command) => table.addressed(command, accessTable.isClosed)),
+          commands: renewalsFirst(rest).map((command) => table.prepareForLog(command, accessTable.isClosed)),
           note,
           ...(access.length > 0 && { access })
         }
@@ -98,7 +98,9 @@ export class LockStore extends Context.Service<LockStore, {
       },
       apply: (entry) => {
         const { payload, time } = entry
-        if (payload._tag === "Config" && isSecureBootstrap(entry)) accessTable = new AccessTable(foundedClosed)
+        if (payload._tag === "Config" && isSecureBootstrap(entry)) {
+          accessTable = new AccessTable(initialWithAuthentication)
+        }
         const { access, commands, note } = payload._tag === "Command" ? decoded(payload.bytes) : emptyBatch
         // If this entry revokes an account's keys, the entry's other commands grant that account nothing.
         const changed = access && accessTable.applyAll(access, note?.wallMillis ?? 0)

@@ -35,7 +35,7 @@ it.effect.skipIf(!isRoot)(
       process.setgid(12345)
       process.setuid(12345)
       try { console.log(String(readFileSync(${JSON.stringify(file)}))) }
-      catch (error) { console.log(readFault(${JSON.stringify(file)}, error)) }`
+      catch (error) { console.log(describeReadError(${JSON.stringify(file)}, error)) }`
       const read = () => {
         const args = ["--input-type=module", "--eval", program]
         const { stderr, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" })

@@ -67,7 +67,9 @@ const configOf = ({ settings: { retainedEntries }, timings }: Scenario, { self }
 
 const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"] => ({
   encode: (commands) =>
-    encode(renewalsFirst(commands.filter(isLockCommand)).map((command) => machine().table.addressed(command, false))),
+    encode(
+      renewalsFirst(commands.filter(isLockCommand)).map((command) => machine().table.prepareForLog(command, false))
+    ),
   apply: (entry) => {
     applied()
     const requests = commandsOf(entry).flatMap((command) => "request" in command ? [command.request] : [])

@@ -19,7 +19,7 @@ describe("A command", () => {
   })
 
   it("a command exits with 1 and a message without a stack trace on failure", () => {
-    assert.deepStrictEqual(exitStatus(Exit.fail(WrongSettings.about("the port is taken"))), {
+    assert.deepStrictEqual(exitStatus(Exit.fail(SettingsError.about("the port is taken"))), {
       message: "the port is taken",
       code: 1
     })
