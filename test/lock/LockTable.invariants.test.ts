@@ -36,7 +36,7 @@ const play = (history: ReadonlyArray<Entry>, look: (step: Step) => void): LockTa
 const histories = { history: History }
 const options = { arbitrary: { runs: 60, size: 60 }, timeout: 120_000 }
 
-describe("For any history", () => {
+describe("Lock table invariants over random histories", () => {
   it.prop(
     "each lock has one exclusive holder, only shared holders, or at most `permits` holders",
     histories,
@@ -140,7 +140,7 @@ describe("For any history", () => {
     })
   }, options)
 
-  it.prop("the same entries produce the same replies and the same state", histories, ({ history }) => {
+  it.prop("two tables that apply the same entries have the same replies and state", histories, ({ history }) => {
     const replica = makeLockTable()
     play(history, ({ commands, settled, table, time }) => {
       assert.deepStrictEqual(replica.apply(time, commands), settled)
@@ -176,7 +176,10 @@ const holdersOf = (table: LockTable, now: number): Map<number, number> =>
     )
   )
 
-/** Dequeues settled requests, checking that grants come from the head. Returns a superseded attempt's position. */
+/**
+ * Removes settled requests from the queues, and asserts that each grant went to the head of its queue. Returns the
+ * queue position of a superseded attempt, if there was one.
+ */
 const leaveInOrder = (
   queues: ReadonlyArray<Array<string>>,
   settled: ReadonlyArray<Settled>,
@@ -184,7 +187,7 @@ const leaveInOrder = (
 ): number | undefined => {
   let superseded: number | undefined
   for (const { reply, request } of settled) {
-    // A waiter stays queued when a duplicate with another seq is answered with that seq's outcome.
+    // A waiter stays queued when a duplicate with another sequence number gets that number's stored outcome.
     const isOld = reply._tag === "RequestStale" || (reply._tag === "Granted" && reply.token <= latest)
     const queue = isOld ? undefined : queues.find((one) => one.includes(request))
     if (queue === undefined) continue

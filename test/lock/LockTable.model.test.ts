@@ -15,7 +15,7 @@ import { nothing, plants } from "./support/injectedBugs.ts"
 
 const readerDelay = 3
 
-/** A new table, or one restored from a backup, which withholds grants for a while. */
+/** The initial states: a new table, and a table restored from a backup, which withholds grants for a while. */
 const starts = {
   new: () => [makeLockTable(), new LockSpec()] as const,
   restored: () => {
@@ -28,7 +28,10 @@ const starts = {
 
 const Start = Arbitrary.schema(Schema.Literals(["new", "restored"]))
 
-/** The same comparison with accounts, one of which has limits and is occasionally revoked. */
+/**
+ * Compares the table with the specification on a history with accounts. One account has limits and is occasionally
+ * revoked.
+ */
 const compareAccounts = (
   history: ReadonlyArray<Entry>,
   revocations: ReadonlyArray<number | string>,
@@ -69,22 +72,22 @@ const compare = (history: ReadonlyArray<Entry>, start: keyof typeof starts, plan
   }
 }
 
-describe("Over random histories the table and the specification", () => {
+describe("The lock table and its specification, over random histories", () => {
   it.prop(
-    "return the same replies and views after every entry",
+    "the table and the specification return the same replies and views after every entry",
     { history: History, start: Start },
     ({ history, start }) => compare(history, start),
     { arbitrary: { runs: 500, size: 60 }, timeout: 120_000 }
   )
 
   it.prop(
-    "also agree when sessions belong to accounts with limits and revocations",
+    "the table matches the specification when accounts have limits and are revoked",
     { history: History, revocations: Revocations },
     ({ history, revocations }) => void compareAccounts(history, revocations),
     { arbitrary: { runs: 300, size: 60 }, timeout: 120_000 }
   )
 
-  it.effect("differ if an account revocation is applied incorrectly", () =>
+  it.effect("the comparison with the specification detects a wrongly applied account revocation", () =>
     Effect.gen(function*() {
       const histories = yield* Arbitrary.sampleEffect(History, { count: 100, size: 60, seed: 3 })
       const revocations = yield* Arbitrary.sampleEffect(Revocations, { count: 100, size: 60, seed: 3 })
@@ -95,7 +98,7 @@ describe("Over random histories the table and the specification", () => {
       assert.throws(() => compareAll((all) => all.map((one) => ({ ...one, isNow: true }))), /^expected/)
     }))
 
-  it.effect("are compared on every reachable kind of reply", () =>
+  it.effect("the random histories cover every reachable kind of reply", () =>
     Effect.gen(function*() {
       const histories = yield* Arbitrary.sampleEffect(History, { count: 300, size: 60, seed: 1 })
       const seen = new Map<string, number>()
@@ -105,7 +108,7 @@ describe("Over random histories the table and the specification", () => {
     }))
 
   it.effect.each(Object.entries(plants))(
-    "differ only if a bug is injected: %s",
+    "the comparison with the specification fails exactly when a bug is injected: %s",
     ([, plant]) =>
       Effect.gen(function*() {
         const histories = yield* Arbitrary.sampleEffect(History, { count: 100, size: 60, seed: 2 })

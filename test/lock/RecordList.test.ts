@@ -40,7 +40,7 @@ const shapes: Readonly<Record<string, readonly [number, (at: number) => Readonly
   "long names and owners": [5_000, (at) => [held(at, { lock: long(500, at), owner: long(120, at) })]],
   "long values": [2_000, (at) => [held(at, { value: long(4_000, at) })]],
   "long values outside Latin-1": [2_000, (at) => [held(at, { value: "€".repeat(1_300) + at })]],
-  // Close to the upper bound, so this too needs enough iterations to make V8 overhead negligible.
+  // This workload is close to the upper bound, so it needs enough iterations to make V8's overhead negligible.
   "one long queue": [40_000, (at) => [queue(`node1/3f9a02bc11ef/${at}`, `s${at % 50}`, { owner: String(at) })]],
   "waiters that hold other locks": [
     5_000,
@@ -69,7 +69,7 @@ const shapes: Readonly<Record<string, readonly [number, (at: number) => Readonly
 }
 
 describe("The state's memory estimate", () => {
-  it.each(Object.entries(shapes))("is close to the actual heap use for %s", (_name, [count, shape]) => {
+  it.each(Object.entries(shapes))("the memory estimate is close to actual heap use for %s", (_name, [count, shape]) => {
     const table = makeLockTable()
     apply(table, Array.from({ length: 50 }, (_, at) => open(`s${at}`, hour)))
     const [heap, estimate] = [heapBytes(), table.bytes()]
@@ -85,7 +85,7 @@ describe("The state's memory estimate", () => {
   })
 })
 
-/** The tolerance documented in docs/operate.md. */
+/** Asserts that the estimate is within the tolerance that docs/operate.md documents. */
 const assertClose = (estimate: number, heap: number): void => {
   const ratio = estimate / heap
   assert.isTrue(ratio > 0.85 && ratio < 1.6, `estimated ${estimate}, and V8 has ${heap}: ${ratio.toFixed(2)}`)

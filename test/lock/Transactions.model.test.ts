@@ -83,7 +83,7 @@ const play = (history: ReadonlyArray<Entry>, seed: number, seen: Set<string>): v
 }
 
 it.effect(
-  "Mixed histories match the specification, survive snapshots, and keep the key view consistent",
+  "histories with transactions match the specification, survive snapshots and keep etcd keys consistent",
   () =>
     Effect.gen(function*() {
       const histories = yield* Arbitrary.sampleEffect(History, { count: 200, size: 60, seed: 5 })

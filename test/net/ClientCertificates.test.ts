@@ -21,7 +21,7 @@ const listening = Effect.acquireRelease(
   (server) => Effect.sync(() => server.close())
 )
 
-/** The TLS detection of an HTTP port whose cluster trusts this CA. */
+/** Sets up the TLS detection of an HTTP port in a cluster that trusts the CA `signer`. */
 const httpPort = Effect.fnUntraced(function*(signer: string) {
   const server = yield* listening
   const keys = Result.getOrThrow(authorityFiles(files).parse(signer, a.certificate, a.privateKey))

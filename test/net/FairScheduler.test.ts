@@ -1,6 +1,6 @@
 /**
- * Fair scheduling on the RPC and Redis ports: how many pipelined requests of one client start before other clients get
- * a turn. The HTTP tests cover the same for HTTP.
+ * Tests fair scheduling on the RPC and Redis ports, which limits how many pipelined requests of one client start before
+ * other clients are served. The tests of the HTTP port cover its own scheduling.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
@@ -15,7 +15,7 @@ import { batchSchema } from "../../src/ports/rpc/OperationLimits.ts"
 import { RpcConnection } from "../../src/ports/rpc/RpcConnection.ts"
 import { makeTraffic } from "../../src/server/metrics/TrafficCounters.ts"
 
-/** Counts the requests that start between two turns. */
+/** Counts the requests that start between two event-loop turns. */
 class Pace {
   #started = 0
   most = 0
@@ -55,7 +55,7 @@ const inputs: ReadonlyArray<readonly [what: string, frames: ReadonlyArray<Uint8A
 
 describe("a client that pipelines 10,000 requests", () => {
   it.effect.each(inputs)(
-    "starts at most 256 per turn on an RPC stream, as %s",
+    "an RPC stream starts at most 256 requests per event-loop turn when they arrive as %s",
     ([, frames]) =>
       Effect.gen(function*() {
         const pace = new Pace()
@@ -70,7 +70,7 @@ describe("a client that pipelines 10,000 requests", () => {
       })
   )
 
-  it.effect("starts at most 256 per turn as effect/rpc calls", () =>
+  it.effect("an effect/rpc connection starts at most 256 calls per event-loop turn", () =>
     Effect.gen(function*() {
       const pace = new Pace()
       const calls = pings.map(({ id }) => ({
@@ -87,7 +87,7 @@ describe("a client that pipelines 10,000 requests", () => {
     }))
 })
 
-it("a per-client scheduler starts requests in order, a limited number per turn", () => {
+it("FairScheduler.perClient starts requests in order, and only a limited number per event-loop turn", () => {
   const later: Array<() => void> = []
   const started: Array<number> = []
   const inTurn = FairScheduler.perClient((go) => later.push(go), 3)
@@ -102,8 +102,8 @@ it("a per-client scheduler starts requests in order, a limited number per turn",
   assert.deepStrictEqual([started.length, later.length], [9, 1])
 })
 
-describe("the scheduler", () => {
-  it.live("resumes waiting clients in order, one per iteration of the event loop", () =>
+describe("FairScheduler", () => {
+  it.live("FairScheduler resumes waiting clients in order, one per iteration of the event loop", () =>
     Effect.gen(function*() {
       const takeTurn = yield* FairScheduler.make
       const seen: Array<number | string> = []

@@ -18,7 +18,7 @@ const concat = (parts: ReadonlyArray<Uint8Array>): Uint8Array => Uint8Array.from
 const chunksOf = (bytes: Uint8Array, size: number): Stream.Stream<Uint8Array> =>
   Stream.range(0, Math.ceil(bytes.length / size) - 1, 1).pipe(Stream.map((n) => bytes.slice(n * size, (n + 1) * size)))
 
-/** The frames that were emitted, and the reason if the stream failed. */
+/** Splits a byte stream into frames. Returns the frames, and the error reason if the stream failed. */
 const split = Effect.fnUntraced(function*(bytes: Stream.Stream<Uint8Array>) {
   const frames: Array<Uint8Array> = []
   const result = yield* Effect.result(
@@ -31,26 +31,29 @@ describe("Framing.frames", () => {
   const frames = [3, 0, 300, 1].map(frameOf)
 
   it.effect.each([1, 2, 3, 4, 5, 7, 64, 304, 305, 306, 1000])(
-    "emits the original frames from chunks of %i bytes",
+    "Framing.frames emits the original frames from chunks of %i bytes",
     (size) =>
       Effect.map(split(chunksOf(concat(frames), size)), (result) => {
         assert.deepStrictEqual(result, { frames, error: null })
       })
   )
 
-  it.effect("emits the earlier frames and then rejects an oversized frame without waiting for its body", () =>
+  it.effect("Framing.frames rejects an oversized frame from its header alone, after emitting earlier frames", () =>
     Effect.gen(function*() {
       const bytes = Stream.concat(Stream.make(concat([frameOf(3), frameOf(301).subarray(0, 5)])), Stream.never)
       assert.deepStrictEqual(yield* split(bytes), { frames: [frameOf(3)], error: "too-long" })
     }))
 
-  it.effect.each([1, 5, 7])("fails if the input ends after %i bytes of a frame", (length) =>
-    Effect.gen(function*() {
-      const bytes = Stream.make(frameOf(1), frameOf(3).subarray(0, length))
-      assert.deepStrictEqual(yield* split(bytes), { frames: [frameOf(1)], error: "truncated" })
-    }))
+  it.effect.each([1, 5, 7])(
+    "Framing.frames fails if the input ends after %i bytes of a frame",
+    (length) =>
+      Effect.gen(function*() {
+        const bytes = Stream.make(frameOf(1), frameOf(3).subarray(0, length))
+        assert.deepStrictEqual(yield* split(bytes), { frames: [frameOf(1)], error: "truncated" })
+      })
+  )
 
-  it.effect("does not pull more input while a complete frame is buffered", () =>
+  it.effect("Framing.frames does not pull more input while a complete frame is buffered", () =>
     Effect.gen(function*() {
       let pulls = 0
       const bytes = Stream.fromEffectRepeat(Effect.sync(() => (pulls += 1, concat(frames))))
@@ -63,7 +66,7 @@ describe("FrameReader", () => {
   const readerOf = (...chunks: ReadonlyArray<Uint8Array>) =>
     Effect.map(Stream.toPull(Stream.make(...chunks)), (pull) => new Framing.FrameReader<never>(pull))
 
-  it.effect("reads one frame per format and leaves the following bytes in `remaining`", () =>
+  it.effect("FrameReader reads one frame per format and leaves the following bytes in `remaining`", () =>
     Effect.gen(function*() {
       const reader = yield* readerOf(concat([Uint8Array.of(8, 9), frameOf(2), Uint8Array.of(1)]), Uint8Array.of(2))
       assert.deepStrictEqual(yield* reader.next(() => Result.succeed(2)), Uint8Array.of(8, 9))
@@ -71,7 +74,7 @@ describe("FrameReader", () => {
       assert.deepStrictEqual(concat(yield* Stream.runCollect(reader.remaining)), Uint8Array.of(1, 2))
     }))
 
-  it.effect("ends with Done if the input ends between frames", () =>
+  it.effect("FrameReader.next ends with Done if the input ends between frames", () =>
     Effect.gen(function*() {
       const reader = yield* readerOf(frameOf(2))
       yield* reader.next(format)

@@ -26,7 +26,7 @@ const found = (names: HostNames) =>
   Effect.forkChild(Effect.orElseSucceed(names.find("a.test"), () => "nothing"), { startImmediately: true })
 
 describe("HostNames.find", () => {
-  it.effect("times out after 15 seconds, and shares one lookup between concurrent callers", () =>
+  it.effect("HostNames.find times out after 15 seconds, and concurrent callers share one lookup", () =>
     Effect.gen(function*() {
       const { pending, names, respond } = makeNames()
       const first = yield* found(names)
@@ -40,7 +40,7 @@ describe("HostNames.find", () => {
       assert.deepStrictEqual(yield* Fiber.join(second), ["10.0.0.1", "10.0.0.2"])
     }))
 
-  it.effect("returns cached addresses if a lookup is slow or fails, until one succeeds", () =>
+  it.effect("HostNames.find returns the cached addresses while lookups are slow or fail", () =>
     Effect.gen(function*() {
       const { names, respond } = makeNames()
       const first = yield* found(names)
@@ -60,7 +60,7 @@ describe("HostNames.find", () => {
       assert.deepStrictEqual(yield* Fiber.join(moved), ["10.0.0.9"])
     }))
 
-  it.effect("returns an IP address without a lookup", () =>
+  it.effect("HostNames.find returns an IP address without a lookup", () =>
     Effect.gen(function*() {
       const { pending, names } = makeNames()
       assert.deepStrictEqual([yield* names.find("10.0.0.1"), yield* names.find("::1")], [["10.0.0.1"], ["::1"]])
@@ -68,8 +68,8 @@ describe("HostNames.find", () => {
     }))
 })
 
-describe("A peer", () => {
-  it.effect("is dialed after a slow lookup, which does not count toward the connect timeout", () =>
+describe("Dialing by host name", () => {
+  it.effect("a slow DNS lookup does not count toward the timeout for connecting to a peer", () =>
     Effect.gen(function*() {
       const { pending, names, respond } = makeNames()
       const logs = makeLogs()

@@ -19,19 +19,19 @@ const readAll = (socket: Socket) =>
   Effect.map(Stream.runCollect(Stream.fromPull(readSocket(socket))), (chunks) => Buffer.concat(chunks).toString())
 
 describe("readSocket", () => {
-  it.effect("ends after the last byte when the remote side closes", () =>
+  it.effect("readSocket ends after the last byte when the remote side closes", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* readAll(yield* connectTo((socket) => socket.end("last"))), "last")
     }))
 
-  it.effect("fails with the system's error code when the remote side resets the connection", () =>
+  it.effect("readSocket fails with the system's error code when the remote side resets the connection", () =>
     Effect.gen(function*() {
       const socket = yield* connectTo((socket) => socket.once("data", () => socket.resetAndDestroy()).resume())
       socket.write("x")
       assert.strictEqual(errorCode(causeOf(yield* Effect.flip(readAll(socket)))), "ECONNRESET")
     }))
 
-  it.effect("ends immediately if the socket closed before the reader attached", () =>
+  it.effect("readSocket ends immediately if the socket closed before the reader attached", () =>
     Effect.gen(function*() {
       const socket = yield* connectTo((socket) => socket.end())
       yield* Effect.callback<void>((resume) => void socket.resume().once("close", () => resume(Effect.void)))

@@ -19,7 +19,7 @@ import { makeLogs } from "../transport/Logs.ts"
 const [current, older] = [newKey([]), newKey([])]
 const keys = Layer.succeed(ClusterKeys, Effect.succeed([current, older]))
 
-/** A generic TLS client that has completed its handshake. */
+/** Connects a generic TLS client and waits until its handshake completes. */
 const encrypted = (port: number, options: ConnectionOptions = {}) =>
   Effect.acquireRelease(
     Effect.callback<TLSSocket>((resume) => {
@@ -43,7 +43,7 @@ const nodePreamble = Buffer.from(preamble).toString("latin1")
 const live = { excludeTestServices: true }
 
 layer(Layer.provide(HttpTestServer.layer(), keys), live)("The HTTP port of a node with a key", (it) => {
-  it.effect("serves plaintext clients, and consecutive requests over TLS 1.3", () =>
+  it.effect("the HTTP port serves both plaintext requests and consecutive requests over TLS 1.3", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       assert.strictEqual((yield* send(port, { target: "/healthz" })).status, 200)
@@ -57,7 +57,7 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("The HTTP port of a nod
       assert.isFalse(client.alpnProtocol)
     }))
 
-  it.effect("presents the key that the server name selects, and otherwise the oldest key", () =>
+  it.effect("the HTTP port presents the cluster key that the TLS server name selects, or else the oldest key", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const presented = (servername: string) =>
@@ -69,7 +69,7 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("The HTTP port of a nod
       assert.strictEqual(yield* presented("holdfast"), older.pin)
     }))
 
-  it.effect("does not resume TLS sessions", () =>
+  it.effect("the HTTP port does not resume TLS sessions", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const first = yield* encrypted(port)
@@ -83,7 +83,7 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("The HTTP port of a nod
       assert.isFalse(second.isSessionReused())
     }))
 
-  it.effect("keeps serving during 100 stalled handshakes, and closes a connection with invalid TLS", () =>
+  it.effect("the HTTP port keeps serving during 100 stalled TLS handshakes and one invalid handshake", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (let count = 0; count < 100; count += 1) (yield* open(port)).write(Uint8Array.of(0x16, 3, 1))
@@ -100,7 +100,7 @@ const certificate = Result.getOrThrow(parse(own.certificate, own.privateKey))
 const withCertificate = Layer.provide(HttpTestServer.layer(), Layer.succeed(OwnCertificate, () => certificate))
 
 layer(Layer.provide(withCertificate, keys), live)("The HTTP port of a node with a key and a certificate", (it) => {
-  it.effect("presents the certificate unless the server name selects a key", () =>
+  it.effect("the HTTP port presents its own certificate unless the TLS server name selects a cluster key", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const presented = (servername: string) =>
@@ -109,7 +109,7 @@ layer(Layer.provide(withCertificate, keys), live)("The HTTP port of a node with 
       assert.strictEqual(yield* presented(older.pin.slice(0, 32)), older.pin)
     }))
 
-  it.effect("accepts the certificate's names and IP addresses as its origin, and rejects other origins", () =>
+  it.effect("the HTTP port accepts only origins that match a name or IP address in its certificate", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const statusFor = Effect.fnUntraced(function*(origin: string, host: string) {
@@ -128,7 +128,7 @@ layer(Layer.provide(withCertificate, keys), live)("The HTTP port of a node with 
     }))
 })
 
-/** The results for two TLS 1.2 clients, and the node's log. */
+/** Connects two TLS 1.2 clients. Returns each client's protocol or error code, and the node's log. */
 const withTls12 = Effect.fnUntraced(function*(minVersion: "1.2" | "1.3") {
   const logs = makeLogs()
   const presented = Result.getOrThrow(parse(own.certificate, own.privateKey, minVersion))
@@ -147,7 +147,7 @@ const withTls12 = Effect.fnUntraced(function*(minVersion: "1.2" | "1.3") {
 })
 
 describe("An HTTP client limited to TLS 1.2", () => {
-  it.live("is served if the settings allow it, and is otherwise rejected with one log line", () =>
+  it.live("a TLS 1.2 client is served only with tlsMinVersion 1.2, and rejections are logged once", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* withTls12("1.2"), { protocols: ["TLSv1.2", "TLSv1.2"], logged: [] })
       const refused = "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION"
@@ -160,7 +160,7 @@ describe("An HTTP client limited to TLS 1.2", () => {
 })
 
 layer(withCertificate, live)("The HTTP port of a node that has a certificate and no key", (it) => {
-  it.effect("serves both TLS and plaintext", () =>
+  it.effect("an HTTP port with only a certificate serves both TLS and plaintext", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       assert.strictEqual(pinOf((yield* encrypted(port)).getPeerX509Certificate()!), own.pin)
@@ -171,7 +171,7 @@ layer(withCertificate, live)("The HTTP port of a node that has a certificate and
 layer(Layer.provide(RpcTestServer.layer({ handshakeMillisMax: 500 }), keys), live)(
   "The RPC port of a node with a key",
   (it) => {
-    it.effect("serves both TLS and plaintext", () =>
+    it.effect("the RPC port serves both TLS and plaintext", () =>
       Effect.gen(function*() {
         const port = yield* RpcTestServer.port
         for (const client of [yield* open(port), yield* encrypted(port)]) {
@@ -182,7 +182,7 @@ layer(Layer.provide(RpcTestServer.layer({ handshakeMillisMax: 500 }), keys), liv
         }
       }))
 
-    it.effect("closes a connection that sends nothing, or only the first byte of TLS", () =>
+    it.effect("the RPC port closes a connection that sends nothing, or only the first byte of TLS", () =>
       Effect.gen(function*() {
         const port = yield* RpcTestServer.port
         const idle = [yield* open(port), yield* open(port)]
@@ -194,8 +194,8 @@ layer(Layer.provide(RpcTestServer.layer({ handshakeMillisMax: 500 }), keys), liv
   }
 )
 
-describe("A node with a key that stops", () => {
-  it.live("does not wait for connections that have sent nothing", () =>
+describe("Shutdown of a node with a cluster key", () => {
+  it.live("a stopping node does not wait for connections that have sent nothing", () =>
     Effect.gen(function*() {
       const stop = Effect.scoped(Effect.gen(function*() {
         const services = yield* Layer.build(Layer.provide(HttpTestServer.layer({ drainMillisMax: 60_000 }), keys))

@@ -38,7 +38,7 @@ const lead = Effect.gen(function*() {
 })
 
 describe("A leader", () => {
-  it.effect("settles committed requests before it writes new ones that arrived in the same turn", () =>
+  it.effect("a leader responds to committed requests before it writes newly arrived requests to the log", () =>
     Effect.gen(function*() {
       const { openSession, wire } = yield* lead
       const answers: Array<{ readonly to: string; readonly storedTo: number }> = []

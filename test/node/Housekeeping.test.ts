@@ -46,7 +46,7 @@ const thresholds = [
 ] as const
 
 describe("Housekeeping", () => {
-  it.effect("is not due after an entry is appended and committed", () =>
+  it.effect("housekeeping is not due after an entry is appended and committed", () =>
     Effect.gen(function*() {
       const { housekeeping } = yield* makeLeader()
       const { state: after } = play(state, proposed(1), from("n2", appended({ term: state.term, match: 4 })))
@@ -54,14 +54,14 @@ describe("Housekeeping", () => {
       assert.isFalse(housekeeping.isDue(after))
     }))
 
-  it.effect.each(changes)("is due when %s", ([, change]) =>
+  it.effect.each(changes)("housekeeping is due when %s", ([, change]) =>
     Effect.gen(function*() {
       const { housekeeping } = yield* makeLeader()
       assert.isTrue(housekeeping.isDue(play(state, change(state)).state))
     }))
 
   it.effect.each(thresholds)(
-    "is due when the applied log reaches the snapshot threshold in %s",
+    "housekeeping is due when the applied log reaches the snapshot threshold in %s",
     ([, threshold]) =>
       Effect.gen(function*() {
         const config = { snapshots: { ...threshold, retainedEntries: 0 } }
@@ -71,7 +71,7 @@ describe("Housekeeping", () => {
       })
   )
 
-  it.effect("is due after every turn while a snapshot is offered", () =>
+  it.effect("housekeeping is due after every main-loop iteration while a snapshot is on offer to a follower", () =>
     Effect.gen(function*() {
       const snapshot = snapshotOf(3, state.term)
       const latest = () => ({ snapshot, bytes: 1, checksum: "" })
@@ -80,7 +80,7 @@ describe("Housekeeping", () => {
       assert.isTrue(housekeeping.isDue(state))
     }))
 
-  it.effect("is due after every turn while a membership change is uncommitted", () =>
+  it.effect("housekeeping is due after every main-loop iteration while a membership change is uncommitted", () =>
     Effect.gen(function*() {
       const { housekeeping } = yield* makeLeader()
       const { state: changing } = play(state, removeRequested("n3"))
@@ -88,7 +88,7 @@ describe("Housekeeping", () => {
       assert.isTrue(housekeeping.isDue(changing))
     }))
 
-  it.effect("is due after an election timeout, even if nothing has changed", () =>
+  it.effect("housekeeping is due after an election timeout, even if nothing has changed", () =>
     Effect.gen(function*() {
       const { env, housekeeping } = yield* makeLeader()
       yield* TestClock.adjust(env.config.timings.electionMillisMin - 1)

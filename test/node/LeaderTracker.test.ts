@@ -9,7 +9,7 @@ const [term, next] = [Term.make(3), Term.make(4)]
 const at = (index: number) => LogIndex.make(index)
 
 describe("LeaderTracker.isCaughtUp", () => {
-  it("is false until the follower has applied the commit index that the leader announced", () => {
+  it("isCaughtUp is false until the follower has applied the commit index that the leader announced", () => {
     const tracker = new LeaderTracker(() => 0)
     tracker.applied(at(9))
     assert.isFalse(tracker.isCaughtUp(term))
@@ -20,7 +20,7 @@ describe("LeaderTracker.isCaughtUp", () => {
     assert.isTrue(tracker.isCaughtUp(term))
   })
 
-  it("tolerates a lag of less than one second", () => {
+  it("isCaughtUp stays true while the follower lags by less than one second", () => {
     let now = 0
     const tracker = new LeaderTracker(() => now)
     tracker.committed(term, at(10), at(10))
@@ -38,7 +38,7 @@ describe("LeaderTracker.isCaughtUp", () => {
     assert.isTrue(tracker.isCaughtUp(term))
   })
 
-  it("needs a message from the current term's leader, and ignores earlier leaders", () => {
+  it("isCaughtUp requires a message from the current term's leader, and ignores earlier leaders", () => {
     let now = 0
     const tracker = new LeaderTracker(() => now)
     tracker.committed(next, at(10), at(10))

@@ -28,7 +28,7 @@ const tokenOf = (store: LockStore["Service"], lock: string) => {
 const tokenGranted = ({ reply }: Settled) => reply._tag === "Granted" ? reply.token : undefined
 
 describe("A lock store", () => {
-  it.effect("snapshots the state as of the moment the snapshot began", () =>
+  it.effect("a snapshot excludes commands that are applied after the snapshot began", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
       applyTo(from, 1, open("ann", 1_000), acquire("a", "ann", { lock: "before" }))
@@ -42,7 +42,7 @@ describe("A lock store", () => {
       assert.deepStrictEqual(settled.map(tokenGranted), [token(2)])
     }).pipe(Effect.provide(LockStore.layer)))
 
-  it.effect("uses entry and snapshot formats that release 0.1.0 rejects once it has an account", () =>
+  it.effect("the lock store switches to formats that release 0.1.0 rejects once an account exists", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
       const versionOf = (store: LockStore["Service"]) => piecesOf(store.snapshot())[0]![4]
@@ -63,7 +63,7 @@ describe("A lock store", () => {
       assert.strictEqual(to.access().holderOf("aa")?.account.name, "ann")
     }).pipe(Effect.provide(LockStore.layer)))
 
-  it.effect("keeps its state until a restored one is installed, and if that one is incomplete", () =>
+  it.effect("the lock store keeps its old state until a complete snapshot has been installed", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
       applyTo(from, 1, open("ann", 1_000), acquire("a", "ann", { lock: "theirs" }))
@@ -79,7 +79,7 @@ describe("A lock store", () => {
       assert.deepStrictEqual([tokenOf(to, "ours"), tokenOf(to, "theirs")], [null, 1])
     }).pipe(Effect.provide(LockStore.layer)))
 
-  it.effect("can finish a snapshot in progress after another state is installed", () =>
+  it.effect("a snapshot in progress still yields the old state after another state is installed", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
       applyTo(to, 1, open("bob", 1_000), acquire("b", "bob", { lock: "ours" }))

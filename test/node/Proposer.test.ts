@@ -11,7 +11,7 @@ import { makeReplica } from "./support/replica.ts"
 describe("An idle leader", () => {
   // In floating point, 1951.673 + 250 is 2201.673, but 2201.673 - 1951.673 is slightly less than 250.
   it.effect.each([[0], [1951.673], [1064.137], [7.1]] as const)(
-    "appends a tick exactly when its timer fires, after an entry at %s ms",
+    "an idle leader appends a tick exactly when its timer fires, after an entry at %s ms",
     ([appendedAt]) =>
       Effect.gen(function*() {
         let now: number = appendedAt
@@ -31,7 +31,7 @@ describe("An idle leader", () => {
       })
   )
 
-  it.effect("advances its clock with each heartbeat, so no step exceeds the bound", () =>
+  it.effect("an idle leader advances its clock on each heartbeat, so that no elapsed time is dropped", () =>
     Effect.gen(function*() {
       let now = 0
       const { replica } = yield* makeReplica(leader({ log: [1, 1] }), { now: () => now })

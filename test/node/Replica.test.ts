@@ -11,7 +11,7 @@ const filesMatching = (pattern: RegExp): Array<string> =>
   globSync("{node,older,server}/**/*.ts", { cwd }).filter((path) => pattern.test(readFileSync(join(cwd, path), "utf8")))
 
 describe("Replica", () => {
-  it("is imported only by the modules that assemble, drive or report on a whole node", () => {
+  it("Replica.ts is imported only by the modules that assemble, drive or report on a whole node", () => {
     assert.sameMembers(filesMatching(/\/Replica\.ts"/), [
       "node/RaftNode.ts",
       "node/Role.ts",
@@ -23,7 +23,7 @@ describe("Replica", () => {
     ])
   })
 
-  it("is assigned to only by the turn", () => {
+  it("only Turn.ts assigns to the fields of a Replica", () => {
     assert.deepStrictEqual(filesMatching(/\breplica\.[\w.]+ (=|\+=|-=|\?\?=) /), ["node/Turn.ts"])
   })
 })

@@ -55,7 +55,7 @@ const lead = Effect.gen(function*() {
 })
 
 describe("A follower (§5.2)", () => {
-  it.effect("sends nothing until its election timeout, then requests a pre-vote from every peer", () =>
+  it.effect("a follower requests pre-votes from all peers at its election timeout, and not earlier", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* TestClock.adjust(electionMillis - 1)
@@ -64,7 +64,7 @@ describe("A follower (§5.2)", () => {
       assert.deepStrictEqual(requests(wire.take()), preVotes(2))
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("resets its election timer on each heartbeat", () =>
+  it.effect("a follower resets its election timer on each heartbeat", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       for (const _ of [1, 2, 3]) {
@@ -77,7 +77,7 @@ describe("A follower (§5.2)", () => {
       assert.deepStrictEqual(requests(wire.take()), preVotes(2))
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("does not reset its election timer for a leader of an older term", () =>
+  it.effect("a follower does not reset its election timer for a leader of an older term", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* TestClock.adjust(electionMillis - 1)
@@ -86,7 +86,7 @@ describe("A follower (§5.2)", () => {
       assert.deepStrictEqual(requests(wire.take()), preVotes(2))
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("starts an election early when its leader disconnects", () =>
+  it.effect("a follower starts an election early when its leader disconnects", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* wire.receive(two, heartbeat(1))
@@ -98,7 +98,7 @@ describe("A follower (§5.2)", () => {
       assert.deepStrictEqual(requests(wire.take()), preVotes(2))
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("does not start an election early when another follower disconnects", () =>
+  it.effect("a follower does not start an election early when another follower disconnects", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* wire.receive(two, heartbeat(1))
@@ -108,7 +108,7 @@ describe("A follower (§5.2)", () => {
     }).pipe(Effect.provide(fixed)))
 
   it.effect.prop(
-    "starts an election exactly at its randomly drawn timeout",
+    "a follower starts an election exactly at its randomly drawn timeout",
     [Schema.Natural],
     ([seed]) =>
       Effect.gen(function*() {
@@ -126,7 +126,7 @@ describe("A follower (§5.2)", () => {
 })
 
 describe("A candidate (§5.2)", () => {
-  it.effect("persists its own vote before it requests votes", () =>
+  it.effect("a candidate persists its own vote before it requests votes", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* TestClock.adjust(electionMillis)
@@ -138,7 +138,7 @@ describe("A candidate (§5.2)", () => {
       for (const { stored } of sent) assert.deepStrictEqual(stored.hardState, { term: Term.make(2), votedFor: self })
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("campaigns again after another timeout when the vote is split", () =>
+  it.effect("a candidate campaigns again after another timeout when the vote is split", () =>
     Effect.gen(function*() {
       const wire = yield* connectAll
       yield* TestClock.adjust(electionMillis)
@@ -153,7 +153,7 @@ describe("A candidate (§5.2)", () => {
 })
 
 describe("A leader (§5.2, dissertation §6.2)", () => {
-  it.effect("sends heartbeats at the configured interval, and not before", () =>
+  it.effect("a leader sends heartbeats at the configured interval, and not before", () =>
     Effect.gen(function*() {
       const wire = yield* lead
       for (const _ of [1, 2, 3]) {
@@ -167,7 +167,7 @@ describe("A leader (§5.2, dissertation §6.2)", () => {
       }
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("steps down when no quorum has responded for an election timeout", () =>
+  it.effect("a leader steps down when no quorum has responded for an election timeout", () =>
     Effect.gen(function*() {
       yield* lead
       const node = yield* RaftNode
@@ -177,7 +177,7 @@ describe("A leader (§5.2, dissertation §6.2)", () => {
       assert.strictEqual((yield* node.status).role, "Follower")
     }).pipe(Effect.provide(fixed)))
 
-  it.effect("sends no more heartbeats after it steps down", () =>
+  it.effect("a leader sends no more heartbeats after it steps down", () =>
     Effect.gen(function*() {
       const wire = yield* lead
       yield* wire.receive(three, heartbeat(9))

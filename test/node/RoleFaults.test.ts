@@ -34,7 +34,7 @@ const lead = Effect.gen(function*() {
 })
 
 describe("A defect in a role's fiber", () => {
-  it.effect("stops the node, so a leader whose replicator has died does not remain leader", () =>
+  it.effect("a defect in a replicator fiber stops the node, so that the node does not remain leader", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       const join = yield* Effect.forkChild(Effect.exit(node.join))
@@ -47,7 +47,7 @@ describe("A defect in a role's fiber", () => {
 })
 
 describe("An InstallSnapshot message without a preceding transfer", () => {
-  it.effect("is ignored", () =>
+  it.effect("a node ignores InstallSnapshot if the snapshot was not transferred first", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       const { commitIndex } = yield* node.status
@@ -76,7 +76,7 @@ describe("A peer that reuses another node's request id", () => {
   for (
     const [how, name] of [["as its own", request], ["under another name", RequestId.make("node3/boot/1")]] as const
   ) {
-    it.effect(`does not keep the original caller from getting its reply (${how})`, () =>
+    it.effect(`a caller still gets its reply when a peer reuses the caller's request ID (${how})`, () =>
       Effect.gen(function*() {
         const { node, wire } = yield* lead
         const says = wire.say(three, { _tag: "Propose", request: name, command: Codec.command.encode(end) })
@@ -104,7 +104,7 @@ describe("A forwarded command", () => {
     ...(term === undefined ? {} : { term: Term.make(term) })
   })
 
-  it.effect("is executed once, even if it is sent again after its response", () =>
+  it.effect("a leader executes a forwarded command once, even if it is resent after the response", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       yield* wire.say(three, propose(2))
@@ -124,7 +124,7 @@ describe("A forwarded command", () => {
       assert.deepStrictEqual(wire.told(), [])
     }).pipe(Effect.provide(alone)))
 
-  it.effect("is rejected if it targets an earlier term, and accepted when it is retried for the current one", () =>
+  it.effect("a leader rejects a command forwarded for an earlier term, and accepts it for the current term", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       const { lastLogIndex } = yield* node.status
@@ -141,7 +141,7 @@ describe("A forwarded command", () => {
 })
 
 describe("A peer message with an undecodable body", () => {
-  it.effect("is dropped, and the node keeps running", () =>
+  it.effect("a leader drops peer messages with undecodable bodies and keeps running", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       const garbage = new Uint8Array([255, 1, 2, 3])
@@ -174,7 +174,7 @@ const entries = (term: number, from: number, count: number): RaftMessage =>
   })
 
 describe("A follower whose disk hangs", () => {
-  it.effect("stops responding to heartbeats", () =>
+  it.effect("a follower stops responding to heartbeats while a disk write hangs", () =>
     Effect.gen(function*() {
       const wire = yield* Wire
       yield* wire.connect(two)
@@ -190,7 +190,7 @@ describe("A follower whose disk hangs", () => {
 })
 
 describe("A follower that receives entries and conflicting replacements in one turn", () => {
-  it.effect("writes and acknowledges only the surviving entries", () =>
+  it.effect("a follower does not write or acknowledge entries that are overwritten in the same input batch", () =>
     Effect.gen(function*() {
       const wire = yield* Wire
       const node = yield* RaftNode

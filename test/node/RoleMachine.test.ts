@@ -23,7 +23,7 @@ const settled = <A>(effect: Effect.Effect<A>) => Effect.andThen(effect, TestCloc
 const role = RaftNode.use((node) => Effect.map(node.status, (status) => status.role))
 const inboxLength = RaftNode.use((node) => Effect.map(node.readings, (readings) => readings.inboxLength))
 
-/** Takes the node from follower to leader of term 2, and returns the roles on the way. */
+/** Takes the node from follower to leader of term 2, and returns the roles that the node passed through. */
 const elect = Effect.gen(function*() {
   const wire = yield* Wire
   for (const peer of peers) yield* settled(wire.connect(peer))
@@ -38,7 +38,7 @@ const elect = Effect.gen(function*() {
 })
 
 describe("The inbox", () => {
-  it.effect("receives every heartbeat, even one that changes nothing on an idle follower", () =>
+  it.effect("every heartbeat passes through the inbox, even if it changes nothing on an idle follower", () =>
     Effect.gen(function*() {
       const wire = yield* Wire
       for (const peer of peers) yield* settled(wire.connect(peer))
@@ -50,7 +50,7 @@ describe("The inbox", () => {
       }
     }).pipe(Effect.provide(layer(timings))))
 
-  it.effect("is drained by one fiber, which steps the core for all messages and timers in all roles", () => {
+  it.effect("a single fiber steps the Raft core for all messages and timers, in every role", () => {
     const fibers = new Set<number | undefined>()
     const roles = new Set<string>()
     const observer = Layer.succeed(TaskObserver, (before) => {
@@ -70,7 +70,7 @@ describe("The inbox", () => {
     }).pipe(Effect.provide(Layer.provide(layer(timings), observer)))
   })
 
-  it("cannot be bypassed: only the modules that make up a turn import RaftCore", () => {
+  it("only the modules of the node's main loop import RaftCore, so nothing bypasses the inbox", () => {
     const cwd = join(import.meta.dirname, "..", "..", "src")
     const importers = globSync("{node,older,server}/**/*.ts", { cwd })
       .filter((path) => readFileSync(join(cwd, path), "utf8").includes("/RaftCore.ts\""))
@@ -84,14 +84,14 @@ describe("The inbox", () => {
 })
 
 describe("The role state machine", () => {
-  it.effect("moves from follower through both candidate phases to leader, and back on a higher term", () =>
+  it.effect("a node goes from follower to pre-candidate, candidate and leader, and back on a higher term", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* elect, ["Follower", "PreCandidate", "Candidate", "Leader"])
       yield* settled((yield* Wire).receive(three, heartbeat(3)))
       assert.strictEqual(yield* role, "Follower")
     }).pipe(Effect.provide(layer(timings))))
 
-  it.effect("interrupts a role's timer fibers when the role ends", () =>
+  it.effect("a role's timer fibers are interrupted when the node leaves that role", () =>
     Effect.gen(function*() {
       const clock = yield* Clock.Clock
       let sleeping = 0

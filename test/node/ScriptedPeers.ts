@@ -36,16 +36,16 @@ export class Wire extends Context.Service<Wire, {
   readonly connect: (peer: NodeId) => Effect.Effect<void>
   readonly disconnect: (peer: NodeId) => Effect.Effect<void>
   /**
-   * `say` delivers a message other than a Raft message. `told` returns those that the node has sent since the last
-   * call.
+   * `say` delivers a non-Raft message to the node. `told` returns the non-Raft messages that the node has sent since
+   * the last call.
    */
   readonly say: (from: NodeId, message: PeerMessage) => Effect.Effect<void>
   readonly told: () => ReadonlyArray<{ readonly to: NodeId; readonly message: PeerMessage }>
   /** The last log index on the node's disk. */
   readonly storedTo: () => number
-  /** From now on, every `send` dies with a defect. */
+  /** Makes every later `send` die with a defect. */
   readonly breakDown: () => void
-  /** From now on, writes to the node's disk never complete. */
+  /** Makes every later write to the node's disk hang forever. */
   readonly hang: () => void
 }>()("test/Wire") {}
 

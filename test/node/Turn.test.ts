@@ -1,6 +1,6 @@
 /**
- * Tests the turn as a plain function, without connections, disks or fibers: it yields its tasks in the order that
- * Raft's safety requires (figure 2).
+ * Tests one iteration of the node's main loop (a turn) as a plain function, without connections, disks or fibers. A
+ * turn must yield its tasks in the order that Raft's safety requires (figure 2 of the paper).
  */
 import { assert, describe, it } from "@effect/vitest"
 import { RequestId } from "../../src/lock/Identifiers.ts"
@@ -51,7 +51,7 @@ const take = (replica: Replica, events: ReadonlyArray<Event>) => {
   return { summaries: tasks.map(summaryOf), sent: tasks.flatMap(messagesOf) }
 }
 
-/** Defers every sync that may be deferred, and returns for each write whether that was allowed. */
+/** Runs a turn and defers every disk sync that may be deferred. Returns, for each write, whether it was deferred. */
 const takeWithoutWaiting = (replica: Replica, event: Event) => {
   const tasks = turn(replica, replica.state, { ...nothing, events: [event] })
   const allowed: Array<boolean> = []
@@ -63,8 +63,8 @@ const takeWithoutWaiting = (replica: Replica, event: Event) => {
   return allowed
 }
 
-describe("A turn", () => {
-  it("sends entries before the write, and the acknowledgment after it", () => {
+describe("An iteration of the main loop", () => {
+  it("a leader sends entries before writing them, and a follower acknowledges only after writing them", () => {
     const leading = leader({ log: [1, 1] })
     const { term } = leading
     const { state } = play(leading, synced(leading), from("n2", appended({ term, match: 3 })))
@@ -81,7 +81,7 @@ describe("A turn", () => {
     assert.strictEqual(two.state.log.lastIndex, one.state.log.lastIndex)
   })
 
-  it("may defer the leader's sync, and counts the leader toward the quorum only after it", () => {
+  it("a leader may defer its disk sync, but counts toward the quorum only after the sync", () => {
     const leading = leader({ log: [1, 1] })
     const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
     const replica = replicaOf(state, 3)
@@ -94,14 +94,14 @@ describe("A turn", () => {
     assert.strictEqual(replica.state.commitIndex, lastIndex + 1)
   })
 
-  it("never defers the sync of the entry that opens the leader's term", () => {
+  it("a leader never defers the disk sync of the first entry of its term", () => {
     const opening = leader({ log: [1, 1] })
     assert.deepStrictEqual(takeWithoutWaiting(replicaOf(opening, 2), Event.Proposed({ bytes: encode([]), time: 0 })), [
       false
     ])
   })
 
-  it("never defers a sync that a message promises", () => {
+  it("a follower never defers the disk sync of a vote that it is about to send", () => {
     const follower = replicaOf(node({ self: "n2", log: [1, 1, 1] }), 3)
     const vote = requestVote({ term: follower.state.term + 1, last: [3, 1] })
     assert.deepStrictEqual(takeWithoutWaiting(follower, from("n1", vote)), [false])
@@ -109,7 +109,7 @@ describe("A turn", () => {
 })
 
 describe("A leader that steps down", () => {
-  it("drops its read rounds, forwarded requests and duplicate history, and settles none of them", () => {
+  it("a leader that steps down discards pending reads, forwarded requests and deduplication state silently", () => {
     const leading = leader({ log: [1, 1] })
     const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
     const replica = replicaOf(state, 3)

@@ -12,11 +12,11 @@ const initial = Progress.initial(at(10), storeOf("n2"))
 const matching = (index: number) => Progress.acknowledged(initial, at(index))
 
 describe("Progress", () => {
-  it("starts by probing at the index just after the leader's last entry (§5.3)", () => {
+  it("the leader starts probing a follower just after its own last entry (§5.3)", () => {
     assert.deepInclude(initial, { mode: "Probe", matchIndex: at(0), nextIndex: at(11), probing: false })
   })
 
-  it("sends one probe at a time until it knows where the logs match", () => {
+  it("the leader sends one probe at a time until it knows where the logs match", () => {
     const asked = Progress.sent(initial, at(12), 100)
     assert.deepInclude(asked, { mode: "Probe", nextIndex: at(11), probing: true, inflightBytes: 0 })
     assert.deepInclude(Progress.acknowledged(asked, at(12)), {
@@ -27,11 +27,11 @@ describe("Progress", () => {
     })
   })
 
-  it("lowers the next index when fewer entries match than it assumed", () => {
+  it("nextIndex is lowered when a follower matches fewer entries than the leader assumed", () => {
     assert.deepInclude(matching(4), { matchIndex: at(4), nextIndex: at(5) })
   })
 
-  it("pipelines after a match, and counts in-flight messages and bytes", () => {
+  it("the leader pipelines after a match, and counts in-flight messages and bytes", () => {
     const ahead = Progress.sent(Progress.sent(matching(10), at(12), 100), at(15), 50)
     assert.deepInclude(ahead, { nextIndex: at(16), inflightBytes: 150 })
     assert.deepEqual(ahead.inflight.map(({ index }) => Number(index)), [12, 15])
@@ -40,31 +40,31 @@ describe("Progress", () => {
     assert.deepInclude(Progress.acknowledged(ahead, at(15)), { inflightBytes: 0, nextIndex: at(16), inflight: [] })
   })
 
-  it("never lowers the match index: a stale response changes nothing", () => {
+  it("a stale response never lowers matchIndex", () => {
     assert.deepEqual(Progress.acknowledged(matching(10), at(4)), matching(10))
     assert.deepInclude(Progress.probeFrom(matching(10), at(3)), { matchIndex: at(10), nextIndex: at(11) })
   })
 
-  it("accepts a rejection only for the latest probe", () => {
+  it("a probing leader accepts a rejection only of its latest probe", () => {
     const probing = Progress.sent(Progress.probeFrom(initial, at(8)), at(12), 100)
     assert.isTrue(Progress.isCurrentRejection(probing, at(7)))
     assert.isFalse(Progress.isCurrentRejection(probing, at(6)))
     assert.isFalse(Progress.isCurrentRejection(probing, at(10)))
   })
 
-  it("accepts a rejection of any unacknowledged pipelined append, because an earlier one was lost", () => {
+  it("a pipelining leader accepts a rejection of any unacknowledged append", () => {
     const ahead = Progress.sent(matching(10), at(15), 100)
     assert.isTrue(Progress.isCurrentRejection(ahead, at(15)))
     assert.isTrue(Progress.isCurrentRejection(ahead, at(11)))
     assert.isFalse(Progress.isCurrentRejection(ahead, at(10)))
   })
 
-  it("ignores a rejection of acknowledged entries, which would otherwise loop forever", () => {
+  it("the leader ignores a rejection of acknowledged entries, which would otherwise loop forever", () => {
     const probing = Progress.sent(Progress.probeFrom(matching(10), at(11)), at(12), 100)
     assert.isFalse(Progress.isCurrentRejection(probing, at(10)))
   })
 
-  it("clears in-flight appends when the link breaks, and keeps the match index", () => {
+  it("the leader clears in-flight appends when the link breaks, and keeps the match index", () => {
     const broken = Progress.disconnected(Progress.sent(matching(10), at(15), 100))
     assert.deepInclude(broken, { mode: "Probe", matchIndex: at(10), nextIndex: at(11), inflight: [], inflightBytes: 0 })
     assert.deepInclude(Progress.disconnected(Progress.sent(initial, at(12), 100)), {
@@ -73,7 +73,7 @@ describe("Progress", () => {
     })
   })
 
-  it("waits for an in-flight snapshot, and probes at the index after it", () => {
+  it("the leader waits for an in-flight snapshot, and probes at the index after it", () => {
     const waiting = Progress.snapshotSent(Progress.sent(initial, at(12), 100), snapshotOf(8, 1))
     assert.deepInclude(waiting, { mode: "Snapshot", nextIndex: at(9), matchIndex: at(0), probing: false })
     assert.isFalse(Progress.isCurrentRejection(waiting, at(8)))
@@ -86,7 +86,7 @@ describe("Progress", () => {
     })
   })
 
-  it("probes again after a failed snapshot transfer, but not before the next heartbeat", () => {
+  it("the leader probes again after a failed snapshot transfer, but not before the next heartbeat", () => {
     const failed = Progress.snapshotFailed(Progress.snapshotSent(initial, snapshotOf(8, 1)), at(20))
     assert.deepInclude(failed, { mode: "Probe", nextIndex: at(21), probing: true, snapshot: null })
     assert.isTrue(Progress.isCurrentRejection(failed, at(20)))
@@ -96,7 +96,7 @@ describe("Progress", () => {
     })
   })
 
-  it("tracks the latest acknowledged round, and whether the peer has responded", () => {
+  it("the leader tracks the latest acknowledged round, and whether the peer has responded", () => {
     assert.deepInclude(Progress.responded(Progress.responded(initial, 5), 3), { round: 5, active: true })
   })
 })

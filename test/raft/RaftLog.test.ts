@@ -13,7 +13,7 @@ const logOf = (...terms: ReadonlyArray<number>) => RaftLog.fromEntries(entriesOf
 const contentOf = (log: RaftLog.RaftLog) => RaftLog.slice(log, at(1), log.lastIndex)
 
 describe("RaftLog", () => {
-  it("looks up entries by index, and has term 0 at index 0", () => {
+  it("the log looks up entries by index, and has term 0 at index 0", () => {
     const log = logOf(1, 1, 3)
     assert.deepStrictEqual([0, 1, 3, 4].map((index) => RaftLog.termAt(log, at(index))), [
       Term.make(0),
@@ -26,20 +26,20 @@ describe("RaftLog", () => {
     assert.strictEqual(RaftLog.entryAt(log, at(4)), undefined)
   })
 
-  it("reports the time of its last entry, which is the latest", () => {
+  it("lastTime returns the time of the last entry, or 0 for an empty log", () => {
     const [first, second] = entriesOf([1, 1])
     assert.strictEqual(RaftLog.lastTime(RaftLog.empty()), 0)
     assert.strictEqual(RaftLog.lastTime(RaftLog.fromEntries([first!, { ...second!, time: 70 }])), 70)
   })
 
-  it("rejects a gap, a decreasing term and a decreasing time", () => {
+  it("the log rejects a gap, a decreasing term and a decreasing time", () => {
     const [first, second, third] = entriesOf([1, 1, 1])
     assert.throws(() => RaftLog.fromEntries([first!, third!]), /log gap: entry 3 where 2 belongs/)
     assert.throws(() => RaftLog.append(logOf(2), [second!]), /log order: entry 2/)
     assert.throws(() => RaftLog.fromEntries([{ ...first!, time: 9 }, second!]), /log order: entry 2/)
   })
 
-  it("hides truncated entries, and accepts other entries in their place", () => {
+  it("the log hides truncated entries, and accepts other entries in their place", () => {
     const cut = RaftLog.truncateAfter(logOf(1, 1, 1), at(1))
     assert.strictEqual(RaftLog.entryAt(cut, at(2)), undefined)
     assert.deepStrictEqual(contentOf(RaftLog.append(cut, entriesOf([2, 2], {}, 2))).map(({ term }) => Number(term)), [
@@ -50,21 +50,21 @@ describe("RaftLog", () => {
     assert.strictEqual(RaftLog.truncateAfter(cut, at(5)), cut)
   })
 
-  it("finds the first new entry after a matching prefix (figure 2, AppendEntries, step 3)", () => {
+  it("firstNew finds the first new entry after a matching prefix (figure 2, AppendEntries, step 3)", () => {
     const log = logOf(1, 1, 2)
     assert.strictEqual(RaftLog.firstNew(log, entriesOf([1, 2], {}, 2)), 2)
     assert.strictEqual(RaftLog.firstNew(log, entriesOf([1, 3], {}, 2)), 1)
     assert.strictEqual(RaftLog.firstNew(log, entriesOf([2, 2, 2], {}, 3)), 1)
   })
 
-  it("slices as many entries as fit, and at least one", () => {
+  it("sliceBytes returns as many entries as fit, and at least one", () => {
     const log = logOf(1, 1, 1, 1)
     const lengths = [1, 66, 131, 132, 1000].map((bytes) => RaftLog.sliceBytes(log, at(2), bytes).length)
     assert.deepStrictEqual(lengths, [1, 1, 1, 2, 3])
     assert.deepStrictEqual(RaftLog.sliceBytes(log, at(5), 1000), [])
   })
 
-  it("finds the last index within an index and a term bound, like a linear search (§5.3, end)", () => {
+  it("lastIndexWithTermAtMost agrees with a linear search (§5.3, end)", () => {
     const rng = new Rng(1)
     for (let round = 0; round < 500; round++) {
       let term = 1
@@ -76,7 +76,7 @@ describe("RaftLog", () => {
     }
   })
 
-  it("starts after a snapshot, and keeps the position of the last compacted entry (§7)", () => {
+  it("the log starts after a snapshot, and keeps the position of the last compacted entry (§7)", () => {
     const log = RaftLog.compact(logOf(1, 1, 2, 2), at(2))
     assert.deepStrictEqual(contentOf(log).map(({ index }) => Number(index)), [3, 4])
     assert.deepStrictEqual([1, 2, 3, 4, 5].map((index) => RaftLog.termAt(log, at(index))), [
@@ -91,7 +91,7 @@ describe("RaftLog", () => {
     assert.strictEqual(RaftLog.compact(log, at(2)), log)
   })
 
-  it("can be fully compacted, and then accepts entries after its start", () => {
+  it("the log can be fully compacted, and then accepts entries after its start", () => {
     const log = RaftLog.compact(RaftLog.fromEntries([{ ...entriesOf([3])[0]!, time: 70 }]), at(1))
     assert.deepStrictEqual([log.lastIndex, RaftLog.lastTerm(log), RaftLog.lastTime(log)].map(Number), [1, 3, 70])
     assert.throws(() => RaftLog.append(log, entriesOf([3], {}, 2)), /log order: entry 2/)
@@ -100,7 +100,7 @@ describe("RaftLog", () => {
     assert.strictEqual(RaftLog.entryAt(later, at(2))?.index, 2)
   })
 
-  it("treats compacted entries as matching: they are committed, so every leader has them (§5.4.3)", () => {
+  it("the log treats compacted entries as matching: they are committed, so every leader has them (§5.4.3)", () => {
     const log = RaftLog.compact(logOf(1, 1, 2, 2), at(3))
     assert.deepStrictEqual(
       [[1, 9], [3, 2], [3, 1], [4, 2], [5, 2]].map(([index, term]) =>
@@ -111,7 +111,7 @@ describe("RaftLog", () => {
     assert.strictEqual(RaftLog.firstNew(log, entriesOf([1, 2, 2, 2], {}, 2)), 3)
   })
 
-  it("does not search the compacted prefix", () => {
+  it("lastIndexWithTermAtMost does not search the compacted prefix", () => {
     const log = RaftLog.compact(logOf(1, 2, 2, 4), at(2))
     const search = (index: number, term: number) => RaftLog.lastIndexWithTermAtMost(log, at(index), Term.make(term))
     assert.deepStrictEqual([search(4, 3), search(4, 2), search(4, 1), search(2, 2), search(1, 2)], [
@@ -123,13 +123,13 @@ describe("RaftLog", () => {
     ])
   })
 
-  it("finds how many entries fit in a byte limit", () => {
+  it("firstIndexWithin finds how many entries fit in a byte limit", () => {
     const log = RaftLog.compact(logOf(1, 1, 1, 1, 1), at(1))
     const least = (bytes: number) => Number(RaftLog.firstIndexWithin(log, at(4), bytes))
     assert.deepStrictEqual([0, 65, 66, 131, 132, 1000].map(least), [4, 4, 3, 3, 2, 1])
   })
 
-  it("is immutable: no operation on one version changes another version (seeded)", () => {
+  it("no operation on one version of the log changes another version", () => {
     const rng = new Rng(2)
     const versions: Array<Version> = [{ log: RaftLog.empty(), start: 0, held: [] }]
     for (let round = 0; round < 2000; round++) {

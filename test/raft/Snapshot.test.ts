@@ -17,13 +17,13 @@ const told = {
 }
 
 describe("Snapshot metadata", () => {
-  it("survives a JSON round trip", () => {
+  it("snapshot metadata survives a JSON round trip", () => {
     const snapshot = Option.getOrThrow(decode(told))
     assert.deepStrictEqual(JSON.parse(JSON.stringify(Schema.encodeSync(json)(snapshot))), told)
   })
 
   for (const field of Object.keys(told)) {
-    it(`is invalid without its ${field}`, () => {
+    it(`snapshot metadata is invalid without its ${field}`, () => {
       assert.isTrue(Option.isNone(decode({ ...told, [field]: undefined })))
     })
   }

@@ -25,10 +25,10 @@ import {
   vote
 } from "./support/build.ts"
 
-describe("Before the sync, a node", () => {
+describe("Actions that wait for the disk sync", () => {
   const follower = node({ self: "n2", log: [1, 1] })
 
-  it("sends neither a vote nor a vote request", () => {
+  it("a node sends neither a vote nor a vote request before its disk sync", () => {
     const granted = play(follower, from("n1", requestVote({ term: 2, last: [2, 1] })))
     assert.deepStrictEqual(tagsOf(granted), [
       "PersistHardState",
@@ -49,14 +49,14 @@ describe("Before the sync, a node", () => {
     ])
   })
 
-  it("does not acknowledge the entries that it has appended", () => {
+  it("a follower does not acknowledge appended entries before its disk sync", () => {
     const message = appendEntries({ term: 1, prev: [2, 1], entries: entriesOf([1], {}, 3) })
     const stored = play(follower, from("n1", message))
     assert.deepStrictEqual(tagsOf(stored), ["ArmElectionTimer", "PersistEntries", "SendAfterSync"])
     assert.deepStrictEqual(sent(stored, "n1"), [appended({ term: 1, match: 3 })])
   })
 
-  it("does not count itself toward a commit as leader (dissertation §10.2.1)", () => {
+  it("a leader does not count itself toward a commit before its disk sync (dissertation §10.2.1)", () => {
     const state = leader({ log: [1] })
     const one = play(state, from("n2", appended({ term: 2, match: 2 })))
     assert.deepStrictEqual(only(one, "Commit"), [])
@@ -64,21 +64,21 @@ describe("Before the sync, a node", () => {
     assert.deepStrictEqual(only(two, "Commit").map(({ index }) => Number(index)), [2])
   })
 
-  it("may commit as leader if a majority of other nodes has synced the entry", () => {
+  it("a leader may commit before its own disk sync if a majority of other nodes has synced the entry", () => {
     const both = ["n2", "n3"].map((name) => from(name, appended({ term: 2, match: 2 })))
     assert.strictEqual(only(play(leader({ log: [1] }), ...both), "Commit").length, 1)
   })
 })
 
-describe("Without waiting for the sync, a node", () => {
-  it("sends entries that are not yet on the leader's own disk (dissertation §10.2.1)", () => {
+describe("Actions that do not wait for the disk sync", () => {
+  it("a leader sends entries that are not yet on its own disk (dissertation §10.2.1)", () => {
     const state = leader({ log: [1] })
     const acknowledged = play(state, from("n2", appended({ term: 2, match: 2 }))).state
     const more = play(acknowledged, proposed(7))
     assert.deepStrictEqual(tagsOf(more), ["PersistEntries", "Send"])
   })
 
-  it("sends pre-vote requests, pre-vote responses and heartbeats", () => {
+  it("a node sends pre-vote requests and responses without waiting for a disk sync", () => {
     const state = node({ log: [1] })
     assert.deepStrictEqual(tagsOf(play(state, timedOut(state))), ["ArmElectionTimer", "Send", "Send"])
     const answered = play(state, from("n2", requestVote({ term: 2, last: [1, 1], preVote: true })))
@@ -87,7 +87,7 @@ describe("Without waiting for the sync, a node", () => {
 })
 
 describe("A completed sync", () => {
-  it("is ignored if it was requested in an older term", () => {
+  it("a completed disk sync is ignored if it was requested in an older term", () => {
     const state = leader({ log: [1], term: 4 })
     const late = Event.Persisted({ term: Term.make(4), index: LogIndex.make(2) })
     const counted = play(state, from("n2", appended({ term: 5, match: 2 })), late)
@@ -95,7 +95,7 @@ describe("A completed sync", () => {
   })
 })
 
-describe("In a batch", () => {
+describe("A batch of messages", () => {
   it("an acknowledgement is dropped if a later message of the batch has a newer term", () => {
     const follower = node({ self: "n2", log: [1] })
     const [state, actions] = RaftCore.steps(follower, [
@@ -127,14 +127,14 @@ describe("In a batch", () => {
 describe("A sole voter that leads a learner", () => {
   const group = { log: [1], voters: 1, learners: 1 }
 
-  it("sends nothing until its term is on disk, because after a crash it could lead that term again", () => {
+  it("a sole voter sends nothing until its term is on disk, because it could win that term again", () => {
     const begun = play(node(group), timedOut(node(group)), proposed(7))
     assert.strictEqual(begun.state.role._tag, "Leader")
     assert.deepStrictEqual(only(begun, "Send"), [])
     assert.isNotEmpty(only(begun, "SendAfterSync"))
   })
 
-  it("stops waiting for the disk once its term is persisted", () => {
+  it("a sole voter sends entries without waiting once its term is persisted", () => {
     const begun = play(node(group), timedOut(node(group))).state
     const later = play(begun, synced(begun), from("n2", appended({ term: 2, match: 2 })), proposed(7))
     assert.isNotEmpty(only(later, "Send"))

@@ -31,7 +31,7 @@ import {
   vote
 } from "./support/build.ts"
 
-/** Leads term 2; entry 2 opened the term and is committed. */
+/** Returns a leader of term 2 whose opening entry, at index 2, is committed. */
 const leading = (options: NodeOptions = {}): RaftState.Leading => {
   const state = leader({ log: [1], ...options })
   const heard = ["n2", ...options.voters === 4 ? ["n3"] : []].map((id) => from(id, appended({ term: 2, match: 2 })))
@@ -51,7 +51,7 @@ const configEntry = (index: number, membership: Membership): Entry => ({
 })
 
 describe("A log index", () => {
-  it("must be a non-negative integer", () => {
+  it("a log index must be a non-negative integer", () => {
     assert.strictEqual(logIndex(0) as number, 0)
     assert.strictEqual(logIndex(2 ** 53 - 1) as number, 2 ** 53 - 1)
     for (const index of [-1, 0.5, NaN, Infinity, 2 ** 53]) assert.throws(() => logIndex(index), /not a valid log index/)
@@ -59,13 +59,13 @@ describe("A log index", () => {
 })
 
 describe("A heartbeat", () => {
-  it("is not sent if its timer belongs to an earlier leadership", () => {
+  it("a heartbeat is not sent if its timer belongs to an earlier leadership", () => {
     const state = leading()
     assert.lengthOf(sent(play(state, Event.HeartbeatDue({ term: Term.make(2) }))), 2)
     assert.deepStrictEqual(play(state, Event.HeartbeatDue({ term: Term.make(1) })), { state, actions: [] })
   })
 
-  it("is not sent to a disconnected node", () => {
+  it("a heartbeat is not sent to a disconnected node", () => {
     const { state } = play(leading(), disconnected("n3"))
     const beaten = play(state, Event.HeartbeatDue({ term: Term.make(2) }))
     assert.deepStrictEqual(beaten.actions.map((action) => "to" in action ? action.to as string : action), ["n2"])
@@ -73,7 +73,7 @@ describe("A heartbeat", () => {
 })
 
 describe("A leader's count of uncommitted data", () => {
-  it("decreases with each commit, and no entry is subtracted twice", () => {
+  it("the leader's count of uncommitted bytes drops with each commit, and no entry is subtracted twice", () => {
     const two = play(leading(), proposed(1), proposed(2)).state
     const first = play(two, Event.Persisted({ term: Term.make(2), index: LogIndex.make(3) }), synced(two))
     const [one, none] = [3, 4].map((match) => play(first.state, from("n2", appended({ term: 2, match }))).state)
@@ -85,7 +85,7 @@ describe("A leader's count of uncommitted data", () => {
 })
 
 describe("A leader that removes itself", () => {
-  it("does not step down when only entries before its removal are committed", () => {
+  it("a leader that removes itself does not step down when only entries before its removal are committed", () => {
     const state = play(leading({ voters: 4 }), proposed(1), removeRequested("n1")).state
     const heard = play(state, from("n2", appended({ term: 2, match: 3 })), from("n3", appended({ term: 2, match: 3 })))
     assert.strictEqual(heard.state.commitIndex as number, 3)
@@ -96,12 +96,12 @@ describe("A leader that removes itself", () => {
 describe("A follower that has been removed", () => {
   const removed = play(leading({ voters: 4 }), removeRequested("n4")).state
 
-  it("is tracked until its removal is committed, even if it has the entry", () => {
+  it("a removed follower is tracked until its removal is committed, even if it has the entry", () => {
     const told = play(removed, from("n4", appended({ term: 2, match: 3 }))).state
     assert.isDefined(progressOf(told, "n4"))
   })
 
-  it("is tracked until it has the removal entry, even if the entry is committed", () => {
+  it("a removed follower is tracked until it has the removal entry, even if the entry is committed", () => {
     const heard = ["n2", "n3"].map((id) => from(id, appended({ term: 2, match: 3 })))
     const committed = play(removed, synced(removed), ...heard)
     assert.strictEqual(committed.state.commitIndex as number, 3)
@@ -109,26 +109,26 @@ describe("A follower that has been removed", () => {
     assert.isUndefined(progressOf(play(committed.state, from("n4", appended({ term: 2, match: 3 }))).state, "n4"))
   })
 
-  it("is no longer tracked once it disconnects, unlike a member", () => {
+  it("a removed follower is no longer tracked once it disconnects, unlike a member", () => {
     assert.isUndefined(progressOf(play(removed, disconnected("n4")).state, "n4"))
     assert.isDefined(progressOf(play(removed, disconnected("n3")).state, "n3"))
   })
 
-  it("is unaffected by a link event of an unknown node", () => {
+  it("the loss of an unknown node does not change the leader's state", () => {
     const state = leading()
     assert.strictEqual(Followers.lost(state, NodeId.make("n9")), state)
   })
 })
 
 describe("A learner", () => {
-  it("is added with its store if it is connected, and otherwise without a store", () => {
+  it("a new learner's store ID is recorded only if the learner is connected", () => {
     const stores = (state: RaftState.RaftState) =>
       RaftState.membersOf(play(state, addRequested("n4")).state).map(({ storeId }) => storeId as string | null)
     assert.deepStrictEqual(stores(play(leading(), connected("n4")).state).at(-1), "store-n4")
     assert.isNull(stores(leading()).at(-1))
   })
 
-  it("elects no leader on an empty log", () => {
+  it("a learner's pre-vote does not count toward the first election", () => {
     const state = node({ voters: 2, learners: 1 })
     const asked = play(state, timedOut(state), from("n3", vote({ term: 1, preVote: true })))
     assert.strictEqual(asked.state.role._tag, "PreCandidate")
@@ -144,19 +144,19 @@ describe("A learner that has caught up", () => {
     return RaftState.memberOf(after, NodeId.make(learner))?.voter
   }
 
-  it("becomes a voter if the others are a majority without it", () => {
+  it("a caught-up learner is promoted only if the connected voters are a majority without it", () => {
     const state = leader({ log: [1], learners: 1 })
     assert.isTrue(votersAfter(state, "n4"))
     assert.isFalse(votersAfter(play(state, disconnected("n3")).state, "n4"))
   })
 
-  it("becomes a voter next to a sole voter, although that voter alone is not a majority", () => {
+  it("a caught-up learner is promoted in a single-voter cluster", () => {
     assert.isTrue(votersAfter(leader({ log: [1], voters: 1, learners: 1 }), "n2"))
   })
 })
 
 describe("A transfer", () => {
-  it("survives one quorum check, and still reacts to a response from its target", () => {
+  it("a leadership transfer survives one quorum check, and still reacts to a response from its target", () => {
     const { state } = play(leading(), transferRequested("n3"), quorumChecked(2))
     assert.deepInclude(
       sent(play(state, from("n2", appended({ term: 2, match: 2 })), from("n3", appended({ term: 2, match: 2 }))), "n3"),
@@ -164,7 +164,7 @@ describe("A transfer", () => {
     )
   })
 
-  it("without a target picks the voter with the most entries, even if it is listed last", () => {
+  it("a leadership transfer without a target picks the voter with the most entries, even if it is listed last", () => {
     const heard = [["n2", 2], ["n3", 3], ["n4", 4], ["n5", 1]] as const
     const written = play(leading({ voters: 5 }), proposed(1), proposed(2)).state
     const state = play(written, ...heard.map(([id, match]) => from(id, appended({ term: 2, match })))).state
@@ -178,13 +178,13 @@ describe("Memberships covered by a snapshot", () => {
   const started = { ...node(), hardState: { term: Term.make(1), votedFor: null } }
   const indexesOf = (state: RaftState.RaftState) => state.configs.map(({ index }) => index as number)
 
-  it("are discarded, except for the sixteen before the snapshot's own", () => {
+  it("a snapshot discards old memberships, except for the sixteen before its own", () => {
     const state = RaftState.initial({ ...started, entries: configs })
     const [adopted] = Compaction.adopt(state, snapshotOf(25, 1, { configIndex: LogIndex.make(25) }))
     assert.deepStrictEqual(indexesOf(adopted), Array.from({ length: 22 }, (_, at) => at + 9))
   })
 
-  it("are not restored at startup, whereas later memberships are", () => {
+  it("startup restores only the snapshot's membership and later memberships", () => {
     const state = RaftState.initial({
       ...started,
       entries: configs.slice(0, 6),
@@ -197,7 +197,7 @@ describe("Memberships covered by a snapshot", () => {
 })
 
 describe("A leader whose log is compacted but whose snapshot is missing", () => {
-  it("crashes instead of leaving a gap", () => {
+  it("a leader throws instead of leaving a gap if its log is compacted and it has no snapshot", () => {
     const state = { ...leading({ log: [1, 1, 1], snapshot: 3, start: 3 }), snapshot: null }
     const asked = () =>
       play(state, connected("n3", { store: "store-new" }), from("n3", appended({ term: 2, match: 0 })))

@@ -36,13 +36,13 @@ const roleWith = (voters: ReadonlyArray<string>, ...before: ReadonlyArray<Event>
 }
 
 describe("Bootstrap", () => {
-  it("needs the votes of all nodes that the first leader lists, not just a majority", () => {
+  it("bootstrap needs the votes of all nodes that the first leader lists, not just a majority", () => {
     assert.strictEqual(roleWith(["n2", "n3"]), "Leader")
     assert.strictEqual(roleWith(["n2"]), "PreCandidate")
     assert.strictEqual(roleWith(["n2"], disconnected("n3")), "PreCandidate")
   })
 
-  it("does not need the vote of a connected, empty node that requests to join", () => {
+  it("bootstrap does not need the vote of a connected, empty node that requests to join", () => {
     const away = disconnected("n3")
     assert.strictEqual(roleWith(["n2"], away, joins("n3")), "Leader")
     assert.strictEqual(roleWith(["n2"], away, joins("n3", all, true)), "PreCandidate")
@@ -50,11 +50,11 @@ describe("Bootstrap", () => {
     assert.strictEqual(roleWith(["n2"], away, joins("n3"), away), "PreCandidate")
   })
 
-  it("does not proceed if that joining node might join another cluster instead", () => {
+  it("bootstrap waits if a joining node lists additional peers, because it might join another cluster", () => {
     assert.strictEqual(roleWith(["n2"], disconnected("n3"), joins("n3", [...all, "n9"])), "PreCandidate")
   })
 
-  it("never succeeds with fewer votes than a majority", () => {
+  it("bootstrap never succeeds with fewer votes than a majority", () => {
     assert.strictEqual(roleWith([], disconnected("n2"), joins("n2"), disconnected("n3"), joins("n3")), "PreCandidate")
   })
 })
@@ -68,25 +68,25 @@ describe("An empty node", () => {
     )
   }
 
-  it("votes to bootstrap only a cluster of exactly the nodes that it lists", () => {
+  it("an empty node votes to bootstrap only a cluster of exactly the nodes that it lists", () => {
     assert.deepStrictEqual(answers(["n3", "n1", "n2"]), [true, true])
     for (const other of [["n1", "n2"], [...all, "n4"], ["n1", "n2", "n4"]]) {
       assert.deepStrictEqual(answers(other), [false, false])
     }
   })
 
-  it("votes as usual for a candidate of an older release, which sends no list", () => {
+  it("an empty node votes as usual for a candidate of an older release, which sends no list", () => {
     assert.deepStrictEqual(answers(undefined), [true, true])
   })
 
-  it("ignores the peer lists when it votes in an existing cluster", () => {
+  it("an empty node ignores the peer lists when it votes in an existing cluster", () => {
     assert.deepStrictEqual(answers(["n1", "n2"], [1, 1]), [true, true])
   })
 })
 
 describe("A node with a restored backup", () => {
   const alone = { self: "n1", voters: 1, log: [3, 3], start: 2, snapshot: 2 } as const
-  /** Its peer list has three nodes, but it is the only member. */
+  /** Returns a restored node that lists three peers but is the only member. */
   const restored = (more: NodeOptions = {}): RaftState => {
     const state = node({ ...alone, ...more })
     const { initialMembers } = node()
@@ -98,11 +98,11 @@ describe("A node with a restored backup", () => {
     return play(ready, timedOut(ready)).state.role._tag
   }
 
-  it("starts the cluster immediately if it lists only itself", () => {
+  it("a restored node starts the cluster immediately if it lists only itself", () => {
     assert.strictEqual(roleOf({ ...restored(), initialMembers: membershipOf({ voters: 1 }).members }), "Leader")
   })
 
-  it("otherwise starts once all other nodes are connected, empty and requesting to join", () => {
+  it("a restored node starts the cluster once all listed nodes are connected, empty and asking to join", () => {
     assert.notStrictEqual(roleOf(restored()), "Leader")
     assert.notStrictEqual(roleOf(restored(), joins("n2")), "Leader")
     assert.notStrictEqual(roleOf(restored(), joins("n2"), connected("n3", { hasEntries: false })), "Leader")
@@ -110,16 +110,16 @@ describe("A node with a restored backup", () => {
     assert.strictEqual(roleOf(restored(), joins("n2"), joins("n3")), "Leader")
   })
 
-  it("no longer waits for other nodes once it has started the cluster", () => {
+  it("a restored node no longer waits for other nodes once it has started the cluster", () => {
     assert.strictEqual(roleOf(restored({ votedFor: "n1" })), "Leader")
     assert.strictEqual(roleOf({ ...restored(), snapshot: snapshotOf(2, 3) }), "Leader")
   })
 
-  it("is not confused with a node that became the sole member by removals and has not led since", () => {
+  it("a node that became the sole member through removals does not wait like a restored node", () => {
     assert.strictEqual(roleOf(restored({ start: 1 })), "Leader")
   })
 
-  it("reports which nodes it is waiting for", () => {
+  it("a restored node reports which nodes it is waiting for", () => {
     assert.deepStrictEqual([...Founding.awaited(play(restored(), joins("n2")).state, new Map())], ["n3"])
   })
 })

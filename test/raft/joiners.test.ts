@@ -21,7 +21,7 @@ import {
 
 const heard = (match: number, ...ids: ReadonlyArray<string>) => ids.map((id) => from(id, appended({ term: 2, match })))
 
-/** Leads term 2; entry 2 opened the term and is committed. */
+/** Returns a leader of term 2 whose opening entry, at index 2, is committed. */
 const leading = (options: NodeOptions = {}) => {
   const state = leader({ log: [1], ...options })
   return play(state, synced(state), ...heard(2, "n2")).state
@@ -45,15 +45,15 @@ const appendedBy = (state: RaftState, ...events: ReadonlyArray<Event>): Readonly
 const members = "n1=store-n1 n2=store-n2 n3=store-n3"
 
 describe("An unknown node that joins", () => {
-  it("becomes a learner with its current store", () => {
+  it("a joining node becomes a learner with its current store ID", () => {
     assert.deepStrictEqual(appendedBy(leading(), joins("n4")), [`${members} +n4=store-n4`])
   })
 
-  it("is not admitted unless it requests to join", () => {
+  it("an unknown node is not added unless it asks to join", () => {
     assert.deepStrictEqual(appendedBy(leading(), connected("n4")), [])
   })
 
-  it("is admitted after the previous membership change commits", () => {
+  it("a joining node is admitted after the previous membership change commits", () => {
     const state = play(leading(), joins("n4")).state
     assert.deepStrictEqual(appendedBy(state, joins("n5")), [])
     assert.deepStrictEqual(appendedBy(state, joins("n5"), synced(state), ...heard(3, "n2")), [
@@ -61,7 +61,7 @@ describe("An unknown node that joins", () => {
     ])
   })
 
-  it("is admitted only after an entry of the leader's term commits", () => {
+  it("a joining node is admitted only after an entry of the leader's term commits", () => {
     const state = leader({ log: [1] })
     assert.deepStrictEqual(appendedBy(state, joins("n4")), [])
     assert.deepStrictEqual(appendedBy(state, joins("n4"), synced(state), ...heard(2, "n2")), [
@@ -69,7 +69,7 @@ describe("An unknown node that joins", () => {
     ])
   })
 
-  it("is not readmitted over the same connection after it has been removed", () => {
+  it("a joining node is not readmitted over the same connection after it has been removed", () => {
     const state = play(leading(), joins("n4")).state
     const inside = play(state, synced(state), ...heard(3, "n2")).state
     const removed = play(inside, removeRequested("n4")).state
@@ -86,28 +86,28 @@ describe("An unknown node that joins", () => {
 describe("A member that joins on another disk", () => {
   const back = [disconnected("n3"), joins("n3", "store-new")]
 
-  it("becomes a learner with the new store, in the same entry that removes the old voter", () => {
+  it("a member with a new disk becomes a learner in the same entry that removes its old voter", () => {
     assert.deepStrictEqual(appendedBy(leading(), ...back), ["n1=store-n1 n2=store-n2 +n3=store-new"])
   })
 
-  it("does not count until it is a voter again", () => {
+  it("a member with a new disk does not count toward a quorum until it is a voter again", () => {
     const state = play(leading(), ...back).state
     assert.deepStrictEqual(only(play(state, synced(state), ...heard(3, "n3")), "Commit"), [])
     assert.lengthOf(only(play(state, synced(state), ...heard(3, "n2")), "Commit"), 1)
   })
 
-  it("does not rejoin if the remaining voters could not commit without the old voter", () => {
+  it("a member with a new disk does not rejoin if the remaining voters could not commit without the old voter", () => {
     assert.deepStrictEqual(appendedBy(leading(), disconnected("n2"), ...back), [])
   })
 
-  it("has its store recorded in place if none was recorded for its name", () => {
+  it("a joining member stays a voter if no store ID was recorded for its name", () => {
     const state = leading({ recorded: ["n1", "n2"], linked: ["n2"] })
     assert.deepStrictEqual(appendedBy(state, joins("n3", "store-new")), ["n1=store-n1 n2=store-n2 n3=store-new"])
   })
 })
 
 describe("A member that an operator added with a mistyped address", () => {
-  it("is recorded with its actual address and its store when it connects", () => {
+  it("a mistyped member address is corrected when that member connects", () => {
     const state = play(leading(), addRequested("n4")).state
     const committed = play(state, synced(state), ...heard(3, "n2")).state
     const comes = connected("n4", { hasEntries: false, joins: "right:9081" })

@@ -23,7 +23,7 @@ import {
 
 const asked = Event.ReadRequested({ read: 1 })
 
-/** Leads term 4 since entry 2, which is committed. */
+/** Returns a leader of term 4 whose opening entry, at index 2, is committed. */
 const leading = (): RaftState => {
   const state = leader({ log: [1], term: 3 })
   return play(state, synced(state), from("n2", appended({ term: 4, match: 2 }))).state
@@ -31,20 +31,20 @@ const leading = (): RaftState => {
 
 const confirmed = (...events: ReadonlyArray<Event>): number => only(play(leading(), ...events), "ConfirmRead").length
 
-describe("A read is not confirmed", () => {
-  it("without a response", () => {
+describe("Responses that do not confirm a read", () => {
+  it("a read is not confirmed without a response", () => {
     assert.strictEqual(confirmed(asked), 0)
   })
 
-  it("by a response to a round that started before the read", () => {
+  it("a read is not confirmed by a response to a round that started before the read", () => {
     assert.strictEqual(confirmed(asked, from("n2", appended({ term: 4, match: 2, round: 0 }))), 0)
   })
 
-  it("by a response from an older term", () => {
+  it("a read is not confirmed by a response from an older term", () => {
     assert.strictEqual(confirmed(asked, from("n2", appended({ term: 3, match: 2, round: 1 }))), 0)
   })
 
-  it("by a learner, or by a voter with an unrecorded store", () => {
+  it("a read is not confirmed by a learner, or by a voter with an unrecorded store", () => {
     const withLearner = leader({ log: [1], voters: 3, learners: 1 })
     const answer = appended({ term: 2, match: 2, round: 1 })
     assert.lengthOf(only(play(withLearner, asked, from("n4", answer)), "ConfirmRead"), 0)
@@ -52,7 +52,7 @@ describe("A read is not confirmed", () => {
     assert.strictEqual(confirmed(...replaced, asked, from("n2", appended({ term: 4, match: 0, round: 1 }))), 0)
   })
 
-  it("by the rejection of a message that this node sent as the leader of an older term", () => {
+  it("a read is not confirmed by the rejection of a message that this node sent as the leader of an older term", () => {
     // n1 led term 2 up to round 9. One of those messages reaches n2 when it is in term 4, which n1 leads as well.
     const voter =
       play(node({ self: "n2", log: [1], term: 3 }), from("n1", requestVote({ term: 4, last: [1, 1] }))).state
@@ -62,24 +62,24 @@ describe("A read is not confirmed", () => {
     assert.strictEqual(confirmed(asked, ...refusal.map((message) => from("n2", message))), 0)
   })
 
-  it("by a node that no longer leads", () => {
+  it("a read is not confirmed by a node that no longer leads", () => {
     const { actions } = play(leading(), asked, from("n2", requestVote({ term: 5, last: [2, 4] })))
     assert.deepStrictEqual(only({ actions }, "ConfirmRead"), [])
   })
 })
 
-describe("A read is confirmed", () => {
-  it("when a majority responds to a later message, whether or not their logs match", () => {
+describe("Responses that confirm a read", () => {
+  it("a read is confirmed when a majority responds to a later message, whether or not their logs match", () => {
     assert.strictEqual(confirmed(asked, from("n3", appended({ term: 4, match: 0, round: 1 }))), 1)
     assert.strictEqual(confirmed(asked, from("n3", rejected({ term: 4, prev: 2, hint: [1, 1], round: 1 }))), 1)
   })
 
-  it("only once", () => {
+  it("a read is confirmed only once", () => {
     const answer = appended({ term: 4, match: 2, round: 1 })
     assert.strictEqual(confirmed(asked, from("n2", answer), from("n3", answer), from("n2", answer)), 1)
   })
 
-  it("together with all earlier reads", () => {
+  it("a read is confirmed together with all earlier reads", () => {
     const second = Event.ReadRequested({ read: 2 })
     assert.strictEqual(confirmed(asked, second, from("n2", appended({ term: 4, match: 2, round: 1 }))), 1)
     assert.strictEqual(confirmed(asked, second, from("n2", appended({ term: 4, match: 2, round: 2 }))), 2)

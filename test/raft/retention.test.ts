@@ -23,7 +23,7 @@ import {
 
 const keepsNothing = { ...defaultSettings, retainedEntries: 0 }
 
-/** A follower that knows that all these entries are committed. */
+/** Returns a follower that knows that all entries of `log` are committed. */
 const follower = (log: ReadonlyArray<number>, settings = keepsNothing) =>
   play(
     node({ self: "n2", log, settings }),

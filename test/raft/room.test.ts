@@ -15,16 +15,19 @@ const bytes = entryBytes(
 const settings = { ...defaultSettings, uncommittedBytesMax: 4 * bytes }
 
 describe("Capacity for proposals", () => {
-  /** Leads term 2; entries 1 to 3 are of term 1, and entry 4 opens the term. */
+  /**
+   * Returns a leader of term 2 that is over its limit of uncommitted data. Entries 1 to 3 are of term 1, and entry 4
+   * opens the term.
+   */
   const full = () => play(leader({ log: [1, 1, 1], settings }), ...[1, 2, 3, 4].map(proposed)).state
 
-  it("runs out when a leader's uncommitted data exceeds the limit", () => {
+  it("a leader accepts no proposals while its uncommitted data exceeds the limit", () => {
     assert.isTrue(hasRoom(leader({ log: [1, 1, 1], settings })))
     assert.isTrue(hasRoom(play(leader({ log: [1, 1, 1], settings }), ...[1, 2, 3].map(proposed)).state))
     assert.isFalse(hasRoom(full()))
   })
 
-  it("returns when some entries commit, and excludes entries of earlier terms", () => {
+  it("a leader accepts proposals again once some entries of its own term commit", () => {
     const state = full()
     const heard = (match: number) => play(state, synced(state), from("n2", appended({ term: 2, match }))).state
     assert.isFalse(hasRoom(heard(3)))
@@ -33,7 +36,7 @@ describe("Capacity for proposals", () => {
     assert.strictEqual(all.role._tag === "Leader" && all.role.uncommittedBytes, 0)
   })
 
-  it("is not checked by a non-leader", () => {
+  it("the limit on uncommitted data does not apply to a non-leader", () => {
     assert.isTrue(hasRoom(node({ log: [1], settings: { ...settings, uncommittedBytesMax: 0 } })))
   })
 })

@@ -30,23 +30,23 @@ const storesOf = (state: RaftState): Record<string, string | null> =>
 const roleAfter = (state: RaftState, ...votes: ReadonlyArray<ReturnType<typeof from>>): string =>
   play(play(state, timedOut(state)).state, ...votes).state.role._tag
 
-describe("A vote counts only from the store that the candidate's log records", () => {
+describe("Votes and recorded store IDs", () => {
   const yes = (voter: string) => from(voter, vote({ term: 2, preVote: true }))
 
-  it("counts the recorded store", () => {
+  it("a vote counts if it comes from the store ID that the candidate's log records", () => {
     assert.strictEqual(roleAfter(node({ log: [1] }), yes("n2")), "Candidate")
   })
 
-  it("does not count another store under a recorded name", () => {
+  it("a vote does not count if the voter's store ID differs from the recorded ID", () => {
     const wiped = play(node({ log: [1] }), disconnected("n2"), connected("n2", { store: "store-new" })).state
     assert.strictEqual(roleAfter(wiped, yes("n2")), "PreCandidate")
   })
 
-  it("does not count a store that is not recorded yet", () => {
+  it("a vote does not count if the voter's store ID is not recorded yet", () => {
     assert.strictEqual(roleAfter(node({ log: [1], recorded: ["n1", "n2"] }), yes("n3")), "PreCandidate")
   })
 
-  it("does not count a voter whose store is unknown because its link is down", () => {
+  it("a vote does not count if the voter is disconnected, so that its store ID is unknown", () => {
     const unlinked = node({ log: [1], recorded: ["n1", "n2"], linked: ["n2"] })
     assert.strictEqual(roleAfter(unlinked, yes("n3")), "PreCandidate")
     assert.strictEqual(roleAfter(node({ log: [1], linked: [] }), yes("n2")), "PreCandidate")
@@ -58,7 +58,7 @@ describe("A vote counts only from the store that the candidate's log records", (
   })
 })
 
-describe("The first leader records the stores it knows in entry 1", () => {
+describe("Store IDs in the bootstrap entry", () => {
   const foundedBy = (voters: number, ...events: ReadonlyArray<ReturnType<typeof from>>) => {
     const asked = play(node({ voters }), timedOut(node({ voters }))).state
     const preVotes = namesOf(voters).slice(1).map((name) => from(name, vote({ term: 1, preVote: true })))
@@ -69,7 +69,7 @@ describe("The first leader records the stores it knows in entry 1", () => {
 
   const voted = (...names: ReadonlyArray<string>) => names.map((name) => from(name, vote({ term: 1 })))
 
-  it("includes the voters that elected it, and the connected nodes that request to join", () => {
+  it("the bootstrap entry records the store IDs of the electing voters and of connected joining nodes", () => {
     const joins = connected("n3", { hasEntries: false, joins: "n3:9081", store: "store-new" })
     assert.deepStrictEqual(foundedBy(3, disconnected("n3"), joins, ...voted("n2")), {
       n1: storeOf("n1"),
@@ -78,7 +78,7 @@ describe("The first leader records the stores it knows in entry 1", () => {
     })
   })
 
-  it("includes a store that voted and then disconnected, so that entry 1 can commit", () => {
+  it("the bootstrap entry records a voter that disconnected after voting, so that the entry can commit", () => {
     assert.deepStrictEqual(foundedBy(3, ...voted("n2"), disconnected("n2"), ...voted("n3")), {
       n1: storeOf("n1"),
       n2: storeOf("n2"),
@@ -86,20 +86,20 @@ describe("The first leader records the stores it knows in entry 1", () => {
     })
   })
 
-  it("records the store that voted, not an empty disk that has since replaced it", () => {
+  it("the bootstrap entry records the store that voted, not an empty disk that has since replaced it", () => {
     const replaced = [disconnected("n2"), connected("n2", { store: "store-new", hasEntries: false })]
     assert.strictEqual(foundedBy(3, ...voted("n2"), ...replaced, ...voted("n3"))["n2"], storeOf("n2"))
   })
 })
 
 describe("An empty store", () => {
-  it("votes for a non-empty log, so that a first leader's early crash cannot block bootstrap", () => {
+  it("an empty node votes for a non-empty log, so that a first leader's early crash cannot block bootstrap", () => {
     const { actions, state } = play(node({ self: "n2" }), from("n1", requestVote({ term: 2, last: [1, 1] })))
     assert.strictEqual(state.votedFor, "n1")
     assert.deepStrictEqual(sent({ actions }, "n1"), [vote({ term: 2 })])
   })
 
-  it("that requests to join does not bootstrap a cluster: it votes only for a non-empty log", () => {
+  it("an empty node that asks to join votes only for a non-empty log, so it never bootstraps a cluster", () => {
     const state = node({ self: "n4", voters: 4 })
     const asking = { ...state, initialMembers: state.initialMembers.filter(({ nodeId }) => nodeId !== state.self) }
     for (const preVote of [true, false]) {
@@ -111,15 +111,15 @@ describe("An empty store", () => {
   })
 })
 
-describe("A leader records a store when it first appears", () => {
+describe("A store ID that the leader sees for the first time", () => {
   const begun = () => leader({ log: [1], recorded: ["n1", "n2"], linked: ["n2"] })
-  /** The opening entry is on the disks of n1 and n2, and so committed. */
+  /** Returns a leader whose opening entry is committed, because it is on the disks of n1 and n2. */
   const opened = () => {
     const state = begun()
     return play(state, synced(state), from("n2", appended({ term: 2, match: 2 }))).state
   }
 
-  it("in a separate entry, after an entry of its term commits (dissertation §4.1, as corrected)", () => {
+  it("a leader records a new store ID only after an entry of its term commits (dissertation §4.1)", () => {
     const tooEarly = play(begun(), connected("n3")).state
     assert.strictEqual(tooEarly.log.lastIndex, 2)
     assert.isNull(storesOf(tooEarly)["n3"])
@@ -130,11 +130,11 @@ describe("A leader records a store when it first appears", () => {
     assert.strictEqual(storesOf(state)["n3"], storeOf("n3"))
   })
 
-  it("when its link comes up later", () => {
+  it("a leader records a member's store ID when that member first connects", () => {
     assert.strictEqual(storesOf(play(opened(), connected("n3")).state)["n3"], storeOf("n3"))
   })
 
-  it("one change at a time", () => {
+  it("a leader records new store IDs in one membership change at a time", () => {
     const group = { log: [1], voters: 5, recorded: ["n1", "n2", "n3"], linked: ["n2", "n3"] }
     const state = leader(group)
     const acknowledged = (match: number) => ["n2", "n3"].map((name) => from(name, appended({ term: 2, match })))
@@ -145,25 +145,25 @@ describe("A leader records a store when it first appears", () => {
     assert.strictEqual(storesOf(play(both, synced(both), ...acknowledged(3)).state)["n5"], storeOf("n5"))
   })
 
-  it("and never replaces it with another store", () => {
+  it("a leader never replaces a recorded store ID with another", () => {
     const state = play(opened(), connected("n3"), from("n2", appended({ term: 2, match: 3 }))).state
     const replaced = play(state, disconnected("n3"), connected("n3", { store: "store-new" })).state
     assert.strictEqual(replaced.log.lastIndex, 3)
     assert.strictEqual(storesOf(replaced)["n3"], storeOf("n3"))
   })
 
-  it("and then counts its acknowledgements like its votes: a node that can elect can also commit", () => {
+  it("a member's acknowledgments count toward a commit once its store ID is recorded", () => {
     const state = play(opened(), connected("n3"), disconnected("n2")).state
     const { actions } = play(state, synced(state), from("n3", appended({ term: 2, match: 3 })))
     assert.deepStrictEqual(only({ actions }, "Commit").map(({ index }) => Number(index)), [3])
   })
 })
 
-describe("An acknowledgement counts only from the recorded store", () => {
+describe("Acknowledgments and recorded store IDs", () => {
   const commitsOf = (state: RaftState, ...events: ReadonlyArray<ReturnType<typeof from>>) =>
     only(play(state, synced(state), ...events), "Commit").length
 
-  it("an unrecorded store does not count", () => {
+  it("an acknowledgment from an unrecorded store does not count toward a commit", () => {
     const state = leader({ log: [1], recorded: ["n1", "n2"] })
     assert.strictEqual(commitsOf(state, from("n3", appended({ term: 2, match: 2 }))), 0)
     assert.strictEqual(commitsOf(state, from("n2", appended({ term: 2, match: 2 }))), 1)
@@ -177,14 +177,14 @@ describe("An acknowledgement counts only from the recorded store", () => {
     assert.strictEqual(commitsOf(acknowledged), 0)
   })
 
-  it("a replacement disk does not count after a disconnection either", () => {
+  it("an acknowledgment from the recorded store still counts after the follower disconnects", () => {
     const state = play(leader({ log: [1] }), from("n2", appended({ term: 2, match: 2 })), disconnected("n2")).state
     assert.strictEqual(commitsOf(state), 1)
   })
 })
 
-describe("A membership that is truncated falls back to the one before it (dissertation §4.1)", () => {
-  it("uses the earlier entry, or the configured members if there is none", () => {
+describe("A truncated membership entry (dissertation §4.1)", () => {
+  it("the membership follows the log when a membership entry is overwritten", () => {
     const [founding] = entriesOf([1], { recorded: ["n1", "n2"] })
     const [other] = entriesOf([2], { recorded: ["n2", "n3"] })
     const follower = play(

@@ -46,13 +46,13 @@ describe("A connected non-member", () => {
     !isHeardWithALink.has(message._tag) || (message._tag === "RequestVote" && message.lastLogIndex === 2)
   )
   for (const [whom, state] of Object.entries(states)) {
-    it.each(unheard)(`does not affect ${whom} with $_tag of term $term`, (message) => {
+    it.each(unheard)(`a non-member's $_tag of term $term does not affect ${whom}`, (message) => {
       assert.deepStrictEqual(play(state, from("n9", message)), { state, actions: [] })
     })
   }
 })
 
-describe("A message from a non-member changes nothing", () => {
+describe("A message from a non-member", () => {
   const follower = node({ log: [1, 1] })
   const states = {
     "on an empty log": node(),
@@ -61,7 +61,7 @@ describe("A message from a non-member changes nothing", () => {
     "at a leader": leader({ log: [1, 1] })
   }
   for (const [where, state] of Object.entries(states)) {
-    it.each(messages)(`${where}: $_tag of term $term`, (message) => {
+    it.each(messages)(`a non-member's $_tag of term $term changes nothing ${where}`, (message) => {
       const after = play(state, from("n9", message))
       assert.strictEqual(after.state, state)
       assert.deepStrictEqual(after.actions, [])

@@ -24,7 +24,7 @@ const connectRepeatedly = Effect.fnUntraced(
 const clone = { raft: "copy:1", processId: "copy" }
 
 describe("a clone of a connected node", () => {
-  it.effect("is rejected while the original is alive, with one warning that has both addresses", () =>
+  it.effect("a clone is rejected while the original node is alive, and the rejection is logged once", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { inbound, outbound } = yield* link(fixture)
@@ -41,7 +41,7 @@ describe("a clone of a connected node", () => {
       yield* expectUndisturbed(fixture)
     }))
 
-  it.effect("is admitted immediately after the original disconnects", () =>
+  it.effect("a clone is admitted immediately after the original disconnects", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { inbound, outbound } = yield* link(fixture)
@@ -79,14 +79,14 @@ describe("two clones that start together", () => {
     return inbound
   })
 
-  it.effect("never share a link if the node dials one before the other connects", () =>
+  it.effect("a link never mixes two clones if the node dials one before the other connects", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       yield* acceptAs(fixture, reached)
       yield* expectLinkWithReached(fixture)
     }))
 
-  it.effect("never share a link if one connects before the node dials the other", () =>
+  it.effect("a link never mixes two clones if one connects before the node dials the other", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const outbound = yield* until(connectTo(fixture.medium, n2, n1, hidden))
@@ -96,7 +96,7 @@ describe("two clones that start together", () => {
       yield* expectLinkWithReached(fixture)
     }))
 
-  it.effect("never share a link if one is temporarily idle", () =>
+  it.effect("a link never mixes two clones if one of them is temporarily idle", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const inbound = yield* until(
@@ -110,7 +110,7 @@ describe("two clones that start together", () => {
 })
 
 describe("a restarted node whose old connection is still open", () => {
-  it.effect("replaces that connection after 600 ms", () =>
+  it.effect("a restarted node's new connection replaces its old one after 600 ms", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const old = yield* link(fixture)

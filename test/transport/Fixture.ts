@@ -51,7 +51,7 @@ export interface Link {
   readonly inbound: Connection
 }
 
-/** Links the fake peer with n1. They must not be linked yet. */
+/** Connects the fake peer and n1 in both directions. The two must not be connected yet. */
 export const link = Effect.fnUntraced(function*({ dialed, medium, node }: Fixture) {
   // The node's last connection may have timed out. It then dials again.
   const inbound = yield* until(

@@ -75,11 +75,11 @@ const AnyFrame = Schema.Union([
 const isWritable = (frame: typeof AnyFrame.Type): boolean => !/\\ud[89a-f]/.test(JSON.stringify(frame))
 
 describe("a frame", () => {
-  it.prop("survives a round trip with any content", { frame: AnyFrame }, ({ frame }) => {
+  it.prop("a frame survives a round trip with any content", { frame: AnyFrame }, ({ frame }) => {
     if (isWritable(frame)) assert.deepStrictEqual(framesOf([bytesOf(frame)]), [frame])
   })
 
-  it("of kind Keys has a fixed layout, and unknown flags are ignored", () => {
+  it("the Keys frame has a fixed layout, and unknown flags in it are ignored", () => {
     const pins = ["ab".repeat(32), "01".repeat(32)]
     const body = Buffer.from(`01${pins.join("")}`, "hex")
     assert.deepStrictEqual(Buffer.from(bytesOf(Frame.Keys({ pins, isStrict: true }))), Buffer.from(forge(6, body)))
@@ -87,7 +87,7 @@ describe("a frame", () => {
     assert.deepStrictEqual(framesOf([forge(6, Uint8Array.of(0xfe))]), [Frame.Keys({ pins: [], isStrict: false })])
   })
 
-  it("decodes the same when split at any position", () => {
+  it("a frame decodes the same when split at any position", () => {
     const bytes = bytesOf(votes)
     for (let at = 0; at <= bytes.length; at++) {
       assert.deepStrictEqual(framesOf([bytes.subarray(0, at), bytes.subarray(at)]), [votes])
@@ -95,7 +95,7 @@ describe("a frame", () => {
   })
 
   it.prop(
-    "decodes the same in a sequence of frames with arbitrary chunk sizes",
+    "a frame decodes the same in a sequence of frames with arbitrary chunk sizes",
     { frames: Schema.Array(AnyFrame), sizes: Schema.Array(Schema.Int) },
     ({ frames: all, sizes }) => {
       const frames = all.filter(isWritable)
@@ -109,7 +109,7 @@ describe("a frame", () => {
     }
   )
 
-  it("does not change when its receive buffer is overwritten", () => {
+  it("a frame does not change when its receive buffer is overwritten", () => {
     const command = new Uint8Array([1, 2, 3, 4])
     const frame = Frame.Messages({ messages: [PeerMessage.cases.Propose.make({ request: "r", command })] })
     const bytes = Uint8Array.from(bytesOf(frame))
@@ -118,7 +118,7 @@ describe("a frame", () => {
     assert.deepStrictEqual(read, frame)
   })
 
-  it("with any single bit flipped is rejected or incomplete, and never decodes as another frame", () => {
+  it("a frame with any single bit flipped never decodes as another frame", () => {
     const bytes = bytesOf(votes)
     for (let bit = 0; bit < bytes.length * 8; bit++) {
       const corrupt = Uint8Array.from(bytes)
@@ -131,7 +131,7 @@ describe("a frame", () => {
   })
 })
 
-describe("the frame stream, given invalid input,", () => {
+describe("Invalid input to the frame stream", () => {
   const cases: ReadonlyArray<readonly [string, Uint8Array, EndReason]> = [
     ["a length of 4 GiB", forge(5, new Uint8Array(0), 0xffff_ffff), "too-long"],
     ["a body one byte too long", forge(5, new Uint8Array(0), bodyBytesMax + 1), "too-long"],
@@ -146,23 +146,23 @@ describe("the frame stream, given invalid input,", () => {
     ["another frame as the body of messages", forge(5, bytesOf(Frame.Ready())), "malformed"]
   ]
 
-  it.each(cases)("rejects %s", (_, bytes, reason) => {
+  it.each(cases)("the frame stream rejects %s", (_, bytes, reason) => {
     assert.deepStrictEqual(readAll([bytes]), { frames: [], end: reason })
   })
 
-  it("still emits the frames before the invalid one", () => {
+  it("the frame stream still emits the frames before the invalid one", () => {
     const { end, frames } = readAll([Buffer.concat([bytesOf(votes), forge(9, new Uint8Array(0))])])
     assert.deepStrictEqual({ frames, end }, { frames: [votes], end: "unknown-kind" })
   })
 
-  it("applies the reader's size limit, which is smaller during the handshake", () => {
+  it("the frame stream applies the reader's size limit, which is smaller during the handshake", () => {
     const length = forge(1, new Uint8Array(0), smallBodyBytesMax + 1)
     assert.strictEqual(readAll([length], smallBodyBytesMax).end, "too-long")
     assert.isNull(readAll([length]).end)
   })
 
   it.prop(
-    "fails or waits on random bytes, and emits no frame",
+    "the frame stream fails or waits on random bytes, and emits no frame",
     { bytes: Schema.Uint8Array },
     ({ bytes }) => {
       const { end, frames } = readAll([bytes])
@@ -173,7 +173,7 @@ describe("the frame stream, given invalid input,", () => {
   )
 
   it.prop(
-    "fails or emits an encodable frame on a random body with a correct checksum",
+    "a random frame body with a correct checksum is either rejected or decodes to an encodable frame",
     { kind: Schema.Int, body: Schema.Uint8Array },
     ({ body, kind }) => {
       const { end, frames } = readAll([forge(1 + Math.abs(kind) % 5, body)])
@@ -182,7 +182,7 @@ describe("the frame stream, given invalid input,", () => {
     }
   )
 
-  it("reports only a malformed frame for corrupt messages with a correct checksum", () => {
+  it("a corrupt message with a correct checksum causes no error other than malformed", () => {
     const entries = Array.from({ length: 20 }, (_, n) => ({
       index: n + 1,
       term: 1,
@@ -211,7 +211,7 @@ describe("the frame stream, given invalid input,", () => {
 })
 
 describe("an incomplete frame", () => {
-  it("uses memory in proportion to the bytes received, not to the announced length", () => {
+  it("an incomplete frame uses memory in proportion to the bytes received, not to its declared length", () => {
     const before = process.memoryUsage().arrayBuffers
     const start = forge(5, new Uint8Array(100), bodyBytesMax)
     const readers = Array.from({ length: 200 }, () => {
@@ -222,7 +222,7 @@ describe("an incomplete frame", () => {
     assert.isTrue(readers.every((reader) => reader.pollUnsafe() === undefined))
   })
 
-  it("of 512 KiB is reassembled from single bytes in linear time", () => {
+  it("a 512 KiB frame is reassembled from single bytes in linear time", () => {
     const messages = [PeerMessage.cases.Propose.make({ request: "r", command: new Uint8Array(512 * 1024) })]
     const bytes = bytesOf(Frame.Messages({ messages }))
     const byteByByte = function*() {
@@ -236,21 +236,21 @@ describe("the preamble", () => {
   const read = (...chunks: ReadonlyArray<Uint8Array>) => poll(connectionOf(chunks).readPreamble())
   const preamble = (versions: Versions) => read(encodePreamble(versions))!
 
-  it("has a fixed layout", () => {
+  it("the preamble has a fixed layout", () => {
     const hex = Buffer.from(encodePreamble({ oldest: 1, newest: 258 })).toString("hex")
     assert.strictEqual(hex, "484f4c444641535400010102")
   })
 
-  it.prop("survives a round trip", { a: Schema.Int, b: Schema.Int }, ({ a, b }) => {
+  it.prop("the preamble survives a round trip", { a: Schema.Int, b: Schema.Int }, ({ a, b }) => {
     const [oldest = 0, newest = 0] = [Math.abs(a) % 65536, Math.abs(b) % 65536].toSorted((x, y) => x - y)
     assert.deepStrictEqual(preamble({ oldest, newest }), Result.succeed({ oldest, newest }))
   })
 
-  it("is rejected if its version range is empty", () => {
+  it("the preamble is rejected if its version range is empty", () => {
     assert.isTrue(Result.isFailure(preamble({ oldest: 3, newest: 2 })))
   })
 
-  it("can arrive byte by byte, and is rejected at the first wrong byte", () => {
+  it("the preamble can arrive byte by byte, and is rejected at the first wrong byte", () => {
     const bytes = [...encodePreamble({ oldest: 1, newest: 1 })].map((byte) => Uint8Array.of(byte))
     for (let count = 1; count < bytes.length; count++) assert.isNull(read(...bytes.slice(0, count)))
     assert.deepStrictEqual(read(...bytes), Result.succeed({ oldest: 1, newest: 1 }))
@@ -258,7 +258,7 @@ describe("the preamble", () => {
     assert.strictEqual(Result.isFailure(head) && head.failure.reason, "not-holdfast")
   })
 
-  it("yields the newest version that both sides support", () => {
+  it("version negotiation picks the newest version that both sides support", () => {
     assert.strictEqual(agree({ oldest: 1, newest: 3 }, { oldest: 2, newest: 5 }), 3)
     assert.strictEqual(agree({ oldest: 2, newest: 5 }, { oldest: 1, newest: 2 }), 2)
     assert.isNull(agree({ oldest: 1, newest: 1 }, { oldest: 2, newest: 2 }))

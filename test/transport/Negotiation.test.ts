@@ -144,7 +144,7 @@ const cases: Readonly<Record<string, readonly [LocalNode, LocalNode, string, str
 
 describe("encryption negotiation", () => {
   it.effect.each(Object.entries(cases))(
-    "gives each side the expected result for %s",
+    "encryption negotiation gives each side the expected result for %s",
     ([, [dialer, acceptor, dialerResult, acceptorResult]]) =>
       Effect.gen(function*() {
         assert.deepStrictEqual(yield* negotiate(dialer, acceptor), [dialerResult, acceptorResult])

@@ -35,8 +35,8 @@ const handshake = Effect.fnUntraced(function*(honest: Side, other: typeof right)
   return yield* Effect.timeout(Deferred.await(outcome), "10 seconds")
 })
 
-describe.each(["dialer", "acceptor"] as const)("a %s", (side) => {
-  it.live("accepts a peer that holds the key, and rejects one that only knows its pin", () =>
+describe.each(["dialer", "acceptor"] as const)("Peer TLS as the %s", (side) => {
+  it.live("a node accepts a peer that holds the cluster key, and rejects one that knows only the key's pin", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* handshake(side, right), "secured")
       assert.strictEqual(yield* handshake(side, impostor), "unauthenticated")
@@ -44,7 +44,7 @@ describe.each(["dialer", "acceptor"] as const)("a %s", (side) => {
 })
 
 describe("an encrypted connection", () => {
-  it.live("reports buffered writes, and flushes them in one iteration of the event loop", () =>
+  it.live("a TLS connection reports buffered writes, and flushes them within one event-loop iteration", () =>
     Effect.gen(function*() {
       const medium = tcpMedium({ host, port: yield* freePort })
       const ports = { host, port: yield* freePort }
@@ -71,7 +71,7 @@ describe("an encrypted connection", () => {
 })
 
 describe("startTls", () => {
-  it.live("fails immediately if the peer has already disconnected", () =>
+  it.live("startTls fails immediately if the peer has already disconnected", () =>
     Effect.gen(function*() {
       const address = { host, port: yield* freePort }
       const outcome = yield* Deferred.make<string>()

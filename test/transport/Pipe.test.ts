@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Duration, Effect } from "effect"
 import { Pipe } from "../../src/transport/MemoryNetwork.ts"
 
-/** Fails a reader that sleeps in an endless loop. */
+/** A fake clock that throws after ten sleeps, to catch a reader that sleeps in an endless loop. */
 const makeClock = Effect.map(Clock.Clock, (clock) => {
   const time = { millis: 0 }
   let sleeps = 0
@@ -18,7 +18,7 @@ const makeClock = Effect.map(Clock.Clock, (clock) => {
 })
 
 describe("Pipe", () => {
-  it.effect("delivers a chunk after its delay, at any fractional clock reading", () =>
+  it.effect("a Pipe delivers a chunk after its delay, at any fractional clock reading", () =>
     Effect.gen(function*() {
       for (let part = 0; part < 1000; part++) {
         const { clock, time } = yield* makeClock

@@ -28,19 +28,19 @@ const replicated = (message: RaftMessage): PeerMessage => {
 const Replicated = Schema.Union([RaftMessage.cases.AppendEntries, RaftMessage.cases.Appended])
 
 describe("a message in the replication layout", () => {
-  it.prop("survives a round trip", { all: Schema.Array(Replicated) }, ({ all }) => {
+  it.prop("a replication message survives a round trip", { all: Schema.Array(Replicated) }, ({ all }) => {
     const messages = all.map(replicated)
     assert.isNotNull(ReplicationLayout.sizeOf(messages))
     assert.deepStrictEqual(codec.decode(bytesOf(messages)), messages)
   })
 
-  it.prop("is rejected if truncated or followed by extra bytes", { message: Replicated }, ({ message }) => {
+  it.prop("a truncated or overlong replication message is rejected", { message: Replicated }, ({ message }) => {
     const bytes = bytesOf([replicated(message)])
     for (let length = 2; length < bytes.length; length++) assert.throws(() => codec.decode(bytes.subarray(0, length)))
     assert.throws(() => codec.decode(Uint8Array.from([...bytes, 3])))
   })
 
-  it("is rejected by the frame Schema if a number is not a safe integer", () => {
+  it("the frame Schema rejects a replication message with an unsafe integer", () => {
     const roundTrip = (matchIndex: number) => {
       const message = { _tag: "Appended", term: 1, matchIndex, round: 0 } as never
       const bytes = encodeFrame({ _tag: "Messages", messages: [{ _tag: "Raft", message }] }, versionOf(2))
@@ -71,7 +71,7 @@ describe("a list that the replication layout cannot represent", () => {
     ["an entry with a gap before it", append([{ ...entry, index: 6 }])],
     ["a membership", append([{ ...entry, payload: config }])],
     ["another message", PeerMessage.cases.Refuse.make({ request: "r", reason: "overloaded" })]
-  ])("falls back to SchemaBinary: %s", (_, message) => {
+  ])("encoding falls back to SchemaBinary for a list that contains %s", (_, message) => {
     const messages = [append([entry]), message]
     assert.isNull(ReplicationLayout.sizeOf(messages))
     assert.deepStrictEqual(codec.decode(bytesOf(messages)), messages)

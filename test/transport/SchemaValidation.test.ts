@@ -28,20 +28,23 @@ const invalid: ReadonlyArray<readonly [string, PeerMessage]> = [
 ]
 
 describe("a peer message that its Schema rejects", () => {
-  it.effect.each(invalid)("never reaches the inbox, and closes the link: %s", ([, message]) =>
-    Effect.gen(function*() {
-      const fixture = yield* makeFixture
-      const { outbound } = yield* link(fixture)
-      const frames = [numbered(1), message, numbered(2)].map((one) => bytesOf(Frame.Messages({ messages: [one] })))
-      assert.deepStrictEqual(newest.messages.decode(frames[1]!.subarray(frameHeaderBytes)), [message])
-      outbound.write(Buffer.concat(frames))
-      assert.strictEqual(yield* endOfLink(outbound), "closed")
-      const inbox = yield* Queue.clear(fixture.node.events)
-      assert.deepStrictEqual(inbox.map((event) => event._tag === "Received" ? event.messages : event._tag), [
-        [numbered(1)],
-        "Disconnected"
-      ])
-      assert.deepStrictEqual(fixture.logs.warnings(), ["Closed a connection: malformed frame"])
-      yield* expectUndisturbed(fixture)
-    }))
+  it.effect.each(invalid)(
+    "an invalid message closes the link and never reaches the inbox: %s",
+    ([, message]) =>
+      Effect.gen(function*() {
+        const fixture = yield* makeFixture
+        const { outbound } = yield* link(fixture)
+        const frames = [numbered(1), message, numbered(2)].map((one) => bytesOf(Frame.Messages({ messages: [one] })))
+        assert.deepStrictEqual(newest.messages.decode(frames[1]!.subarray(frameHeaderBytes)), [message])
+        outbound.write(Buffer.concat(frames))
+        assert.strictEqual(yield* endOfLink(outbound), "closed")
+        const inbox = yield* Queue.clear(fixture.node.events)
+        assert.deepStrictEqual(inbox.map((event) => event._tag === "Received" ? event.messages : event._tag), [
+          [numbered(1)],
+          "Disconnected"
+        ])
+        assert.deepStrictEqual(fixture.logs.warnings(), ["Closed a connection: malformed frame"])
+        yield* expectUndisturbed(fixture)
+      })
+  )
 })

@@ -38,7 +38,7 @@ const connectionOf = (bytes: Uint8Array) => {
 }
 
 describe("a connection", () => {
-  it.effect("emits no more frames after a local close, not even buffered ones", () =>
+  it.effect("a connection emits no more frames after a local close, not even buffered ones", () =>
     Effect.gen(function*() {
       const frames = [Frame.KeepAlive(), Frame.Ready()].map(bytesOf)
       const connection = yield* connectionOf(Buffer.concat(frames))
@@ -50,7 +50,7 @@ describe("a connection", () => {
 })
 
 describe("a message that arrives as the link is established", () => {
-  it.effect("is delivered after Connected, wherever the reporting fiber yields", () =>
+  it.effect("a peer's first message is delivered after Connected, wherever the reporting fiber yields", () =>
     Effect.gen(function*() {
       for (let ops = 3; ops < 40; ops++) {
         const events: Array<string> = []

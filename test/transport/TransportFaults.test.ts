@@ -64,19 +64,22 @@ describe("a connection that is not yet admitted", () => {
     ["sends a frame of an unknown kind", [preamble, noKind], "unknown frame kind"]
   ]
 
-  it.effect.each(cases)("is closed with one warning if it %s", ([, sent, reason]) =>
-    Effect.gen(function*() {
-      const fixture = yield* makeFixture
-      const wire = yield* dial(fixture.medium, n1)
-      for (const bytes of sent) wire.write(bytes)
-      assert.strictEqual(yield* endOf(wire), "closed")
-      assert.deepStrictEqual(fixture.logs.warnings(), [`Closed a connection: ${reason}`])
-      yield* expectUndisturbed(fixture)
-    }))
+  it.effect.each(cases)(
+    "a connection in the handshake is closed with one warning if it %s",
+    ([, sent, reason]) =>
+      Effect.gen(function*() {
+        const fixture = yield* makeFixture
+        const wire = yield* dial(fixture.medium, n1)
+        for (const bytes of sent) wire.write(bytes)
+        assert.strictEqual(yield* endOf(wire), "closed")
+        assert.deepStrictEqual(fixture.logs.warnings(), [`Closed a connection: ${reason}`])
+        yield* expectUndisturbed(fixture)
+      })
+  )
 })
 
 describe("a close during the handshake", () => {
-  it.effect("causes a warning within a preamble or frame, but not between them", () =>
+  it.effect("a close during the handshake logs a warning only in the middle of a preamble or frame", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const parts: ReadonlyArray<readonly [ReadonlyArray<Uint8Array>, number]> = [
@@ -111,22 +114,25 @@ describe("an admitted peer", () => {
     ["announces 4 GiB", giant, "frame exceeds the size limit"]
   ]
 
-  it.effect.each(cases)("is disconnected with one warning if it %s", ([, bytes, reason]) =>
-    Effect.gen(function*() {
-      const fixture = yield* makeFixture
-      const { inbound, outbound } = yield* link(fixture)
-      outbound.write(votes)
-      outbound.write(bytes)
-      outbound.write(votes)
-      assert.strictEqual(yield* endOfLink(outbound), "closed")
-      assert.strictEqual(yield* endOfLink(inbound), "closed")
-      assert.deepStrictEqual(yield* tags(fixture.node), ["Received", "Disconnected"])
-      assert.deepStrictEqual(fixture.logs.warnings(), [`Closed a connection: ${reason}`])
-      yield* expectUndisturbed(fixture)
-      yield* link(fixture)
-    }))
+  it.effect.each(cases)(
+    "an admitted peer is disconnected with one warning if it %s",
+    ([, bytes, reason]) =>
+      Effect.gen(function*() {
+        const fixture = yield* makeFixture
+        const { inbound, outbound } = yield* link(fixture)
+        outbound.write(votes)
+        outbound.write(bytes)
+        outbound.write(votes)
+        assert.strictEqual(yield* endOfLink(outbound), "closed")
+        assert.strictEqual(yield* endOfLink(inbound), "closed")
+        assert.deepStrictEqual(yield* tags(fixture.node), ["Received", "Disconnected"])
+        assert.deepStrictEqual(fixture.logs.warnings(), [`Closed a connection: ${reason}`])
+        yield* expectUndisturbed(fixture)
+        yield* link(fixture)
+      })
+  )
 
-  it.effect("is disconnected with one warning if it sends messages on the connection that it accepted", () =>
+  it.effect("a peer is disconnected with one warning if it sends messages on the connection that it accepted", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { inbound } = yield* link(fixture)
@@ -138,7 +144,7 @@ describe("an admitted peer", () => {
       yield* expectUndisturbed(fixture)
     }))
 
-  it.effect("causes one warning if it closes in the middle of a frame", () =>
+  it.effect("a peer that closes its connection in the middle of a frame causes one warning", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { outbound } = yield* link(fixture)

@@ -42,7 +42,7 @@ const numbers = (events: ReadonlyArray<TransportEvent>) =>
   )
 
 describe("Network.hold", () => {
-  it.effect("suspends delivery in one direction, and release delivers the messages in order", () =>
+  it.effect("hold suspends delivery in one direction, and release delivers the held messages in order", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       const [a, b] = yield* linked(harness, [n1, n2])
@@ -59,7 +59,7 @@ describe("Network.hold", () => {
 })
 
 describe("Network.delay", () => {
-  it.effect("delivers each message after the delay, and not earlier", () =>
+  it.effect("a delayed link delivers each message after the delay, and not earlier", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       const [a, b] = yield* linked(harness, [n1, n2])
@@ -77,7 +77,7 @@ describe("Network.delay", () => {
       assert.deepStrictEqual(numbers(yield* Queue.clear(b!.events)), [2])
     }))
 
-  it.effect("preserves the order of messages when the delay is reduced", () =>
+  it.effect("a delayed link preserves the order of messages when the delay is reduced", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       const [a, b] = yield* linked(harness, [n1, n2])
@@ -91,7 +91,7 @@ describe("Network.delay", () => {
       assert.deepStrictEqual(numbers(yield* Queue.clear(b!.events)), [1, 2])
     }))
 
-  it.effect("also delays the round trips of the handshake", () =>
+  it.effect("a link's delay also applies to the round trips of the handshake", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       yield* harness.network.delay(n1, n2, "30 millis")
@@ -104,7 +104,7 @@ describe("Network.delay", () => {
 })
 
 describe("Network.crash", () => {
-  it.effect("disconnects the peers immediately, gives the crashed node no event, and allows a restart", () =>
+  it.effect("crash disconnects a node's peers immediately, and the node can reconnect after a restart", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       const scope = yield* Scope.make()
@@ -127,7 +127,7 @@ describe("Network.crash", () => {
 })
 
 describe("Network.isolate", () => {
-  it.effect("immediately breaks all links of one node, and no others", () =>
+  it.effect("isolate immediately breaks all links of one node, and no others", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       const [a, b, c] = yield* linked(harness, [n1, n2, n3])
@@ -144,7 +144,7 @@ describe("Network.isolate", () => {
       assert.deepStrictEqual([yield* tags(a!), yield* tags(b!), yield* tags(c!)], [["Connected"], [], ["Connected"]])
     }))
 
-  it.effect("with `silent` is detected only by the keep-alive timeout, within 1.25 seconds", () =>
+  it.effect("a silent isolation is detected only by the keep-alive timeout, within 1.25 seconds", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       const [a, b] = yield* linked(harness, [n1, n2])
@@ -158,7 +158,7 @@ describe("Network.isolate", () => {
 })
 
 describe("many senders blocked on a slow peer", () => {
-  it.effect("resume one at a time as capacity frees up", () =>
+  it.effect("senders blocked on a slow peer resume one at a time as capacity frees up", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       const [a, b] = yield* linked(harness, [n1, n2])
@@ -201,7 +201,7 @@ describe("the in-memory network", () => {
     return trace
   }).pipe(Effect.scoped)
 
-  it.effect("produces the same events for the same seed, and different events for another", () =>
+  it.effect("the in-memory network produces the same events for the same seed, and others for another seed", () =>
     Effect.gen(function*() {
       const first = yield* Effect.provide(Random.withSeed(trace, 1), PatientClock.layer())
       const again = yield* Effect.provide(Random.withSeed(trace, 1), PatientClock.layer())

@@ -49,7 +49,7 @@ const expectRefusal = (frame: Frame, reason: Refusal["reason"], message: string)
 }
 
 describe("another node at the address of a peer", () => {
-  it.effect("is rejected with wrong-node and receives no messages", () =>
+  it.effect("a different node at a peer's address is rejected with wrong-node and receives no messages", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const connection = yield* acceptUntilHello(fixture)
@@ -63,7 +63,7 @@ describe("another node at the address of a peer", () => {
 })
 
 describe("a node that is not a peer", () => {
-  it.effect("is rejected if it announces no address, even if admission succeeds", () =>
+  it.effect("an unlisted node that announces no address is rejected, even if it passes the admission check", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const connection = yield* dialWithHello(fixture, helloOf(NodeId.make("n9"), "unknown"))
@@ -72,7 +72,7 @@ describe("a node that is not a peer", () => {
       yield* expectUndisturbed(fixture)
     }))
 
-  it.effect("receives the admission check's reason, which is logged once", () =>
+  it.effect("a rejected node receives the reason, and each distinct reason is logged once", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       fixture.node.admit = () => ({ reason: "wrong-cluster", message: "another cluster" })
@@ -91,7 +91,7 @@ describe("a node that is not a peer", () => {
 })
 
 describe("a peer that fails admission", () => {
-  it.effect("is also rejected on a connection that this node dialed", () =>
+  it.effect("the admission check also applies to connections that this node dialed", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       fixture.node.admit = () => ({ reason: "wrong-cluster", message: "another cluster" })
@@ -106,7 +106,7 @@ describe("a peer that fails admission", () => {
 describe("a rejection by a peer", () => {
   const disk: Refusal = { reason: "disk-replaced", message: "start with --rejoin" }
 
-  it.effect("is delivered for every dial, and logged when its reason changes", () =>
+  it.effect("every rejected dial causes a Refused event, but only a changed rejection is logged again", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       for (const refusal of [disk, disk, { ...disk, message: "again" }]) {
@@ -119,7 +119,7 @@ describe("a rejection by a peer", () => {
       assert.includeMembers(details, ["start with --rejoin", "again"])
     }))
 
-  it.effect("is also delivered if the peer was the dialer", () =>
+  it.effect("a rejection by the dialing peer also causes a Refused event", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const connection = yield* dialWithHello(fixture, helloOf(n2, "fake"))
@@ -134,7 +134,7 @@ describe("a rejection by a peer", () => {
 describe("a node with other protocol versions", () => {
   const newer: Versions = { oldest: 98, newest: 99 }
 
-  it.effect("receives this node's versions when it dials, and the log has both ranges", () =>
+  it.effect("a dialer with no common protocol version is rejected, and both version ranges are logged", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const connection = yield* Connection.open(dial(fixture.medium, n1))
@@ -150,7 +150,7 @@ describe("a node with other protocol versions", () => {
       yield* expectUndisturbed(fixture)
     }))
 
-  it.effect("causes a Refused event when it is dialed", () =>
+  it.effect("dialing a peer with no common protocol version causes a Refused event", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const connection = yield* until(fixture.dialed)
@@ -160,7 +160,7 @@ describe("a node with other protocol versions", () => {
       assert.strictEqual(event._tag === "Refused" && event.refusal.reason, "version")
     }))
 
-  it.effect("completes the handshake if the ranges overlap", () =>
+  it.effect("the handshake proceeds if the two protocol version ranges overlap", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const connection = yield* Connection.open(dial(fixture.medium, n1))
@@ -175,7 +175,7 @@ describe("a node with other protocol versions", () => {
 })
 
 describe("a link", () => {
-  it.effect("is established only after the peer sends Ready", () =>
+  it.effect("a link is established only after the peer sends Ready", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const inbound = yield* acceptUntilHello(fixture)
@@ -190,7 +190,7 @@ describe("a link", () => {
       assert.deepStrictEqual(yield* tags(fixture.node), ["Connected", "Received"])
     }))
 
-  it.effect("drops messages that arrive while only one direction is connected", () =>
+  it.effect("a link drops messages that arrive while only one direction is connected", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const outbound = yield* until(connectTo(fixture.medium, n2, n1))
@@ -207,7 +207,7 @@ describe("a link", () => {
       assert.deepStrictEqual(received?._tag === "Received" && received.messages, [numbered(2)])
     }))
 
-  it.effect("closes both connections when either one ends", () =>
+  it.effect("a link closes both connections when either one ends", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const first = yield* link(fixture)
@@ -220,7 +220,7 @@ describe("a link", () => {
       assert.deepStrictEqual(yield* tags(fixture.node), ["Disconnected"])
     }))
 
-  it.effect("is replaced by a newer connection from the same peer, and later messages on the old one are dropped", () =>
+  it.effect("a newer connection from a peer replaces the old one, whose later messages are dropped", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const old = yield* link(fixture)
@@ -241,7 +241,7 @@ describe("a link", () => {
 })
 
 describe("100 idle connections in the handshake", () => {
-  it.effect("do not lock out a peer, because the oldest are evicted", () =>
+  it.effect("100 idle connections do not lock out a peer, because the oldest connections are evicted", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const idle = yield* Effect.replicateEffect(dial(fixture.medium, n1), 100)

@@ -47,7 +47,7 @@ const expectPaired = (events: ReadonlyArray<TransportEvent>, peer: NodeId): bool
 }
 
 describe("removed peers", () => {
-  it.effect("leak no fiber, whether linked or unreachable, after 300 changes of the list", () =>
+  it.effect("300 changes to the peer list leak no fibers, whether the peers are connected or unreachable", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       const counter = counting()
@@ -71,7 +71,7 @@ describe("removed peers", () => {
       assert.isFalse(expectPaired(yield* Queue.clear(other.events), n1))
     }).pipe(Random.withSeed("churn")))
 
-  it.effect("get paired events when removed and added again at any point of a handshake", () =>
+  it.effect("Connected and Disconnected alternate when a peer is removed and re-added during a handshake", () =>
     Effect.gen(function*() {
       for (let moment = 0; moment <= 30; moment++) {
         const harness = yield* memoryHarness
@@ -93,7 +93,7 @@ describe("removed peers", () => {
 })
 
 describe("a handshake that is in progress when its peer is removed", () => {
-  it.effect("is closed without an event, even if the peer was already admitted", () =>
+  it.effect("removing a peer closes its pending handshake without an event, even after admission", () =>
     Effect.gen(function*() {
       const { harness, medium, node } = yield* makeFixture
       const connection = yield* Connection.open(dial(medium, n1))
@@ -115,7 +115,7 @@ describe("a handshake that is in progress when its peer is removed", () => {
 describe("unlisted nodes", () => {
   const unlisted = Array.from({ length: 20 }, (_, n) => NodeId.make(`joiner${n}`))
 
-  it.effect("are limited to 16 at a time, and free their slot when they disconnect", () =>
+  it.effect("at most 16 unlisted nodes are connected at a time, and a disconnect frees a slot", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       const counter = counting()
@@ -138,7 +138,7 @@ describe("unlisted nodes", () => {
       assert.strictEqual(counter.fibers(), none)
     }))
 
-  it.effect("are rejected if they have this node's own ID", () =>
+  it.effect("an unlisted node that has this node's own ID is rejected with wrong-node", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       yield* harness.open(n1, [])

@@ -93,7 +93,7 @@ describe("invalid bytes on the Raft port", () => {
   ]
 
   it.live.each(cases)(
-    "close only that connection, with one warning: %s",
+    "invalid bytes close only their own connection, with one warning: %s",
     ([, sent, reason]) =>
       Effect.gen(function*() {
         const { a, b, logs, port } = yield* pair
@@ -105,7 +105,7 @@ describe("invalid bytes on the Raft port", () => {
       })
   )
 
-  it.live("cause one warning if the connection closes in the middle of a frame", () =>
+  it.live("a connection that closes in the middle of a frame causes one warning", () =>
     Effect.gen(function*() {
       const { a, b, logs, port } = yield* pair
       const raw = yield* connect(port)
@@ -116,7 +116,7 @@ describe("invalid bytes on the Raft port", () => {
       yield* expectUndisturbed(a, b)
     }))
 
-  it.live("from 500 connections with random input do not disturb an existing link", () =>
+  it.live("500 connections that send random bytes do not disturb an existing link", () =>
     Effect.gen(function*() {
       const { a, b, port } = yield* pair
       for (let times = 0; times < 10; times++) {
@@ -135,7 +135,7 @@ describe("invalid bytes on the Raft port", () => {
 })
 
 describe("a peer on real sockets", () => {
-  it.live("links and exchanges messages when bytes arrive one at a time", () =>
+  it.live("two nodes connect and exchange messages when bytes arrive one at a time", () =>
     Effect.gen(function*() {
       const relays = [yield* makeRelay, yield* makeRelay]
       for (const relay of relays) relay.chunkBytes = 1
@@ -151,7 +151,7 @@ describe("a peer on real sockets", () => {
     }).pipe(Effect.provide(Logger.layer([]))))
 
   it.live(
-    "receives a message before the sender's event loop runs again, and its death is detected immediately",
+    "a peer receives a message before the sender's event loop runs again, and its exit is detected immediately",
     () =>
       Effect.gen(function*() {
         const { logs, node, shared, thread } = yield* linkedWithThread
@@ -174,7 +174,7 @@ describe("a peer on real sockets", () => {
     120_000
   )
 
-  it.live("is rejected with wrong-node if it is not the node that was dialed", () =>
+  it.live("a node is rejected with wrong-node if it is not the node that was dialed", () =>
     Effect.gen(function*() {
       const silent = yield* listening((socket) => socket.on("error", () => {}).resume())
       const [c, port] = yield* open(n3, [[n1, { host, port: portOf(silent) }]])
@@ -191,7 +191,7 @@ describe("the Raft port", () => {
   const refusal = (address: Address) =>
     Effect.provide(openNode(n1, new Map(), "store"), TransportTcp.layer({ listen: address })).pipe(Effect.flip)
 
-  it.live("fails with the address and advice if it is in use", () =>
+  it.live("listening fails with the address and advice if the Raft port is in use", () =>
     Effect.gen(function*() {
       const port = portOf(yield* listening(() => {}))
       const error = yield* refusal({ host, port })
@@ -202,13 +202,13 @@ describe("the Raft port", () => {
       )
     }))
 
-  it.live("fails with the address if the host is not local", () =>
+  it.live("listening fails with the address if the host is not an address of this machine", () =>
     Effect.gen(function*() {
       const error = yield* refusal({ host: "192.0.2.1", port: 0 })
       assert.include(error.message, "192.0.2.1:0: the host is not an address of this machine")
     }))
 
-  it.live("is released, and its connections are closed, when the transport closes", () =>
+  it.live("closing the transport releases the Raft port and closes its connections", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
       const [, port] = yield* Scope.provide(open(n1, []), scope)

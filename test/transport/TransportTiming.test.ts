@@ -23,7 +23,7 @@ const preamble = opening
 const keepAlive = bytesOf(Frame.KeepAlive())
 
 describe("the handshake timeout", () => {
-  it.effect("closes a connection that sends nothing after one second", () =>
+  it.effect("the handshake timeout closes a connection that sends nothing after one second", () =>
     Effect.gen(function*() {
       const { logs, medium } = yield* makeFixture
       const isClosed = yield* watch(yield* dial(medium, n1))
@@ -34,7 +34,7 @@ describe("the handshake timeout", () => {
       assert.include(logs.warnings(), "Closed a connection: handshake timed out")
     }))
 
-  it.effect("is not extended by a handshake that arrives byte by byte", () =>
+  it.effect("the handshake timeout is not extended by a handshake that arrives byte by byte", () =>
     Effect.gen(function*() {
       const { medium } = yield* makeFixture
       const wire = yield* dial(medium, n1)
@@ -49,7 +49,7 @@ describe("the handshake timeout", () => {
       assert.isTrue(isClosed())
     }))
 
-  it.effect("is not extended by a hello that is never followed by Ready", () =>
+  it.effect("the handshake timeout is not extended by a hello that is never followed by Ready", () =>
     Effect.gen(function*() {
       const { medium } = yield* makeFixture
       const wire = yield* dial(medium, n1)
@@ -79,7 +79,7 @@ const dials = Effect.fnUntraced(function*(millis: number, onDial: (wire: Wire) =
 })
 
 describe("a peer that accepts connections but never responds", () => {
-  it.effect("is disconnected after one second and dialed again", () =>
+  it.effect("a peer that never responds is disconnected after one second and dialed again", () =>
     Effect.gen(function*() {
       const { node, pauses } = yield* dials(10_000, () => Effect.never)
       assert.isAbove(pauses.length, 5)
@@ -89,7 +89,7 @@ describe("a peer that accepts connections but never responds", () => {
 })
 
 describe("the dial backoff", () => {
-  it.effect("doubles from 20 to 500 ms, with jitter of up to half", () =>
+  it.effect("the dial backoff doubles from 20 to 500 ms, with jitter of up to half", () =>
     Effect.gen(function*() {
       const { pauses } = yield* Random.withSeed(dials(10_000, (wire) => Effect.sync(wire.destroy)), "pauses")
       const longest = [20, 40, 80, 160, 320, 500]
@@ -100,7 +100,7 @@ describe("the dial backoff", () => {
       assert.isAbove(new Set(pauses.slice(5)).size, 5)
     }))
 
-  it.effect("is reset by an established link", () =>
+  it.effect("the dial backoff is reset by an established link", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       yield* pass("4 seconds")
@@ -114,7 +114,7 @@ describe("the dial backoff", () => {
       assert.isDefined(redial.pollUnsafe())
     }))
 
-  it.effect("ends immediately when the peer dials in", () =>
+  it.effect("the dial backoff ends immediately when the peer dials in", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       const node = yield* harness.open(n1)
@@ -126,7 +126,7 @@ describe("the dial backoff", () => {
 })
 
 describe("a dial without a response", () => {
-  it.effect("times out, so that the link is back within a second after a partition heals", () =>
+  it.effect("an unanswered dial times out, so the link recovers within a second after a partition heals", () =>
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       yield* harness.network.partition(n1, n2, { silent: true })
@@ -140,7 +140,7 @@ describe("a dial without a response", () => {
 })
 
 describe("keep-alives", () => {
-  it.effect("are sent every 250 ms on both connections of an idle link", () =>
+  it.effect("keep-alives are sent every 250 ms on both connections of an idle link", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { inbound, outbound } = yield* link(fixture)
@@ -160,7 +160,7 @@ describe("keep-alives", () => {
       assert.deepStrictEqual(yield* tags(fixture.node), [])
     }))
 
-  it.effect("are not sent while messages are being sent", () =>
+  it.effect("keep-alives are not sent while messages are being sent", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { inbound } = yield* link(fixture)
@@ -176,7 +176,7 @@ describe("keep-alives", () => {
       assert.deepStrictEqual(frames, Array(5).fill("Messages"))
     }))
 
-  it.effect("time out one second after the last one, and not earlier", () =>
+  it.effect("a link times out one second after the last keep-alive, and not earlier", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { inbound, outbound } = yield* link(fixture)
@@ -192,7 +192,7 @@ describe("keep-alives", () => {
       assert.strictEqual(lost?.annotations["reason"], "no data received within the keep-alive timeout")
     }))
 
-  it.effect("do not time out while the receiver is blocked on a full inbox", () =>
+  it.effect("a link does not time out while the receiver is blocked on a full inbox", () =>
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { inbound, outbound } = yield* link(fixture)

@@ -14,7 +14,7 @@ import { memoryHarnessOf, pass } from "./MemoryHarness.ts"
 import { numbered } from "./Node.ts"
 
 describe("versionOf", () => {
-  it("returns every supported version, and throws for a newer one", () => {
+  it("versionOf returns every supported version, and throws for a newer one", () => {
     for (let number = ourVersions.oldest; number <= ourVersions.newest; number++) assert.isDefined(versionOf(number))
     assert.throws(() => versionOf(ourVersions.newest + 1))
   })
@@ -23,7 +23,7 @@ describe("versionOf", () => {
 describe("version 3", () => {
   const [first, second] = ["11".repeat(32), "22".repeat(32)]
 
-  it("encodes the Keys frame with fixed bytes", () => {
+  it("protocol version 3 encodes the Keys frame with fixed bytes", () => {
     const frame = Frame.Keys({ pins: [first, second], isStrict: true })
     const bytes = encodeFrame(frame, versionOf(3))
     assert.strictEqual(Buffer.from(bytes).toString("hex"), `0000004130a06cd30601${first}${second}`)
@@ -31,7 +31,7 @@ describe("version 3", () => {
     assert.strictEqual(Buffer.from(encodeFrame(noKeys, versionOf(3))).toString("hex"), "000000011783b5790600")
   })
 
-  it("introduced the Keys frame, which version 2 rejects as an unknown kind", () => {
+  it("protocol version 2 rejects the Keys frame as an unknown kind", () => {
     const end = decodeFrame(encodeFrame(noKeys, versionOf(3)), versionOf(2))
     assert.deepStrictEqual(end, Result.fail(new ConnectionEnded({ reason: "unknown-kind" })))
   })
@@ -40,7 +40,7 @@ describe("version 3", () => {
 describe("a message that the link's version does not support", () => {
   const future = { _tag: "Tomorrow" } as unknown as PeerMessage
 
-  it.effect("is omitted and logged once, and the other messages are sent in order", () =>
+  it.effect("a message that the link's protocol version lacks is omitted and logged once, and the rest are sent", () =>
     Effect.gen(function*() {
       const logs = makeLogs()
       const harness = yield* memoryHarnessOf(() => ourVersions)

@@ -19,13 +19,13 @@ const told = (settled: ReturnType<ReturnType<typeof makeLockTable>["apply"]>) =>
   settled.map(({ reply, request }) => `${request}: ${reply._tag}`)
 
 describe("A revoked account", () => {
-  it("gets no lock from a command that was authorized before the revocation", () => {
+  it("a revoked account gets no lock from a command that was authorized before the revocation", () => {
     const table = tableWith(...withAccounts([open("ann", 1_000)]))
     assert.deepStrictEqual(told(table.apply(1, [acquire("a", "ann")], undefined, revoked)), ["a: SessionExpired"])
     assert.deepStrictEqual(told(table.apply(2, [acquire("b", "ann")])), ["b: SessionExpired"])
   })
 
-  it("loses all its waiters, even if removing the first ends the session of the others", () => {
+  it("revoking an account fails all its waiters, even if several share one implicit session", () => {
     const minted = { mint: { ttlMs: 500, label: "m", account } }
     const waiting = [queue("first", "m", minted), queue("second", "m", { owner: "another" })]
     const table = tableWith(open("bob", 1_000), acquire("held", "bob"), ...waiting)

@@ -23,14 +23,14 @@ const restored = (options: Partial<RestoreOptions> = {}) => {
   return { story, facts }
 }
 
-/** The first token that a new cluster grants. */
+/** Returns the first grant of the restored cluster, which shows its first token. */
 const firstToken = (options: Partial<RestoreOptions>) => {
   const { story } = restored({ ...options, grantNow: true })
   return story.at(2_000, open("cy", ttl), acquire("c", "cy"))[1]
 }
 
-describe("After a restore", () => {
-  it("the summary reports ended sessions, freed locks, tokens and the grant delay", () => {
+describe("A restore from a backup", () => {
+  it("afterRestore reports the ended sessions, the freed locks, the token range and the grant delay", () => {
     assert.deepStrictEqual(restored().facts, {
       sessionsEnded: 2,
       locksFreed: 1,
@@ -41,7 +41,7 @@ describe("After a restore", () => {
     })
   })
 
-  it("all sessions have ended, and no lock is held or waited for", () => {
+  it("a restore ends all sessions, so that no lock is held or waited for", () => {
     const { story } = restored()
     assert.isFalse(story.table.hasSessions)
     assert.strictEqual(story.look(), "free, delay 60000")
@@ -53,7 +53,7 @@ describe("After a restore", () => {
     ])
   })
 
-  it("grants without expiry stay held, and the others are freed", () => {
+  it("a restore keeps grants that have no expiry, and frees all other locks", () => {
     const story = new Story({ ann: 15_000, bob: ttl })
     story.at(1_000, mint("a", "redis", { mint: { ttlMs: Infinity, label: "redis" }, value: "v" }))
     story.at(1_000, queue("b", "bob"), acquire("c", "ann", { lock: "other" }))
@@ -71,7 +71,7 @@ describe("After a restore", () => {
     assert.deepStrictEqual(story.at(5_000 + ttl), [`d: granted #${range + 1} for 61000`])
   })
 
-  it("a waiter for a semaphore that has a grant without expiry is granted without another request", () => {
+  it("waiters for a semaphore with a surviving holder are granted when the post-restore delay ends", () => {
     const story = new Story()
     story.at(1_000, mint("a", "redis", { mint: { ttlMs: Infinity, label: "redis" }, permits: 3 }), open("ann", ttl))
     story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false })
@@ -86,27 +86,27 @@ describe("After a restore", () => {
     assert.lengthOf(copy.apply(1_000 + ttl, []), 2)
   })
 
-  it("the clock continues from the backup's time, or from a later given time", () => {
+  it("the restored clock continues from the backup's time, or from a later time if one is given", () => {
     assert.deepStrictEqual([restored().story.table.time, restored({ time: 5_000 }).story.table.time], [1_000, 5_000])
   })
 })
 
-describe("After a restore, tokens", () => {
-  it("start above the next multiple of 2^40", () => {
+describe("Fencing tokens after a restore", () => {
+  it("tokens start above the next multiple of 2^40 after a restore", () => {
     assert.strictEqual(firstToken({}), `c: granted #${range + 1} for ${ttl}`)
   })
 
-  it("start above the multiple of 2^40 that follows `tokensAbove`", () => {
+  it("restored tokens start above the multiple of 2^40 that follows `tokensAbove`", () => {
     assert.strictEqual(firstToken({ tokensAbove: 5 * range - 1 }), `c: granted #${5 * range + 1} for ${ttl}`)
     assert.strictEqual(firstToken({ tokensAbove: 5 * range }), `c: granted #${6 * range + 1} for ${ttl}`)
   })
 
-  it("move to a higher range with every further restore", () => {
+  it("each further restore moves tokens to a higher range", () => {
     const { story } = restored()
     assert.strictEqual(story.table.afterRestore({ time: 0, tokensAbove: 7, grantNow: true }).tokensFrom, 2 * range)
   })
 
-  it("cannot start in an exhausted range or above an invalid token, so the restore throws", () => {
+  it("a restore throws if `tokensAbove` is invalid or leaves no token range", () => {
     assert.strictEqual(restored({ tokensAbove: 2 ** 53 - 2 * range - 1 }).facts.tokensFrom, 2 ** 53 - 2 * range)
     for (const tokensAbove of [2 ** 53 - range, 2 ** 53, 1.5, NaN, Infinity]) {
       assert.throws(() => restored({ tokensAbove }), /^there are no tokens left above /)
@@ -114,8 +114,8 @@ describe("After a restore, tokens", () => {
   })
 })
 
-describe("While grants are withheld for the longest TTL in a restored backup", () => {
-  it("a non-blocking acquire is rejected with the remaining delay", () => {
+describe("The grant delay after a restore", () => {
+  it("a non-blocking acquire during the grant delay is rejected with the remaining time", () => {
     const { story } = restored()
     assert.deepStrictEqual(story.at(11_000, open("cy", ttl), acquire("c", "cy")), [
       "open cy: SessionOpened for 60000",
@@ -125,7 +125,7 @@ describe("While grants are withheld for the longest TTL in a restored backup", (
     assert.strictEqual(story.look("another"), "free, delay 50000")
   })
 
-  it("waiters queue, and are granted in order exactly when the delay ends", () => {
+  it("waiters queue during the grant delay, and are granted in order exactly when it ends", () => {
     const { story } = restored()
     story.at(2_000, open("cy", 99_000), open("di", 99_000), queue("c", "cy"), queue("d", "di"))
     story.at(2_001, queue("m", "cy", { lock: "m" }))
@@ -142,7 +142,7 @@ describe("While grants are withheld for the longest TTL in a restored backup", (
     ])
   })
 
-  it("a wait or session that expires during the delay gets no grant", () => {
+  it("a wait or session that expires during the grant delay gets no grant", () => {
     const { story } = restored()
     story.at(1_000, open("cy", 59_999), open("di", 99_000), queue("c", "cy"))
     story.at(2_000, acquire("d", "di", { waitMs: 58_999 }), acquire("e", "di", { owner: "e", waitMs: 59_000 }))
@@ -153,7 +153,7 @@ describe("While grants are withheld for the longest TTL in a restored backup", (
     ])
   })
 
-  it("a lock whose waiters have all left is no longer held back", () => {
+  it("the grant delay leaves no deadline pending once all waiters have left", () => {
     const { story } = restored()
     story.at(2_000, open("cy", 99_000), queue("c", "cy"))
     story.at(2_001, end("cy"))
@@ -161,7 +161,7 @@ describe("While grants are withheld for the longest TTL in a restored backup", (
     assert.deepStrictEqual(story.at(61_000), [])
   })
 
-  it("the delay does not apply to requests made after it ends", () => {
+  it("an acquire after the grant delay is granted immediately", () => {
     const { story } = restored()
     assert.strictEqual(
       story.at(61_000, open("cy", ttl), acquire("c", "cy"))[1],
@@ -170,7 +170,7 @@ describe("While grants are withheld for the longest TTL in a restored backup", (
     assert.strictEqual(story.look(), `held by cy#${range + 1}`)
   })
 
-  it("`grantNow` skips the delay", () => {
+  it("`grantNow` skips the grant delay", () => {
     const { facts, story } = restored({ grantNow: true })
     assert.strictEqual(facts.grantsAfterMillis, 0)
     assert.strictEqual(
@@ -179,13 +179,13 @@ describe("While grants are withheld for the longest TTL in a restored backup", (
     )
   })
 
-  it("a second restore preserves the remaining delay", () => {
+  it("a second restore preserves the remaining grant delay", () => {
     const { story } = restored()
     story.at(11_000, open("cy", 1_000))
     assert.strictEqual(story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false }).grantsAfterMillis, 50_000)
   })
 
-  it("waiters accumulate, and are then granted at 1,000 locks per entry", () => {
+  it("at most 1,000 locks are granted per log entry when the grant delay ends", () => {
     const { story } = restored()
     const locks = Array.from({ length: 2_500 }, (_, i) => `lock ${i}`)
     story.at(2_000, open("cy", 99_000), ...locks.map((lock) => queue(lock, "cy", { lock })))

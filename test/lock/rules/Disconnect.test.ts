@@ -6,7 +6,7 @@ import { abandon, acquire, end, name, queue, release } from "../support/commands
 import { Story } from "../support/Story.ts"
 
 describe("Abandoning an attempt after a disconnect", () => {
-  it("removes its waiter from the queue", () => {
+  it("Abandon removes a disconnected client's waiter from the queue", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempt = queue("b", "bob")
     story.at(1, acquire("a", "ann"), attempt)
@@ -14,7 +14,7 @@ describe("Abandoning an attempt after a disconnect", () => {
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("passes its grant to the next waiter without a lock-delay", () => {
+  it("Abandon passes a disconnected client's lock to the next waiter without a lock-delay", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempt = acquire("a", "ann", { lockDelayMs: 500 })
     story.at(1, attempt, queue("b", "bob"))
@@ -24,7 +24,7 @@ describe("Abandoning an attempt after a disconnect", () => {
   it.each([
     ["waits", [acquire("b", "bob")], "held by bob#1, 1 wait"],
     ["holds", [], "held by ann#1"]
-  ])("does not affect a retry from another connection that %s", (_, before, look) => {
+  ])("Abandon does not affect a retry from another connection that %s", (_, before, look) => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempt = queue("a", "ann")
     story.at(1, ...before, attempt, queue("a2", "ann"))
@@ -32,7 +32,7 @@ describe("Abandoning an attempt after a disconnect", () => {
     assert.deepStrictEqual(story.look(), look)
   })
 
-  it("has no effect if the grant or session has already ended", () => {
+  it("Abandon has no effect if the grant or session has already ended", () => {
     const story = new Story({ ann: 9_000 })
     const attempt = acquire("a", "ann")
     story.at(1, attempt, release("r", "ann", 1))
@@ -43,7 +43,7 @@ describe("Abandoning an attempt after a disconnect", () => {
     ])
   })
 
-  it("does not affect another lock or owner", () => {
+  it("Abandon does not affect another lock or owner", () => {
     const story = new Story({ ann: 9_000 })
     const attempt = acquire("a", "ann")
     story.at(1, attempt)
@@ -55,7 +55,7 @@ describe("Abandoning an attempt after a disconnect", () => {
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("stores no outcome, so the same seq runs as a new request", () => {
+  it("Abandon stores no outcome, so a retry with the same sequence number runs as a new request", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const waiting = queue("b", "bob", { seq: 1 })
     const holding = acquire("a", "ann", { seq: 1 })
@@ -65,7 +65,7 @@ describe("Abandoning an attempt after a disconnect", () => {
     assert.deepStrictEqual(story.at(4, acquire("a2", "ann", { seq: 1 })), ["a2: held by bob#2"])
   })
 
-  it("stores no outcome for the attempts that it superseded", () => {
+  it("Abandon stores no outcome for earlier attempts that the abandoned attempt superseded", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const latest = queue("b2", "bob", { seq: 2 })
     story.at(1, acquire("a", "ann"), queue("b", "bob", { seq: 1 }), latest)
@@ -74,7 +74,7 @@ describe("Abandoning an attempt after a disconnect", () => {
     assert.deepStrictEqual(story.at(3, acquire("b3", "bob", { seq: 1 })), ["b3: granted #2 for 8997"])
   })
 
-  it("is not implied by a node failure: the waiter keeps its position for a retry", () => {
+  it("a waiter whose node failed keeps its queue position when it retries through another node", () => {
     const story = new Story({ ann: 9_000, bob: 9_000, cy: 9_000 })
     story.at(1, acquire("a", "ann"), queue("dead/1", "bob"), queue("c", "cy"))
     assert.deepStrictEqual(story.at(2, queue("alive/1", "bob")), ["dead/1: Superseded"])
@@ -82,7 +82,7 @@ describe("Abandoning an attempt after a disconnect", () => {
   })
 })
 
-describe("When several attempts were answered with the same grant", () => {
+describe("Several attempts that received the same grant", () => {
   const told = (count: number, seq: (nth: number) => number = () => 1) => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempts = Array.from({ length: count }, (_, i) => acquire(`a${i}`, "ann", { seq: seq(i) }))
@@ -119,20 +119,20 @@ describe("When several attempts were answered with the same grant", () => {
     }
   )
 
-  it("a duplicate Abandon counts once", () => {
+  it("a duplicate Abandon does not release a grant that another attempt also received", () => {
     const { attempts, story } = told(2)
     const abandoned = abandon("x", attempts[0]!)
     assert.deepStrictEqual(story.at(2, abandoned, abandoned), ["x: not withdrawn", "x: not withdrawn"])
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("a duplicate attempt counts once", () => {
+  it("a duplicated attempt needs only one Abandon", () => {
     const { attempts, story } = told(2)
     story.at(2, attempts[0]!, attempts[0]!, abandon("x", attempts[1]!))
     assert.deepStrictEqual(story.at(3, abandon("y", attempts[0]!)), ["y: withdrawn"])
   })
 
-  it("and there are too many to track, abandoning all of them keeps the grant", () => {
+  it("a grant that too many attempts received is kept even if all of them are abandoned", () => {
     const { attempts, story } = told(12)
     story.at(2, ...attempts.map((attempt) => abandon("x", attempt)))
     assert.deepStrictEqual(story.look(), "held by ann#1")

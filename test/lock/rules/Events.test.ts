@@ -22,7 +22,7 @@ const at = (story: Story, time: number, ...commands: ReadonlyArray<LockCommand>)
 const sessions = { ann: 1_000, bob: 9_000, cy: 9_000 }
 
 describe("Lock events", () => {
-  it("report a grant, a wait, a release and the next grant, with their durations", () => {
+  it("lock events report a grant, a wait, a release and the next grant, with their durations", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(at(story, 1, acquire("a", "ann"), queue("b", "bob")), [
       "granted l#1 ann 0 0 wait",
@@ -35,7 +35,7 @@ describe("Lock events", () => {
     assert.deepStrictEqual(at(story, 60, tick), [])
   })
 
-  it("report a value change by the holder", () => {
+  it("lock events report a value change by the holder", () => {
     const story = new Story(sessions)
     at(story, 1, acquire("a", "ann"))
     assert.deepStrictEqual(at(story, 2, setValue("v", "ann", 1, "new"), setValue("w", "bob", 1, "no holder")), [
@@ -43,7 +43,7 @@ describe("Lock events", () => {
     ])
   })
 
-  it("carry the leader's wall-clock time, or 0 if none has been logged", () => {
+  it("lock events carry the leader's wall-clock time, or 0 if none has been logged", () => {
     const { table } = new Story(sessions)
     table.apply(1, [acquire("a", "ann")])
     assert.deepStrictEqual(table.takeEvents().map(({ wallMillis }) => wallMillis), [0])
@@ -51,20 +51,20 @@ describe("Lock events", () => {
     assert.deepStrictEqual(table.takeEvents().map(({ wallMillis }) => wallMillis), [1_700_000_000_123])
   })
 
-  it("are not repeated when a waiter or holder retries", () => {
+  it("lock events are not repeated when a waiter or holder retries", () => {
     const story = new Story(sessions)
     at(story, 1, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(at(story, 2, acquire("a2", "ann"), queue("b2", "bob"), release("x", "cy", 1)), [])
   })
 
-  it("omit a rejected non-blocking acquire, but report a waiter that leaves by retrying without a wait", () => {
+  it("a rejected non-blocking acquire emits no event, unless it removes its own waiter from the queue", () => {
     const story = new Story(sessions)
     at(story, 1, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(at(story, 5, acquire("c", "cy")), [])
     assert.deepStrictEqual(at(story, 6, acquire("b2", "bob")), ["left l bob withdrawn 5 0 wait"])
   })
 
-  it("report a revocation notice only when it shortens the holder's remaining time", () => {
+  it("lock events report a revocation notice only when it shortens the holder's remaining time", () => {
     const story = new Story(sessions)
     at(story, 1, acquire("a", "ann"), acquire("m", "bob", { lock: "m" }), acquire("n", "bob", { lock: "n" }))
     const ask = (request: string, withinMs: number) => free(request, "l", { withinMs, hearing: [token(1)] })
@@ -78,7 +78,7 @@ describe("Lock events", () => {
     ])
   })
 
-  it("give the reason why a wait ended", () => {
+  it("lock events give the reason why a wait ended", () => {
     const story = new Story({ ann: 9_000, bob: 500, cy: 9_000, dee: 9_000, eve: 9_000 })
     const given = queue("d", "dee")
     at(
@@ -96,7 +96,7 @@ describe("Lock events", () => {
     assert.deepStrictEqual(at(story, 501), ["left l bob session-expired 501 0 wait"])
   })
 
-  it("give the reason why a grant ended, once and before the resulting grants", () => {
+  it("lock events give the reason why a grant ended", () => {
     const story = new Story({ ann: 9_000, bob: 500, cy: 9_000, dee: 9_000 })
     at(story, 0, acquire("a", "ann", { lock: "k", maxHoldMs: 100 }), acquire("b", "bob", { lockDelayMs: 50 }))
     at(story, 0, queue("c", "cy"))
@@ -109,7 +109,7 @@ describe("Lock events", () => {
     assert.deepStrictEqual(at(story, 710, abandon("x", made)), ["released l#4 eve withdrawn 10 0 wait"])
   })
 
-  it("are returned once, and only for the latest entry", () => {
+  it("takeEvents returns only the latest entry's events, and returns them once", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"))
     assert.deepStrictEqual(at(story, 2, acquire("b", "bob", { lock: "k" })), ["granted k#2 bob 0 0 wait"])

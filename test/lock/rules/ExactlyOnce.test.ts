@@ -8,21 +8,21 @@ import { Story } from "../support/Story.ts"
 
 const sessions = { ann: 900_000, bob: 900_000 }
 
-describe("A repeated seq", () => {
-  it("gets the same grant while it is held", () => {
+describe("A request with a repeated sequence number (seq)", () => {
+  it("a duplicate acquire gets the same grant while the lock is held", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, acquire("a", "ann", { seq: 1 })), ["a: granted #1 for 899999"])
     assert.deepStrictEqual(story.at(2, acquire("a2", "ann", { seq: 1 })), ["a2: granted #1 for 899998"])
   })
 
-  it("gets the original token with 0 ms left, and no new grant, after a release", () => {
+  it("a duplicate acquire after the release gets the original token with 0 ms left, and no new grant", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 1 }), release("r", "ann", 1, { seq: 2 }))
     assert.deepStrictEqual(story.at(3, acquire("a2", "ann", { seq: 1 })), ["a2: granted #1 for 0"])
     assert.deepStrictEqual(story.look(), "free")
   })
 
-  it("of a released grant does not affect the same owner's later grant", () => {
+  it("a duplicate acquire of a released grant does not affect the same owner's later grant", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 1 }), release("r", "ann", 1, { seq: 2 }))
     const latest = acquire("b", "ann", { seq: 3 })
@@ -31,13 +31,13 @@ describe("A repeated seq", () => {
     assert.deepStrictEqual(story.at(4, abandon("x", latest)), ["x: withdrawn"])
   })
 
-  it("gets the original token with 0 ms left after maxHold has elapsed", () => {
+  it("a duplicate acquire gets the original token with 0 ms left after maxHold has elapsed", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 1, maxHoldMs: 10 }))
     assert.deepStrictEqual(story.at(12, acquire("a2", "ann", { seq: 1, maxHoldMs: 10 })), ["a2: granted #1 for 0"])
   })
 
-  it("gets LockHeld again, although the lock is now free", () => {
+  it("a duplicate acquire gets LockHeld again, although the lock is now free", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, acquire("b", "bob"), acquire("a", "ann", { seq: 1 })), [
       "b: granted #1 for 899999",
@@ -48,14 +48,14 @@ describe("A repeated seq", () => {
     assert.deepStrictEqual(story.look(), "free")
   })
 
-  it("gets WaitTimedOut again, although the lock is now free", () => {
+  it("a duplicate acquire gets WaitTimedOut again, although the lock is now free", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), acquire("a", "ann", { seq: 1, waitMs: 10 }))
     assert.deepStrictEqual(story.at(12, release("r", "bob", 1)), ["a: WaitTimedOut", "r: Released"])
     assert.deepStrictEqual(story.at(13, queue("a2", "ann", { seq: 1 })), ["a2: WaitTimedOut"])
   })
 
-  it("gets ModeConflict again, although the lock is now free", () => {
+  it("a duplicate acquire gets ModeConflict again, although the lock is now free", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob", { permits: 3 }))
     assert.deepStrictEqual(story.at(2, acquire("a", "ann", { seq: 1 })), ["a: conflict with exclusive 3"])
@@ -63,7 +63,7 @@ describe("A repeated seq", () => {
     assert.deepStrictEqual(story.at(4, acquire("a2", "ann", { seq: 1 })), ["a2: conflict with exclusive 3"])
   })
 
-  it("of a release gets Released again, without affecting the next holder", () => {
+  it("a duplicate release gets Released again, without affecting the next holder", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"))
     assert.deepStrictEqual(story.at(2, release("r", "ann", 1, { seq: 1 })), ["r: Released"])
@@ -74,7 +74,7 @@ describe("A repeated seq", () => {
     assert.deepStrictEqual(story.look(), "held by bob#2")
   })
 
-  it("of a failed release gets NotHolder again, although its token is now valid", () => {
+  it("a duplicate of a failed release gets NotHolder again, although its token is now valid", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, release("r", "ann", 1, { seq: 1 })), ["r: NotHolder"])
     assert.deepStrictEqual(story.at(2, acquire("a", "ann"), release("r2", "ann", 1, { seq: 1 })), [
@@ -84,14 +84,14 @@ describe("A repeated seq", () => {
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("that is still waiting is treated as a retry", () => {
+  it("a duplicate of a waiting acquire supersedes the original as a retry", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }))
     assert.deepStrictEqual(story.at(2, queue("a2", "ann", { seq: 1 })), ["a: Superseded"])
     assert.deepStrictEqual(story.at(3, release("r", "bob", 1)), ["r: Released", "a2: granted #2 for 899997"])
   })
 
-  it("gets the original grant when several seqs waited as retries of one claim", () => {
+  it("every sequence number that a waiter used for its retries returns the original grant", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }))
     story.at(2, queue("a2", "ann", { seq: 2 }), queue("a3", "ann"), release("r", "bob", 1))
@@ -102,13 +102,13 @@ describe("A repeated seq", () => {
     ])
   })
 
-  it("gets the original grant when it belonged to a retry of a held lock", () => {
+  it("a duplicate of a holder's retry gets the original grant after the release", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 1 }), acquire("a2", "ann", { seq: 2 }), release("r", "ann", 1))
     assert.deepStrictEqual(story.at(2, acquire("c", "ann", { seq: 2 })), ["c: granted #1 for 0"])
   })
 
-  it("that is waiting keeps its claim after a ModeConflict", () => {
+  it("a waiter stays queued when a duplicate with another mode gets ModeConflict", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }))
     assert.deepStrictEqual(story.at(2, acquire("a2", "ann", { seq: 1, mode: "shared" })), [
@@ -119,7 +119,7 @@ describe("A repeated seq", () => {
     assert.deepStrictEqual(story.at(5, acquire("a4", "ann", { seq: 1 })), ["a4: granted #2 for 899995"])
   })
 
-  it("is stored once per claim, and only until a seqDone covers it", () => {
+  it("a waiter stores each of its sequence numbers once, until seqDone covers that number", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), ...[1, 2, 1, 2, 3, 2].map((seq, i) => queue(`a${i}`, "ann", { seq })))
     assert.include(story.table.digest(), `"seq":2,"olderSeqs":[1,3]`)
@@ -128,12 +128,12 @@ describe("A repeated seq", () => {
   })
 })
 
-describe("Reusing a seq for a different request", () => {
+describe("A sequence number (seq) that is reused for a different request", () => {
   it.each([
     ["an acquire of another lock", acquire("x", "ann", { lock: "other", seq: 1 })],
     ["an acquire by another owner", acquire("x", "ann", { owner: "o", seq: 1 })],
     ["a release", release("x", "ann", 1, { seq: 1 })]
-  ])("%s gets RequestStale instead of the stored outcome", (_, command) => {
+  ])("%s that reuses an acquire's seq gets RequestStale", (_, command) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 1 }))
     assert.deepStrictEqual(story.at(2, command), ["x: RequestStale"])
@@ -144,7 +144,7 @@ describe("Reusing a seq for a different request", () => {
   it.each([
     ["an acquire of another lock", acquire("x", "ann", { lock: "other", seq: 1 })],
     ["a release", release("x", "ann", 1, { seq: 1 })]
-  ])("%s has no effect while the original is waiting", (_, command) => {
+  ])("%s that reuses a waiting acquire's seq gets RequestStale", (_, command) => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }))
     assert.deepStrictEqual(story.at(2, command), ["x: RequestStale"])
@@ -155,7 +155,7 @@ describe("Reusing a seq for a different request", () => {
     ["an acquire", acquire("x", "ann", { seq: 1 })],
     ["a release of another token", release("x", "ann", 2, { seq: 1 })],
     ["a release of another lock", release("x", "ann", 1, { seq: 1, lock: "other" })]
-  ])("%s has no effect if the seq belongs to a release", (_, command) => {
+  ])("%s that reuses a release's seq gets RequestStale", (_, command) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), release("r", "ann", 1, { seq: 1 }), acquire("a2", "ann"))
     assert.deepStrictEqual(story.at(2, command), ["x: RequestStale"])
@@ -164,14 +164,14 @@ describe("Reusing a seq for a different request", () => {
 })
 
 describe("seqDone", () => {
-  it.each([1, 2])("makes an acquire with seq %i at or below it fail with RequestStale", (seq) => {
+  it.each([1, 2])("an acquire with seq %i gets RequestStale once seqDone is 2", (seq) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 3, seqDone: 2 }))
     assert.deepStrictEqual(story.at(2, acquire("b", "ann", { lock: "other", seq })), ["b: RequestStale"])
     assert.deepStrictEqual(story.look("other"), "free")
   })
 
-  it("makes a stale retry fail without affecting the queue", () => {
+  it("a retry at or below seqDone gets RequestStale, and its waiter stays queued", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }), release("z", "ann", 9, { seqDone: 1 }))
     assert.deepStrictEqual(story.at(2, acquire("a2", "ann", { seq: 1 })), ["a2: RequestStale"])
@@ -179,26 +179,26 @@ describe("seqDone", () => {
     assert.deepStrictEqual(story.at(3, release("r", "bob", 1)), ["r: Released", "a: granted #2 for 899997"])
   })
 
-  it("makes a stale release fail with RequestStale", () => {
+  it("a release at or below seqDone gets RequestStale, and the lock stays held", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 2, seqDone: 1 }))
     assert.deepStrictEqual(story.at(2, release("r", "ann", 1, { seq: 1 })), ["r: RequestStale"])
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("that covers its own request makes the request stale, and is not applied", () => {
+  it("a request whose seqDone covers its own seq gets RequestStale, and that seqDone is ignored", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, acquire("a", "ann", { seq: 3, seqDone: 5 })), ["a: RequestStale"])
     assert.deepStrictEqual(story.at(2, acquire("b", "ann", { seq: 4 })), ["b: granted #1 for 899998"])
   })
 
-  it("keeps its highest value, not the latest", () => {
+  it("a session keeps the highest seqDone that it has received, not the latest", () => {
     const story = new Story(sessions)
     story.at(1, release("z", "ann", 9, { seqDone: 5 }), release("z2", "ann", 9, { seqDone: 2 }))
     assert.deepStrictEqual(story.at(2, acquire("a", "ann", { seq: 4 })), ["a: RequestStale"])
   })
 
-  it("that covers a waiting seq stores no outcome for it, and the wait continues", () => {
+  it("a waiter whose seq is covered by seqDone is still granted, but no outcome is stored", () => {
     const story = new Story(sessions)
     story.at(1, acquire("b", "bob"), queue("a", "ann", { seq: 1 }))
     story.at(2, queue("a2", "ann", { seq: 2 }), release("z", "ann", 9, { seqDone: 2 }), release("r", "bob", 1))
@@ -206,7 +206,7 @@ describe("seqDone", () => {
     assert.include(story.table.digest(), `"seqDone":2,"outcomes":[]`)
   })
 
-  it("is forgotten when the session ends", () => {
+  it("seqDone is forgotten when the session ends", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { seq: 3, seqDone: 2 }), end("ann"), open("ann", 1_000))
     assert.deepStrictEqual(story.at(2, acquire("b", "ann", { seq: 1 })), ["b: granted #2 for 999"])
@@ -224,7 +224,7 @@ describe("The limit of 4,096 outcomes per session", () => {
     return story
   }
 
-  it("admits the 4,096th request, and rejects the next with TooManyOutcomes", () => {
+  it("a session stores 4,096 outcomes, and the next request gets TooManyOutcomes", () => {
     const story = full()
     assert.deepStrictEqual(story.at(3, acquire("last", "ann", { seq: 4_095 })), ["last: granted #2 for 899997"])
     assert.deepStrictEqual(story.at(4, acquire("x", "ann", { lock: "other", seq: 4_096 })), ["x: TooManyOutcomes"])
@@ -233,7 +233,7 @@ describe("The limit of 4,096 outcomes per session", () => {
     assert.deepStrictEqual(story.look("other"), "free")
   })
 
-  it("also counts waiting acquires", () => {
+  it("waiting acquires count toward a session's limit of stored outcomes", () => {
     const story = full()
     assert.deepStrictEqual(
       story.at(3, queue("w", "ann", { lock: "held", seq: 4_095 }), acquire("x", "ann", { seq: 4_096 })),
@@ -243,13 +243,13 @@ describe("The limit of 4,096 outcomes per session", () => {
     )
   })
 
-  it("does not prevent replies from stored outcomes", () => {
+  it("a session at its outcome limit still replies to duplicates from stored outcomes", () => {
     const story = full()
     story.at(3, acquire("last", "ann", { seq: 4_095 }))
     assert.deepStrictEqual(story.at(4, acquire("y", "ann", { lock: "held", seq: 7 })), ["y: held by bob#1"])
   })
 
-  it.each([0, 4_094])("admits a request whose own seqDone of %i frees capacity", (seqDone) => {
+  it.each([0, 4_094])("a seqDone of %i frees outcome capacity for the request that carries it", (seqDone) => {
     const story = full()
     story.at(3, acquire("last", "ann", { seq: 4_095 }))
     assert.deepStrictEqual(story.at(4, acquire("x", "ann", { lock: "other", seq: 4_096, seqDone })), [
@@ -264,21 +264,21 @@ describe("The limit of 4,096 outcomes per session", () => {
     )
   })
 
-  it("does not apply to requests without a seq", () => {
+  it("the outcome limit does not apply to requests without a sequence number", () => {
     const story = full()
     story.at(3, acquire("last", "ann", { seq: 4_095 }))
     assert.deepStrictEqual(story.at(4, acquire("x", "ann", { lock: "other" })), ["x: granted #3 for 899996"])
   })
 })
 
-describe("Without a seq", () => {
-  it("a duplicate acquire is recognized only while its (lock, session, owner) holds or waits", () => {
+describe("Requests without a sequence number", () => {
+  it("a duplicate acquire without a sequence number gets a new grant after the release", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), release("r", "ann", 1))
     assert.deepStrictEqual(story.at(2, acquire("a", "ann")), ["a: granted #2 for 899998"])
   })
 
-  it("a duplicate release succeeds if it is among the session's last 128", () => {
+  it("a duplicate release without a sequence number succeeds if it is among the session's last 128", () => {
     const story = new Story(sessions)
     const cycle = (i: number) => [acquire(`a${i}`, "ann"), release(`r${i}`, "ann", i)]
     story.at(1, ...Array.from({ length: releasesMax }, (_, i) => cycle(i + 1)).flat())

@@ -1,13 +1,11 @@
-/**
- * Expiry: what ends, when, and in which order.
- */
+/** Tests when sessions, waits and grants expire, and in which order. */
 import { assert, describe, it } from "@effect/vitest"
 import { renewalsFirst } from "../../../src/lock/LockCommand.ts"
 import { acquire, end, mint, open, queue, release, renew, tick } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
 describe("A session's lock", () => {
-  it("passes to a waiter only after the TTL has fully elapsed", () => {
+  it("a lock passes to a waiter only after the TTL has fully elapsed", () => {
     const story = new Story({ ann: 1_000, bob: 9_000 })
     story.at(10, acquire("a", "ann"), queue("b", "bob"))
     // At timestamp 1,000, as little as 999.001 ms may have elapsed.
@@ -15,7 +13,7 @@ describe("A session's lock", () => {
     assert.deepStrictEqual(story.at(1_001, tick), ["b: granted #2 for 7999"])
   })
 
-  it("expires one TTL after the last accepted renewal", () => {
+  it("a lock expires one TTL after the last accepted renewal", () => {
     const story = new Story({ ann: 1_000, bob: 9_000 })
     story.at(10, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(story.at(999, renew("ann")), ["renew ann: SessionRenewed for 1000"])
@@ -23,7 +21,7 @@ describe("A session's lock", () => {
     assert.deepStrictEqual(story.at(2_000), ["b: granted #2 for 7000"])
   })
 
-  it("does not expire earlier after a renewal with an older timestamp", () => {
+  it("a renewal with an older timestamp does not make a session expire earlier", () => {
     const story = new Story({ ann: 1_000 })
     story.at(500, renew("ann"))
     story.at(100, renew("ann"))
@@ -31,7 +29,7 @@ describe("A session's lock", () => {
     assert.deepStrictEqual(story.table.nextDeadline(), 1_501)
   })
 
-  it("is not renewed by an acquire or a release", () => {
+  it("an acquire or a release does not renew its session", () => {
     const story = new Story({ ann: 1_000 })
     story.at(900, acquire("a", "ann"), release("r", "ann", 1))
     assert.deepStrictEqual(story.table.nextDeadline(), 1_001)
@@ -42,9 +40,9 @@ describe("Late or mismatched requests", () => {
   it.each([
     ["a renewal", renew("ann", "x"), "x: SessionExpired"],
     ["a retry", acquire("x", "ann"), "x: SessionExpired"],
-    ["a copy of the acquire", acquire("a", "ann"), "a: SessionExpired"],
+    ["a duplicate acquire", acquire("a", "ann"), "a: SessionExpired"],
     ["a release", release("x", "ann", 1), "x: NotHolder"],
-    ["an end", end("ann", "x"), "x: SessionEnded"]
+    ["an EndSession", end("ann", "x"), "x: SessionEnded"]
   ])("%s in the first entry after the deadline cannot revive the session", (_, command, line) => {
     const story = new Story({ ann: 1_000 })
     story.at(10, acquire("a", "ann"))
@@ -81,7 +79,7 @@ describe("Late or mismatched requests", () => {
   })
 })
 
-describe("A session's grants and waiters end in the same entry", () => {
+describe("The end of a session", () => {
   const story = () => {
     const story = new Story({ ann: 1_000, bob: 9_000 })
     story.at(1, acquire("a", "ann", { lock: "k" }), acquire("b", "bob", { lock: "l" }))
@@ -89,13 +87,13 @@ describe("A session's grants and waiters end in the same entry", () => {
     return story
   }
 
-  it("when the session expires", () => {
+  it("an expiring session loses its grants and waiters in the same log entry", () => {
     const expired = story()
     assert.deepStrictEqual(expired.at(1_001), ["a2: SessionExpired", "b2: granted #3 for 7999"])
     assert.deepStrictEqual(expired.look("l"), "held by bob#2")
   })
 
-  it("when its client ends it, and a repeated EndSession gets the same reply", () => {
+  it("EndSession ends a session's grants and waiters together, and is idempotent", () => {
     const ended = story()
     assert.deepStrictEqual(ended.at(3, end("ann")), [
       "a2: SessionExpired",
@@ -110,7 +108,7 @@ describe("A session's grants and waiters end in the same entry", () => {
 })
 
 describe("Expirations within one entry", () => {
-  it("are processed in deadline order, regardless of creation order", () => {
+  it("expirations are processed in deadline order, regardless of creation order", () => {
     const story = new Story({ late: 300, early: 100, holder: 9_000 })
     story.at(1, acquire("h", "holder", { lock: "z" }))
     story.at(2, queue("1", "late", { lock: "z" }), queue("2", "early", { lock: "z" }))
@@ -118,14 +116,14 @@ describe("Expirations within one entry", () => {
     assert.deepStrictEqual(story.at(500), ["2: SessionExpired", "3: WaitTimedOut", "1: SessionExpired"])
   })
 
-  it("issue the tokens of the resulting grants in deadline order", () => {
+  it("grants that follow expirations get their tokens in deadline order", () => {
     const story = new Story({ late: 300, early: 100, bob: 9_000 })
     story.at(1, acquire("1", "late", { lock: "k" }), acquire("2", "early", { lock: "m" }))
     story.at(2, queue("k", "bob", { lock: "k" }), queue("m", "bob", { lock: "m" }))
     assert.deepStrictEqual(story.at(500), ["m: granted #3 for 8500", "k: granted #4 for 8500"])
   })
 
-  it("with equal deadlines are processed in creation order", () => {
+  it("expirations with equal deadlines are processed in creation order", () => {
     const story = new Story({ holder: 9_000, x: 100, y: 100 })
     story.at(1, acquire("h", "holder"), queue("y", "y"), queue("x", "x"))
     assert.deepStrictEqual(story.at(101), ["x: SessionExpired", "y: SessionExpired"])
@@ -133,7 +131,7 @@ describe("Expirations within one entry", () => {
 })
 
 describe("Replicated time", () => {
-  it("never decreases: an older timestamp counts as the latest", () => {
+  it("replicated time never decreases, even if an entry has an older timestamp", () => {
     const story = new Story({ ann: 100 })
     story.at(50)
     assert.deepStrictEqual(story.at(40, acquire("a", "ann", { maxHoldMs: 20 })), [
@@ -142,7 +140,7 @@ describe("Replicated time", () => {
     assert.deepStrictEqual(story.table.time, 50)
   })
 
-  it("has its next deadline at the earliest session, wait, hold or lock-delay", () => {
+  it("nextDeadline is the earliest expiry of any session, wait, hold or lock-delay", () => {
     const story = new Story()
     assert.deepStrictEqual(story.table.nextDeadline(), undefined)
     story.at(0, open("ann", 1_000), open("bob", 2_000))
@@ -163,15 +161,15 @@ describe("Replicated time", () => {
 })
 
 describe("renewalsFirst", () => {
-  it("moves renewals to the front of a batch, and keeps the other commands in order", () => {
+  it("renewalsFirst moves renewals to the front of a batch, and keeps the other commands in order", () => {
     const batch = [acquire("a", "ann"), renew("ann"), release("r", "ann", 1), renew("bob")]
     assert.deepStrictEqual(renewalsFirst(batch), [batch[1]!, batch[3]!, batch[0]!, batch[2]!])
   })
 
   it.each([
     ["is opened", open("ann", 100)],
-    ["is minted", mint("a", "ann")]
-  ])("keeps a renewal behind the command by which its session %s", (_, making) => {
+    ["is created implicitly", mint("a", "ann")]
+  ])("renewalsFirst keeps a renewal behind the command in which its session %s", (_, making) => {
     const batch = [making, renew("ann"), renew("bob")]
     assert.deepStrictEqual(renewalsFirst(batch), [renew("bob"), making, renew("ann")])
   })

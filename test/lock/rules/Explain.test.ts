@@ -21,8 +21,8 @@ const explain = (story: Story, now = story.table.time) => story.table.explain(na
 
 const waits = (story: Story, now?: number) => explain(story, now).queue.map(({ estimatedWaitMs }) => estimatedWaitMs)
 
-describe("explain shows", () => {
-  it("the lock and its queue in order, with each waiter's elapsed and remaining wait", () => {
+describe("explain", () => {
+  it("explain shows the lock and its queue in order, with each waiter's elapsed and remaining wait", () => {
     const story = new Story(sessions)
     story.at(
       1,
@@ -44,7 +44,7 @@ describe("explain shows", () => {
     ])
   })
 
-  it("each pending force-release, with its caller and latest deadline", () => {
+  it("explain shows each pending force-release, with its caller and latest deadline", () => {
     const story = new Story({ ann: 1_000, bob: 1_000 })
     story.at(1, acquire("a", "ann", { permits: 3 }), acquire("b", "bob", { permits: 3 }))
     assert.notProperty(explain(story), "notices")
@@ -60,7 +60,7 @@ describe("explain shows", () => {
     ])
   })
 
-  it("the wait-for cycle of a deadlock", () => {
+  it("explain shows the wait-for cycle of a deadlock", () => {
     const story = new Story(sessions)
     const kept = (lock: string, of: number) => ({ holding: [{ name: name(lock), token: token(of) }] })
     story.at(1, acquire("a", "ann", { permits: 3 }), acquire("d", "dee", { permits: 3 }))
@@ -78,28 +78,28 @@ describe("explain shows", () => {
     assert.deepStrictEqual(explain(story).circle, circle.toReversed())
   })
 
-  it("a wait of 0 for an idle lock", () => {
+  it("explain shows a wait of 0 for an idle lock", () => {
     const { atMostMs, queue: waiting, waitMs } = explain(new Story(sessions))
     assert.deepStrictEqual([waiting, waitMs, atMostMs], [[], 0, 0])
   })
 })
 
 describe("A wait estimate", () => {
-  it("adds the median hold for each claim ahead in the queue", () => {
+  it("a wait estimate adds the median hold time for each holder or waiter ahead", () => {
     const story = experienced()
     story.at(1_000, acquire("a", "ann"), queue("b", "bob"), queue("c", "cy"))
     assert.deepStrictEqual(waits(story), [20, 40])
     assert.deepInclude(explain(story), { typicalHoldMs: 20, holdsSeen: 3, waitMs: 60 })
   })
 
-  it("for a current holder uses only past holds longer than its hold so far", () => {
+  it("the current holder's remaining time is estimated only from past holds that lasted longer", () => {
     const story = experienced()
     story.at(1_000, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(waits(story, 1_015), [15])
     assert.deepStrictEqual(waits(story, 1_025), [5])
   })
 
-  it("is null if there is no past hold, or none was long enough", () => {
+  it("a wait estimate is null if there is no past hold, or none as long as the current hold", () => {
     const story = experienced()
     story.at(1_000, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(waits(story, 1_030), [null])
@@ -109,7 +109,7 @@ describe("A wait estimate", () => {
     assert.deepStrictEqual(waits(fresh), [null])
   })
 
-  it("grants shared waiters together, and accounts for multiple permits", () => {
+  it("a wait estimate accounts for shared waiters and for multiple permits", () => {
     const story = experienced()
     const shared = { mode: "shared" } as const
     story.at(1_000, acquire("a", "ann"), queue("b", "bob", shared), queue("c", "cy", shared), queue("d", "dee"))
@@ -121,13 +121,13 @@ describe("A wait estimate", () => {
     assert.strictEqual(explain(wide).waitMs, 40)
   })
 
-  it("skips waiters that will time out before their turn", () => {
+  it("a wait estimate skips waiters that will time out before their turn", () => {
     const story = experienced()
     story.at(1_000, acquire("a", "ann"), acquire("b", "bob", { waitMs: 5 }), queue("c", "cy"))
     assert.deepStrictEqual(waits(story), [20, 20])
   })
 
-  it("keeps a waiter with a wait of one hour in the queue, because its client renews the wait", () => {
+  it("a wait estimate assumes that one-hour waiters stay queued, because clients renew such waits", () => {
     const story = new Story({ ann: 86_400_000, bob: 86_400_000, cy: 86_400_000, dee: 86_400_000 })
     story.table.apply(1, [acquire("a", "ann")], { wallMillis: 1, historyMax: 100 })
     story.at(3_000_001, release("r", "ann", 1))
@@ -136,7 +136,7 @@ describe("A wait estimate", () => {
     assert.deepStrictEqual(waits(story), [3_000_000, 6_000_000, 9_000_000])
   })
 
-  it("has an upper bound, including lock-delays, when every claim has a maxHold", () => {
+  it("a wait has an upper bound, including lock-delays, if every holder and waiter ahead has a maxHold", () => {
     const story = new Story(sessions)
     const short = { maxHoldMs: 100, lockDelayMs: 7 }
     story.at(1, acquire("a", "ann", short), queue("b", "bob", short))
@@ -150,7 +150,7 @@ describe("A wait estimate", () => {
     assert.deepStrictEqual(story.at(51 + 168), ["c: granted #3 for 899781"])
   })
 
-  it("includes a lock-delay, and the grant delay after a restore", () => {
+  it("a wait estimate includes a lock-delay, and the grant delay after a restore", () => {
     const story = new Story({ ...sessions, eve: 100 })
     story.at(1, acquire("a", "eve", { lockDelayMs: 50 }), queue("b", "bob"))
     story.at(101)

@@ -5,8 +5,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { makeLockTable } from "../../../src/lock/LockTable.ts"
 import { acquire, free, name, open, renew, token } from "../support/commands.ts"
 
-describe("A holder whose lock is force-released, and later its whole session,", () => {
-  it("is notified of the lock's deadline if that is earlier than the session's", () => {
+describe("A force-release of both a lock and its holder's session", () => {
+  it("the revocation notice carries the lock's deadline if that is earlier than the session's", () => {
     const table = makeLockTable()
     const lock = [free("lock", "l", { withinMs: 1_200, hearing: [token(1)] })]
     table.apply(0, [open("ann", 1_000), acquire("held", "ann")])

@@ -22,7 +22,7 @@ const told = (historyMax: number) => {
 const turn = (lock: string, token: number) => [acquire("a", "ann", { lock }), release("r", "ann", token, { lock })]
 
 describe("The history of a lock", () => {
-  it("lists current and past holders with their times, most recent first", () => {
+  it("a lock's history lists current and past holders with their times, most recent first", () => {
     const { at, of } = told(10)
     at(100, 5_000, acquire("a", "ann", { owner: "o" }))
     at(300, 5_900, release("r", "ann", 1), acquire("b", "bob", { maxHoldMs: 50 }))
@@ -54,7 +54,7 @@ describe("The history of a lock", () => {
     })
   })
 
-  it("is kept while the lock is idle, and is empty if it was never held", () => {
+  it("an idle lock keeps its history, and a lock that was never held has none", () => {
     const { at, of } = told(10)
     at(1, 1, ...turn("l", 1))
     assert.deepStrictEqual([of("l").present.length, of("l").past.length], [0, 1])
@@ -63,7 +63,7 @@ describe("The history of a lock", () => {
 })
 
 describe("The history limit", () => {
-  it("applies per lock, so a busy lock does not evict other histories", () => {
+  it("the history limit applies per lock, so a busy lock does not evict other histories", () => {
     const { at, of } = told(1_000)
     at(1, 1, ...turn("quiet", 1))
     for (let token = 2; token < 102; token++) at(token, token, ...turn("busy", token))
@@ -72,13 +72,13 @@ describe("The history limit", () => {
     assert.strictEqual(of("quiet").past.length, 1)
   })
 
-  it("evicts the lock whose last grant ended longest ago", () => {
+  it("the history limit evicts the lock whose last grant ended longest ago", () => {
     const { at, of } = told(3)
     at(1, 1, ...turn("a", 1), ...turn("b", 2), ...turn("c", 3), ...turn("a", 4))
     assert.deepStrictEqual(["a", "b", "c"].map((lock) => of(lock).past.length), [2, 0, 1])
   })
 
-  it("follows the value in the latest log entry that has one", () => {
+  it("the history limit follows the value in the latest log entry that has one", () => {
     const { of, table } = told(10)
     const say = (historyMax: number, ...commands: ReadonlyArray<LockCommand>) =>
       table.apply(1, commands, { wallMillis: noon, historyMax })
@@ -90,7 +90,7 @@ describe("The history limit", () => {
     assert.deepStrictEqual(["b", "c"].map((lock) => of(lock).past.length), [0, 1])
   })
 
-  it("is 0 until an entry sets it", () => {
+  it("no history is kept until a log entry sets the history limit", () => {
     const table = makeLockTable()
     table.apply(1, [open("ann", 90_000), ...turn("l", 1)])
     assert.deepStrictEqual(table.history(name("l"), 1), { present: [], past: [] })

@@ -1,4 +1,7 @@
-/** Cases of the key view that a comparison with etcd cannot reach: other clients, accounts and forgotten history. */
+/**
+ * Tests cases of the etcd key view that a comparison with etcd cannot reach: other clients, accounts and forgotten
+ * history.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import type { KeyOperation, KeyRange } from "../../../src/lock/keys/KeySchema.ts"
 import { changesKeptMax } from "../../../src/lock/keys/Revisions.ts"
@@ -27,7 +30,7 @@ const shown = ({ table }: Story, range: KeyRange = prefix("l"), account?: string
   keysIn(table, range, account).map(({ createRevision, key }) => `${key}@${createRevision}`)
 
 describe("The key view", () => {
-  it("leaves tokens consecutive and the snapshot format unchanged until the first key transaction", () => {
+  it("tokens stay consecutive and the snapshot format unchanged until the first etcd transaction", () => {
     const story = new Story({ ann: 1_000 })
     story.at(1, acquire("a", "ann"), release("r", "ann", 1))
     assert.deepStrictEqual(story.at(2, acquire("b", "ann")), ["b: granted #2 for 998"])
@@ -36,13 +39,13 @@ describe("The key view", () => {
     assert.strictEqual(story.table.format, 5)
   })
 
-  it("gives the first key of a new cluster revision 2", () => {
+  it("the first etcd key of a new cluster gets revision 2", () => {
     const story = new Story({ ann: 1_000 })
     story.at(1, write(putKey("ann")))
     assert.deepStrictEqual(shown(story), ["l/ann@2"])
   })
 
-  it("keeps a native waiter ahead of an etcd waiter after its grant, and tokens rise in the order of grants", () => {
+  it("a native waiter's key stays ahead of an etcd waiter's key after the native waiter is granted", () => {
     const story = started()
     story.at(1, acquire("h", "other"), queue("w", "native"), write(putKey("ann")))
     assert.deepStrictEqual(shown(story), ["l/holder-3@3", "l/holder-4@4", "l/ann@5"])
@@ -52,7 +55,7 @@ describe("The key view", () => {
     assert.deepStrictEqual([story.look(), shown(story)], ["held by ann#11", ["l/ann@5"]])
   })
 
-  it("shows a key throughout a lock-delay", () => {
+  it("an expired holder's key remains visible throughout its lock-delay", () => {
     const story = started()
     story.at(1, acquire("h", "native", { lockDelayMs: 50 }))
     story.at(101, write(putKey("ann")))
@@ -61,7 +64,7 @@ describe("The key view", () => {
     assert.deepStrictEqual(shown(story), ["l/ann@6"])
   })
 
-  it("hides the lease and the queue key from other accounts, which cannot delete the key", () => {
+  it("other accounts see neither the lease nor the name of a queue key, and cannot delete it", () => {
     const story = started()
     story.at(1, { ...open("cy", 1_000), account: "crew" } as LockCommand, write(putKey("cy"), "crew"))
     const [own, foreign] = ["crew", "guests"].map((account) => keysIn(story.table, prefix("l"), account)[0])
@@ -71,7 +74,7 @@ describe("The key view", () => {
     assert.strictEqual(outcomeOf(story, write(deleteKey("cy"), "crew")), "done")
   })
 
-  it("rejects a range that contains a lock the caller may not see, before the write", () => {
+  it("a transaction that reads a lock hidden from the caller is rejected before it writes", () => {
     const story = started()
     const read = { _tag: "Get", range: { ...prefix("l"), visible: ["l"] } } as const
     assert.strictEqual(outcomeOf(story, keyTxn("txn", { success: [putKey("ann"), read] })), "done")
@@ -80,7 +83,7 @@ describe("The key view", () => {
     assert.strictEqual(story.look(), "held by ann#3")
   })
 
-  it("rejects a change of a native lock, and keeps a grant when only a waiter is to be deleted", () => {
+  it("an etcd client cannot delete a native lock, and unlessGranted does not delete a holder's key", () => {
     const story = started()
     story.at(1, acquire("h", "other", { lock: "n" }), write(putKey("ann")))
     for (const start of ["n", "n/holder-3", "l"]) {
@@ -90,14 +93,14 @@ describe("The key view", () => {
     assert.strictEqual(story.look(), "held by ann#4")
   })
 
-  it("rejects a new key while grants are held back after a restore", () => {
+  it("a new queue key is rejected while grants are withheld after a restore", () => {
     const story = started()
     story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false })
     story.at(1, open("ann", 1_000))
     assert.strictEqual(outcomeOf(story, write(putKey("ann"))), "held-back")
   })
 
-  it("rejects a range with more locks than its budget allows", () => {
+  it("reading a key range with too many locks fails as too-large", () => {
     const story = started()
     story.at(1, ...Array.from({ length: 4_200 }, (_, at) => acquire(`a${at}`, "ann", { lock: `l/${at}` })))
     assert.throws(() => shown(story), "too-large")
@@ -107,7 +110,7 @@ describe("The key view", () => {
 describe("A watch from a forgotten revision", () => {
   const key = { start: "l/ann" }
 
-  it("is compacted for a prefix, but complete for a key that has not changed since", () => {
+  it("a watch from a forgotten revision is compacted for a prefix, but works for an unchanged key", () => {
     const story = started()
     story.at(1, write(putKey("ann")), write(putKey("bob")))
     const table = restored([bytesOf(story.table)])
@@ -120,7 +123,7 @@ describe("A watch from a forgotten revision", () => {
     assert.deepStrictEqual(events, [[3, 1], [6, undefined]])
   })
 
-  it("is compacted for a key that was deleted before the log begins", () => {
+  it("a watch is compacted for a key that was deleted before the oldest retained change", () => {
     const story = started()
     story.at(1, write(putKey("ann")), write(deleteKey("ann")))
     for (let at = 0; at < changesKeptMax / 2; at++) story.at(1, write(putKey("bob")), write(deleteKey("bob")))
@@ -128,7 +131,7 @@ describe("A watch from a forgotten revision", () => {
   })
 })
 
-it("An acquire that revokes a grant counts in the queueLength of the `expired` event that it causes", () => {
+it("an acquire that revokes a grant is counted in the queueLength of the resulting `expired` event", () => {
   const story = new Story({ ann: 1_000, bob: 1_000 })
   story.at(1, acquire("h", "ann"))
   story.at(2, queue("t", "bob", { takeBackMs: 0 }))

@@ -12,7 +12,7 @@ describe("The lock-delay of an expired grant", () => {
     return story
   }
 
-  it("blocks waiters until it has fully elapsed", () => {
+  it("a lock-delay blocks waiters until it has fully elapsed", () => {
     const story = delayed()
     story.at(2, queue("b", "bob"))
     assert.deepStrictEqual(story.at(101), [])
@@ -20,7 +20,7 @@ describe("The lock-delay of an expired grant", () => {
     assert.deepStrictEqual(story.at(152), ["b: granted #2 for 8848"])
   })
 
-  it("is reported with its remaining time, and without a holder", () => {
+  it("a lock-delay is reported with its remaining time, and without a holder", () => {
     const story = delayed()
     assert.deepStrictEqual(story.at(110, acquire("b", "bob")), ["b: free, delay 50"])
     const { holders, lockDelayLeftMs, mode } = story.table.lock(name("l"), 130)
@@ -32,7 +32,7 @@ describe("The lock-delay of an expired grant", () => {
     assert.deepStrictEqual(story.table.lock(name("l"), 999).lockDelayLeftMs, 0)
   })
 
-  it("in shared mode admits readers but not writers", () => {
+  it("a lock-delay in shared mode admits readers but not writers", () => {
     const story = delayed({ mode: "shared" })
     assert.deepStrictEqual(story.at(101, acquire("b", "bob", { mode: "shared" }), acquire("c", "cy")), [
       "b: granted #2 for 8899",
@@ -40,7 +40,7 @@ describe("The lock-delay of an expired grant", () => {
     ])
   })
 
-  it("occupies a permit of a semaphore", () => {
+  it("a lock-delay occupies a permit of a semaphore", () => {
     const story = delayed({ permits: 2 })
     assert.deepStrictEqual(story.at(101, acquire("b", "bob", { permits: 2 }), acquire("c", "cy", { permits: 2 })), [
       "b: granted #2 for 8899",
@@ -49,7 +49,7 @@ describe("The lock-delay of an expired grant", () => {
     assert.deepStrictEqual(story.at(152, acquire("c2", "cy", { permits: 2 })), ["c2: granted #3 for 8848"])
   })
 
-  it("that ends last is the one reported", () => {
+  it("a lock with several lock-delays reports the one that ends last", () => {
     const story = new Story({ ann: 100, bob: 100, cy: 9_000 })
     story.at(1, acquire("a", "ann", { permits: 2, lockDelayMs: 70 }))
     story.at(2, acquire("b", "bob", { permits: 2, lockDelayMs: 30 }))
@@ -58,14 +58,14 @@ describe("The lock-delay of an expired grant", () => {
     assert.deepStrictEqual(story.look(), "held by cy#3, delay 39")
   })
 
-  it("is reported as 0 once it has elapsed, even if the lock has other holders", () => {
+  it("a lock-delay is reported as 0 once it has elapsed, even if the lock has other holders", () => {
     const story = delayed({ mode: "shared" })
     story.at(101, acquire("b", "bob", { mode: "shared" }))
     story.at(152)
     assert.deepStrictEqual(story.table.lock(name("l"), 120).lockDelayLeftMs, 0)
   })
 
-  it("starts at the timestamp that ended the grant, so it is never shortened", () => {
+  it("a lock-delay starts when the expiry is applied, not at the earlier deadline", () => {
     const story = delayed()
     story.at(120)
     assert.deepStrictEqual(story.table.nextDeadline(), 171)
@@ -74,13 +74,13 @@ describe("The lock-delay of an expired grant", () => {
   it.each([
     ["a release", release("r", "ann", 1)],
     ["the end of the session by its client", end("ann")]
-  ])("is skipped on %s", (_, command) => {
+  ])("a lock-delay is skipped on %s", (_, command) => {
     const story = delayed()
     story.at(2, command)
     assert.deepStrictEqual(story.look(), "free")
   })
 
-  it("also blocks the same client in a new session", () => {
+  it("a lock-delay also blocks the previous holder in a new session", () => {
     const story = delayed()
     assert.deepStrictEqual(story.at(101, open("ann", 1_000), acquire("a2", "ann")), [
       "open ann: SessionOpened for 1000",
@@ -88,7 +88,7 @@ describe("The lock-delay of an expired grant", () => {
     ])
   })
 
-  it("neither keeps the session alive nor counts as one of its holds", () => {
+  it("a lock-delay does not count as one of the session's holds", () => {
     const story = delayed({ maxHoldMs: 20 })
     story.at(22)
     assert.deepStrictEqual(story.look(), "free, delay 50")
@@ -103,7 +103,7 @@ describe("maxHold", () => {
     return story
   }
 
-  it("ends the grant but not the session", () => {
+  it("maxHold ends the grant but not the session", () => {
     const story = held()
     assert.deepStrictEqual(story.at(60), [])
     assert.deepStrictEqual(story.look(), "held by ann#1, 1 wait")
@@ -115,7 +115,7 @@ describe("maxHold", () => {
     ])
   })
 
-  it("starts at the grant, not when the acquire is queued", () => {
+  it("maxHold starts at the grant, not when the acquire is queued", () => {
     const story = new Story({ ann: 900, bob: 900 })
     story.at(1, acquire("a", "ann"), queue("b", "bob", { maxHoldMs: 50 }))
     assert.deepStrictEqual(story.at(100, release("r", "ann", 1)), [
@@ -128,14 +128,14 @@ describe("maxHold", () => {
     assert.deepStrictEqual(story.look(), "free")
   })
 
-  it("is not extended by renewals", () => {
+  it("maxHold is not extended by renewals", () => {
     const story = held()
     story.at(59, renew("ann"))
     story.at(61)
     assert.deepStrictEqual(story.look(), "free, 1 wait, delay 5")
   })
 
-  it("starts a lock-delay when it elapses", () => {
+  it("maxHold starts a lock-delay when it elapses", () => {
     const story = held()
     story.at(61)
     assert.deepStrictEqual(story.at(66), [])
@@ -145,12 +145,12 @@ describe("maxHold", () => {
   it.each([
     ["the hold ends first", 50, "a: granted #1 for 50, hold ends in 50"],
     ["the session ends first", 500, "a: granted #1 for 90, hold ends in 500"]
-  ])("and the TTL both bound expiresInMs: %s", (_, maxHoldMs, line) => {
+  ])("expiresInMs is bounded by both maxHold and the TTL: %s", (_, maxHoldMs, line) => {
     const story = new Story({ ann: 100 })
     assert.deepStrictEqual(story.at(10, acquire("a", "ann", { maxHoldMs })), [line])
   })
 
-  it("does not keep a grant beyond its session", () => {
+  it("maxHold does not keep a grant beyond its session", () => {
     const story = new Story({ ann: 100 })
     story.at(10, acquire("a", "ann", { maxHoldMs: 500 }))
     story.at(100)

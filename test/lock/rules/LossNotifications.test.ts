@@ -30,7 +30,7 @@ const lost = { lock: name("a"), token: token(1), endsInMs: 0, by: "ops" }
 const isHeld = (table: LockTable, lock: string): boolean => table.lock(name(lock), table.time).holders.length > 0
 
 describe("A holder that supports revocation notices", () => {
-  it("is notified of an immediate force-release with every renewal until it releases the lock", () => {
+  it("every renewal reports an immediate force-release until the holder releases the lock", () => {
     const { apply, table } = leading(true)
     assert.deepInclude(apply(10, free("f", "a", { withinMs: 0, reason: "stuck" }))[0], { alsoEnds: [] })
     assert.deepStrictEqual(table.takeSessionsToNotify().map(String), ["ann"])
@@ -42,7 +42,7 @@ describe("A holder that supports revocation notices", () => {
     assert.isTrue(isHeld(table, "b"))
   })
 
-  it("is still notified after the grace period, in case an earlier reply was lost", () => {
+  it("a renewal still reports a lost lock after the grace period, in case an earlier reply was lost", () => {
     const { apply } = leading(true)
     apply(10, free("f", "a", { withinMs: 500 }))
     apply(900, renew("ann"))
@@ -50,7 +50,7 @@ describe("A holder that supports revocation notices", () => {
     assert.deepStrictEqual<unknown>(apply(1_200, renew("ann")), [renewed(lost)])
   })
 
-  it("is still notified after the table is restored from a snapshot", () => {
+  it("a renewal still reports a lost lock after the table is restored from a snapshot", () => {
     const { apply, table } = leading(true)
     apply(10, free("f", "a", { withinMs: 0 }))
     const copy = restored([bytesOf(table)])
@@ -60,7 +60,7 @@ describe("A holder that supports revocation notices", () => {
     }
   })
 
-  it("loses its session irrevocably after more than 1,000 unacknowledged losses", () => {
+  it("a session expires permanently after more than 1,000 unacknowledged lock losses", () => {
     const { apply } = leading(true)
     for (let at = 1; at <= 1_001; at++) {
       assert.strictEqual(apply(10, renew("ann"))[0]?._tag, "SessionRenewed")
@@ -75,7 +75,7 @@ describe("A holder that supports revocation notices", () => {
 })
 
 describe("A holder that does not support revocation notices", () => {
-  it("gets SessionExpired after a force-release, and keeps its other locks for the rest of the TTL", () => {
+  it("an older client gets SessionExpired after a force-release, but keeps its other locks until the TTL", () => {
     const { apply, table } = leading(false)
     const asked = free("f", "a", { withinMs: 0 })
     assert.deepInclude(apply(10, { ...asked, dryRun: true })[0], { endsInMs: 0, alsoEnds: [name("b")] })
@@ -88,7 +88,7 @@ describe("A holder that does not support revocation notices", () => {
     assert.isFalse(isHeld(table, "b"))
   })
 
-  it("keeps its lock if the caller may not force-release its other locks", () => {
+  it("a force-release fails with EndsOthers if it would also end locks that the caller may not release", () => {
     const { apply, table } = leading(false)
     const mayEnd = ["a"]
     assert.deepStrictEqual(apply(10, free("f", "a", { withinMs: 0, mayEnd })), [{ _tag: "EndsOthers" }])
@@ -97,7 +97,7 @@ describe("A holder that does not support revocation notices", () => {
 })
 
 describe("A Free entry written by an earlier release", () => {
-  it("ends the grant without a notice", () => {
+  it("a Free entry from an earlier release ends the grant without a revocation notice", () => {
     const { apply, table } = leading(true)
     table.apply(10, [free("f", "a", { withinMs: 0 })])
     assert.deepStrictEqual<unknown>(apply(20, renew("ann")), [renewed()])

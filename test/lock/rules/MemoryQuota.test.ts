@@ -18,19 +18,19 @@ const tableOfTwo = (): LockTable => {
 
 const verdict = (table: LockTable, command: LockCommand, bytesMax = table.bytes()): string => {
   const refusal = table.checkQuota(command, 1, bytesMax)
-  return refusal === undefined ? "goes on" : refusal === "full" ? refusal : `${refusal.limit} of ${refusal.account}`
+  return refusal === undefined ? "accepted" : refusal === "full" ? refusal : `${refusal.limit} of ${refusal.account}`
 }
 
-describe("When the memory quota is exhausted", () => {
+describe("An exhausted memory quota", () => {
   it.each<[string, LockCommand]>([
     ["a new session", open("cy", hour)],
     ["an acquire of a new lock", acquire("r", "ann", { lock: "new" })],
-    ["an acquire that makes its session", mint("r", "new")],
+    ["an acquire that creates an implicit session", mint("r", "new")],
     ["a further waiter", queue("r", "ann", { owner: "another" })]
-  ])("%s is rejected", (_name, command) => {
+  ])("%s is rejected when the memory quota is exhausted", (_name, command) => {
     const table = tableOfTwo()
     assert.strictEqual(verdict(table, command), "full")
-    assert.strictEqual(verdict(table, command, 10 * table.bytes()), "goes on")
+    assert.strictEqual(verdict(table, command, 10 * table.bytes()), "accepted")
   })
 
   it.each<[string, LockCommand]>([
@@ -38,15 +38,15 @@ describe("When the memory quota is exhausted", () => {
     ["a release", release("r", "ann", 1)],
     ["the end of a session", end("ann")],
     ["the withdrawal of a waiter", abandon("r", queue("wait", "bob"))],
-    ["what an operator takes back", free("r")],
-    ["time", tick],
-    ["a copy of what opened a session", open("ann", hour)],
-    ["an acquire of what its session holds", acquire("again", "ann")],
-    ["an acquire of what its session waits for", queue("again", "bob")],
-    ["a copy of an acquire that was answered", acquire("again", "ann", { lock: "any", seq: 1 })],
-    ["an acquire in a session that has ended, which hears just that,", acquire("r", "gone")]
-  ])("%s is accepted", (_name, command) => {
-    assert.strictEqual(verdict(tableOfTwo(), command, 1), "goes on")
+    ["a force-release", free("r")],
+    ["a tick", tick],
+    ["a duplicate OpenSession", open("ann", hour)],
+    ["a holder's retry", acquire("again", "ann")],
+    ["a waiter's retry", queue("again", "bob")],
+    ["a duplicate of a completed acquire", acquire("again", "ann", { lock: "any", seq: 1 })],
+    ["an acquire in an ended session", acquire("r", "gone")]
+  ])("%s is accepted even when the memory quota is exhausted", (_name, command) => {
+    assert.strictEqual(verdict(tableOfTwo(), command, 1), "accepted")
   })
 })
 
@@ -63,28 +63,28 @@ describe("An account", () => {
   }
   const more = acquire("more", "worker", { lock: "more" })
 
-  it("is limited to half of the quota, which leaves the rest to other callers", () => {
+  it("an account is limited to half of the memory quota, which leaves the rest to other callers", () => {
     const table = tableWith({})
     assert.strictEqual(verdict(table, more, 1.5 * table.bytes()), "locks of worker")
-    assert.strictEqual(verdict(table, acquire("r", "operator", { lock: "more" }), 1.5 * table.bytes()), "goes on")
-    assert.strictEqual(verdict(table, more, 3 * table.bytes()), "goes on")
+    assert.strictEqual(verdict(table, acquire("r", "operator", { lock: "more" }), 1.5 * table.bytes()), "accepted")
+    assert.strictEqual(verdict(table, more, 3 * table.bytes()), "accepted")
   })
 
-  it("with its own limit may exceed half of the quota, but not the whole quota", () => {
+  it("an account with its own lock limit may exceed half of the memory quota, but not all of it", () => {
     const table = tableWith({ locks: 1_000 })
-    assert.strictEqual(verdict(table, more, 1.5 * table.bytes()), "goes on")
+    assert.strictEqual(verdict(table, more, 1.5 * table.bytes()), "accepted")
     assert.strictEqual(verdict(table, more, table.bytes()), "full")
   })
 
-  it("over its share is rejected with the limit for the resource that it uses most", () => {
+  it("an account over its memory share is rejected with the limit of the resource that it uses most", () => {
     const another = { ...open("another", hour), account: "worker" } as LockCommand
     const table = tableWith({})
     assert.strictEqual(verdict(table, another, 1.5 * table.bytes()), "locks of worker")
-    assert.strictEqual(verdict(tableWith({ locks: 1_000 }), another, 1.5 * table.bytes()), "goes on")
+    assert.strictEqual(verdict(tableWith({ locks: 1_000 }), another, 1.5 * table.bytes()), "accepted")
   })
 
-  it("may use the whole quota in a cluster without accounts", () => {
+  it("a client may use the whole memory quota in a cluster without accounts", () => {
     const table = tableWith(undefined)
-    assert.strictEqual(verdict(table, more, 1.1 * table.bytes()), "goes on")
+    assert.strictEqual(verdict(table, more, 1.1 * table.bytes()), "accepted")
   })
 })

@@ -21,7 +21,7 @@ const left = (options: Parameters<typeof acquire>[2] = {}): Story => {
 const holderOf = (story: Story) => story.table.lock(name("l"), story.table.time).holders[0]
 
 describe("A minimum hold", () => {
-  it("keeps the lock taken until the TTL elapses, and is reported as `kept`", () => {
+  it("a minimum hold keeps the lock taken until the TTL elapses, and is reported as `kept`", () => {
     const story = left()
     assert.deepInclude(holderOf(story), { label: "ann", kept: true, expiresInMs: hour })
     const [ann, bob] = story.table.sessions({ limit: 2 }, 1_000).sessions
@@ -30,7 +30,7 @@ describe("A minimum hold", () => {
     assert.deepStrictEqual(story.at(1_001 + hour), [`b: granted #2 for ${hour - 1_001}`])
   })
 
-  it("ends like a release, without a lock-delay", () => {
+  it("a minimum hold ends like a release, without a lock-delay", () => {
     const story = left({ lockDelayMs: 60_000 })
     story.table.takeEvents()
     assert.lengthOf(story.at(1_001 + hour), 1)
@@ -38,7 +38,7 @@ describe("A minimum hold", () => {
     assert.deepInclude(ended, { kind: "released", label: "ann", reason: "session-ended", millis: hour + 1_001 })
   })
 
-  it("is not extended by a delayed duplicate of any renewal", () => {
+  it("a minimum hold is not extended by a delayed duplicate of any renewal", () => {
     const story = left()
     assert.deepStrictEqual(story.at(5_000, renew("ann"), renew("ann", "ttl", 2 * hour), leave("ann", 2 * hour)), [
       "renew ann: SessionExpired",
@@ -47,7 +47,7 @@ describe("A minimum hold", () => {
     ])
   })
 
-  it("is not started by a delayed `leaves` renewal with a stale seq", () => {
+  it("a minimum hold is not started by a delayed `leaves` renewal with a stale seq", () => {
     const story = new Story({ ann: 15_000 })
     story.at(0, acquire("a", "ann", { seq: 1 }), renew("ann", "r", 15_000, { seq: 3, seqDone: 2 }))
     story.at(0, leave("ann", hour, { seq: 2 }))
@@ -55,14 +55,14 @@ describe("A minimum hold", () => {
     assert.strictEqual(holderOf(story)?.expiresInMs, 15_000)
   })
 
-  it("rejects further acquires in its session", () => {
+  it("a session in its minimum hold rejects further acquires", () => {
     assert.deepStrictEqual(left().at(5_000, acquire("c", "ann", { lock: "other" }), acquire("a", "ann")), [
       "c: SessionExpired",
       "a: SessionExpired"
     ])
   })
 
-  it("removes the session's waiters from all queues", () => {
+  it("starting a minimum hold removes the session's waiters from all queues", () => {
     const story = new Story({ ann: 15_000, bob: 15_000 })
     const other = { lock: "other" }
     story.at(0, acquire("a", "ann"), acquire("b", "bob", other), queue("waiter", "ann", other))
@@ -74,7 +74,7 @@ describe("A minimum hold", () => {
     assert.deepStrictEqual([story.look(), story.look("other")], ["held by ann#1", "free"])
   })
 
-  it("ends its session as soon as the session holds no lock", () => {
+  it("a session in its minimum hold ends as soon as it holds no lock", () => {
     const story = new Story({ ann: 15_000, bob: 15_000 })
     story.at(0, acquire("b", "bob"), queue("waiter", "ann"))
     assert.deepStrictEqual(story.at(1_000, leave("ann", hour)), ["waiter: SessionExpired", "leave ann: SessionExpired"])
@@ -85,7 +85,7 @@ describe("A minimum hold", () => {
     assert.strictEqual(story.table.totals().sessions, 0)
   })
 
-  it("can be ended early by a release or EndSession, which leaves no session behind", () => {
+  it("a minimum hold can be ended early by a release or EndSession, which leaves no session behind", () => {
     for (const over of [release("x", "ann", 1), end("ann", "x")]) {
       const story = left()
       assert.include(story.at(5_000, over), `b: granted #2 for ${2 * hour - 5_000}`)
@@ -93,7 +93,7 @@ describe("A minimum hold", () => {
     }
   })
 
-  it("is force-released immediately, without a grace period", () => {
+  it("a minimum hold is force-released immediately, without a grace period", () => {
     const story = left({ lockDelayMs: 60_000 })
     const dry = story.table.apply(5_000, [free("dry", "l", { dryRun: true })])
     assert.deepInclude(dry[0]?.reply, { _tag: "Freed", endsInMs: 0, alsoEnds: [] })
@@ -105,7 +105,7 @@ describe("A minimum hold", () => {
     assert.strictEqual(other.look(), "held by bob#2, 1 wait")
   })
 
-  it("survives a snapshot", () => {
+  it("a minimum hold survives a snapshot", () => {
     const story = left()
     const copy = restored([bytesOf(story.table)])
     assert.strictEqual(copy.digest(), story.table.digest())
@@ -113,7 +113,7 @@ describe("A minimum hold", () => {
     assert.strictEqual(bytesOf(copy)[4], 4)
   })
 
-  it("keeps its remaining time after a restore from a backup, without delaying other locks", () => {
+  it("a minimum hold keeps its remaining time after a restore from a backup, without delaying other locks", () => {
     const { table } = left()
     assert.deepInclude(table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false }), {
       sessionsEnded: 1,

@@ -8,7 +8,7 @@ import { Story } from "../support/Story.ts"
 const endless = { mint: { ttlMs: Infinity, label: "cron" } }
 const years = 300 * 365 * 86_400_000
 
-/** At time 0, `cron` holds `l` without expiry, and `bob` waits for it. */
+/** Returns a table in which, at time 0, `cron` holds `l` without expiry and `bob` waits for it. */
 const held = (): Story => {
   const story = new Story({ bob: 2 * years })
   story.at(0, mint("a", "cron", endless), queue("b", "bob", { waitMs: 2 * years }))
@@ -18,7 +18,7 @@ const held = (): Story => {
 const holderOf = (story: Story) => story.table.lock(name("l"), story.table.time).holders[0]
 
 describe("A grant without expiry", () => {
-  it("is still held after 300 years, and reports that it never expires", () => {
+  it("a grant without expiry is still held after 300 years, and reports that it never expires", () => {
     const story = held()
     assert.deepStrictEqual(story.at(years), [])
     assert.deepInclude(holderOf(story), { label: "cron", expiresInMs: 2 ** 31 - 1, expires: "never" })
@@ -27,7 +27,7 @@ describe("A grant without expiry", () => {
     assert.notProperty(session, "expires")
   })
 
-  it("leaves no session behind when it is released or its session is ended", () => {
+  it("a grant without expiry leaves no session behind when it is released or its session is ended", () => {
     for (const over of [release("x", "cron", 1), end("cron", "x")]) {
       const story = held()
       assert.include(story.at(5, over), `b: granted #2 for ${2 * years - 5}`)
@@ -35,13 +35,13 @@ describe("A grant without expiry", () => {
     }
   })
 
-  it("leaves no session behind when its acquire is rejected", () => {
+  it("a grant without expiry leaves no session behind when its acquire is rejected", () => {
     const story = held()
     assert.deepStrictEqual(story.at(5, mint("c", "other", endless)), ["c: held by cron#1, 1 wait"])
     assert.strictEqual(story.table.totals().sessions, 2)
   })
 
-  it("gains an expiry from a renewal with a finite TTL, and loses it with an infinite one", () => {
+  it("a renewal with a finite TTL gives a grant an expiry, and an infinite TTL removes it", () => {
     const story = held()
     assert.deepStrictEqual(story.at(years, renew("cron")), [`renew cron: SessionRenewed for ${2 ** 31 - 1}`])
     assert.deepStrictEqual(story.at(years, renew("cron", "r", 5_000)), ["r: SessionRenewed for 5000"])
@@ -54,7 +54,7 @@ describe("A grant without expiry", () => {
     assert.deepStrictEqual(story.at(years + 5_002), [`b: granted #2 for ${years - 5_002}`])
   })
 
-  it("is force-released within the grace period, whether or not its client renews", () => {
+  it("a grant without expiry is force-released within the grace period, whether or not its client renews", () => {
     const story = held()
     const dry = story.table.apply(10, [free("dry", "l", { withinMs: 30_000, dryRun: true })])
     assert.deepInclude(dry[0]?.reply, { _tag: "Freed", endsInMs: 30_000 })
@@ -65,7 +65,7 @@ describe("A grant without expiry", () => {
     assert.deepStrictEqual(story.at(30_011), [`b: granted #2 for ${2 * years - 30_011}`])
   })
 
-  it("counts toward account limits, and survives the account's revocation until it is force-released", () => {
+  it("a grant without expiry counts toward account limits, and survives the account's revocation", () => {
     const story = new Story()
     story.table.limit(() => ({ locks: 1, sessions: 1 }))
     const ofAnn = { mint: { ttlMs: Infinity, label: "cron", account: "ann" } }
@@ -78,7 +78,7 @@ describe("A grant without expiry", () => {
     assert.deepStrictEqual([story.at(years + 1_001), story.look()], [[], "free"])
   })
 
-  it("cannot be requested by renewing a session that has no lock", () => {
+  it("a renewal with an infinite TTL keeps the old TTL if the session holds no lock", () => {
     const story = new Story({ ann: 100 })
     assert.deepStrictEqual(story.at(0, renew("ann", "p", Infinity)), ["p: SessionRenewed for 100"])
     story.at(0, acquire("a", "ann"))

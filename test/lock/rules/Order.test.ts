@@ -85,8 +85,8 @@ describe("A waiter that leaves the queue", () => {
     ["by its deadline", 52, tick, ["b: WaitTimedOut"]],
     ["by waitMs 0", 10, acquire("b2", "bob"), ["b: Superseded", "b2: held by ann#1 cy#2 dee#3"]],
     ["by the end of its session", 10, end("bob"), ["b: SessionExpired", "end bob: SessionEnded"]],
-    ["by hang-up", 10, abandon("x", writer), ["b: withdrawn", "x: withdrawn"]]
-  ])("%s unblocks the waiters behind it", (_, time, leaves, lines) => {
+    ["by disconnecting", 10, abandon("x", writer), ["b: withdrawn", "x: withdrawn"]]
+  ])("a waiter that leaves the queue %s unblocks the waiters behind it", (_, time, leaves, lines) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", shared), writer, queue("c", "cy", shared), queue("d", "dee", shared))
     const granted = [`c: granted #2 for ${9_000 - time}`, `d: granted #3 for ${9_000 - time}`]
@@ -94,7 +94,7 @@ describe("A waiter that leaves the queue", () => {
     assert.deepStrictEqual(story.look(), "held by ann#1 cy#2 dee#3")
   })
 
-  it("from behind the head unblocks no other waiter", () => {
+  it("a waiter that leaves from the middle of the queue unblocks no other waiter", () => {
     const story = new Story(sessions)
     story.at(
       1,
@@ -109,14 +109,14 @@ describe("A waiter that leaves the queue", () => {
   })
 })
 
-describe("A waiter is not granted", () => {
-  it("if its wait expires in the same entry that frees the lock", () => {
+describe("Simultaneous expiry of a holder and a waiter", () => {
+  it("a waiter is not granted if its wait expires in the same entry that frees the lock", () => {
     const story = new Story({ ann: 100, bob: 9_000, cy: 9_000 })
     story.at(1, acquire("a", "ann"), acquire("b", "bob", { waitMs: 110 }), queue("c", "cy"))
     assert.deepStrictEqual(story.at(200), ["b: WaitTimedOut", "c: granted #2 for 8800"])
   })
 
-  it("if its session expires in the same entry that frees the lock", () => {
+  it("a waiter is not granted if its session expires in the same entry that frees the lock", () => {
     const story = new Story({ ann: 100, bob: 150, cy: 9_000 })
     story.at(1, acquire("a", "ann"), queue("b", "bob"), queue("c", "cy"))
     assert.deepStrictEqual(story.at(200), ["b: SessionExpired", "c: granted #2 for 8800"])
@@ -124,7 +124,7 @@ describe("A waiter is not granted", () => {
 })
 
 describe("The fencing token", () => {
-  it("increases by one per grant across all locks, and never decreases", () => {
+  it("the fencing token increases by one per grant across all locks, and never decreases", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, acquire("a", "ann", { lock: "m" }), acquire("b", "bob", { lock: "k" })), [
       "a: granted #1 for 8999",

@@ -8,7 +8,7 @@ import { Story } from "../support/Story.ts"
 const sessions = { ann: 9_000, bob: 9_000, cy: 9_000, dee: 9_000 }
 
 describe("The permit limit", () => {
-  it("is 1 for a plain lock", () => {
+  it("a plain lock admits only one holder", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, acquire("a", "ann"), acquire("b", "bob")), [
       "a: granted #1 for 8999",
@@ -16,7 +16,7 @@ describe("The permit limit", () => {
     ])
   })
 
-  it("admits that many concurrent holders, each with its own token", () => {
+  it("a semaphore admits as many holders as it has permits, each with its own token", () => {
     const story = new Story(sessions)
     assert.deepStrictEqual(story.at(1, ...["ann", "bob", "cy"].map((who) => acquire(who, who, { permits: 2 }))), [
       "ann: granted #1 for 8999",
@@ -29,7 +29,7 @@ describe("The permit limit", () => {
     ])
   })
 
-  it("counts each grant, including those of two owners in one session", () => {
+  it("two owners in one session each take a permit", () => {
     const story = new Story(sessions)
     const take = (owner: string) => acquire(owner, "ann", { owner, permits: 2 })
     assert.deepStrictEqual(story.at(1, take("x"), take("y"), take("z")), [
@@ -39,7 +39,7 @@ describe("The permit limit", () => {
     ])
   })
 
-  it("can be lowered while two owners wait in an implicit session that ends with the first", () => {
+  it("lowering the permit limit fails both waiters of an implicit session that ends with the first", () => {
     const story = new Story({ bob: 9_000 })
     const crowd = { permits: 4, take: 3 }
     story.at(1, acquire("a", "bob", crowd), mint("b", "m", { ...crowd, waitMs: 900 }))
@@ -51,7 +51,7 @@ describe("The permit limit", () => {
     ])
   })
 
-  it("lets as many waiters in as permits are released", () => {
+  it("a semaphore grants as many waiters as permits are released", () => {
     const story = new Story(sessions)
     const take = (owner: string) => queue(owner, "ann", { owner, permits: 3 })
     story.at(1, ...["1", "2", "3"].map((owner) => acquire(owner, "bob", { owner, permits: 3 })))
@@ -64,7 +64,7 @@ describe("The permit limit", () => {
     ])
   })
 
-  it("is set by the acquire that finds the lock idle, and kept until it is idle again", () => {
+  it("the first acquire of an idle lock sets its permit limit until the lock is idle again", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { permits: 2 }), acquire("b", "bob", { permits: 2 }), release("r", "ann", 1))
     assert.deepStrictEqual(story.table.lock(name("l"), 1).permits, 2)
@@ -76,7 +76,7 @@ describe("The permit limit", () => {
     assert.deepStrictEqual(story.table.lock(name("l"), 3).permits, 3)
   })
 
-  it("is kept while only a lock-delay remains", () => {
+  it("the permit limit is kept while only a lock-delay remains", () => {
     const story = new Story({ ann: 100, bob: 9_000 })
     story.at(1, acquire("a", "ann", { permits: 2, lockDelayMs: 50 }))
     assert.deepStrictEqual(story.at(101, acquire("b", "bob")), ["b: conflict with exclusive 2"])
@@ -87,27 +87,27 @@ describe("The permit limit", () => {
 describe("An acquire with a different permit limit", () => {
   it.each(
     [
-      ["a wider one", { permits: 2 }, { permits: 3 }, "exclusive 2"],
-      ["a narrower one", { permits: 2 }, {}, "exclusive 2"],
-      ["a semaphore of a plain lock", {}, { permits: 2 }, "exclusive 1"],
-      ["a reader, whose limit is 1, of a semaphore", { permits: 2 }, { mode: "shared" }, "exclusive 2"],
-      ["a semaphore of a lock with readers", { mode: "shared" }, { permits: 2 }, "shared 1"]
+      ["a higher limit", { permits: 2 }, { permits: 3 }, "exclusive 2"],
+      ["a lower limit", { permits: 2 }, {}, "exclusive 2"],
+      ["a semaphore acquire of a plain lock", {}, { permits: 2 }, "exclusive 1"],
+      ["a shared acquire of a semaphore", { permits: 2 }, { mode: "shared" }, "exclusive 2"],
+      ["a semaphore acquire of a shared lock", { mode: "shared" }, { permits: 2 }, "shared 1"]
     ] as const
-  )("gets ModeConflict: %s", (_, first, second, conflict) => {
+  )("an acquire with a different permit limit gets ModeConflict: %s", (_, first, second, conflict) => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", first))
     assert.deepStrictEqual(story.at(2, queue("b", "bob", second)), [`b: conflict with ${conflict}`])
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("gets ModeConflict from the same (session, owner), whose claim is unchanged", () => {
+  it("a waiter's retry with a different permit limit gets ModeConflict, and the waiter stays queued", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(story.at(2, queue("b2", "bob", { permits: 2 })), ["b2: conflict with exclusive 1"])
     assert.deepStrictEqual(story.at(3, release("r", "ann", 1)), ["r: Released", "b: granted #2 for 8997"])
   })
 
-  it("does not conflict if it is 1 and the lock is shared, because shared mode ignores `permits`", () => {
+  it("shared mode ignores `permits`, so a later exclusive acquire does not conflict", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { mode: "shared", permits: 7 }))
     assert.deepStrictEqual(story.at(2, queue("b", "bob"), release("r", "ann", 1)), [
@@ -118,21 +118,21 @@ describe("An acquire with a different permit limit", () => {
 })
 
 describe("An acquire in a different mode", () => {
-  it("gets ModeConflict if the same (session, owner) holds the lock", () => {
+  it("a holder that acquires the same lock in another mode gets ModeConflict", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { mode: "shared" }))
     assert.deepStrictEqual(story.at(2, queue("b", "ann")), ["b: conflict with shared 1"])
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("gets ModeConflict with the awaited mode if the same (session, owner) is waiting", () => {
+  it("a waiter that retries in another mode gets ModeConflict with its original mode", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann"), queue("b", "bob", { mode: "shared" }))
     assert.deepStrictEqual(story.at(2, queue("c", "bob")), ["c: conflict with shared 1"])
     assert.deepStrictEqual(story.at(3, release("r", "ann", 1)), ["r: Released", "b: granted #2 for 8997"])
   })
 
-  it("is queued if it comes from another owner or session", () => {
+  it("an acquire in another mode is queued if it comes from another owner or session", () => {
     const story = new Story(sessions)
     story.at(1, acquire("a", "ann", { mode: "shared" }))
     assert.deepStrictEqual(story.at(2, queue("b", "ann", { owner: "o" }), queue("c", "bob")), [])

@@ -1,6 +1,4 @@
-/**
- * What reads return, and what they must not reveal.
- */
+/** Tests the results of reading locks and sessions, and that reads reveal no secrets. */
 import { assert, describe, it } from "@effect/vitest"
 import { acquire, end, name, open, queue, release, token } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
@@ -12,7 +10,7 @@ const held = () => {
 }
 
 describe("Reading a lock", () => {
-  it("returns its holders and queue, with times relative to the reader's clock", () => {
+  it("reading a lock returns its holders and queue, with times relative to the reader's clock", () => {
     assert.deepStrictEqual(held().table.lock(name("l"), 30), {
       name: name("l"),
       mode: "exclusive",
@@ -33,14 +31,14 @@ describe("Reading a lock", () => {
     })
   })
 
-  it("does not expire it: a holder past its deadline has 0 ms left", () => {
+  it("reading a lock does not expire it, and shows an overdue holder with 0 ms left", () => {
     const story = held()
     const holder = story.table.lock(name("l"), 99_999).holders[0]
     assert.deepStrictEqual([holder?.expiresInMs, holder?.holdEndsInMs], [0, 0])
     assert.deepStrictEqual(story.look(), "held by ann#1, 1 wait")
   })
 
-  it("returns no negative time when the reader's clock is behind", () => {
+  it("reading a lock returns no negative time when the reader's clock is behind", () => {
     assert.deepStrictEqual(held().table.lock(name("l"), 5).holders[0]?.heldMs, 0)
   })
 
@@ -54,24 +52,24 @@ describe("Reading a lock", () => {
     lastToken: null
   }
 
-  it("that was never used reports it as free", () => {
+  it("a lock that was never used is reported as free", () => {
     assert.deepStrictEqual(new Story().table.lock(name("l"), 1), free)
   })
 
-  it("that has become idle reports it as if it was never used", () => {
+  it("a lock that has become idle is reported as if it was never used", () => {
     const story = held()
     story.at(11, release("r", "ann", 1), release("r2", "bob", 2))
     assert.deepStrictEqual(story.table.lock(name("l"), 11), free)
     assert.notInclude(story.table.digest(), "\nlock ")
   })
 
-  it("returns its last token while it is in use", () => {
+  it("a lock reports its last token while it is in use", () => {
     const story = held()
     story.at(11, acquire("c", "bob", { lock: "k" }), release("r", "ann", 1))
     assert.deepStrictEqual(story.table.lock(name("l"), 11).lastToken, token(3))
   })
 
-  it("lists all holders, whereas a rejected acquire lists the oldest 100", () => {
+  it("reading a lock lists all holders, whereas a rejected acquire lists only the oldest 100", () => {
     const story = new Story({ ann: 1_000, bob: 1_000 })
     const read = (owner: string) => acquire(owner, "ann", { owner, mode: "shared" })
     story.at(1, ...Array.from({ length: 120 }, (_, i) => read(`${i}`)))
@@ -86,7 +84,7 @@ describe("Reading a lock", () => {
 })
 
 describe("check", () => {
-  it("accepts a current holder's token, and rejects past, future, foreign and delayed ones", () => {
+  it("check accepts only the token of a current holder of that lock", () => {
     const story = new Story({ ann: 1_000, bob: 2_000 })
     story.at(1, acquire("a", "ann", { lockDelayMs: 90, maxHoldMs: 500 }), queue("b", "bob"))
     const valid = (value: number, lock = "l") => story.table.check(name(lock), token(value))
@@ -109,12 +107,12 @@ describe("The list of locks", () => {
     return story
   }
 
-  it("is sorted by the UTF-8 bytes of the names", () => {
+  it("the lock list is sorted by the UTF-8 bytes of the names", () => {
     assert.deepStrictEqual(story().table.locks({ limit: 99 }, 1).locks.map((lock): string => lock.name), names)
   })
 
   it.each(["a", "a/", "a/1", "c", "😀", ""])(
-    "contains exactly the names with the prefix %j",
+    "the lock list contains exactly the names with the prefix %j",
     (prefix) => {
       assert.deepStrictEqual(
         story().table.locks({ prefix, limit: 99 }, 1).locks.map((lock): string => lock.name),
@@ -123,7 +121,7 @@ describe("The list of locks", () => {
     }
   )
 
-  it.each([1, 2, 3, 8, 9])("is split into pages of %i without gaps or repeats", (limit) => {
+  it.each([1, 2, 3, 8, 9])("the lock list is split into pages of %i without gaps or repeats", (limit) => {
     const { table } = story()
     const seen: Array<string> = []
     for (let page = table.locks({ limit }, 1);; page = table.locks({ limit, cursor: page.cursor }, 1)) {
@@ -134,13 +132,13 @@ describe("The list of locks", () => {
     assert.deepStrictEqual(seen, names)
   })
 
-  it("continues after a cursor whose lock no longer exists", () => {
+  it("the lock list continues after a cursor whose lock no longer exists", () => {
     const { table } = story()
     assert.deepStrictEqual(table.locks({ limit: 1, cursor: name("a/11") }, 1).locks[0]?.name, name("a/2"))
     assert.deepStrictEqual(table.locks({ limit: 9, prefix: "a/", cursor: name("a/2") }, 1), { locks: [], cursor: null })
   })
 
-  it("includes held, awaited and delayed locks, but not idle ones", () => {
+  it("the lock list includes held, awaited and delayed locks, but not idle ones", () => {
     const story = new Story({ ann: 100, bob: 900 })
     story.at(1, acquire("a", "ann", { lock: "delayed", lockDelayMs: 50 }), acquire("b", "ann", { lock: "waited" }))
     story.at(2, queue("c", "bob", { lock: "waited" }), acquire("d", "bob", { lock: "gone" }))
@@ -153,7 +151,7 @@ describe("The list of locks", () => {
 })
 
 describe("The list of sessions", () => {
-  it("shows labels, times and counts in order of creation", () => {
+  it("the session list shows labels, times and counts in order of creation", () => {
     assert.deepStrictEqual(held().table.sessions({ limit: 9 }, 30), {
       sessions: [
         { label: "ann", ttlMs: 1_000, expiresInMs: 970, holds: 1, waits: 0 },
@@ -163,7 +161,7 @@ describe("The list of sessions", () => {
     })
   })
 
-  it.each([1, 2, 3, 4])("is split into pages of %i", (limit) => {
+  it.each([1, 2, 3, 4])("the session list is split into pages of %i", (limit) => {
     const story = new Story({ z: 10_000, y: 10_000, gone: 10_000, x: 10_000 })
     story.at(1, end("gone"))
     const seen: Array<string> = []
@@ -177,7 +175,7 @@ describe("The list of sessions", () => {
     assert.deepStrictEqual(seen, ["z", "y", "x"])
   })
 
-  it("reveals no session ID or hash, even in a cursor", () => {
+  it("the session list reveals no session ID or hash, even in a cursor", () => {
     const story = new Story()
     const secret = "k7Qd-hash-of-a-session"
     story.at(0, { ...open(secret, 1_000), label: "label" } as ReturnType<typeof open>, open("other", 1_000))
@@ -194,7 +192,7 @@ describe("The list of sessions", () => {
 })
 
 describe("A lock view", () => {
-  it("can be mutated by its reader without affecting the table", () => {
+  it("mutating a returned lock view does not affect the table", () => {
     const story = held()
     const before = story.table.digest()
     const view = story.table.lock(name("l"), 11)

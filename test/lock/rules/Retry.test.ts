@@ -6,7 +6,7 @@ import { acquire, name, queue, release } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
 describe("An acquire retried by a (session, owner) that holds or waits for the lock", () => {
-  it("keeps its place in the queue", () => {
+  it("a retried acquire keeps its place in the queue", () => {
     const story = new Story({ ann: 9_000, bob: 9_000, cy: 9_000 })
     assert.deepStrictEqual(story.at(1, acquire("a", "ann"), queue("b", "bob"), queue("c", "cy")), [
       "a: granted #1 for 8999"
@@ -16,7 +16,7 @@ describe("An acquire retried by a (session, owner) that holds or waits for the l
     assert.deepStrictEqual(story.look(), "held by bob#2, 1 wait")
   })
 
-  it("keeps its original value, lock-delay and maxHold", () => {
+  it("a retried acquire keeps its original value, lock-delay and maxHold", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const first = { value: "first", lockDelayMs: 40, maxHoldMs: 100 }
     story.at(1, acquire("a", "ann"), queue("b", "bob", first))
@@ -37,7 +37,7 @@ describe("An acquire retried by a (session, owner) that holds or waits for the l
   it.each([
     ["later", 500, 503],
     ["sooner", 10, 13]
-  ])("uses the deadline of the latest attempt when that is %s", (_, waitMs, ends) => {
+  ])("a waiter uses the deadline of its latest attempt, even if that is %s", (_, waitMs, ends) => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     story.at(1, acquire("a", "ann"), acquire("b", "bob", { waitMs: 100 }))
     story.at(2, acquire("b2", "bob", { waitMs }))
@@ -45,7 +45,7 @@ describe("An acquire retried by a (session, owner) that holds or waits for the l
     assert.deepStrictEqual(story.at(ends), ["b2: WaitTimedOut"])
   })
 
-  it("gets the same grant, never a second one", () => {
+  it("a retried acquire gets the same grant, never a second one", () => {
     const story = new Story({ ann: 9_000 })
     assert.deepStrictEqual(story.at(1, acquire("a", "ann")), ["a: granted #1 for 8999"])
     assert.deepStrictEqual(story.at(5, acquire("a2", "ann"), queue("a3", "ann")), [
@@ -56,7 +56,7 @@ describe("An acquire retried by a (session, owner) that holds or waits for the l
     assert.deepStrictEqual(story.look(), "free")
   })
 
-  it("with waitMs 0 leaves the queue", () => {
+  it("a retried acquire with waitMs 0 leaves the queue", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     story.at(1, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(story.at(2, acquire("b2", "bob")), ["b: Superseded", "b2: held by ann#1"])
@@ -64,7 +64,7 @@ describe("An acquire retried by a (session, owner) that holds or waits for the l
     assert.deepStrictEqual(story.at(3, release("r", "ann", 1)), ["r: Released"])
   })
 
-  it("is not a retry if the owner differs: two owners in one session exclude each other", () => {
+  it("two owners in one session exclude each other, so the second acquire is not a retry", () => {
     const story = new Story({ ann: 9_000 })
     story.at(1, acquire("a", "ann", { owner: "x" }))
     assert.deepStrictEqual(story.at(2, acquire("b", "ann", { owner: "y" })), ["b: held by ann#1"])
@@ -74,7 +74,7 @@ describe("An acquire retried by a (session, owner) that holds or waits for the l
     ])
   })
 
-  it("supersedes nothing and keeps its deadline if it duplicates the same attempt", () => {
+  it("an exact duplicate of a waiting attempt supersedes nothing and keeps the deadline", () => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempt = acquire("b", "bob", { waitMs: 100 })
     story.at(1, acquire("a", "ann"), attempt)
@@ -83,13 +83,13 @@ describe("An acquire retried by a (session, owner) that holds or waits for the l
     assert.deepStrictEqual(story.at(102), ["b: WaitTimedOut"])
   })
 
-  it("gets the same grant if it duplicates the same attempt", () => {
+  it("an exact duplicate of a granted attempt gets the same grant", () => {
     const story = new Story({ ann: 9_000 })
     const attempt = acquire("a", "ann")
     assert.deepStrictEqual(story.at(1, attempt, attempt), ["a: granted #1 for 8999", "a: granted #1 for 8999"])
   })
 
-  it("does not renew its session", () => {
+  it("a retried acquire does not renew its session", () => {
     const story = new Story({ ann: 100 })
     story.at(1, acquire("a", "ann"))
     story.at(99, acquire("a2", "ann"))

@@ -25,7 +25,7 @@ const tangled = () => {
 }
 
 describe("A lock search", () => {
-  it("filters by a substring of the name, of the holder, or of both", () => {
+  it("a search filters by a substring of the name, of the holder, or of both", () => {
     const story = tangled()
     assert.deepStrictEqual(namesOf(ask(story, { contains: "/nig" })), ["reports/nightly"])
     assert.deepStrictEqual(namesOf(ask(story, { holder: "an" })), [
@@ -42,11 +42,11 @@ describe("A lock search", () => {
     ["waited", ["reports/nightly", "deploy/production"]],
     ["held", ["deploy/production", "reports/nightly", "reports/weekly"]],
     ["holder", ["reports/nightly", "reports/weekly", "deploy/production"]]
-  ])("sorted by %s starts with %j", (order, expected) => {
+  ])("a search sorted by %s returns %j", (order, expected) => {
     assert.deepStrictEqual(namesOf(ask(tangled(), { order })), expected)
   })
 
-  it("sorts by longest wait after the first waiter has left the queue", () => {
+  it("a search sorts by longest wait after the first waiter has left the queue", () => {
     const story = tangled()
     story.at(50, release("7", "ann", 2, { lock: "reports/nightly" }))
     assert.deepStrictEqual(namesOf(ask(story, { order: "waited" })), ["deploy/production", "reports/nightly"])
@@ -59,7 +59,7 @@ describe("A lock search", () => {
     assert.deepStrictEqual(namesOf(ask(story, { order: "waited" })), [])
   })
 
-  it("sorts by longest wait after a snapshot is restored", () => {
+  it("a search sorts by longest wait after a snapshot is restored", () => {
     const { table } = tangled()
     const reader = table.snapshot()
     const restoring = restoreLockTable()
@@ -68,7 +68,7 @@ describe("A lock search", () => {
     assert.deepStrictEqual(restoring.finish().search(query, 50), table.search(query, 50))
   })
 
-  it("returns only locks that match `within`, in every sort order", () => {
+  it("a search returns only locks that match `within`, in every sort order", () => {
     const within = ["reports/weekly", "deploy/*"]
     for (const order of ["name", "held", "holder"] as const) {
       assert.sameMembers([...namesOf(ask(tangled(), { order, within }))], ["deploy/production", "reports/weekly"])
@@ -76,7 +76,7 @@ describe("A lock search", () => {
     assert.deepStrictEqual(namesOf(ask(tangled(), { order: "waiting", within })), ["deploy/production"])
   })
 
-  it("scans a bounded number of locks per query, and returns each lock once", () => {
+  it("a search scans a bounded number of locks per query, and returns each lock once", () => {
     const story = new Story({ ann: 1_000, bob: 1_000 })
     const names = Array.from({ length: 9_000 }, (_, at) => `l${String(at).padStart(5, "0")}`)
     story.at(1, ...names.map((lock) => acquire(lock, "ann", { lock })))
@@ -98,7 +98,7 @@ describe("A lock search", () => {
 })
 
 describe("The wait-for chain of a lock", () => {
-  it("leads from its holder to a client that is not waiting", () => {
+  it("a wait-for chain leads from a lock's holder to a client that is not waiting", () => {
     const story = tangled()
     story.at(50, queue("7", "dan", { lock: "disk" }))
     const [nightly] = ask(story, { contains: "nightly" }).found
@@ -109,7 +109,7 @@ describe("The wait-for chain of a lock", () => {
     assert.isUndefined(story.table.explain(name("deploy/production"), 50).waitingOn)
   })
 
-  it("is not inferred for a session with many locks, unless the acquire declares `holding`", () => {
+  it("no wait-for chain is inferred for a session with many locks, unless the acquire declares `holding`", () => {
     const story = tangled()
     const many = Array.from({ length: 80 }, (_, at) => acquire(`m${at}`, "bob", { lock: `many/${at}` }))
     story.at(50, ...many, queue("7", "bob", { lock: "reports/weekly" }))

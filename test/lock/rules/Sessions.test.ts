@@ -6,7 +6,7 @@ import { abandon, acquire, free, mint, open, queue, release, renew } from "../su
 import { Story } from "../support/Story.ts"
 
 describe("A session", () => {
-  it("stays alive while it is renewed, and then expires", () => {
+  it("a session stays alive while it is renewed, and then expires", () => {
     const story = new Story()
     assert.deepStrictEqual(story.at(0, open("ann", 100)), ["open ann: SessionOpened for 100"])
     assert.deepStrictEqual(story.table.hasSessions, true)
@@ -17,7 +17,7 @@ describe("A session", () => {
     assert.deepStrictEqual(story.table.hasSessions, false)
   })
 
-  it("keeps a TTL set by a renewal", () => {
+  it("a session keeps a TTL set by a renewal", () => {
     const story = new Story({ ann: 100 })
     story.at(0, acquire("a", "ann"))
     assert.deepStrictEqual(story.at(10, renew("ann", "longer", 5_000)), ["longer: SessionRenewed for 5000"])
@@ -27,7 +27,7 @@ describe("A session", () => {
     assert.deepStrictEqual([story.at(81), story.look()], [[], "free"])
   })
 
-  it("is renewed by a delayed duplicate of an earlier renewal, but keeps its current TTL", () => {
+  it("a delayed duplicate of an earlier renewal renews the session, but does not change its TTL", () => {
     const story = new Story({ ann: 100 })
     const first = renew("ann", "first", 30, { seq: 1 })
     assert.deepStrictEqual(story.at(10, first), ["first: SessionRenewed for 30"])
@@ -37,7 +37,7 @@ describe("A session", () => {
     assert.deepStrictEqual(story.at(30, first), ["first: SessionRenewed for 5000"])
   })
 
-  it("cannot shorten its TTL while it has two claims, and the reply gives the effective TTL", () => {
+  it("a renewal cannot shorten the TTL of a session that holds or waits for two locks", () => {
     const story = new Story({ ann: 100, bob: 9_000 })
     story.at(0, acquire("a", "ann"), acquire("b", "bob", { lock: "b" }), queue("c", "ann", { lock: "b" }))
     assert.deepStrictEqual(story.at(10, renew("ann", "shorter", 30)), ["shorter: SessionRenewed for 100"])
@@ -46,7 +46,7 @@ describe("A session", () => {
     assert.deepStrictEqual(story.at(10, renew("ann", "shorter", 30)), ["shorter: SessionRenewed for 30"])
   })
 
-  it("that is being revoked cannot outlast the deadline reported to the revoking caller", () => {
+  it("a renewal cannot extend a session beyond the deadline of a pending force-release", () => {
     const story = new Story({ ann: 100 })
     story.at(0, acquire("a", "ann"))
     assert.deepStrictEqual(story.at(0, free("f", "l", { withinMs: 50 })), ["f: Freed"])
@@ -59,19 +59,19 @@ describe("A session", () => {
     ])
   })
 
-  it("is unchanged by a duplicate OpenSession", () => {
+  it("a session is unchanged by a duplicate OpenSession", () => {
     const story = new Story({ ann: 100 })
     assert.deepStrictEqual(story.at(30, open("ann", 100)), ["open ann: SessionOpened for 70"])
     assert.deepStrictEqual(story.table.sessions({ limit: 9 }, 30).sessions.length, 1)
   })
 
-  it("that is unknown makes an acquire fail with SessionExpired", () => {
+  it("an acquire in an unknown session fails with SessionExpired", () => {
     assert.deepStrictEqual(new Story().at(1, acquire("a", "nobody")), ["a: SessionExpired"])
   })
 })
 
 describe("An implicit session", () => {
-  it("restarts its TTL when the lock is granted", () => {
+  it("an implicit session restarts its TTL when the lock is granted", () => {
     const story = new Story({ bob: 9_000 })
     assert.deepStrictEqual(story.at(1, mint("a", "m")), ["a: granted #1 for 1000"])
     assert.deepStrictEqual(
@@ -82,7 +82,7 @@ describe("An implicit session", () => {
     assert.deepStrictEqual(story.at(1_500, release("r", "bob", 2)), ["r: Released", "c: granted #3 for 2000"])
   })
 
-  it("is not renewed by a later acquire", () => {
+  it("an implicit session is not renewed by a later acquire", () => {
     const story = new Story()
     story.at(1, mint("a", "m"))
     assert.deepStrictEqual(story.at(500, release("r", "m", 1), acquire("a2", "m")), [
@@ -91,7 +91,7 @@ describe("An implicit session", () => {
     ])
   })
 
-  it("can be renewed while its acquire waits", () => {
+  it("an implicit session can be renewed while its acquire waits", () => {
     const story = new Story({ bob: 9_000 })
     story.at(1, acquire("b", "bob"), queue("a", "m", { mint: { ttlMs: 100, label: "m" } }))
     assert.deepStrictEqual(story.at(90, renew("m")), ["renew m: SessionRenewed for 100"])
@@ -103,7 +103,7 @@ describe("An implicit session", () => {
   const gone = (story: Story) =>
     assert.deepStrictEqual(story.at(story.table.time, renew("m")), ["renew m: SessionExpired"])
 
-  it("ends when its acquire fails with LockHeld", () => {
+  it("an implicit session ends when its acquire fails with LockHeld", () => {
     const story = new Story({ bob: 9_000 })
     assert.deepStrictEqual(story.at(1, acquire("b", "bob"), mint("a", "m")), [
       "b: granted #1 for 8999",
@@ -112,28 +112,28 @@ describe("An implicit session", () => {
     gone(story)
   })
 
-  it("ends when its acquire fails with WaitTimedOut", () => {
+  it("an implicit session ends when its acquire fails with WaitTimedOut", () => {
     const story = new Story({ bob: 9_000 })
     story.at(1, acquire("b", "bob"), mint("a", "m", { waitMs: 10 }))
     assert.deepStrictEqual(story.at(12), ["a: WaitTimedOut"])
     gone(story)
   })
 
-  it("ends when its acquire fails with ModeConflict", () => {
+  it("an implicit session ends when its acquire fails with ModeConflict", () => {
     const story = new Story({ bob: 9_000 })
     story.at(1, acquire("b", "bob"))
     assert.deepStrictEqual(story.at(2, mint("a", "m", { permits: 3 })), ["a: conflict with exclusive 1"])
     gone(story)
   })
 
-  it("ends when its acquire fails with RequestStale", () => {
+  it("an implicit session ends when its acquire fails with RequestStale", () => {
     const story = new Story()
     assert.deepStrictEqual(story.at(1, mint("a", "m", { seq: 1, seqDone: 1 })), ["a: RequestStale"])
     gone(story)
   })
 
   it.each(["waits", "holds"])(
-    "ends when its attempt is abandoned while it %s",
+    "an implicit session ends when its attempt is abandoned while it %s",
     (state) => {
       const story = new Story({ bob: 9_000 })
       const attempt = mint("a", "m", { waitMs: 500 })
@@ -146,7 +146,7 @@ describe("An implicit session", () => {
     }
   )
 
-  it("survives when a later attempt is abandoned, because that client knows the session ID", () => {
+  it("an implicit session survives when a later attempt is abandoned, because the client knows its ID", () => {
     const story = new Story()
     story.at(1, mint("a", "m"))
     const later = acquire("a2", "m")
@@ -157,14 +157,14 @@ describe("An implicit session", () => {
     ])
   })
 
-  it("is rejected for any other lock", () => {
+  it("an implicit session cannot acquire a second lock", () => {
     const story = new Story()
     story.at(1, mint("a", "m"))
     assert.deepStrictEqual(story.at(2, acquire("b", "m", { lock: "other" })), ["b: SessionExpired"])
     assert.deepStrictEqual(story.look("other"), "free")
   })
 
-  it("survives the release until its TTL elapses, so that a retried release succeeds", () => {
+  it("an implicit session outlives its release until the TTL elapses, so a retried release succeeds", () => {
     const story = new Story()
     story.at(1, mint("a", "m"))
     assert.deepStrictEqual(story.at(2, release("r", "m", 1)), ["r: Released"])
@@ -172,7 +172,7 @@ describe("An implicit session", () => {
     assert.deepStrictEqual(story.at(1_002, release("r", "m", 1)), ["r: NotHolder"])
   })
 
-  it("returns the same grant to a duplicate acquire while it holds the lock", () => {
+  it("an implicit session returns the same grant to a duplicate acquire while it holds the lock", () => {
     const story = new Story()
     assert.deepStrictEqual(story.at(1, mint("a", "m"), mint("a", "m")), [
       "a: granted #1 for 1000",
@@ -181,7 +181,7 @@ describe("An implicit session", () => {
     assert.deepStrictEqual(story.at(2, mint("a", "m")), ["a: granted #1 for 999"])
   })
 
-  it("ignores a duplicate acquire while it waits", () => {
+  it("an implicit session ignores a duplicate acquire while it waits", () => {
     const story = new Story({ bob: 9_000 })
     story.at(1, acquire("b", "bob"), mint("a", "m", { waitMs: 100 }))
     assert.deepStrictEqual(story.at(50, mint("a", "m", { waitMs: 100 })), [])
@@ -191,7 +191,7 @@ describe("An implicit session", () => {
   it.each([
     ["after the release", (story: Story) => story.at(2, release("r", "m", 1))],
     ["after a later attempt", (story: Story) => story.at(2, acquire("a2", "m"))]
-  ])("grants nothing to a duplicate acquire that arrives %s", (_, happens) => {
+  ])("an implicit session grants nothing to a duplicate acquire that arrives %s", (_, happens) => {
     const story = new Story()
     story.at(1, mint("a", "m"))
     happens(story)

@@ -14,7 +14,7 @@ const held = (): Story => {
 }
 
 describe("A transaction", () => {
-  it("conflicts if the lock was renewed after its deadline was read", () => {
+  it("a transaction conflicts if the lock was renewed after its deadline was read", () => {
     const story = held()
     const deadline = story.table.keys([lock], 0).keys[0]!.holder!.deadline!
     story.at(5, renew("s"))
@@ -22,7 +22,7 @@ describe("A transaction", () => {
     assert.deepStrictEqual([story.at(6, steal), story.look()], [["t: Conflict"], "held by s#1"])
   })
 
-  it("acquires none of its locks if one is in use or the account's limit is reached", () => {
+  it("a transaction acquires none of its locks if one is in use or the account's limit is reached", () => {
     const story = held()
     assert.deepStrictEqual(story.at(1, transact("t", [], [take("a", "sa"), take("l", "sl")])), ["t: Conflict"])
     story.table.limit(() => ({ locks: 1 }))
@@ -30,7 +30,7 @@ describe("A transaction", () => {
     assert.deepStrictEqual([story.at(2, transact("t", [], two)), story.look("a")], [["t: LimitReached"], "free"])
   })
 
-  it("that sets `newSession` keeps the token, and a release with the old session fails", () => {
+  it("a transaction with `newSession` keeps the token, and only the new session can release the lock", () => {
     const story = held()
     const newSession = SessionHash.make("next")
     story.at(1, transact("t", [], [{ _tag: "Update", lock, session, value: "new", newSession }]))

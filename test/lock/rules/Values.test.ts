@@ -9,7 +9,7 @@ import { Story } from "../support/Story.ts"
 const valueOf = ({ table }: Pick<Story, "table">) => table.lock(name("l"), table.time).holders[0]?.value
 
 describe("The value of a grant", () => {
-  it("can be changed repeatedly, but only by its session", () => {
+  it("a grant's value can be changed repeatedly, but only by its session", () => {
     const story = new Story({ ann: 1_000, bob: 1_000 })
     story.at(0, acquire("a", "ann"))
     const bytes = story.table.bytes()

@@ -18,7 +18,7 @@ const goldenTable = (entries = golden.entries) => {
 const piecesOfLength = (bytes: Uint8Array, length: number): Array<Uint8Array> =>
   Array.from({ length: Math.ceil(bytes.length / length) }, (_, i) => bytes.subarray(i * length, (i + 1) * length))
 
-/** The reason why these bytes are rejected, or undefined if they are a valid snapshot. */
+/** Returns the reason why the given bytes are rejected, or undefined if they are a valid snapshot. */
 const faultOf = (...pieces: ReadonlyArray<Uint8Array>): string | undefined => {
   try {
     restored(pieces)
@@ -36,11 +36,11 @@ const withByte = (bytes: Uint8Array, at: number, value: number): Buffer => {
 }
 
 describe("Snapshot format 2", () => {
-  it("is encoded exactly as the golden bytes", () => {
+  it("a format 2 snapshot matches the golden bytes exactly", () => {
     assert.strictEqual(bytesOf(goldenTable()).toString("hex"), golden.bytes.toString("hex"))
   })
 
-  it("reuses its buffer instead of allocating one per chunk", () => {
+  it("the snapshot reader reuses its buffer instead of allocating one per chunk", () => {
     const reader = goldenTable().snapshot(1)
     const memories = new Set<ArrayBufferLike>()
     let count = 0
@@ -52,20 +52,20 @@ describe("Snapshot format 2", () => {
     assert.strictEqual(memories.size, 1)
   })
 
-  it("is decoded from the golden bytes at any chunk size", () => {
+  it("the golden snapshot decodes correctly at any chunk size", () => {
     const digest = goldenTable().digest()
     for (const length of [1, 2, 7, 100, golden.bytes.length]) {
       assert.strictEqual(restored(piecesOfLength(golden.bytes, length)).digest(), digest)
     }
   })
 
-  it("takes 22 bytes for an empty table", () => {
+  it("the snapshot of an empty table takes 22 bytes", () => {
     const bytes = bytesOf(makeLockTable())
     assert.strictEqual(bytes.length, 22)
     assert.strictEqual(restored([bytes]).digest(), makeLockTable().digest())
   })
 
-  it("preserves acquire parameters that were added after release 0.1.0", () => {
+  it("a snapshot preserves acquire parameters that were added after release 0.1.0", () => {
     const more = { take: 2, holding: [{ name: "b", token: 7 }] }
     const asking = (request: string, options: Parameters<typeof acquire>[2]) => {
       const command = acquire(request, "ann", { lockDelayMs: 9, waitMs: 99, owner: request, ...options })
@@ -81,7 +81,7 @@ describe("Snapshot format 2", () => {
     assert.strictEqual(table.digest().split("holding").length, 3)
   })
 
-  it("is replaced by format 3 when named parts share the snapshot, and is written again without them", () => {
+  it("a snapshot uses format 3 while it has named parts, and format 2 without them", () => {
     const parts = [{ name: "keys", bytes: Buffer.from("some") }, { name: "none", bytes: new Uint8Array() }]
     const bytes = Buffer.concat(piecesOf(goldenTable().snapshot(1, parts)))
     assert.deepStrictEqual([bytes[4], golden.bytes[4]], [3, 2])
@@ -99,7 +99,7 @@ describe("Snapshot format 2", () => {
     }
   })
 
-  it("is split into chunks of at most 256 KiB, even if one record is larger", () => {
+  it("a snapshot is split into chunks of at most 256 KiB, even if one record is larger", () => {
     const table = makeLockTable()
     const lock = "\u0416".repeat(512)
     const acquires = Array.from({ length: 2_000 }, (_, seq) => acquire(`a${seq}`, "ann", { lock, mode: "shared", seq }))
@@ -111,8 +111,8 @@ describe("Snapshot format 2", () => {
   })
 })
 
-describe("Restoring a snapshot rejects", () => {
-  it("an unknown format", () => {
+describe("A corrupt lock snapshot", () => {
+  it("restoring a snapshot rejects an unknown format", () => {
     assert.strictEqual(
       faultOf(withByte(golden.bytes, 4, 6)),
       "snapshot format 6 is not supported; this release supports 2, 3, 4 and 5"
@@ -120,19 +120,19 @@ describe("Restoring a snapshot rejects", () => {
     assert.strictEqual(faultOf(Buffer.from("SQLite format 3")), "the header is not that of a lock snapshot")
   })
 
-  it("truncation at any offset", () => {
+  it("restoring a snapshot rejects truncation at any offset", () => {
     for (let length = 0; length < golden.bytes.length; length++) {
       assert.strictEqual(faultOf(golden.bytes.subarray(0, length)), "it is truncated")
     }
   })
 
-  it("trailing bytes", () => {
+  it("restoring a snapshot rejects trailing bytes", () => {
     assert.strictEqual(faultOf(golden.bytes, new Uint8Array(1)), "it is truncated")
     const block = golden.bytes.subarray(5)
     assert.strictEqual(faultOf(golden.bytes, block), "checksum mismatch")
   })
 
-  it("a flipped bit at any offset", () => {
+  it("restoring a snapshot rejects a flipped bit at any offset", () => {
     for (let at = 0; at < golden.bytes.length; at++) {
       for (let bit = 0; bit < 8; bit++) {
         assert.isDefined(faultOf(withByte(golden.bytes, at, golden.bytes[at]! ^ (1 << bit))), `${at}.${bit}`)
@@ -140,7 +140,7 @@ describe("Restoring a snapshot rejects", () => {
     }
   })
 
-  it("a missing, duplicated or reordered block", () => {
+  it("restoring a snapshot rejects a missing, duplicated or reordered block", () => {
     const blocks = piecesOf(goldenTable().snapshot(1))
     assert.isAbove(blocks.length, 10)
     for (let at = 1; at < blocks.length; at++) {
@@ -151,15 +151,15 @@ describe("Restoring a snapshot rejects", () => {
     }
   })
 
-  it("every chunk after a malformed one", () => {
+  it("restoring a snapshot rejects every chunk after a malformed one", () => {
     const restoring = restoreLockTable()
     assert.throws(() => restoring.add(withByte(golden.bytes, 20, 0)), "checksum mismatch")
     assert.throws(() => restoring.add(golden.bytes), "an earlier chunk was unreadable")
     assert.throws(() => restoring.finish(), "a chunk was unreadable")
   })
 
-  // Each of these has a valid checksum, as if the writer had a bug.
-  it("an impossible state with a valid checksum, and names the fault", () => {
+  // Each mutated snapshot has a valid checksum, as if the writer had a bug.
+  it("restoring a snapshot rejects an impossible state with a valid checksum, and names the fault", () => {
     const faults = new Set<string | undefined>()
     for (const bytes of [golden.bytes, bytesOf(goldenTable(golden.entries.slice(0, 4))), bytesOf(twins())]) {
       for (let at = 9; at < bytes.length - 4; at++) {
@@ -217,7 +217,7 @@ const impossible = [
 ]
 
 describe("Starting a second snapshot", () => {
-  it("throws until the first has been read completely or ended", () => {
+  it("starting a second snapshot throws until the first has been read completely or ended", () => {
     const table = goldenTable()
     const reader = table.snapshot()
     assert.throws(() => table.snapshot(), "OneSnapshotAtATime")

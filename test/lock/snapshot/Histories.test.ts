@@ -19,7 +19,7 @@ class Reading {
   readonly #reader: SnapshotReader
   readonly #pieces: Array<Uint8Array> = []
 
-  /** Each chunk contains one or a few records. */
+  /** `blockBytes` is small, so that each chunk contains only one or a few records. */
   constructor(table: LockTable, blockBytes: number) {
     this.#expected = Buffer.concat(piecesOf(table.snapshot(blockBytes)))
     this.#reader = table.snapshot(blockBytes)
@@ -89,8 +89,8 @@ const play = (table: LockTable, history: ReadonlyArray<Entry>, step: (apply: (to
 const given = { history: History, seed: Arbitrary.schema(Schema.Literals([1, 2, 3, 5, 8, 13, 21, 34])) }
 const options = { arbitrary: { runs: 300, size: 60 }, timeout: 120_000 }
 
-describe("For any history, a snapshot", () => {
-  it.prop("is byte-identical when entries are applied while it is read", given, ({ history, seed }) => {
+describe("Snapshots of random histories", () => {
+  it.prop("a snapshot is byte-identical when entries are applied while it is read", given, ({ history, seed }) => {
     const chance = numbers(seed)
     const table = startingTable(seed % 2 === 0)
     const begin = () => new Reading(table, 1 + Math.floor(chance() * 60))
@@ -102,7 +102,7 @@ describe("For any history, a snapshot", () => {
     assert.isTrue(reading.read(Infinity))
   }, options)
 
-  it.prop("restores to a table that behaves like the original", given, ({ history, seed }) => {
+  it.prop("a table restored from a snapshot behaves like the original", given, ({ history, seed }) => {
     const chance = numbers(seed)
     const table = startingTable(seed % 2 === 0)
     let copy = restored([bytesOf(table)])

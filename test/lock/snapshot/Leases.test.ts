@@ -36,8 +36,8 @@ interface Lease {
 }
 
 /**
- * Excludes implicit sessions that are waiting, which no client knows and which end with the wait. Also excludes
- * sessions without expiry or in their minimum hold, which end with their last lock.
+ * Returns the leases of sessions that only time can end. That excludes waiting implicit sessions, which end with their
+ * wait, and sessions without expiry or in a minimum hold, which end with their last lock.
  */
 const sessionsOf = (table: LockTable, now: number): ReadonlyArray<Lease> =>
   table.sessions({ limit: 1_000 }, now).sessions
@@ -54,7 +54,10 @@ const grantsOf = (table: LockTable, now: number): ReadonlyArray<Lease> =>
 
 const leasesOf = (table: LockTable, now: number) => [...sessionsOf(table, now), ...grantsOf(table, now)]
 
-/** A lease may get longer, because a grant restarts the TTL of an implicit session. */
+/**
+ * Asserts that no lease got shorter or outlived its deadline. A lease may get longer, because a grant restarts the TTL
+ * of an implicit session.
+ */
 const assertKept = (before: ReadonlyArray<Lease>, after: ReadonlyArray<Lease>, now: number): void => {
   const deadlines = new Map(after.map(({ deadline, name }) => [name, deadline]))
   for (const { deadline, name } of before) {
@@ -69,8 +72,8 @@ const longest = (leases: ReadonlyArray<Lease>, from: number): number =>
 const Delay = Arbitrary.schema(Schema.Literals([0, 1, 7, 60, 1_000]))
 const options = { arbitrary: { runs: 60, size: 60 }, timeout: 120_000 }
 
-describe("For any history with restores", () => {
-  it.prop("a lease that only time can end lasts until its last millisecond", { history: History }, ({ history }) => {
+describe("Leases in random histories with restores", () => {
+  it.prop("a snapshot and restore never shortens a lease", { history: History }, ({ history }) => {
     let before: ReadonlyArray<Lease> = []
     play(history, (table, time, isTimeAlone) => {
       const leases = leasesOf(table, time)
@@ -80,7 +83,7 @@ describe("For any history with restores", () => {
   }, options)
 
   it.prop(
-    "a new cluster withholds grants while a lease in the backup may be valid, and grants immediately afterward",
+    "a restored cluster withholds grants exactly until every lease in the backup has expired",
     { history: History, delay: Delay },
     ({ delay, history }) => {
       const old = play(history, () => {})

@@ -17,11 +17,11 @@ const Lock = Schema.Literals(["a", "\ufb01", "\u{1f600}"])
 const Who = Schema.Literals(["ann", "bob", "cy", "the latest minted"])
 const Mode = Schema.Literals(["exclusive", "shared"])
 const Permits = Schema.Literals([1, 2])
-/** 0 means no expiry. */
+/** The TTLs of generated sessions, where 0 means no expiry. */
 const Ttl = Schema.Literals([40, 300, 2_000, 0])
 const Wait = Schema.Literals([0, 3, 30, 300])
 const LockDelay = Schema.Literals([0, 4, 25])
-// A fraction means absent. There are several, so that absence is drawn more often.
+// A fraction stands for an absent value. There are several fractions, so that absence is drawn more often.
 const MaxHold = Schema.Literals([0.1, 0.2, 5, 30])
 const Seq = Schema.Literals([0.1, 0.2, 1, 2, 3, 4])
 const SeqDone = Schema.Literals([0.1, 0.2, 0.3, 0.4, 0, 1, 3])
@@ -80,7 +80,7 @@ export const History = Arbitrary.array(Arbitrary.schema(Entry), { maxLength: 60 
 const Revocation = Schema.Literals([0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, "revoked", "revoked now"])
 export const Revocations = Arbitrary.array(Arbitrary.schema(Revocation), { minLength: 60, maxLength: 60 })
 
-/** In histories with accounts ann and bob share this one. */
+/** The account that ann and bob share in histories with accounts. */
 export const account = "crew"
 
 const accountOf = (session: string) => session === "cy" ? undefined : { account }
@@ -241,7 +241,9 @@ const renewal = (session: string, request: string, move: typeof Move.cases.Sessi
   return { ...renew(session, request, ttlFor(move), numbersFor(count)), ...leaving }
 }
 
-/** Any values will do, and deriving them from the count avoids another random draw. */
+/**
+ * Returns a `seq` or `seqDone` for a renewal. Any value will do, so it is derived from `count` to avoid a random draw.
+ */
 const numbersFor = (count: number) => count % 8 < 5 ? { seq: count % 8 } : { seqDone: count % 8 - 5 }
 
 const powerOf = (move: { readonly [K in keyof typeof power]: (typeof power)[K]["Type"] }) => ({

@@ -9,7 +9,7 @@ import { name, open } from "./commands.ts"
 export class Story {
   readonly table: LockTable = makeLockTable()
 
-  /** Begins at time 0 with these sessions, by name and TTL. */
+  /** Starts at time 0 with the given sessions, which map each session name to its TTL. */
   constructor(sessions: Readonly<Record<string, number>> = {}) {
     this.table.apply(0, Object.entries(sessions).map(([session, ttlMs]) => open(session, ttlMs)))
   }

@@ -9,7 +9,10 @@ setFlagsFromString("--expose-gc")
 setFlagsFromString("--no-flush-bytecode")
 const collect = runInNewContext("gc") as () => void
 
-/** Collects repeatedly, because some garbage is found only after other garbage has been freed. */
+/**
+ * Returns the live heap size. Runs the collector repeatedly, because some garbage is found only after other garbage has
+ * been freed.
+ */
 export const heapBytes = (): number => {
   let bytes = Infinity
   while (true) {

@@ -21,7 +21,7 @@ const answered =
   (as: (settled: ReadonlyArray<Settled>) => ReadonlyArray<Settled>): Plant => (table) => (time, commands) =>
     as(table.apply(time, commands))
 
-/** Ignores this field of an acquire. */
+/** Injects a bug that ignores the given acquire parameter. */
 const without = (field: keyof AcquireParams): Plant =>
   understood((command) => {
     if (command._tag !== "Acquire") return command

@@ -1,6 +1,4 @@
-/**
- * Tests the outcome of a membership change when the leader that has it steps down or disconnects.
- */
+/** Tests the outcome of a membership change when the leader that is handling the change steps down or disconnects. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import { dispatch } from "../../../src/node/Dispatcher.ts"
@@ -29,13 +27,13 @@ const makeNode = Effect.gen(function*() {
 })
 
 describe("A membership change that a follower forwards", () => {
-  it.effect("is sent to the next leader after the first one responds with NotLeader", () =>
+  it.effect("a follower resends a membership change to the next leader after a NotLeader response", () =>
     Effect.gen(function*() {
       const { administration, advance, outcomes, recipients } = yield* makeNode
       advance(following(n2))
       assert.deepStrictEqual(recipients(), [n2])
       administration.receiveResponse("one", { _tag: "NotLeader" })
-      // Until this node learns of another leader, the first one would only reject it again.
+      // The follower waits for a new leader, because the old leader would only reject the change again.
       advance(following(n2))
       assert.deepStrictEqual(recipients(), [])
       advance(following(n3, 2))
@@ -44,7 +42,7 @@ describe("A membership change that a follower forwards", () => {
       assert.deepStrictEqual(outcomes, ["Refused"])
     }))
 
-  it.effect("ends as Unknown when that leader disconnects, and is not sent to another node", () =>
+  it.effect("a forwarded membership change ends as Unknown and is not resent when the leader disconnects", () =>
     Effect.gen(function*() {
       const { administration, advance, outcomes, recipients } = yield* makeNode
       advance(following(n2))
@@ -60,7 +58,7 @@ describe("A membership change that a follower forwards", () => {
 describe("A membership change that a leader has appended", () => {
   const committed = (state: RaftState): RaftState => ({ ...state, commitIndex: state.log.lastIndex })
 
-  it.effect("ends as Done when it is committed", () =>
+  it.effect("an appended membership change ends as Done when it is committed", () =>
     Effect.gen(function*() {
       const { advance, outcomes } = yield* makeNode
       const appended = advance(committed(leader({ log: [1, 1] })))
@@ -69,7 +67,7 @@ describe("A membership change that a leader has appended", () => {
       assert.deepStrictEqual(outcomes, ["Done"])
     }))
 
-  it.effect("ends as Unknown as soon as another node is leader", () =>
+  it.effect("an appended membership change ends as Unknown as soon as another node is leader", () =>
     Effect.gen(function*() {
       const { advance, outcomes } = yield* makeNode
       const appended = advance(committed(leader({ log: [1, 1] })))

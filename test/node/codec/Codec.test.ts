@@ -1,6 +1,4 @@
-/**
- * Entries come back as they were. `test/golden/` has those of earlier releases.
- */
+/** Tests the encoding of log entries. `test/golden/` covers the entries of earlier releases. */
 import { assert, describe, it } from "@effect/vitest"
 import { plain } from "../../../src/lock/AcquireParams.ts"
 import { FencingToken, LockName, RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
@@ -52,13 +50,13 @@ const note = { wallMillis: 1_700_000_000_123, historyMax: 10_000 }
 
 const again = (batch: Parameters<typeof Codec.batch.encode>[0]) => Codec.batch.decode(Codec.batch.encode(batch))
 
-describe("An entry", () => {
-  it("comes back as it was", () => {
+describe("The log entry codec", () => {
+  it("a batch of commands survives an encode/decode round trip", () => {
     assert.deepStrictEqual(again({ commands, note }), { commands, note })
     assert.deepStrictEqual(again({ commands: [], note }), { commands: [], note })
   })
 
-  it("keeps every request by its name, counted or not", () => {
+  it("request IDs survive a round trip, whether or not they end in a sequence number", () => {
     const names = [
       "",
       "a",
@@ -82,7 +80,7 @@ describe("An entry", () => {
     assert.deepStrictEqual(again({ commands: renewals, note }).commands, renewals)
   })
 
-  it("says a session and a boot once", () => {
+  it("an entry stores a repeated session hash and request ID prefix only once", () => {
     const of = (count: number) =>
       Array.from(
         { length: count },
@@ -93,7 +91,7 @@ describe("An entry", () => {
     assert.isAtMost(lengthOf(101) - lengthOf(1), 1400)
   })
 
-  it("is of a later format when an acquire asks for more than release 0.1.0 knew, and of none before", () => {
+  it("an entry uses format 4 only if a command needs a feature that release 0.1.0 lacks", () => {
     const news = [
       { ...bare, wish: { ...plain, permits: 9, take: 2, resize: true, takeBackMs: 0 } },
       { ...bare, wish: { ...plain, holding: [{ name: "b", token: 2 ** 40 }] } },
@@ -108,7 +106,7 @@ describe("An entry", () => {
     }
   })
 
-  it("is of a format that also release fbe002c refuses when a renewal does more than renew", () => {
+  it("a renewal with ttlMs or leaves uses format 6 or 7, which release fbe002c rejects", () => {
     const renewal = { _tag: "RenewSession", request: requestOf(7), session: one } as const
     const access = [{ _tag: "Revoke", request: "a", by: "operator", from: "", account: "ann", key: null }] as const
     const shorter: LockCommand = { ...renewal, ttlMs: 1_500 }
@@ -125,7 +123,7 @@ describe("An entry", () => {
     assert.strictEqual(Codec.batch.encode({ commands: [renewal], note })[0], 3)
   })
 
-  it("that is cut, or goes on, or is of a later format is refused", () => {
+  it("decoding rejects an entry that is truncated, has trailing bytes or uses a newer format", () => {
     const bytes = Codec.batch.encode({ commands, note })
     for (let length = 0; length < bytes.length; length++) {
       assert.throws(() => Codec.batch.decode(bytes.subarray(0, length)))

@@ -27,7 +27,7 @@ const renewed = {
 } as const
 
 describe("A histogram", () => {
-  it("counts a value in the bucket of its inclusive bound, and values above all bounds in the total", () => {
+  it("histogram bucket bounds are inclusive, and a value above all bounds counts only in the total", () => {
     const histogram = new Histogram([1, 2, 5])
     for (const value of [0, 1, 1.5, 2, 5, 5.1, 100]) histogram.observe(value)
     assert.deepStrictEqual(histogram.cumulative(), [[1, 2], [2, 4], [5, 5]])
@@ -36,7 +36,7 @@ describe("A histogram", () => {
 })
 
 describe("A node's metrics", () => {
-  it("count grants with their wait times, and ends by reason", () => {
+  it("NodeMetrics counts grants with their wait times, and ended holds and waits by reason", () => {
     const metrics = new NodeMetrics(0)
     const events = [event("granted", null, 2000), event("queued", null, 0), event("left", "timeout", 10)]
     metrics.applied(1, () => 0, [renewed], [
@@ -50,20 +50,20 @@ describe("A node's metrics", () => {
     assert.deepStrictEqual([...metrics.endedWaits], [["timeout", 1]])
   })
 
-  it("count revocation notices and rejected deadlocks", () => {
+  it("NodeMetrics counts revocation notices and acquires rejected as deadlocks", () => {
     const metrics = new NodeMetrics(0)
     const refused = { request: RequestId.make("d"), reply: { _tag: "Deadlock", circle: [] } } as const
     metrics.applied(1, () => 0, [refused], [event("notice", null, 5_000)])
     assert.deepStrictEqual([metrics.notices, metrics.deadlocks, metrics.holdSeconds.count], [1, 1, 0])
   })
 
-  it("do not count entries that were already in the log at startup", () => {
+  it("NodeMetrics does not count entries that were already in the log at startup", () => {
     const metrics = new NodeMetrics(7)
     for (const index of [6, 7, 8]) metrics.applied(index, () => 0, [renewed], [event("granted", null, 0)])
     assert.deepStrictEqual([metrics.grants, metrics.sessionsRenewed, metrics.entriesApplied], [1, 1, 1])
   })
 
-  it("measure the time from proposal to application for the node's own entries", () => {
+  it("NodeMetrics measures the time from proposing an entry to applying it", () => {
     const metrics = new NodeMetrics(0)
     metrics.proposed(3, 1000)
     metrics.applied(2, () => 1100, [], [])

@@ -26,7 +26,7 @@ interface HelloOverrides extends Partial<Omit<Hello, "lastIndex">> {
   readonly lastIndex?: number
 }
 
-/** By default, the hello of a member with three entries. */
+/** Builds a peer's hello message. The default is a member with three log entries. */
 const hello = (id: string, overrides: HelloOverrides = {}): Hello => ({
   nodeId: NodeId.make(id),
   storeId: storeOf(id),
@@ -59,16 +59,16 @@ const follower = play(
 ).state
 
 describe("A peer that is not a member", () => {
-  it("is admitted while its log is ahead of this node's commit index", () => {
+  it("a non-member is admitted while its log is ahead of this node's commit index", () => {
     assert.isAbove(4, follower.commitIndex)
     assert.strictEqual(reasonOf(follower, hello("n4", { lastIndex: follower.commitIndex + 1 })), "admitted")
   })
 
-  it("is rejected as removed once this node has committed as far as the peer's log", () => {
+  it("a non-member is rejected as removed once this node's commit index reaches the end of its log", () => {
     assert.strictEqual(reasonOf(follower, hello("n4", { lastIndex: follower.commitIndex })), "removed")
   })
 
-  it("is rejected as unknown with an empty log, and always with another cluster's id", () => {
+  it("a non-member with an empty log gets unknown-node, and one from another cluster gets wrong-cluster", () => {
     assert.strictEqual(
       reasonOf(follower, hello("n4", { hasEntries: false, clusterId: null, lastIndex: 0 })),
       "unknown-node"
@@ -77,7 +77,7 @@ describe("A peer that is not a member", () => {
     assert.strictEqual(reasonOf(follower, hello("n4", { clusterId: other, lastIndex: 100 })), "wrong-cluster")
   })
 
-  it("is rejected as unknown by a node with an empty log, unless that node is joining", () => {
+  it("a node with an empty log rejects a non-member as unknown-node, unless the node itself is joining", () => {
     assert.strictEqual(reasonOf(node(), hello("n4")), "unknown-node")
     assert.strictEqual(reasonOf(node(), hello("n4"), true), "admitted")
     assert.strictEqual(reasonOf(node(), hello("n4", { hasEntries: false, lastIndex: 0 }), true), "unknown-node")
@@ -87,12 +87,12 @@ describe("A peer that is not a member", () => {
 describe("A peer with a member's name and a different store", () => {
   const newer = (lastIndex: number) => hello("n2", { storeId: StoreId.make("another"), lastIndex })
 
-  it("is admitted as a non-member while its log is ahead of this node's commit index", () => {
+  it("a member with a new store ID is admitted only while its log is ahead of this node's commit index", () => {
     assert.strictEqual(reasonOf(follower, newer(follower.commitIndex + 1)), "admitted")
     assert.strictEqual(reasonOf(follower, newer(follower.commitIndex)), "disk-replaced")
   })
 
-  it("is rejected while another process is connected under that name, or if the name is this node's", () => {
+  it("a joining peer is rejected as name-in-use if this node or a connected peer has its name", () => {
     const joining = hello("n2", { storeId: StoreId.make("another"), hasEntries: false, joins: true, lastIndex: 0 })
     const peers = new Peers(() => 0)
     const admission = admissionOf(false, peers)
@@ -110,13 +110,13 @@ describe("A bootstrap entry from the first release, which needed only a majority
   const other = ClusterId.make("other")
   const founder = node({ log: [1] })
 
-  it("does not fix the cluster id while it is the only entry and not known to be committed", () => {
+  it("a lone, uncommitted bootstrap entry does not determine the cluster ID", () => {
     assert.isNull(admissionOf().describeSelf(founder).clusterId)
     assert.strictEqual(reasonOf(founder, hello("n2", { clusterId: other })), "admitted")
     assert.strictEqual(reasonOf(follower, hello("n2", { clusterId: null, lastIndex: 1 })), "admitted")
   })
 
-  it("fixes the cluster id once it is followed by an entry or committed, or in a single-node cluster", () => {
+  it("a bootstrap entry determines the cluster ID once it is committed, has a successor or lists one voter", () => {
     for (const state of [node({ log: [1, 1] }), node({ log: [1], voters: 1 }), node({ log: [1], snapshot: 1 })]) {
       assert.strictEqual(admissionOf().describeSelf(state).clusterId, "cluster")
       assert.strictEqual(reasonOf(state, hello("n2", { clusterId: other })), "wrong-cluster")
@@ -127,13 +127,13 @@ describe("A bootstrap entry from the first release, which needed only a majority
 describe("A member that returns with a new store", () => {
   const storeId = StoreId.make("another")
 
-  it("asks to join until its log lists the new store, even if it lists the old one", () => {
+  it("a rejoining node keeps asking to join until its log lists its new store ID", () => {
     const voter = node({ log: [1, 1] })
     assert.isFalse(admissionOf(true).describeSelf(voter).joins)
     assert.isTrue(admissionOf(true).describeSelf({ ...voter, storeId }).joins)
   })
 
-  it("is rejected as removed even if it never learned that it had been added", () => {
+  it("a removed member is rejected as removed even if it never learned that it had been added", () => {
     const leading = leader({ log: [1, 1] })
     const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
     const removing = play(state, removeRequested("n3")).state
@@ -145,7 +145,7 @@ describe("A member that returns with a new store", () => {
 })
 
 describe("A member whose removal is not committed", () => {
-  it("is admitted, because the cluster may need it and it must learn of the removal", () => {
+  it("a member is still admitted until its removal is committed", () => {
     const leading = leader({ log: [1, 1] })
     const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
     const removing = play(state, removeRequested("n3")).state
@@ -161,7 +161,7 @@ describe("A peer whose store was replaced by an older copy", () => {
   const leading = leader({ log: [1, 1] })
   const acknowledged = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 }))).state
 
-  it("is rejected by the leader, with the remedy in the message", () => {
+  it("the leader rejects a peer that lost acknowledged entries, and recommends --rejoin", () => {
     const refusal = admissionOf().check(acknowledged, hello("n2", { lastIndex: 2 }))
     assert.strictEqual(refusal?.reason, "gone-back")
     assert.match(
@@ -171,14 +171,14 @@ describe("A peer whose store was replaced by an older copy", () => {
     assert.strictEqual(reasonOf(acknowledged, hello("n2", { lastIndex: 3 })), "admitted")
   })
 
-  it("is rejected even if it asks to join", () => {
+  it("a peer with a stale data directory is rejected even if it asks to join", () => {
     assert.strictEqual(
       reasonOf(acknowledged, hello("n2", { lastIndex: 0, joins: true, hasEntries: false })),
       "gone-back"
     )
   })
 
-  it("is not suspected over uncommitted entries or other peers' marks, or without a boot count", () => {
+  it("a peer is not considered stale if it lacks only uncommitted or unacknowledged entries, or a boot count", () => {
     const uncommitted = play(leading, from("n2", appended({ term: leading.term, match: 3 }))).state
     assert.isBelow(uncommitted.commitIndex, 3)
     assert.strictEqual(reasonOf(uncommitted, hello("n2", { lastIndex: 2 })), "admitted")

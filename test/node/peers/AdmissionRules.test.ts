@@ -40,12 +40,12 @@ const expected = (
 }
 
 describe("A connecting peer", () => {
-  it("gets the same decision from the table and from the independent rules in all 96 cases", () => {
+  it("the admission table agrees with an independent statement of the rules in all 96 cases", () => {
     assert.lengthOf(cells, 96)
     for (const cell of cells) assert.strictEqual(decide(cell), expected(cell), JSON.stringify(cell))
   })
 
-  it("is never admitted with another cluster's data, a stale store or a name in use", () => {
+  it("a peer is never admitted with another cluster's data, a stale data directory or a name in use", () => {
     const admitted = cells.filter((cell) => decide(cell) === "admitted")
     assert.isNotEmpty(admitted)
     for (const cell of admitted) assert.isFalse(cell.isForeign || cell.isStale || cell.isNameInUse)
@@ -73,7 +73,7 @@ const selves: Readonly<Record<string, OwnFacts>> = {
 
 const never = Infinity
 
-/** How many rejections stop each of those nodes. */
+/** For each rejection reason, the number of rejecting peers that stops each kind of node in `selves`. */
 const table: Readonly<Record<Reason, ReadonlyArray<number>>> = {
   //                 member, of two, alone, empty, empty for a moment, no member
   "disk-replaced": [3, 2, 1, 1, 1, 3],
@@ -88,7 +88,7 @@ const table: Readonly<Record<Reason, ReadonlyArray<number>>> = {
 }
 
 describe("A node that is rejected", () => {
-  it.each(Object.entries(table))("with %s stops after the expected number of peers", (reason, counts) => {
+  it.each(Object.entries(table))("%s stops a node at the expected rejection count", (reason, counts) => {
     const found = Object.entries(selves).map(([name, self]) => [name, peersToStop[reason as Reason](self)])
     assert.deepStrictEqual(found, Object.keys(selves).map((name, at) => [name, counts[at]]))
   })

@@ -21,16 +21,16 @@ const isRemoved = (commitIndex: number, configs: ReadonlyArray<Config>) =>
 describe("isRemovalCommitted", () => {
   const configs = [config(1, "a", "b", "c"), config(5, "a", "c")]
 
-  it("is true once the entry that removes the peer is committed, and not before", () => {
+  it("isRemovalCommitted is true once the entry that removes the peer is committed, and not before", () => {
     assert.isTrue(isRemoved(5, configs))
     assert.isFalse(isRemoved(4, configs))
   })
 
-  it("is false while nothing is known to be committed, as at startup", () => {
+  it("isRemovalCommitted is false while nothing is known to be committed, as at startup", () => {
     assert.isFalse(isRemoved(0, configs))
   })
 
-  it("is false for a peer that was added again, or was never a member", () => {
+  it("isRemovalCommitted is false for a peer that was added again, or was never a member", () => {
     assert.isFalse(isRemoved(9, [...configs, config(8, "a", "b", "c")]))
     assert.isFalse(isRemoved(9, [config(1, "a", "c"), config(5, "a", "c", "d")]))
   })

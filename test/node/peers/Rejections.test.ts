@@ -14,7 +14,7 @@ const empty = node()
 /** A member that knows that its whole log is committed. */
 const settled = node({ log: [1, 1], snapshot: 2 })
 
-/** For each rejection in turn, whether the node stops. */
+/** Delivers the rejections in order, and returns for each whether it stops the node. */
 const stopsAt = Effect.fnUntraced(function*(
   state: typeof member,
   reason: Refusal["reason"],
@@ -37,18 +37,18 @@ const stops = (state: typeof member, reason: Refusal["reason"], by: ReadonlyArra
   stopsAt(state, reason, by.map((name) => [name, 0]))
 
 describe("A node of a three-node cluster", () => {
-  it.effect("stops after two peers reject it with disk-replaced", () =>
+  it.effect("a member stops after two peers reject it with disk-replaced", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* stops(settled, "disk-replaced", ["n2", "n2", "n3"]), [false, false, true])
     }))
 
-  it.effect("ignores unknown-node if its log lists it as a member, because the peers will catch up", () =>
+  it.effect("a member ignores unknown-node rejections, because the rejecting peers will catch up", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* stops(member, "unknown-node", ["n2", "n3"]), [false, false])
       assert.deepStrictEqual(yield* stops(empty, "unknown-node", ["n2", "n3"]), [false, true])
     }))
 
-  it.effect("with an empty log stops when one peer repeats unknown-node for five seconds", () =>
+  it.effect("a node with an empty log stops when one peer repeats unknown-node for five seconds", () =>
     Effect.gen(function*() {
       const repeated = [["n2", 0], ["n2", 4_999], ["n2", 5_000]] as const
       assert.deepStrictEqual(yield* stopsAt(empty, "unknown-node", repeated), [false, false, true])
@@ -56,19 +56,19 @@ describe("A node of a three-node cluster", () => {
       assert.deepStrictEqual(yield* stopsAt(empty, "unknown-node", rarely), [false, false, false])
     }))
 
-  it.effect("stops only after two peers reject it with wrong-cluster, even as its own cluster's only voter", () =>
+  it.effect("a node stops only after two peers reject it with wrong-cluster, even if it is the only voter", () =>
     Effect.gen(function*() {
       const alone = node({ voters: 1, log: [1, 1], snapshot: 2 })
       assert.deepStrictEqual(yield* stops(alone, "wrong-cluster", ["n2", "n2", "n3"]), [false, false, true])
     }))
 
-  it.effect("with an empty log stops after a single disk-replaced", () =>
+  it.effect("a node with an empty log stops after a single disk-replaced", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* stops(empty, "disk-replaced", ["n2"]), [true])
     }))
 
   it.effect.each(["version", "wrong-node", "name-in-use"] as const)(
-    "keeps running when both peers reject it with %s",
+    "a member keeps running when both peers reject it with %s",
     (reason) =>
       Effect.gen(function*() {
         assert.deepStrictEqual(yield* stops(member, reason, ["n2", "n3"]), [false, false])

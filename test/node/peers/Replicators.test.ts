@@ -42,7 +42,7 @@ const congested = Effect.gen(function*() {
 const heartbeat = (prev: number, round: number) => appendEntries({ term: 1, prev: [prev, 1], round })
 
 describe("A congested follower's backlog", () => {
-  it.effect("keeps all entries but only the last of many heartbeats", () =>
+  it.effect("a congested follower's backlog keeps all entries but only the last of many heartbeats", () =>
     Effect.gen(function*() {
       const { drain, replicate } = yield* congested
       const entry = appendEntries({ term: 1, prev: [1, 1], entries: entriesOf([1], {}, 2) })
@@ -51,7 +51,7 @@ describe("A congested follower's backlog", () => {
       assert.deepStrictEqual(yield* drain, [entry, heartbeat(2, 5000)])
     }).pipe(Effect.scoped))
 
-  it.effect("is sent in order, and keeps heartbeats at different log positions", () =>
+  it.effect("a backlog is sent in order, and keeps heartbeats that refer to different log positions", () =>
     Effect.gen(function*() {
       const { drain, replicate } = yield* congested
       const entry = appendEntries({ term: 1, prev: [2, 1], entries: entriesOf([1], {}, 3) })

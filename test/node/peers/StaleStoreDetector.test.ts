@@ -30,14 +30,14 @@ describe("A store that was opened 3 times and has acknowledged entry 20", () => 
     ["was opened again", 4, 20],
     ["has more entries", 3, 21],
     ["reports nothing, like an older release", 0, 0]
-  ])("is not stale when it %s", (_, boots, lastIndex) => {
+  ])("a data directory is not stale when it %s", (_, boots, lastIndex) => {
     assert.isUndefined(staleReason(mark(3, 20), { boots, lastIndex: LogIndex.make(lastIndex) }))
   })
 
   it.each([
     ["was opened only twice", 2, 20, "it has been opened 2 times, but was previously seen at 3"],
     ["has lost an entry", 4, 19, "its log ends with entry 19, but it has acknowledged entry 20"]
-  ])("is stale when it %s", (_, boots, lastIndex, reason) => {
+  ])("a data directory is stale when it %s", (_, boots, lastIndex, reason) => {
     assert.strictEqual(staleReason(mark(3, 20), { boots, lastIndex: LogIndex.make(lastIndex) }), reason)
   })
 })
@@ -45,7 +45,7 @@ describe("A store that was opened 3 times and has acknowledged entry 20", () => 
 describe("A node that checks its own store", () => {
   const state = node({ log: [1, 1, 1] })
 
-  it("compares a peer's mark with its current log, which may have grown since its hello", () => {
+  it("a node compares a peer's high-water mark with its current log, not with its log at connect time", () => {
     const detector = new StaleStoreDetector({ boots: 1, peers: new Map() })
     assert.isNull(detector.checkSelfAgainst(state, mark(1, 3)))
     assert.match(
@@ -55,7 +55,7 @@ describe("A node that checks its own store", () => {
     assert.isNull(detector.checkSelfAgainst(state, undefined))
   })
 
-  it("finds it stale when a received mark is ahead of its log", () => {
+  it("a node finds its own data stale when a received high-water mark is ahead of its log", () => {
     const detector = new StaleStoreDetector({ boots: 1, peers: new Map() })
     detector.record(state.storeId, mark(1, 4))
     assert.match(detector.checkSelf(state)?.message ?? "", /has acknowledged entry 4/)
@@ -63,7 +63,7 @@ describe("A node that checks its own store", () => {
 })
 
 describe("High-water marks", () => {
-  it("never decrease, and each change is written once", () => {
+  it("high-water marks never decrease, and each change is persisted once", () => {
     const detector = new StaleStoreDetector({ boots: 1, peers: new Map([[storeOf("n2"), mark(2, 5)]]) })
     for (const seen of [mark(1, 6), mark(3, 4), mark(0, 0)]) detector.record(storeOf("n2"), seen)
     assert.deepStrictEqual(detector.markOf(storeOf("n2")), mark(3, 6))
@@ -72,7 +72,7 @@ describe("High-water marks", () => {
     assert.strictEqual(detector.takeUnwritten().size, 0)
   })
 
-  it("are kept for the 64 most recently updated stores", () => {
+  it("high-water marks are kept for the 64 most recently updated data directories", () => {
     const detector = new StaleStoreDetector({ boots: 1, peers: new Map() })
     const stores = Array.from({ length: 65 }, (_, at) => storeOf(`n${at + 1}`))
     for (const store of stores) detector.record(store, mark(1, 1))
@@ -81,7 +81,7 @@ describe("High-water marks", () => {
   })
 })
 
-describe("A leader broadcasts the marks to its followers", () => {
+describe("Broadcast of high-water marks", () => {
   const followers = [NodeId.make("n2"), NodeId.make("n3")]
   const state = leader({ log: [1, 1] })
 
@@ -96,7 +96,7 @@ describe("A leader broadcasts the marks to its followers", () => {
       )
   })
 
-  it.effect("once, and again when a store has advanced", () =>
+  it.effect("a leader broadcasts the high-water marks once, and again only after one has advanced", () =>
     Effect.gen(function*() {
       const recipients = yield* makeLeader
       assert.deepStrictEqual(yield* recipients(state), followers)
@@ -106,7 +106,7 @@ describe("A leader broadcasts the marks to its followers", () => {
       assert.deepStrictEqual(yield* recipients(committed), followers)
     }))
 
-  it.effect("again when a follower reconnects, because it may have missed them", () =>
+  it.effect("a leader broadcasts the high-water marks again when a follower reconnects", () =>
     Effect.gen(function*() {
       const recipients = yield* makeLeader
       yield* recipients(state)

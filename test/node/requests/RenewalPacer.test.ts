@@ -42,14 +42,14 @@ const paced = Effect.gen(function*() {
 const names = (from: number, until: number) => Array.from({ length: until - from }, (_, at) => `${from + at}`)
 
 describe("Renewals", () => {
-  it.effect("within the burst size are submitted immediately", () =>
+  it.effect("renewals within the burst size are submitted immediately", () =>
     Effect.gen(function*() {
       const { submitted, offerRenewals } = yield* paced
       offerRenewals(0, RenewalPacer.unpacedMax)
       assert.deepStrictEqual(submitted, names(0, RenewalPacer.unpacedMax))
     }))
 
-  it.effect("that arrive no faster than the pace never wait", () =>
+  it.effect("renewals that arrive no faster than the pacing rate are never delayed", () =>
     Effect.gen(function*() {
       const { submitted, offerRenewals } = yield* paced
       for (let at = 0; at < 5 * RenewalPacer.unpacedMax; at++) {
@@ -59,7 +59,7 @@ describe("Renewals", () => {
       }
     }))
 
-  it.effect("beyond the burst size are submitted together, in order, after one interval", () =>
+  it.effect("renewals beyond the burst size are submitted together, in order, after one interval", () =>
     Effect.gen(function*() {
       const { submitted, offerRenewals } = yield* paced
       const first = RenewalPacer.unpacedMax
@@ -76,7 +76,7 @@ describe("Renewals", () => {
       assert.deepStrictEqual(submitted, names(0, first + 70))
     }))
 
-  it.effect("that are waiting are flushed once, ahead of the next other request", () =>
+  it.effect("delayed renewals are submitted exactly once, ahead of the next request of another kind", () =>
     Effect.gen(function*() {
       const { submitted, offer, offerRenewals } = yield* paced
       offerRenewals(0, RenewalPacer.unpacedMax + 2)
@@ -86,7 +86,7 @@ describe("Renewals", () => {
       assert.lengthOf(submitted, RenewalPacer.unpacedMax + 3)
     }))
 
-  it.effect("get a full burst again after an idle period", () =>
+  it.effect("the pacer allows a full burst of renewals again after an idle period", () =>
     Effect.gen(function*() {
       const { submitted, offerRenewals } = yield* paced
       offerRenewals(0, 100)

@@ -58,7 +58,7 @@ describe("A forwarded request", () => {
     }
   })
 
-  it("is kept longer than its wait time, however long that is", () => {
+  it("the deadline of a forwarded request exceeds the request's wait time by over a minute", () => {
     const day = 86_400_000
     assert.isAbove(forwardedDeadline(acquire(24 * day), 5), 5 + 24 * day + 60_000)
     assert.isAbove(forwardedDeadline(acquire(0), 5), 5 + 60_000)
@@ -67,7 +67,7 @@ describe("A forwarded request", () => {
 })
 
 describe("A pending request", () => {
-  it("expires at its deadline, and not before", () => {
+  it("a pending request expires at its deadline, and not before", () => {
     const one = waiting("a")
     const requests = table(one)
     requests.expire(999, null)
@@ -77,14 +77,14 @@ describe("A pending request", () => {
     assert.strictEqual(requests.size, 0)
   })
 
-  it("expires for lack of a leader only if it was received before the cutoff", () => {
+  it("a pending request expires for lack of a leader only if it was received before the cutoff", () => {
     const early = waiting("a")
     const late = waiting("b", { receivedAtMillis: 11 })
     table(early, late).expire(500, 10)
     assert.deepStrictEqual([early.outcomes, late.outcomes], [[noLeader], []])
   })
 
-  it("fails with no-leader only if no attempt is in flight and it is not queued", () => {
+  it("an expired request fails with no-leader only if it is neither in flight nor queued for a lock", () => {
     const out = waiting("a", { attempts: 1 })
     const rejected = waiting("b", { attempts: 1 })
     const queued = waiting("c", { attempts: 1 })
@@ -96,7 +96,7 @@ describe("A pending request", () => {
     assert.deepStrictEqual([out.outcomes, rejected.outcomes, queued.outcomes], [[unknown], [noLeader], [unknown]])
   })
 
-  it("gets one outcome, however often it is settled", () => {
+  it("a pending request gets only one outcome, however often it is settled", () => {
     const one = waiting("a")
     const requests = table(one)
     requests.settle("a", { _tag: "SessionEnded" })
@@ -107,7 +107,7 @@ describe("A pending request", () => {
 })
 
 describe("Large numbers of requests", () => {
-  it("expire in batches", () => {
+  it("a thousand overdue requests expire in several batches", () => {
     const all = Array.from({ length: 1000 }, (_, at) => waiting(`${at}`))
     const requests = table(...all)
     assert.isTrue(requests.expire(1000, null))
@@ -119,13 +119,13 @@ describe("Large numbers of requests", () => {
     assert.deepStrictEqual(all.map(({ outcomes }) => outcomes), all.map(() => [noLeader]))
   })
 
-  it("are rejected when the table is full", () => {
+  it("a new request is rejected when the table of pending requests is full", () => {
     const requests = new Requests({ countMax: 1, bytesMax: 1 })
     assert.isTrue(requests.add(waiting("a").pending))
     assert.isFalse(requests.add(waiting("b").pending))
   })
 
-  it("are rejected while their values exceed the byte limit, until one is removed in any way", () => {
+  it("a request over the table's byte limit is rejected until another request is removed", () => {
     const requests = new Requests({ countMax: 10, bytesMax: 100 })
     const add = (request: string, more?: Partial<Pending>) =>
       requests.add(waiting(request, { operation: acquiring("v".repeat(60)), ...more }).pending)
@@ -168,7 +168,7 @@ describe("A new leader", () => {
     command: { _tag: "RenewSession", request: RequestId.make("a"), session: SessionHash.make("session") }
   }
 
-  it("is immediately sent reads, and commands that no other node can have", () => {
+  it("a new leader is immediately sent reads, and commands that no earlier leader can have executed", () => {
     const requests = table(
       waiting("new", { operation: command }),
       waiting("rejected", { operation: command, sentTo: old }),
@@ -178,7 +178,7 @@ describe("A new leader", () => {
     assert.deepStrictEqual(names(requests.toSend(leader, 0, false)), ["new", "rejected", "read"])
   })
 
-  it("is a new destination in each term, even if it is the same node", () => {
+  it("requests are resent when the same node is elected in a new term", () => {
     const requests = table(
       waiting("read", { sentTo: { ...leader, term: Term.make(1) }, attempts: 1 }),
       waiting("rejected", { operation: command, sentTo: { ...leader, term: Term.make(1) } })
@@ -186,7 +186,7 @@ describe("A new leader", () => {
     assert.deepStrictEqual(names(requests.toSend(leader, -Infinity, false)), ["read", "rejected"])
   })
 
-  it("is sent an earlier leader's commands once its term is applied, unless they are queued", () => {
+  it("in-flight commands are resent once the new leader's term is applied, unless they are queued for a lock", () => {
     const requests = table(
       waiting("sent", { operation: command, ...sent }),
       waiting("queued", { operation: command, ...sent, isQueued: true })
@@ -194,7 +194,7 @@ describe("A new leader", () => {
     assert.deepStrictEqual(names(requests.toSend(leader, 0, true)), ["sent"])
   })
 
-  it("is sent a retry only after a delay, and never a forwarded request", () => {
+  it("a request is resent to the same leader only after a delay, and a forwarded request never is", () => {
     const requests = table(
       waiting("sent", { operation: command, sentTo: leader, sentAtMillis: 10, attempts: 1 }),
       waiting("forwarded", { operation: command, origin: peer })

@@ -50,7 +50,7 @@ const lead = Effect.gen(function*() {
 })
 
 describe("A delayed renewal that finds the inbox full", () => {
-  it.effect("does not fail as overloaded if it was already sent to the leader", () =>
+  it.effect("a delayed renewal does not fail as overloaded if it was already sent to the leader", () =>
     Effect.gen(function*() {
       const { fillInbox, renewMany, outcomes, wire } = yield* lead
       yield* renewMany
@@ -61,7 +61,7 @@ describe("A delayed renewal that finds the inbox full", () => {
       assert.deepStrictEqual(outcomes, [])
     }).pipe(Effect.provide(alone)))
 
-  it.effect("gets no outcome if its caller has disconnected", () =>
+  it.effect("a delayed renewal gets no outcome if its caller has disconnected", () =>
     Effect.gen(function*() {
       const { begin, fillInbox, renewMany, outcomes } = yield* lead
       yield* begin
@@ -72,7 +72,7 @@ describe("A delayed renewal that finds the inbox full", () => {
       assert.deepStrictEqual(outcomes, [])
     }).pipe(Effect.provide(alone)))
 
-  it.effect("otherwise fails as overloaded immediately", () =>
+  it.effect("a delayed renewal that was never sent fails as overloaded when the inbox is full", () =>
     Effect.gen(function*() {
       const { begin, fillInbox, renewMany, outcomes } = yield* lead
       yield* begin

@@ -26,7 +26,7 @@ const leader = NodeId.make("n1")
 const openStore = (disk = SnapshotStoreMemory.makeDisk()) =>
   Effect.map(Layer.build(SnapshotStoreMemory.layer(disk)), Context.get(SnapshotStore))
 
-/** The store of a leader with a snapshot of this index. */
+/** Creates a leader's snapshot store that holds a snapshot at `index`. */
 const storeWith = Effect.fnUntraced(function*(index: number) {
   const store = yield* openStore()
   const stored = yield* store.write(snapshotAt(index), Stream.fromIterable(piecesOf(makeLockTable().snapshot())))
@@ -48,7 +48,7 @@ const makeFollower = Effect.gen(function*() {
   const { replica, sent: requested } = yield* makeReplica(node({ voters: 3 }), {
     snapshotStore: yield* openStore(disk)
   })
-  /** The part of a turn that precedes the core. Returns the messages for the core. */
+  /** Dispatches inbox events as the main loop does, and returns the messages that would reach the Raft core. */
   const take = Effect.fnUntraced(function*(events: ReadonlyArray<NodeEvent>) {
     const batch = dispatch(replica, events)
     for (const work of batch.snapshotWork) yield* work
@@ -77,7 +77,7 @@ describe("A follower that has fetched a snapshot", () => {
   ] as const
 
   it.effect.each(cases)(
-    "installs it even if the leader offers %s in the same turn",
+    "a follower installs a fetched snapshot even if %s is offered in the same input batch",
     ([, index]) =>
       Effect.gen(function*() {
         const [first, second] = [yield* storeWith(10), yield* storeWith(index)]
@@ -93,7 +93,7 @@ describe("A follower that has fetched a snapshot", () => {
   )
 
   it.effect.each(cases)(
-    "installs only the file on disk if the leader offers %s in the previous turn",
+    "a follower installs only the last fetched file if %s is offered before the installation",
     ([, index]) =>
       Effect.gen(function*() {
         const [first, second] = [yield* storeWith(10), yield* storeWith(index)]
@@ -111,7 +111,7 @@ describe("A follower that has fetched a snapshot", () => {
       }).pipe(Effect.scoped)
   )
 
-  it.effect("retries the installation every 500 ms while the disk is full", () =>
+  it.effect("a follower retries installing a snapshot every 500 ms while its disk is full", () =>
     Effect.gen(function*() {
       const only = yield* storeWith(10)
       const { disk, fetch, install, replica, take } = yield* makeFollower
@@ -157,19 +157,22 @@ describe("A follower that fetches a snapshot", () => {
     ]]
   ] as const
 
-  it.effect.each(lost)("requests a chunk again after one second if it %s", ([, arrived]) =>
-    Effect.gen(function*() {
-      const { requested, only, take } = yield* makeFetching
-      yield* take(arrived(only.stored))
-      yield* TestClock.adjust(999)
-      const early = requested.splice(0)
-      yield* TestClock.adjust(1001)
-      assert.isAtLeast(requested.length, 1)
-      const again = { _tag: "SnapshotWanted", checksum: only.stored.checksum, offset: 0 } as const
-      for (const message of [...early, ...requested]) assert.deepInclude(message, again)
-    }).pipe(Effect.scoped))
+  it.effect.each(lost)(
+    "a follower requests a snapshot chunk again after one second if the chunk %s",
+    ([, arrived]) =>
+      Effect.gen(function*() {
+        const { requested, only, take } = yield* makeFetching
+        yield* take(arrived(only.stored))
+        yield* TestClock.adjust(999)
+        const early = requested.splice(0)
+        yield* TestClock.adjust(1001)
+        assert.isAtLeast(requested.length, 1)
+        const again = { _tag: "SnapshotWanted", checksum: only.stored.checksum, offset: 0 } as const
+        for (const message of [...early, ...requested]) assert.deepInclude(message, again)
+      }).pipe(Effect.scoped)
+  )
 
-  it.effect("stops requesting chunks when the leader disconnects", () =>
+  it.effect("a follower stops requesting chunks when the leader disconnects", () =>
     Effect.gen(function*() {
       const { requested, take } = yield* makeFetching
       yield* take([disconnected])
@@ -177,7 +180,7 @@ describe("A follower that fetches a snapshot", () => {
       assert.deepStrictEqual(requested, [])
     }).pipe(Effect.scoped))
 
-  it.effect("fetches a new leader's snapshot even if the old leader disconnects in the same turn", () =>
+  it.effect("a follower fetches a new leader's snapshot even if the old leader disconnects at the same time", () =>
     Effect.gen(function*() {
       const { requested, take } = yield* makeFetching
       const { stored } = yield* storeWith(20)
@@ -190,7 +193,7 @@ describe("A follower that fetches a snapshot", () => {
       )
     }).pipe(Effect.scoped))
 
-  it.effect("accepts the same offer again after its fiber was interrupted", () =>
+  it.effect("a follower accepts the same snapshot offer again after its fetch was interrupted", () =>
     Effect.gen(function*() {
       const { requested, only, replica, take } = yield* makeFetching
       yield* replica.env.fibers.interrupt("fetch")
@@ -204,7 +207,7 @@ describe("A follower that fetches a snapshot", () => {
     ["of entries that it has already committed", node({ log: Array.from({ length: 30 }, () => 1), snapshot: 20 })]
   ] as const
 
-  it.effect.each(useless)("ignores an offer %s", ([, state]) =>
+  it.effect.each(useless)("a follower ignores a snapshot offer %s", ([, state]) =>
     Effect.gen(function*() {
       const only = yield* storeWith(10)
       const { requested, replica, take } = yield* makeFollower

@@ -42,7 +42,7 @@ const offersIn = (messages: ReadonlyArray<PeerMessage>) =>
   messages.filter(({ _tag }) => _tag === "SnapshotOffer").length
 
 describe("A leader that offers a snapshot", () => {
-  it.effect("repeats the offer every two seconds while the follower requests nothing", () =>
+  it.effect("a leader repeats a snapshot offer every two seconds while the follower requests no chunks", () =>
     Effect.gen(function*() {
       const { offer, posted, sent } = yield* makeLeader(snapshot)
       yield* offer
@@ -56,7 +56,7 @@ describe("A leader that offers a snapshot", () => {
       assert.strictEqual(offersIn(sent), 3)
     }).pipe(Effect.scoped))
 
-  it.effect("does not repeat the offer while the follower requests chunks", () =>
+  it.effect("a leader does not repeat a snapshot offer while the follower requests chunks", () =>
     Effect.gen(function*() {
       const { offer, sender, sent } = yield* makeLeader(snapshot)
       yield* offer
@@ -74,19 +74,22 @@ describe("A leader that offers a snapshot", () => {
     ["has another leader", node({ log: [1] })]
   ] as const
 
-  it.effect.each(ends)("withdraws the offer from a follower that %s", ([, after]) =>
-    Effect.gen(function*() {
-      const { offer, sender, sent } = yield* makeLeader(snapshot)
-      yield* offer
-      yield* sender.withdrawUnneeded(withSnapshotFor(follower))
-      yield* TestClock.adjust("2 seconds")
-      assert.strictEqual(offersIn(sent), 1)
-      yield* sender.withdrawUnneeded(after)
-      yield* TestClock.adjust("10 seconds")
-      assert.strictEqual(offersIn(sent), 1)
-    }).pipe(Effect.scoped))
+  it.effect.each(ends)(
+    "a leader withdraws its snapshot offer from a follower that %s",
+    ([, after]) =>
+      Effect.gen(function*() {
+        const { offer, sender, sent } = yield* makeLeader(snapshot)
+        yield* offer
+        yield* sender.withdrawUnneeded(withSnapshotFor(follower))
+        yield* TestClock.adjust("2 seconds")
+        assert.strictEqual(offersIn(sent), 1)
+        yield* sender.withdrawUnneeded(after)
+        yield* TestClock.adjust("10 seconds")
+        assert.strictEqual(offersIn(sent), 1)
+      }).pipe(Effect.scoped)
+  )
 
-  it.effect("responds with SnapshotEnded to a request for a file that it is not offering", () =>
+  it.effect("a leader responds with SnapshotEnded to a request for a file that it is not offering", () =>
     Effect.gen(function*() {
       const { offer, posted, sender, sent } = yield* makeLeader(snapshot)
       const wanted = { _tag: "SnapshotWanted", checksum, offset: 0, length: 1 } as const
@@ -99,7 +102,7 @@ describe("A leader that offers a snapshot", () => {
       assert.deepStrictEqual(sent, [])
     }).pipe(Effect.scoped))
 
-  it.effect("reports an outdated offer without blocking the turn on a full inbox", () =>
+  it.effect("a leader reports an outdated snapshot offer without blocking on its own full inbox", () =>
     Effect.gen(function*() {
       const { inbox, offer } = yield* makeLeader(snapshotOf(20, 1))
       for (let event = 0; event < inboxCapacity; event++) Queue.offerUnsafe(inbox, { _tag: "RetryDue" })

@@ -10,7 +10,7 @@ import { snapshotAt } from "../../storage/snapshots/Snapshots.ts"
 import { makeReplica } from "../support/replica.ts"
 
 describe("A snapshot that could not be written", () => {
-  it.effect("is retried after 30 seconds, even if the log has not grown since", () =>
+  it.effect("a failed snapshot write is retried after 30 seconds, even if the log has not grown since", () =>
     Effect.gen(function*() {
       const disk = { writes: 0, isFull: true }
       const write = () =>
@@ -42,7 +42,7 @@ describe("A snapshot that could not be written", () => {
 })
 
 describe("A corrupt snapshot on a read-only disk", () => {
-  it.effect("is read once per request, which fails with the disk's error and is not retried", () =>
+  it.effect("a request for a corrupt snapshot fails with the disk's error if the file cannot be moved aside", () =>
     Effect.gen(function*() {
       const stored = { snapshot: snapshotAt(10), bytes: 1000, checksum: "c".repeat(64) }
       const results: Array<unknown> = []

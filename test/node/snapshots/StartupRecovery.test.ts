@@ -46,11 +46,11 @@ describe("A node whose snapshot is ahead of its log", () => {
     ["of an older term", hardStateOf(7, n1), entriesOf(1, 2), hardStateOf(7, n1)],
     // The term arrived with the snapshot, and is stored after it.
     ["of a newer term", hardStateOf(3, n1), entriesOf(1, 2), hardStateOf(5, null)],
-    ["beside a log that has never been written", hardStateOf(0, null), [], hardStateOf(5, null)]
+    ["with an empty log", hardStateOf(0, null), [], hardStateOf(5, null)]
   ]
 
   it.effect.each(cases)(
-    "%s completes the interrupted installation",
+    "startup completes the interrupted installation of a snapshot %s",
     ([, hardState, entries, wanted]) =>
       Effect.gen(function*() {
         const { disk, restored } = yield* start({ hardState, entries }, [10, 5])
@@ -63,7 +63,7 @@ describe("A node whose snapshot is ahead of its log", () => {
       })
   )
 
-  it.effect("drops its log if it has a different entry at the snapshot's index", () =>
+  it.effect("startup discards the log if its entry at the snapshot's index has a different term", () =>
     Effect.gen(function*() {
       const { disk, restored } = yield* start({ hardState: hardStateOf(3, null), entries: entriesOf(1, 12) }, [10, 2])
       assert.deepEqual<unknown>(position(restored.start), place(10, 2))
@@ -72,7 +72,7 @@ describe("A node whose snapshot is ahead of its log", () => {
 })
 
 describe("A node whose log has the last entry of its snapshot", () => {
-  it.effect("keeps the later entries, term and vote, and writes nothing", () =>
+  it.effect("startup keeps the entries, term and vote if the log contains the snapshot's last entry", () =>
     Effect.gen(function*() {
       const log = { hardState: hardStateOf(3, n1), entries: entriesOf(1, 12) }
       const { disk, restored } = yield* start(log, [10, 1])
@@ -84,7 +84,7 @@ describe("A node whose log has the last entry of its snapshot", () => {
 })
 
 describe("A node whose log starts after its snapshot", () => {
-  it.effect("fails to start", () =>
+  it.effect("startup fails as corrupt if there is a gap between the snapshot and the log", () =>
     Effect.gen(function*() {
       const log = { hardState: hardStateOf(3, null), start: place(20, 3) as Position }
       const error = yield* Effect.flip(start(log, [10, 1]))

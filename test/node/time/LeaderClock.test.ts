@@ -14,26 +14,26 @@ const advance = (clock: LeaderClock.LeaderClock, ...readings: ReadonlyArray<numb
   readings.reduce((one, reading) => LeaderClock.advance(one, reading, stepMillisMax), clock)
 
 describe("The leader's clock", () => {
-  it("starts at the log's largest timestamp and advances with monotonic time", () => {
+  it("the leader clock starts at the log's largest timestamp and advances with monotonic time", () => {
     const clock = advance(LeaderClock.start(5000, 70), 71, 71.25, 100)
     assert.strictEqual(LeaderClock.stamp(clock), 5030)
     assert.strictEqual(clock.droppedMicros, 0)
   })
 
-  it("permanently drops the excess of a step that is too long, and counts it", () => {
+  it("the leader clock discards and counts the part of a pause that exceeds its maximum step", () => {
     const clock = advance(LeaderClock.start(0, 0), 300, 10_300, 10_310)
     assert.strictEqual(LeaderClock.stamp(clock), 610)
     assert.strictEqual(clock.droppedMicros, 9_700_000)
   })
 
-  it("predicts when a timestamp will be reached, never too early", () => {
+  it("millisUntil never underestimates the time until the leader clock reaches a timestamp", () => {
     const clock = advance(LeaderClock.start(0, 0), 0.4)
     const wait = LeaderClock.millisUntil(clock, 10)
     assert.isAtLeast(LeaderClock.stamp(advance(clock, 0.4 + wait)), 10)
     assert.strictEqual(LeaderClock.millisUntil(clock, 0), 0)
   })
 
-  it.prop("never runs ahead of monotonic time and never decreases, for any readings", [
+  it.prop("the leader clock never runs ahead of monotonic time and never decreases, for any readings", [
     Schema.Array(Schema.Natural)
   ], ([micros]) => {
     let clock = LeaderClock.start(1000, 0)
@@ -54,8 +54,8 @@ describe("A lease timed by the leader's clock", () => {
   const Micros = Schema.Number.check(Schema.isInt(), Schema.isBetween({ minimum: 0, maximum: 999 }))
 
   /**
-   * The microseconds from the start of the holder's lease until the next grant, with the leader checking at that
-   * resolution.
+   * Returns the microseconds from the start of a lease until the next grant, when the leader checks for expiry every
+   * `everyMicros`.
    */
   const grantedAfter = (begin: number, everyMicros: number): number => {
     const table = makeLockTable()
@@ -71,7 +71,7 @@ describe("A lease timed by the leader's clock", () => {
   }
 
   it.prop(
-    "runs in full before the next grant, and at most one millisecond longer, whenever it starts",
+    "a lease lasts its full TTL, and at most one millisecond longer, whenever it starts",
     [Micros, Micros],
     ([begin, every]) => {
       const micros = grantedAfter(begin, every + 1)
@@ -80,7 +80,7 @@ describe("A lease timed by the leader's clock", () => {
     }
   )
 
-  it("runs in full when it starts at the very end of a millisecond", () => {
+  it("a lease that starts at the very end of a millisecond still lasts its full TTL", () => {
     assert.strictEqual(grantedAfter(999, 1), ttl * 1000 + 1)
     assert.strictEqual(grantedAfter(0, 1), ttl * 1000 + 1000)
   })

@@ -21,7 +21,7 @@ import {
   vote
 } from "../support/build.ts"
 
-/** Follows n1, and has just received a message from it. */
+/** Returns a follower that has just received a message from its leader, n1. */
 const follower = () => play(node({ self: "n2", log: [1] }), from("n1", appendEntries({ term: 1, prev: [1, 1] }))).state
 const ask = (preVote: boolean) => from("n3", requestVote({ term: 2, last: [1, 1], preVote }))
 
@@ -33,7 +33,7 @@ describe("dissertation §4.2.3, disruptive servers", () => {
     assert.deepStrictEqual(asked.actions, [])
   })
 
-  it("This does not affect normal elections: when the leader has been silent, the vote is granted.", () => {
+  it("a follower grants its vote once the leader has been silent for the minimum election timeout", () => {
     const silent = play(follower(), leaderSilent(follower())).state
     assert.deepStrictEqual(sent(play(silent, ask(false))), [vote({ term: 2 })])
   })
@@ -123,19 +123,19 @@ describe("dissertation §9.6, pre-vote", () => {
 })
 
 describe("A follower that loses the connection to its leader", () => {
-  it("starts a pre-vote early, and stops denying votes on the leader's behalf", () => {
+  it("a follower that loses its leader's connection starts a pre-vote early, and grants others' pre-votes", () => {
     const lost = play(follower(), disconnected("n1"))
     assert.deepStrictEqual(only(lost, "ArmElectionTimer").map(({ after }) => after), ["lost-leader"])
     assert.deepStrictEqual(sent(play(lost.state, ask(true))), [vote({ term: 2, preVote: true })])
   })
 
-  it("keeps its usual timeout if the lost peer is not its leader, or if it has no leader", () => {
+  it("a node keeps its usual election timeout if the lost peer is not its leader", () => {
     assert.deepStrictEqual(play(follower(), disconnected("n3")).actions, [])
     const candidate = play(follower(), timedOut(follower())).state
     assert.deepStrictEqual(play(candidate, disconnected("n1")).actions, [])
   })
 
-  it("follows the leader again on its next message", () => {
+  it("a follower follows a reconnected leader again on that leader's next message", () => {
     const back = play(
       follower(),
       disconnected("n1"),

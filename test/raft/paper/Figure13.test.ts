@@ -29,7 +29,7 @@ import {
 const keepsNothing = { ...defaultSettings, retainedEntries: 0 }
 const at = (index: number) => LogIndex.make(index)
 
-/** A follower that knows that all these entries are committed. */
+/** Returns a follower that knows that all entries of `log` are committed. */
 const follower = (log: ReadonlyArray<number>, settings = keepsNothing) =>
   play(
     node({ self: "n2", log, settings }),
@@ -47,7 +47,7 @@ describe("Figure 13, InstallSnapshot RPC, receiver implementation", () => {
     assert.deepStrictEqual(sent({ actions }), [rejected({ term: 4, prev: 4, hint: [1, 1] })])
   })
 
-  it("follows the leader of the term, and resets its election timer (§5.2)", () => {
+  it("a follower follows the leader of the term, and resets its election timer (§5.2)", () => {
     const { actions, state } = installed(uncommitted([1]))
     assertHas(state, { term: 3 })
     assertHas(state.role, { _tag: "Follower", leader: "n1" })
@@ -62,7 +62,7 @@ describe("Figure 13, InstallSnapshot RPC, receiver implementation", () => {
     assert.deepStrictEqual(sent({ actions }), [appended({ term: 3, match: 4, round: 7 })])
   })
 
-  it("also keeps the configured tail of entries that the snapshot covers (§7)", () => {
+  it("a follower also keeps the configured tail of entries that the snapshot covers (§7)", () => {
     const { state } = installed(uncommitted([1, 1, 2, 2, 2], { ...defaultSettings, retainedEntries: 1 }))
     assert.deepStrictEqual([termsOf(state), Number(state.log.start.index)], [[2, 2], 3])
   })
@@ -84,7 +84,7 @@ describe("Figure 13, InstallSnapshot RPC, receiver implementation", () => {
     ])
   })
 
-  it("learns of its own removal from a snapshot, and preserves that in its own snapshots", () => {
+  it("a follower learns of its own removal from a snapshot, and preserves that in its own snapshots", () => {
     const without = { membership: membershipOf({ voters: 1 }) }
     const { state } = installed(follower([1, 1]), snapshotOf(4, 2, { ...without, configIndex: at(3) }))
     assert.isTrue(isRemoved(state))
@@ -97,7 +97,7 @@ describe("Figure 13, InstallSnapshot RPC, receiver implementation", () => {
     assert.isFalse(isRemoved(installed(follower([1, 1])).state))
   })
 
-  it("keeps the newer configurations in a retained log (dissertation §4.1)", () => {
+  it("a follower keeps the newer configurations in a retained log (dissertation §4.1)", () => {
     const [config] = entriesOf([2], { learners: 1 })
     const follower = play(
       uncommitted([1, 1, 2, 2]),
@@ -106,7 +106,7 @@ describe("Figure 13, InstallSnapshot RPC, receiver implementation", () => {
     assert.deepStrictEqual(installed(follower).state.configs.map(({ index }) => Number(index)), [1, 5])
   })
 
-  it("acknowledges a snapshot of already committed entries without installing it", () => {
+  it("a follower acknowledges a snapshot of already committed entries without installing it", () => {
     const state = follower([1, 1, 2, 2, 2])
     for (const snapshot of [snapshotOf(4, 2), snapshotOf(5, 2)]) {
       const { actions, state: after } = installed(state, snapshot)
@@ -116,7 +116,7 @@ describe("Figure 13, InstallSnapshot RPC, receiver implementation", () => {
     }
   })
 
-  it("acknowledges a snapshot only when it is durable (figure 2)", () => {
+  it("a follower acknowledges a snapshot only when it is durable (figure 2)", () => {
     assert.deepStrictEqual(tagsOf(installed(uncommitted([1]))), [
       "PersistHardState",
       "ArmElectionTimer",
@@ -125,7 +125,7 @@ describe("Figure 13, InstallSnapshot RPC, receiver implementation", () => {
     ])
   })
 
-  it("drops an acknowledgement of an older term if the batch contains a newer term", () => {
+  it("a follower drops an acknowledgement of an older term if the batch contains a newer term", () => {
     const [, actions] = RaftCore.steps(uncommitted([1]), [
       from("n1", installSnapshot({ term: 3, snapshot: snapshotOf(4, 2) })),
       from("n3", appendEntries({ term: 4, prev: [4, 2] }))
@@ -133,14 +133,14 @@ describe("Figure 13, InstallSnapshot RPC, receiver implementation", () => {
     assert.deepStrictEqual(sent({ actions }, "n1"), [])
   })
 
-  it("appends entries after an installed snapshot", () => {
+  it("a follower appends entries after an installed snapshot", () => {
     const { state } = installed(uncommitted([1]))
     const after =
       play(state, from("n1", appendEntries({ term: 3, prev: [4, 2], entries: entriesOf([3], {}, 5) }))).state
     assert.deepStrictEqual([RaftLog.slice(after.log, at(1), at(9)).length, Number(after.log.lastIndex)], [1, 5])
   })
 
-  it("ignores late entries that the snapshot covers", () => {
+  it("a follower ignores late entries that the snapshot covers", () => {
     const { state } = installed(uncommitted([1]))
     const late = play(
       state,

@@ -15,7 +15,10 @@ const followers = {
   n7: { scenario: "(f) was leader of terms 2 and 3 and committed nothing", log: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3] }
 }
 
-/** The leader for term 8, elected by (a), (b), (e) and (f): (c) and (d) have more than it has. */
+/**
+ * Elects the leader of term 8 with the votes of (a), (b), (e) and (f). The logs of (c) and (d) are more up-to-date than
+ * the leader's.
+ */
 const elect = () => {
   const logs = { n1: leader, ...Object.fromEntries(Object.entries(followers).map(([name, { log }]) => [name, log])) }
   const cluster = new Cluster({ voters: 7, logs }).start("n1", "n2", "n3", "n4", "n5", "n6", "n7")

@@ -42,7 +42,7 @@ describe("§5.2 Leader election", () => {
     for (const message of [appendEntries({ term: 1, prev: [1, 1] }), requestVote({ term: 2, last: [1, 1] })]) {
       const heard = play(state, from("n2", message))
       assert.strictEqual(only(heard, "ArmElectionTimer").at(-1)?.after, "timeout")
-      assert.strictEqual(play(heard.state, before).state, heard.state, "the timer of before must be stale")
+      assert.strictEqual(play(heard.state, before).state, heard.state, "the earlier timer must be stale")
     }
   })
 
@@ -80,7 +80,7 @@ describe("§5.2 Leader election", () => {
     assert.strictEqual(state.role._tag, "Candidate")
   })
 
-  it("It then votes for itself and issues RequestVote RPCs in parallel to each of the other servers.", () => {
+  it("A candidate votes for itself and issues RequestVote RPCs in parallel to each of the other servers.", () => {
     const state = follower()
     const asked = play(state, timedOut(state)).state
     const begun = play(asked, from("n3", vote({ term: 2, preVote: true })))
@@ -116,25 +116,25 @@ describe("§5.2 Leader election", () => {
     const armed = (state: RaftState, ...events: ReadonlyArray<Event>) =>
       only(play(state, ...events), "ArmElectionTimer").map(({ after }) => after)
 
-    it("retries early once every reachable voter has responded", () => {
+    it("a candidate retries early once every reachable voter has responded", () => {
       assert.deepStrictEqual(armed(candidate(5), no("n2"), no("n3"), from("n4", vote({ term: 2 }))), [])
       assert.deepStrictEqual(armed(candidate(5), no("n2"), no("n3"), from("n4", vote({ term: 2 })), no("n5")), [
         "lost-leader"
       ])
       const alone = play(candidate(3), disconnected("n3")).state
-      assert.deepStrictEqual(armed(alone, no("n2")), ["lost-leader"], "nobody waits for who is dead")
+      assert.deepStrictEqual(armed(alone, no("n2")), ["lost-leader"], "a disconnected voter is not awaited")
     })
 
-    it("keeps waiting while a reachable voter, whose vote could elect it, has not responded", () =>
+    it("a candidate keeps waiting while a reachable voter has not responded", () =>
       assert.deepStrictEqual(armed(candidate(3), no("n2"), no("n2")), []))
 
-    it("keeps waiting after rejections of an older term or of a pre-vote", () => {
+    it("a candidate keeps waiting after rejections of an older term or of a pre-vote", () => {
       const alone = play(candidate(3), disconnected("n3")).state
       const question = from("n2", vote({ term: 2, preVote: true, granted: false }))
       assert.deepStrictEqual(armed(alone, no("n2", 1), question), [])
     })
 
-    it("retries with a pre-vote, without leaving the term in which it lost", () => {
+    it("a candidate retries with a pre-vote, without leaving the term in which it lost", () => {
       const alone = play(candidate(3), disconnected("n3")).state
       const { state } = play(alone, no("n2"))
       const again = play(state, timedOut(state))
@@ -150,7 +150,7 @@ describe("§5.2 Leader election", () => {
     const second = play(first.state, ask("n2"))
     assert.deepStrictEqual(sent(second, "n2"), [vote({ term: 2, granted: false })])
     const again = play(second.state, ask("n1"))
-    assert.deepStrictEqual(sent(again, "n1"), [vote({ term: 2 })], "a request that comes again is granted again")
+    assert.deepStrictEqual(sent(again, "n1"), [vote({ term: 2 })], "a repeated request is granted again")
   })
 
   it("a vote survives a restart", () => {
@@ -194,7 +194,7 @@ describe("§5.2 Leader election", () => {
     assert.deepStrictEqual(only(asked, "ArmElectionTimer").map(({ after }) => after), ["timeout"])
     const begun = play(asked.state, from("n3", vote({ term: 2, preVote: true })))
     assert.deepStrictEqual(only(begun, "ArmElectionTimer").map(({ after }) => after), ["timeout"])
-    assert.strictEqual(play(begun.state, timedOut(asked.state)).state, begun.state, "the timer of before must be stale")
+    assert.strictEqual(play(begun.state, timedOut(asked.state)).state, begun.state, "the earlier timer must be stale")
   })
 
   it("A deposed leader restarts its election timer.", () => {

@@ -26,7 +26,7 @@ import {
   vote
 } from "../support/build.ts"
 
-/** Leads term 2 with entries 1 and 2, which n2 has and n3 lacks. */
+/** Returns a leader of term 2 with entries 1 and 2, which n2 has and n3 lacks. */
 const leading = (options: NodeOptions = {}) =>
   play(leader({ log: [1], ...options }), from("n2", appended({ term: 2, match: 2 }))).state
 
@@ -59,7 +59,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     assert.deepStrictEqual(sent(play(state, from("n3", appended({ term: 2, match: 2 }))), "n3"), [])
   })
 
-  it("This request has the same effect as the target server's election timer firing, without a pre-vote.", () => {
+  it("TimeoutNow has the same effect as the target server's election timer firing, without a pre-vote.", () => {
     const follower = play(node({ self: "n2", log: [1] }), from("n1", appendEntries({ term: 1, prev: [1, 1] }))).state
     const asked = play(follower, from("n1", timeoutNow({ term: 1 })))
     assertHas(asked.state, { term: 2, votedFor: "n2" })
@@ -82,7 +82,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     assert.deepStrictEqual(ask(false), [])
   })
 
-  it("Its next message to the prior leader will include its new term number, causing it to step down.", () => {
+  it("The target's next message includes its new term number, causing the prior leader to step down.", () => {
     const { state } = play(leading(), transferRequested("n2"))
     const asked = play(state, from("n2", requestVote({ term: 3, last: [2, 2], transfer: true })))
     assert.strictEqual(asked.state.role._tag, "Follower")
@@ -113,12 +113,12 @@ describe("A transfer", () => {
     return refusal
   }
 
-  it("is rejected by a non-leader, and by a leader with a transfer in progress", () => {
+  it("a transfer is rejected by a non-leader, and by a leader with a transfer in progress", () => {
     assert.strictEqual(refusalOf("n2", play(node({ log: [1] })).state), "not-leader")
     assert.strictEqual(refusalOf("n2", play(leading(), transferRequested("n3")).state), "in-progress")
   })
 
-  it("is rejected for a non-member, a learner, a disconnected voter and a voter with an unrecorded store", () => {
+  it("a transfer to a non-member, a learner, or a disconnected or unrecorded voter is rejected", () => {
     assert.strictEqual(refusalOf("n9"), "no-such-member")
     assert.strictEqual(refusalOf("n4", leading({ learners: 1 })), "not-a-voter")
     assert.strictEqual(refusalOf("n3", play(leading(), disconnected("n3")).state), "unreachable")
@@ -126,19 +126,19 @@ describe("A transfer", () => {
     assert.isNull(refusalOf("n3"))
   })
 
-  it("without a target picks the most up-to-date voter", () => {
+  it("a transfer without a target picks the most up-to-date voter", () => {
     const chosen = play(leading({ voters: 5, learners: 1 }), from("n4", appended({ term: 2, match: 1 })))
     assert.deepStrictEqual(sent(play(chosen.state, transferRequested(null))), [told])
     assert.deepStrictEqual(sent(play(chosen.state, transferRequested(null)), "n2"), [told])
     assert.strictEqual(refusalOf(null, leader({ log: [1], voters: 1, learners: 1 })), "unreachable")
   })
 
-  it("to the leader itself completes immediately", () => {
+  it("a transfer to the leader itself completes immediately", () => {
     assert.isNull(refusalOf("n1"))
     assert.isFalse(Transfer.isRunning(play(leading(), transferRequested("n1")).state))
   })
 
-  it("loses no accepted proposal: the target has every entry", () => {
+  it("a transfer loses no accepted proposal, because the target first receives every entry", () => {
     const { state } = play(leading(), proposed(1), transferRequested("n2"))
     const answered = play(state, synced(state), from("n2", appended({ term: 2, match: 3 })))
     assert.deepStrictEqual(only(answered, "Commit").map(({ index }) => index as number), [2, 3])

@@ -35,7 +35,7 @@ import {
 const keepsNothing = { ...defaultSettings, retainedEntries: 0 }
 const at = (index: number) => LogIndex.make(index)
 
-/** A follower that knows that all these entries are committed. */
+/** Returns a follower that knows that all entries of `log` are committed. */
 const follower = (log: ReadonlyArray<number>, settings = keepsNothing) =>
   play(
     node({ self: "n2", log, settings }),
@@ -56,12 +56,12 @@ describe("§7, snapshots", () => {
     assert.strictEqual(after.snapshot?.index, 3)
   })
 
-  it("the last included index is the index of the last entry […] the snapshot replaces […]", () => {
+  it("a snapshot records the index and term of the last entry that it replaces", () => {
     assertHas(Compaction.snapshotAt(follower([1, 1, 2]), at(2)), { index: 2, term: 1 })
     assertHas(Compaction.snapshotAt(follower([1, 1, 2]), at(3)), { index: 3, term: 2 })
   })
 
-  it("These are preserved to support the AppendEntries consistency check for the first log entry following […]", () => {
+  it("the snapshot's last index and term support the consistency check for the next entry", () => {
     const state = node({ self: "n2", log: [1, 1, 2], snapshot: 3, start: 3 })
     const answer = (prev: readonly [number, number]) =>
       sent(play(state, from("n1", appendEntries({ term: 3, prev, entries: entriesOf([3], {}, 4) }))), "n1")
@@ -84,7 +84,7 @@ describe("§7, snapshots", () => {
     )
   })
 
-  it("Once a server completes writing a snapshot, it may delete all log entries up through the last […]", () => {
+  it("Once a server completes writing a snapshot, it may delete all log entries that the snapshot covers.", () => {
     const { actions, state } = play(follower([1, 1, 2, 2]), snapshotTaken(snapshotOf(3, 2)))
     assert.deepStrictEqual(only({ actions }, "CompactLog").map(({ to }) => Number(to)), [3])
     assert.deepStrictEqual([termsOf(state), Number(state.log.lastIndex)], [[2], 4])
@@ -117,7 +117,7 @@ describe("§7, snapshots", () => {
 describe("§7, the leader must occasionally send snapshots to followers that lag behind", () => {
   const asksForMore = from("n2", rejected({ term: 3, prev: 5, hint: [2, 1] }))
 
-  it("when the leader has already discarded the next log entry that it needs to send to a follower.", () => {
+  it("the leader sends a snapshot when it has discarded the next entry that a follower needs", () => {
     const { actions, state } = play(compactedLeader(), asksForMore)
     assert.deepStrictEqual(tagsOf({ actions }), ["SendSnapshot"])
     assert.deepStrictEqual(sent({ actions }, "n2"), [
@@ -131,7 +131,7 @@ describe("§7, the leader must occasionally send snapshots to followers that lag
     assert.deepStrictEqual(tagsOf(play(compactedLeader(), conflicts)), ["SendSnapshot"])
   })
 
-  it("a follower that has kept up with the leader would already have this entry", () => {
+  it("a follower that has kept up with the leader is sent entries instead of a snapshot", () => {
     const { actions } = play(compactedLeader(), from("n2", rejected({ term: 3, prev: 5, hint: [4, 2] })))
     assert.deepStrictEqual(tagsOf({ actions }), ["Send"])
     assertHas(sent({ actions }, "n2")[0], { prevLogIndex: 4, prevLogTerm: 2 })

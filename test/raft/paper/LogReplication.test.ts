@@ -24,7 +24,7 @@ import {
 } from "../support/build.ts"
 import { Cluster } from "../support/Cluster.ts"
 
-/** Leads term 2; its opening entry 2 is on every disk. */
+/** Returns a leader of term 2 whose opening entry, at index 2, is on every disk. */
 const settled = (options: Parameters<typeof leader>[0] = {}): RaftState => {
   const state = leader({ log: [1], ...options })
   return play(state, synced(state), ...["n2", "n3"].map((name) => from(name, appended({ term: 2, match: 2 })))).state
@@ -80,7 +80,7 @@ describe("§5.3 Log replication", () => {
     assert.isNotEmpty(sent(play(settled({ learners: 1 }), connected("n4")), "n4"), "but it gets the log")
   })
 
-  it("This also commits all preceding entries in the leader's log, including those of previous leaders.", () => {
+  it("Committing an entry also commits all preceding entries, including those of previous leaders.", () => {
     const state = leader({ log: [1, 1, 2, 2], term: 2 })
     const { actions } = play(state, synced(state), from("n2", appended({ term: 3, match: 5 })))
     assert.deepStrictEqual(only({ actions }, "Commit").map(({ index }) => Number(index)), [5])
@@ -96,7 +96,7 @@ describe("§5.3 Log replication", () => {
     const told = play(follower, from("n1", appendEntries({ term: 1, prev: [3, 1], commit: 2 })))
     assert.deepStrictEqual(only(told, "Commit").map(({ index }) => Number(index)), [2])
     const again = play(told.state, from("n1", appendEntries({ term: 1, prev: [3, 1], commit: 1 })))
-    assert.strictEqual(again.state.commitIndex, 2, "and never takes it back")
+    assert.strictEqual(again.state.commitIndex, 2, "the commit index never decreases")
   })
 
   it("If the follower does not find an entry with the same index and term, then it refuses the new entries.", () => {
@@ -123,7 +123,7 @@ describe("§5.3 Log replication", () => {
     const follower = node({ self: "n2", log: [1, 1, 1, 1] })
     const old = appendEntries({ term: 1, prev: [1, 1], entries: entriesOf([1, 1], {}, 2) })
     const { actions, state } = play(follower, from("n1", old))
-    assert.strictEqual(state.log, follower.log, "nothing behind a match is cut")
+    assert.strictEqual(state.log, follower.log, "entries after a match are not truncated")
     assert.deepStrictEqual(only({ actions }, "PersistEntries"), [])
     assert.deepStrictEqual(sent({ actions }, "n1"), [appended({ term: 1, match: 3 })])
   })
@@ -176,7 +176,7 @@ describe("§5.3 Log replication", () => {
   describe("A single slow follower will not impact performance", () => {
     const settings = { ...defaultSettings, inflightMax: 2, entriesBytesMax: 1 }
 
-    it("in-flight messages to it are limited, and more are sent as it acknowledges them", () => {
+    it("the leader limits in-flight messages to a follower, and sends more as they are acknowledged", () => {
       const busy = play(settled({ settings }), ...[1, 2, 3, 4].map(proposed))
       assert.deepStrictEqual(indexesOf(sent(busy, "n3")), [[3], [4]])
       assert.deepStrictEqual(indexesOf(sent(play(busy.state, from("n3", appended({ term: 2, match: 3 }))), "n3")), [[
@@ -184,7 +184,7 @@ describe("§5.3 Log replication", () => {
       ]])
     })
 
-    it("in-flight bytes are also limited", () => {
+    it("the leader limits in-flight bytes to a follower", () => {
       const few = { ...defaultSettings, inflightBytesMax: 100, entriesBytesMax: 1 }
       const busy = play(settled({ settings: few }), ...[1, 2, 3, 4].map(proposed))
       assert.deepStrictEqual(indexesOf(sent(busy, "n3")), [[3], [4]])

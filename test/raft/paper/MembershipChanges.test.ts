@@ -34,7 +34,7 @@ import {
   vote
 } from "../support/build.ts"
 
-/** Leads term 2; entry 2 opened the term and is committed. */
+/** Returns a leader of term 2 whose opening entry, at index 2, is committed. */
 const leading = (options: NodeOptions = {}) => {
   const state = leader({ log: [1], ...options })
   return play(state, synced(state), ...["n2", "n3"].map((id) => from(id, appended({ term: 2, match: 2 })))).state
@@ -75,14 +75,14 @@ describe("dissertation §4.1, safety", () => {
     assert.deepStrictEqual(only(heard, "Commit"), [])
   })
 
-  it("Further changes wait until the one before is committed.", () => {
+  it("Further changes wait until the previous membership change is committed.", () => {
     const state = play(leading(), addRequested("n4")).state
     assert.strictEqual(refusalOf(state, removeRequested("n3")), "in-progress")
     const committed = play(state, synced(state), from("n2", appended({ term: 2, match: 3 }))).state
     assert.isNull(refusalOf(committed, removeRequested("n3")))
   })
 
-  it("changes also wait until an entry of the leader's term is committed (the correction of 2015)", () => {
+  it("a membership change waits until an entry of the leader's term is committed (the 2015 correction)", () => {
     const state = leader({ log: [1] })
     assert.strictEqual(refusalOf(state, removeRequested("n3")), "in-progress")
     const committed = play(state, synced(state), from("n2", appended({ term: 2, match: 2 }))).state
@@ -130,7 +130,7 @@ describe("dissertation §4.1, safety", () => {
 })
 
 describe("dissertation §4.2.1, catching up new servers", () => {
-  /** Has n4 as a learner. Its log ended at entry 2 at the last check. */
+  /** Returns a leader with n4 as a learner. The leader's log ended at entry 2 at the last quorum check. */
   const learning = () =>
     play(leading({ learners: 1 }), quorumChecked(2), from("n2", appended({ term: 2, match: 2 }))).state
 
@@ -143,13 +143,13 @@ describe("dissertation §4.2.1, catching up new servers", () => {
     assert.deepStrictEqual(only(heard, "Commit"), [])
   })
 
-  it("Once its last round was shorter than an election timeout, it is added to the cluster.", () => {
+  it("A learner becomes a voter once its last catch-up round was shorter than an election timeout.", () => {
     assert.strictEqual(membersAfter(learning(), ...caughtUp(2)), "n1 n2 n3 n4")
     assert.isUndefined(membersAfter(learning(), ...caughtUp(1)))
     assert.isUndefined(membersAfter(leading({ learners: 1 }), ...caughtUp(2)))
   })
 
-  it("a learner is not promoted before it knows it is one: it may have been removed and added again", () => {
+  it("a learner is not promoted until it has received the latest membership entry", () => {
     const added = play(learning(), addRequested("n5")).state
     const committed = play(added, synced(added), from("n2", appended({ term: 2, match: 3 }))).state
     assert.isUndefined(membersAfter(committed, ...caughtUp(2)))
@@ -174,7 +174,7 @@ describe("dissertation §4.2.2, removing the current leader", () => {
     assert.strictEqual(one.state.role._tag, "Leader")
   })
 
-  it("It steps down once the entry is committed, and tells another to campaign.", () => {
+  it("A removed leader steps down once its removal is committed, and sends TimeoutNow to a voter.", () => {
     const both = play(removing, ...["n2", "n3"].map((id) => from(id, appended({ term: 2, match: 3 }))))
     assert.deepStrictEqual(only(both, "Commit").map(({ index }) => index as number), [3])
     assert.strictEqual(both.state.role._tag, "Follower")
@@ -184,7 +184,7 @@ describe("dissertation §4.2.2, removing the current leader", () => {
     assert.deepStrictEqual(sent(play(both.state, timedOut(both.state))), [])
   })
 
-  it("Until that is committed, a server that is not part of its own latest configuration starts elections.", () => {
+  it("Until its removal is committed, a server that is not in its own configuration still starts elections.", () => {
     const restarted = node({ log: [1, 1], voters: 3 })
     const [entry] = only(play(leading(), removeRequested("n1")), "PersistEntries")[0]!.entries
     const alone = play(restarted, from("n2", appendEntries({ term: 2, prev: [2, 1], entries: [entry!] }))).state
@@ -201,7 +201,7 @@ describe("dissertation §4.2.3, disruptive servers", () => {
     return play(state, synced(state), from("n2", appended({ term: 2, match: 3 }))).state
   }
 
-  it("A removed server is sent the entry, and that it is committed, and then nothing more.", () => {
+  it("A removed server is sent its removal entry and that entry's commit, and then nothing more.", () => {
     const told = play(removed(), from("n3", appended({ term: 2, match: 3 })))
     assert.deepStrictEqual(sent(told, "n3"), [appendEntries({ term: 2, prev: [3, 2], commit: 3 })])
     const later = play(told.state, addRequested("n4"))
@@ -248,17 +248,17 @@ describe("dissertation §4.2.3, disruptive servers", () => {
 })
 
 describe("A membership change", () => {
-  it("is rejected by a non-leader, and during a leadership transfer", () => {
+  it("a membership change is rejected by a non-leader, and during a leadership transfer", () => {
     assert.strictEqual(refusalOf(node({ log: [1] }), removeRequested("n3")), "not-leader")
     assert.strictEqual(refusalOf(play(leading(), transferRequested("n3")).state, addRequested("n4")), "in-progress")
   })
 
-  it("cannot add an existing member or remove an unknown node", () => {
+  it("a membership change cannot add an existing member or remove an unknown node", () => {
     assert.strictEqual(refusalOf(leading(), addRequested("n3")), "already-member")
     assert.strictEqual(refusalOf(leading(), removeRequested("n4")), "no-such-member")
   })
 
-  it("must leave a majority of reachable voters with recorded stores", () => {
+  it("a membership change must leave a majority of reachable voters with recorded stores", () => {
     const sole = leader({ log: [1], voters: 1, learners: 1 })
     assert.strictEqual(refusalOf(play(sole, synced(sole)).state, removeRequested("n1")), "last-voter")
     const cut = play(leading(), disconnected("n3")).state

@@ -17,7 +17,7 @@ const between =
     (from === a && others.includes(to)) || (to === a && others.includes(from))
 
 describe("Membership changes by two successive leaders", () => {
-  it("cannot commit with disjoint majorities: the counter-example", () => {
+  it("membership changes by two successive leaders cannot commit with disjoint majorities", () => {
     const cluster = new Cluster({ voters: 4, learners: 1, logs: Object.fromEntries(names.map((name) => [name, [1]])) })
     cluster.start(...names)
     cluster.timeout("n1")

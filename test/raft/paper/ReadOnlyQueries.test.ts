@@ -23,7 +23,7 @@ const read = (number: number) => Event.ReadRequested({ read: number })
 const readsOf = (played: ReturnType<typeof play>) =>
   only(played, "ConfirmRead").map(({ index, read }) => [read, Number(index)])
 
-/** Leads term 2; its opening entry 2 is committed. */
+/** Returns a leader of term 2 whose opening entry, at index 2, is committed. */
 const settled = (options: Parameters<typeof leader>[0] = {}): RaftState => {
   const state = leader({ log: [1], ...options })
   return play(state, synced(state), from("n2", appended({ term: 2, match: 2 }))).state
@@ -36,7 +36,7 @@ describe("§8 and dissertation §6.4, read-only queries", () => {
     assert.strictEqual(role.opening, log.lastIndex)
   })
 
-  it("If the leader has not yet marked an entry from its term committed, it waits until it has done so.", () => {
+  it("A read waits until the leader has committed an entry from its own term.", () => {
     const begun = leader({ log: [1, 1] })
     const asked = play(begun, read(1), from("n2", appended({ term: 2, match: 2, round: 1 })))
     assert.deepStrictEqual(readsOf(asked), [[1, 3]], "it is to be answered when the no-op at 3 is applied")
@@ -49,7 +49,7 @@ describe("§8 and dissertation §6.4, read-only queries", () => {
     assert.deepStrictEqual(readsOf(asked), [[1, 2]], "what is committed after the read came is not needed")
   })
 
-  it("It issues a new round of heartbeats and waits for their acknowledgments from a majority of the cluster.", () => {
+  it("A read waits until a majority of the cluster has acknowledged a new round of heartbeats.", () => {
     const asked = play(settled({ voters: 5 }), from("n3", appended({ term: 2, match: 2 })), read(1))
     for (const peer of ["n2", "n3", "n4", "n5"]) assertHas(sent(asked, peer).at(-1), { round: 1, entries: [] })
     const one = play(asked.state, from("n4", appended({ term: 2, match: 0, round: 1 })))
@@ -57,7 +57,7 @@ describe("§8 and dissertation §6.4, read-only queries", () => {
     assert.deepStrictEqual(readsOf(play(one.state, from("n5", appended({ term: 2, match: 0, round: 1 })))), [[1, 2]])
   })
 
-  it("a sole voter is its own majority", () => {
+  it("a sole voter confirms a read without a round of heartbeats", () => {
     const begun = leader({ log: [1], voters: 1 })
     assert.deepStrictEqual(readsOf(play(begun, synced(begun), read(1))), [[1, 2]])
   })
@@ -94,7 +94,7 @@ describe("dissertation §6.2, routing requests to the leader", () => {
     const roles = (...names: ReadonlyArray<string>) => play(heard(state, ...names), due(state)).state.role._tag
     assert.strictEqual(roles("n2", "n3"), "Leader")
     assert.strictEqual(roles("n2"), "Follower")
-    assert.strictEqual(roles("n2", "n6"), "Follower", "a learner is none of the majority")
+    assert.strictEqual(roles("n2", "n6"), "Follower", "a learner does not count toward the majority")
     assert.strictEqual(play(leader({ log: [1], voters: 1 }), due(state)).state.role._tag, "Leader")
   })
 

@@ -37,12 +37,12 @@ describe("§5.4.1 Election restriction", () => {
       [2, 2],
       true
     ],
-    ["the log with the earlier term is not, however long it is.", [1, 2], [9, 1], false],
+    ["a log with an earlier last term is less up-to-date, however long it is.", [1, 2], [9, 1], false],
     ["If the logs end with the same term, then whichever log is longer is more up-to-date.", [1, 2], [3, 2], true],
-    ["a shorter log of the same term is not.", [1, 2, 2], [2, 2], false],
-    ["a log that is equal is as up-to-date.", [1, 2], [2, 2], true],
+    ["a shorter log with the same last term is less up-to-date.", [1, 2, 2], [2, 2], false],
+    ["an identical log is equally up-to-date.", [1, 2], [2, 2], true],
     ["an empty log is as up-to-date as an empty log.", [], [0, 0], true],
-    ["an empty log is not as up-to-date as any other.", [1], [0, 0], false]
+    ["an empty log is less up-to-date than any non-empty log.", [1], [0, 0], false]
   ]
   for (const preVote of [false, true]) {
     it.each(cases)(`${preVote ? "pre-vote: " : ""}%s`, (_, log, last, granted) => {
@@ -50,7 +50,7 @@ describe("§5.4.1 Election restriction", () => {
     })
   }
 
-  it("The RPC includes information about the candidate's log.", () => {
+  it("The RequestVote RPC includes information about the candidate's log.", () => {
     const state = node({ log: [1, 1, 4], term: 6 })
     assert.deepStrictEqual(sent(play(state, timedOut(state)), "n2"), [
       requestVote({ term: 7, last: [3, 4], preVote: true })

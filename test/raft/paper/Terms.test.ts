@@ -32,8 +32,8 @@ const states = {
 const newer = {
   "a request for a vote": requestVote({ term: 9, last: [1, 1] }),
   "an append": appendEntries({ term: 9, prev: [1, 1] }),
-  "a refused vote": vote({ term: 9, granted: false }),
-  "a refused pre-vote": vote({ term: 9, granted: false, preVote: true }),
+  "a denied vote": vote({ term: 9, granted: false }),
+  "a denied pre-vote": vote({ term: 9, granted: false, preVote: true }),
   "an acknowledgement": appended({ term: 9, match: 1 }),
   "a rejection": rejected({ term: 9, prev: 1, hint: [0, 0] })
 }
@@ -44,7 +44,7 @@ describe("§5.1 Raft basics", () => {
       "If a candidate or leader discovers that its term is out of date, it immediately reverts to follower state.",
     () => {
       for (const [role, make] of Object.entries(states)) {
-        it.each(Object.entries(newer))(`a ${role} that sees %s of a newer term`, (_, message) => {
+        it.each(Object.entries(newer))(`a ${role} adopts the newer term of %s as a follower`, (_, message) => {
           const { actions, state } = play(make(), from("n3", message))
           assert.strictEqual(state.term, 9)
           assert.strictEqual(state.role._tag, "Follower")
@@ -56,7 +56,7 @@ describe("§5.1 Raft basics", () => {
 
   describe("If a server receives a request with a stale term number, it rejects the request.", () => {
     for (const [role, make] of Object.entries(states)) {
-      it(`a ${role} rejects the vote request and the entries, and responds with its term`, () => {
+      it(`a ${role} rejects a vote request or entries of a stale term, and responds with its own term`, () => {
         const state = make()
         const asked = play(state, from("n2", requestVote({ term: 2, last: [9, 2] })))
         assert.deepStrictEqual(sent(asked), [vote({ term: state.term, granted: false })])

@@ -73,7 +73,7 @@ export class Cluster {
     return this.#states.has(name)
   }
 
-  /** A node that waits for its disk receives nothing meanwhile. */
+  /** Whether the node is waiting for its disk. A waiting node receives no messages. */
   isWaiting(name: string): boolean {
     return (this.#held.get(name) ?? []).length > 0
   }
@@ -98,7 +98,7 @@ export class Cluster {
     for (const peer of this.names) this.#lose(peer, name)
   }
 
-  /** The disk of a node that is down is replaced by an empty one. */
+  /** Replaces the disk of a stopped node with an empty disk. */
   wipe(name: string, storeId: StoreId, joins = false): void {
     const hardState = { term: Term.make(0), votedFor: null }
     this.#disks.set(name, { storeId, hardState, log: RaftLog.empty(), snapshot: null, joins })
@@ -197,7 +197,7 @@ export class Cluster {
     else this.#finish(name, actions)
   }
 
-  /** Writes, syncs, releases whatever waited for the sync, and notifies the core. */
+  /** Writes and syncs the actions, sends the messages that waited for the sync, and notifies the core. */
   #finish(name: string, actions: ReadonlyArray<Action>): void {
     const before = this.#disks.get(name)!
     const disk = actions.reduce(written, before)

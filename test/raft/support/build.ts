@@ -100,7 +100,7 @@ export const snapshotOf = (index: number, term: number, more: Partial<Snapshot> 
 
 const positionOf = ({ index, term, time }: Snapshot): Position => ({ index, term, time })
 
-/** The same node after it has won the election of the next term. Its opening entry is not on disk yet. */
+/** Returns a node that has just won the election of the next term. Its opening entry is not on disk yet. */
 export const leader = (options: NodeOptions = {}): RaftState.Leading => {
   const { state } = win(node(options))
   if (!RaftState.isLeading(state)) throw new Error("did not win")
@@ -152,7 +152,7 @@ export const only = <Tag extends Action["_tag"]>(
 ): ReadonlyArray<Extract<Action, { _tag: Tag }>> =>
   actions.filter((action): action is Extract<Action, { _tag: Tag }> => action._tag === tag)
 
-/** Whether a state or a message has these fields, in plain numbers. */
+/** Asserts that a state or a message has the expected fields, which may be given as plain numbers. */
 export const assertHas = (actual: object | undefined, expected: Readonly<Record<string, unknown>>): void =>
   assert.deepInclude(actual as Record<string, unknown>, expected)
 

@@ -16,7 +16,10 @@ export interface Child {
 
 const script = new URL("./child.main.ts", import.meta.url).pathname
 
-/** A shell line that wraps the command, for example to set a limit. "$@" stands for the command. */
+/**
+ * Starts the child process. An optional shell line wraps the command, for example to set a limit, with "$@" standing
+ * for the command.
+ */
 export const startChild = (
   dataDir: string,
   mode: "hold" | "write" | "fill",

@@ -7,7 +7,7 @@ import { DatabaseSync, type SQLInputValue } from "node:sqlite"
 
 export const logFile = (dataDir: string): string => join(dataDir, "log.sqlite")
 
-/** Edits rows through SQLite, so that its integrity check finds nothing. */
+/** Edits rows with SQL, so that SQLite's own integrity check finds no corruption. */
 export const edit = (sql: string, ...values: ReadonlyArray<SQLInputValue>) => (dataDir: string): void => {
   const database = new DatabaseSync(logFile(dataDir))
   const { changes } = database.prepare(sql).run(...values)

@@ -14,7 +14,7 @@ import { emptyModel, type Model, modelOf } from "./Model.ts"
 
 export const n1 = NodeId.make("n1")
 
-/** What `fill` writes: the hard state in write 1, and entry n in write n + 1. */
+/** The contents that `fill` writes: the hard state in write 1, and entry n in write n + 1. */
 export const filled: Model = {
   ...emptyModel,
   hardState: hardStateOf(1, n1),
@@ -31,7 +31,7 @@ const fill = Effect.fnUntraced(function*(dataDir: string) {
   yield* Effect.promise(() => Promise.resolve())
 })
 
-/** Two directories with that log: one closed cleanly, and one as a crash leaves it. */
+/** Two data directories that contain the `filled` log: one was closed cleanly, and one is as a crash leaves it. */
 export class FilledDirs extends Context.Service<FilledDirs, {
   readonly closed: string
   readonly crashed: string
@@ -46,7 +46,7 @@ export class FilledDirs extends Context.Service<FilledDirs, {
   )
 }
 
-/** A private copy of one of those directories. */
+/** Returns a private copy of the cleanly closed or the crashed data directory. */
 export const copyOf = Effect.fnUntraced(function*(which: "closed" | "crashed") {
   const dataDir = yield* tempDir
   copyFiles((yield* FilledDirs)[which], dataDir)

@@ -33,14 +33,14 @@ describe("An in-memory disk", () => {
   const n1 = NodeId.make("n1")
   const write = { hardState: hardStateOf(1, n1), entries: entriesOf(1, 2) }
 
-  it.effect("is discarded with its store unless it is shared", () =>
+  it.effect("an in-memory disk is discarded with its store unless it is shared", () =>
     Effect.gen(function*() {
       yield* Effect.scoped(Effect.flatMap(open(n1), (store) => store.write(write)))
       const { recovered } = yield* open(n1)
       assert.deepStrictEqual(recovered.entries, [])
     }))
 
-  it.effect("keeps a write only once its sync has completed", () =>
+  it.effect("an in-memory disk keeps a write only once its sync has completed", () =>
     Effect.gen(function*() {
       const disk = LogStoreMemory.makeDisk()
       const store = yield* open(n1, disk)
@@ -54,7 +54,7 @@ describe("An in-memory disk", () => {
       assert.deepStrictEqual(disk.contents?.entries, write.entries)
     }))
 
-  it.effect("keeps a deferred write and all earlier ones once its sync has completed", () =>
+  it.effect("syncing a deferred write also makes all earlier writes durable", () =>
     Effect.gen(function*() {
       const disk = LogStoreMemory.makeDisk()
       const store = yield* open(n1, disk)
@@ -69,7 +69,7 @@ describe("An in-memory disk", () => {
       assert.deepStrictEqual(disk.contents?.entries, entriesOf(1, 3))
     }))
 
-  it.effect("loses a write if the node stops before the sync completes", () =>
+  it.effect("an in-memory disk loses a write if the node stops before the sync completes", () =>
     Effect.gen(function*() {
       const disk = LogStoreMemory.makeDisk()
       yield* Effect.scoped(Effect.gen(function*() {

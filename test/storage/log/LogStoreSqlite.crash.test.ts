@@ -29,35 +29,38 @@ const noteWrite6 = (dataDir: string) => {
 }
 
 const lostEnds: ReadonlyArray<readonly [what: string, damage: (dataDir: string) => void, message: string]> = [
-  ["gone", (dataDir) => rmSync(wal(dataDir)), "it ends with write 0, but write 7 was acknowledged"],
+  ["missing", (dataDir) => rmSync(wal(dataDir)), "it ends with write 0, but write 7 was acknowledged"],
   ["empty", (dataDir) => writeFileSync(wal(dataDir), ""), "it ends with write 0, but write 7 was acknowledged"],
   ["cut in half", (dataDir) => cut(wal(dataDir), 0.5), "but write 7 was acknowledged"],
-  ["short of its last byte", (dataDir) => cut(wal(dataDir), 0.99999), "it ends with write 6, but write 7 was"],
-  ["flipped in the middle", (dataDir) => flip(wal(dataDir), middleOf(wal(dataDir))), "but write 7 was acknowledged"],
-  ["without its header", (dataDir) => flip(wal(dataDir), 3), "it ends with write 0, but write 7 was acknowledged"]
+  ["missing its last byte", (dataDir) => cut(wal(dataDir), 0.99999), "it ends with write 6, but write 7 was"],
+  ["corrupt in the middle", (dataDir) => flip(wal(dataDir), middleOf(wal(dataDir))), "but write 7 was acknowledged"],
+  ["corrupt in its header", (dataDir) => flip(wal(dataDir), 3), "it ends with write 0, but write 7 was acknowledged"]
 ]
 
 layer(FilledDirs.layer)("A log after a crash", (it) => {
-  it.effect("contains every write", () =>
+  it.effect("a log contains every acknowledged write after a crash", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(modelOf(yield* reopen(yield* copyOf("crashed"))), filled)
     }))
 
-  it.effect.each(lostEnds)("with a -wal file that is %s is rejected", ([, damage, message]) =>
-    Effect.gen(function*() {
-      const dataDir = yield* copyOf("crashed")
-      damage(dataDir)
-      yield* expectRefusal(dataDir, "corrupt", message)
-    }))
+  it.effect.each(lostEnds)(
+    "a log fails to open as corrupt if its -wal file is %s",
+    ([, damage, message]) =>
+      Effect.gen(function*() {
+        const dataDir = yield* copyOf("crashed")
+        damage(dataDir)
+        yield* expectRefusal(dataDir, "corrupt", message)
+      })
+  )
 
-  it.effect("may contain a write that was never acknowledged", () =>
+  it.effect("a log may contain an unacknowledged write after a crash", () =>
     Effect.gen(function*() {
       const dataDir = yield* copyOf("crashed")
       noteWrite6(dataDir)
       assert.deepStrictEqual(modelOf(yield* reopen(dataDir)), filled)
     }))
 
-  it.effect("is truncated at an incomplete write that was never acknowledged", () =>
+  it.effect("a log is truncated at an incomplete, unacknowledged write after a crash", () =>
     Effect.gen(function*() {
       const dataDir = yield* copyOf("crashed")
       noteWrite6(dataDir)
@@ -72,7 +75,7 @@ layer(FilledDirs.layer)("A log after a crash", (it) => {
       ["torn", (dataDir: string) => flip(watermark(dataDir), 9)],
       ["another store's", (dataDir: string) => note(dataDir, 99, "another")]
     ] as const
-  )("is intact even if its watermark is %s", ([, damage]) =>
+  )("a log opens intact after a crash even if its watermark file is %s", ([, damage]) =>
     Effect.gen(function*() {
       const dataDir = yield* copyOf("crashed")
       damage(dataDir)
@@ -80,7 +83,7 @@ layer(FilledDirs.layer)("A log after a crash", (it) => {
     }))
 
   it.effect.prop(
-    "is rejected or read unchanged, whichever bit of its tail is flipped",
+    "a log is either rejected or read unchanged when any bit of its -wal file is flipped",
     anyPlace,
     (at) =>
       Effect.scoped(Effect.gen(function*() {

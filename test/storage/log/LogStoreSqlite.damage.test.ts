@@ -22,7 +22,7 @@ const forge = (index: number, entry: Entry, sequence: number) =>
 const forgeHardState = (term: number) =>
   edit("UPDATE hard_state SET term = ?, checksum = ?", term, checksumOfHardState(hardStateOf(term, n1), 1))
 
-/** Makes the log start after an entry of this term. */
+/** Makes the log start after the entry with the given index and term, with a valid checksum. */
 const forgeStart = (index: number, term: number) => {
   const checksum = checksumOfStart(placeOf(entryAt(index, { term })), 1)
   return edit(
@@ -46,58 +46,62 @@ type Damage = readonly [what: string, damage: (dataDir: string) => void, message
 const setEntry4 = (assignment: string) => edit(`UPDATE entry SET ${assignment} WHERE log_index = 4`)
 
 const rows: ReadonlyArray<Damage> = [
-  ["another payload", setEntry4("payload = x'00'"), "entry 4 in table entry has checksum"],
-  ["another checksum", setEntry4("checksum = checksum + 1"), "entry 4 in table entry has checksum"],
-  ["another time", setEntry4("time = time + 1"), "entry 4 in table entry has checksum"],
-  ["another kind", setEntry4("kind = 0"), "entry 4 in table entry has checksum"],
-  ["another write", setEntry4("sequence = sequence + 1"), "entry 4 in table entry has checksum"],
-  ["another term", setEntry4("term = 0"), "entry 4 in table entry has checksum"],
-  ["a number beyond all numbers", setEntry4("time = 9223372036854775807"), "too large"],
-  ["no middle entry", edit("DELETE FROM entry WHERE log_index = 4"), "entry 3 is followed by entry 5"],
-  ["no first entry", edit("DELETE FROM entry WHERE log_index = 1"), "entry 0 is followed by entry 2"],
+  ["a modified entry payload", setEntry4("payload = x'00'"), "entry 4 in table entry has checksum"],
+  ["a modified entry checksum", setEntry4("checksum = checksum + 1"), "entry 4 in table entry has checksum"],
+  ["a modified entry time", setEntry4("time = time + 1"), "entry 4 in table entry has checksum"],
+  ["a modified entry kind", setEntry4("kind = 0"), "entry 4 in table entry has checksum"],
+  ["a modified entry sequence number", setEntry4("sequence = sequence + 1"), "entry 4 in table entry has checksum"],
+  ["a modified entry term", setEntry4("term = 0"), "entry 4 in table entry has checksum"],
+  ["an integer that is out of range", setEntry4("time = 9223372036854775807"), "too large"],
+  ["a missing middle entry", edit("DELETE FROM entry WHERE log_index = 4"), "entry 3 is followed by entry 5"],
+  ["a missing first entry", edit("DELETE FROM entry WHERE log_index = 1"), "entry 0 is followed by entry 2"],
   [
-    "no last entry",
+    "a missing last entry",
     edit("DELETE FROM entry WHERE log_index = 6"),
     "it ends with write 6, but write 7 was acknowledged"
   ],
-  ["no entry at all", edit("DELETE FROM entry"), "it ends with write 1, but write 7 was acknowledged"],
+  ["all entries missing", edit("DELETE FROM entry"), "it ends with write 1, but write 7 was acknowledged"],
   ["no hard state", edit("DELETE FROM hard_state"), "table hard_state has no row: term and vote are lost"],
-  ["another term of the node", edit("UPDATE hard_state SET term = 2"), "table hard_state has checksum"],
-  ["another vote", edit("UPDATE hard_state SET voted_for = 'n2'"), "table hard_state has checksum"],
-  ["no vote", edit("UPDATE hard_state SET voted_for = NULL"), "table hard_state has checksum"],
-  ["another write of the hard state", edit("UPDATE hard_state SET sequence = 9"), "table hard_state has checksum"],
-  ["no start", edit("DELETE FROM start"), "table start has no row"],
-  ["another start", edit("UPDATE start SET log_index = 1"), "table start has checksum"],
-  ["another time of its start", edit("UPDATE start SET time = 1"), "table start has checksum"],
-  ["no boots", edit("DELETE FROM boot"), "table boot has no row"],
-  ["other boots", edit("UPDATE boot SET boots = 0"), "table boot has checksum"],
-  ["another mark", edit("UPDATE peer SET match_index = 7"), "store other in table peer has checksum"],
-  ["a mark of another store", edit("UPDATE peer SET store_id = 'x'"), "store x in table peer has checksum"],
-  ["no owner", edit("DELETE FROM store"), "table store has no row"],
-  ["another owner", edit("UPDATE store SET node_id = 'n2'"), "table store has checksum"],
-  ["another store id", edit("UPDATE store SET store_id = 'x'"), "table store has checksum"],
-  ["no table", edit("DROP TABLE entry"), "no such table: entry"]
+  ["a modified current term", edit("UPDATE hard_state SET term = 2"), "table hard_state has checksum"],
+  ["a modified vote", edit("UPDATE hard_state SET voted_for = 'n2'"), "table hard_state has checksum"],
+  ["a deleted vote", edit("UPDATE hard_state SET voted_for = NULL"), "table hard_state has checksum"],
+  ["a modified hard state sequence", edit("UPDATE hard_state SET sequence = 9"), "table hard_state has checksum"],
+  ["no start row", edit("DELETE FROM start"), "table start has no row"],
+  ["a modified start index", edit("UPDATE start SET log_index = 1"), "table start has checksum"],
+  ["a modified start time", edit("UPDATE start SET time = 1"), "table start has checksum"],
+  ["no boot count", edit("DELETE FROM boot"), "table boot has no row"],
+  ["a modified boot count", edit("UPDATE boot SET boots = 0"), "table boot has checksum"],
+  ["a modified peer match index", edit("UPDATE peer SET match_index = 7"), "store other in table peer has checksum"],
+  ["a modified peer store ID", edit("UPDATE peer SET store_id = 'x'"), "store x in table peer has checksum"],
+  ["no store row", edit("DELETE FROM store"), "table store has no row"],
+  ["a modified node ID", edit("UPDATE store SET node_id = 'n2'"), "table store has checksum"],
+  ["a modified store ID", edit("UPDATE store SET store_id = 'x'"), "table store has checksum"],
+  ["no entry table", edit("DROP TABLE entry"), "no such table: entry"]
 ]
 
 const forgeries: ReadonlyArray<Damage> = [
-  ["a term that falls", forge(4, entryAt(4, { term: 0 }), 5), "entry 4 has term 0, less than the 1"],
-  ["a time that falls", forge(4, entryAt(4, { time: 29 }), 5), "entry 4 has time 29, less than the 30"],
-  ["an older write", forge(4, entryAt(4), 3), "entry 4 comes from write 3, but the one before it from write 4"],
-  ["an index twice as high", forge(6, entryAt(12), 7), "entry 5 is followed by entry 12"],
+  ["a decreasing term", forge(4, entryAt(4, { term: 0 }), 5), "entry 4 has term 0, less than the 1"],
+  ["a decreasing time", forge(4, entryAt(4, { time: 29 }), 5), "entry 4 has time 29, less than the 30"],
+  [
+    "a decreasing sequence number",
+    forge(4, entryAt(4), 3),
+    "entry 4 comes from write 3, but the one before it from write 4"
+  ],
+  ["a gap in its indexes", forge(6, entryAt(12), 7), "entry 5 is followed by entry 12"],
   ["a start in its middle", forgeStart(4, 2), "entry 5 has term 1, less than the 2 of the entry before it"],
   ["a start beyond the node's term", forgeStart(6, 2), "entry 6 has term 2, but the node's own term is 1"],
-  ["an older term of the node", forgeHardState(0), "entry 6 has term 1, but the node's own term is 0"]
+  ["a current term below its entries' term", forgeHardState(0), "entry 6 has term 1, but the node's own term is 0"]
 ]
 
 const files: ReadonlyArray<Damage> = [
   ["cut in half", (dataDir) => cut(logFile(dataDir), 0.5), "SQLite"],
   ["cut to a page", (dataDir) => cut(logFile(dataDir), 0.15), "SQLite"],
   ["empty", (dataDir) => writeFileSync(logFile(dataDir), ""), "is not a Holdfast log"],
-  ["another file", (dataDir) => writeFileSync(logFile(dataDir), "Dear diary"), "is not a Holdfast log"],
+  ["not a database", (dataDir) => writeFileSync(logFile(dataDir), "Dear diary"), "is not a Holdfast log"],
   ["another program's database", edit("PRAGMA application_id = 7"), "is not a Holdfast log"],
-  ["without its header", (dataDir) => flip(logFile(dataDir), 3), "is not a Holdfast log"],
+  ["corrupt in its header", (dataDir) => flip(logFile(dataDir), 3), "is not a Holdfast log"],
   ["of format 0", edit("PRAGMA user_version = 0"), "has format 0, but this release supports format 2"],
-  ["gone", (dataDir) => rmSync(logFile(dataDir)), "log.sqlite is missing, but"]
+  ["missing", (dataDir) => rmSync(logFile(dataDir)), "log.sqlite is missing, but"]
 ]
 
 const expectNoticed = Effect.fnUntraced(function*([, damage, message]: Damage) {
@@ -107,18 +111,18 @@ const expectNoticed = Effect.fnUntraced(function*([, damage, message]: Damage) {
 })
 
 layer(FilledDirs.layer)("A closed log", (it) => {
-  it.effect.each(rows)("with %s is rejected", expectNoticed)
-  it.effect.each(forgeries)("with %s and valid checksums is rejected", expectNoticed)
-  it.effect.each(files)("that is %s is rejected", expectNoticed)
+  it.effect.each(rows)("a log with %s is rejected as corrupt", expectNoticed)
+  it.effect.each(forgeries)("a log with %s is rejected as corrupt despite valid checksums", expectNoticed)
+  it.effect.each(files)("a log file that is %s is rejected as corrupt", expectNoticed)
 
   it.effect.each(
     [
       ["a newer format", edit("PRAGMA user_version = 3"), "has format 3, but this release supports format 2"],
       ["an entry of a newer kind", forgeKind(7), "entry 4 has an unknown payload of kind 7"],
-      ["an opening entry that says more", forgeKind(0), "entry 4 has an unknown payload of kind 0"],
-      ["a membership that says other things", forgeKind(1), "entry 4 has an unknown payload of kind 1"]
+      ["a no-op entry with a payload", forgeKind(0), "entry 4 has an unknown payload of kind 0"],
+      ["an undecodable membership entry", forgeKind(1), "entry 4 has an unknown payload of kind 1"]
     ] satisfies ReadonlyArray<Damage>
-  )("with %s is rejected as written by a newer release", ([, damage, message]) =>
+  )("a log with %s is rejected as written by a newer release", ([, damage, message]) =>
     Effect.gen(function*() {
       const dataDir = yield* copyOf("closed")
       damage(dataDir)
@@ -126,7 +130,7 @@ layer(FilledDirs.layer)("A closed log", (it) => {
     }))
 
   it.effect.prop(
-    "is rejected or read unchanged, whichever bit is flipped",
+    "a log is either rejected or read unchanged when any bit of its file is flipped",
     anyPlace,
     (at) =>
       Effect.scoped(Effect.gen(function*() {

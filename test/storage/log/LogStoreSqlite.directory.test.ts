@@ -23,14 +23,14 @@ const refusal = (dataDir: string) => Effect.flip(Effect.scoped(openSqlite(dataDi
 afterEach(() => vi.restoreAllMocks())
 
 describe("The first start", () => {
-  it.effect("creates the directory and its parents, accessible only to this user", () =>
+  it.effect("the first start creates the data directory and its parents with mode 0700", () =>
     Effect.gen(function*() {
       const parent = join(yield* tempDir, "a")
       yield* openSqlite(join(parent, "b"), n1)
       for (const path of [parent, join(parent, "b")]) assert.strictEqual(statSync(path).mode & 0o777, 0o700, path)
     }))
 
-  it.effect("accepts an existing empty directory, and creates files that only this user can read", () =>
+  it.effect("the first start accepts an empty directory, and creates log files that only the owner can read", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       chmodSync(dataDir, 0o755)
@@ -40,7 +40,7 @@ describe("The first start", () => {
       assert.deepStrictEqual(modelOf(recovered), emptyModel)
     }))
 
-  it.effect("draws the store id from the secure random source", () =>
+  it.effect("the first start draws the store ID from the secure random source", () =>
     Effect.gen(function*() {
       const random = Layer.succeed(
         SecureRandom.SecureRandom,
@@ -51,7 +51,7 @@ describe("The first start", () => {
       assert.strictEqual(Context.get(context, LogStore).recovered.storeId, "ab".repeat(16))
     }))
 
-  it.effect("starts over after an interrupted first start", () =>
+  it.effect("the files of an interrupted first start are discarded by the next start", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       for (const suffix of ["", "-journal", "-wal"]) writeFileSync(`${logFile(dataDir)}.new${suffix}`, "half")
@@ -65,7 +65,7 @@ describe("The first start", () => {
 })
 
 describe("An unusable data directory", () => {
-  it.effect("is reported with the path of the file that is in its way", () =>
+  it.effect("opening fails with the path of the regular file that blocks the data directory", () =>
     Effect.gen(function*() {
       const file = join(yield* tempDir, "file")
       writeFileSync(file, "")
@@ -77,7 +77,7 @@ describe("An unusable data directory", () => {
       }
     }))
 
-  it.effect("is reported as not writable if its log is a directory", () =>
+  it.effect("opening fails as not-writable if the log file is a directory", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       mkdirSync(logFile(dataDir))
@@ -86,7 +86,7 @@ describe("An unusable data directory", () => {
 
   // Node's recursive mkdir never returns for this path.
   it.effect.runIf(existsSync("/proc/self"))(
-    "is reported as not writable if its parent cannot have children",
+    "opening fails as not-writable if the data directory cannot be created, as under /proc",
     () =>
       Effect.gen(function*() {
         for (const dataDir of ["/proc/holdfast", "/proc/holdfast/data"]) {
@@ -97,7 +97,7 @@ describe("An unusable data directory", () => {
 })
 
 describe("An open log", () => {
-  it.effect("locks the directory itself, not only its files", () =>
+  it.effect("an open log keeps its directory locked even if the log files are deleted", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* openSqlite(dataDir, n1)
@@ -105,7 +105,7 @@ describe("An open log", () => {
       assert.strictEqual((yield* refusal(dataDir)).reason, "in-use")
     }))
 
-  it.effect("uses exclusive locking and syncs around checkpoints", () =>
+  it.effect("an open log uses exclusive locking and syncs around checkpoints", () =>
     Effect.gen(function*() {
       const prepare = vi.spyOn(DatabaseSync.prototype, "prepare")
       yield* openSqlite(yield* tempDir, n1)
@@ -117,7 +117,7 @@ describe("An open log", () => {
       assert.deepEqual(pragma("locking_mode"), { locking_mode: "exclusive" })
     }))
 
-  it.effect("commits one transaction per write, whatever it contains", () =>
+  it.effect("each write commits exactly one SQLite transaction", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       const run = vi.spyOn(StatementSync.prototype, "run")
@@ -128,7 +128,7 @@ describe("An open log", () => {
       assert.deepStrictEqual([statements[0], statements.at(-1)], ["BEGIN", "COMMIT"])
     }))
 
-  it.effect("keeps its write-ahead log small without losing any write", () =>
+  it.effect("an open log keeps its write-ahead log small without losing any write", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const entries = Array.from({ length: 100 }, (_, n) => commandOf(n + 1, new Uint8Array(100_000).fill(n)))
@@ -145,7 +145,7 @@ describe("An open log", () => {
       assert.deepStrictEqual(recovered.entries, entries)
     }))
 
-  it.effect("leaves only the log, the watermark and the lock file when it is closed", () =>
+  it.effect("a closed log leaves only the database, the watermark and the lock file", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* Effect.scoped(
@@ -165,7 +165,7 @@ describe("A checkpoint", () => {
   }
   const large = (index: number) => ({ hardState: term1, entries: [commandOf(index, new Uint8Array(1_100_000))] })
 
-  it.effect("that fails also fails the write that it precedes", () =>
+  it.effect("a failed checkpoint fails the write that triggered it, and later writes", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       yield* store.write(large(1))
@@ -176,7 +176,7 @@ describe("A checkpoint", () => {
       assert.strictEqual((yield* Effect.flip(store.write(large(2)))).reason, "io")
     }))
 
-  it.effect("that finds the disk full does not fail a write that still fits", () =>
+  it.effect("a checkpoint that finds the disk full does not fail a write that still fits", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* Effect.scoped(Effect.gen(function*() {

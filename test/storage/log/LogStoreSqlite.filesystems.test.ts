@@ -25,13 +25,13 @@ afterEach(() => {
 const failing = (code: string, syscall: string) =>
   Object.assign(new Error(`${code}: on demand, ${syscall}`), { code, syscall })
 
-/** The error as Node throws it, without a symbolic code. */
+/** Returns an EDQUOT error as Node throws it, without a symbolic code. */
 const quotaUsedUp = () => {
   const errno = -constants.errno.EDQUOT
   return Object.assign(new Error(`Unknown system error ${errno}, write`), { errno, syscall: "write" })
 }
 
-/** Unless the disk is full, SQLite gives no details about a failed write. */
+/** Makes commits fail with a generic I/O error, which SQLite reports for every failed write except on a full disk. */
 const failCommits = (times = Infinity) => {
   const { run } = StatementSync.prototype
   let failed = 0
@@ -43,7 +43,7 @@ const failCommits = (times = Infinity) => {
 }
 
 describe("A write that fails", () => {
-  it.effect("is reported as full if the quota is exceeded, and succeeds once there is space", () =>
+  it.effect("a write fails as full while the disk quota is exceeded, and succeeds once there is space", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const store = yield* openSqlite(dataDir, n1)
@@ -61,7 +61,7 @@ describe("A write that fails", () => {
       yield* store.write(write)
     }))
 
-  it.effect("is retried once if space has been freed in the meantime", () =>
+  it.effect("a failed write is retried once if space has been freed in the meantime", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* Effect.scoped(Effect.flatMap(openSqlite(dataDir, n1), (store) => {
@@ -71,7 +71,7 @@ describe("A write that fails", () => {
       assert.deepStrictEqual((yield* openSqlite(dataDir, n1)).recovered.entries, write.entries)
     }))
 
-  it.effect("is reported as an I/O error if there is space", () =>
+  it.effect("a failed write is reported as an I/O error if the disk has space", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       failCommits()
@@ -81,7 +81,7 @@ describe("A write that fails", () => {
     }))
 })
 
-it.effect("A snapshot write is also reported as full if the quota is exceeded", () =>
+it.effect("a snapshot write fails as full if the disk quota is exceeded", () =>
   Effect.gen(function*() {
     const file = yield* Effect.flatMap(SnapshotStoreFile.makeDisk(yield* tempDir), ({ open }) => open("a"))
     const handle = yield* Effect.promise(() => fs.promises.open(file.path, "r"))
@@ -93,7 +93,7 @@ it.effect("A snapshot write is also reported as full if the quota is exceeded", 
 
 describe("A file that this user may only read", () => {
   it.effect.each(["LOCK", "log.sqlite", "log.sqlite-wal", "log.watermark"])(
-    "is reported with its path, the user and the remedy: %s",
+    "opening fails with the path, the user and the remedy if %s is not writable",
     (name) =>
       Effect.gen(function*() {
         const dataDir = yield* tempDir
@@ -120,7 +120,7 @@ describe("A file that this user may only read", () => {
 })
 
 describe("A file system that cannot sync directories", () => {
-  it.effect.each(["EINVAL", "ENOTSUP"])("is accepted with one warning: %s", (code) => {
+  it.effect.each(["EINVAL", "ENOTSUP"])("a log opens with one warning if syncing a directory fails with %s", (code) => {
     const warnings: Array<string> = []
     const logger = Logger.make(({ message }) => void warnings.push(String(message)))
     return Effect.gen(function*() {
@@ -138,7 +138,7 @@ describe("A file system that cannot sync directories", () => {
     }).pipe(Effect.provide(Logger.layer([logger])))
   })
 
-  it.effect("can store snapshots, unlike a directory whose sync fails for another reason", () =>
+  it.effect("the snapshot store ignores EINVAL from a directory sync, but fails on EIO", () =>
     Effect.gen(function*() {
       const path = yield* tempDir
       const disk = yield* SnapshotStoreFile.makeDisk(path)
@@ -152,7 +152,7 @@ describe("A file system that cannot sync directories", () => {
     }))
 })
 
-it.effect("A directory that another node creates concurrently is accepted", () =>
+it.effect("a log opens even if another node creates the parent directory concurrently", () =>
   Effect.gen(function*() {
     const dataDir = join(yield* tempDir, "shared", "a")
     const { mkdirSync } = fs
@@ -164,7 +164,7 @@ it.effect("A directory that another node creates concurrently is accepted", () =
     assert.strictEqual((yield* openSqlite(dataDir, n1)).recovered.nodeId, n1)
   }))
 
-it.effect("A checkpoint flushes the drive's cache on systems where fsync does not, such as macOS", () =>
+it.effect("the log enables fullfsync, which macOS needs in order to flush the drive's cache", () =>
   Effect.gen(function*() {
     const prepare = vi.spyOn(DatabaseSync.prototype, "prepare")
     yield* openSqlite(yield* tempDir, n1)

@@ -30,7 +30,7 @@ const killAfter = Effect.fnUntraced(function*(child: Child, index: number) {
 })
 
 describe("A process with a log", () => {
-  it.live("keeps every acknowledged write across repeated kills", () =>
+  it.live("a log keeps every acknowledged write when its process is killed repeatedly", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       let acknowledged = 0
@@ -46,7 +46,7 @@ describe("A process with a log", () => {
       }
     }))
 
-  it.live("excludes other processes for exactly as long as it runs", () =>
+  it.live("a data directory is locked against other processes for exactly as long as its process runs", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const child = yield* startChild(dataDir, "hold")
@@ -64,7 +64,7 @@ describe("A process with a log", () => {
     }))
 
   it.live.runIf(canBeNobody())(
-    "reports an unwritable file as a permission error, not a disk failure",
+    "the log store reports an unwritable file as a permission error, not a disk failure",
     () =>
       Effect.gen(function*() {
         const directory = yield* tempDir
@@ -85,7 +85,7 @@ describe("A process with a log", () => {
   )
 
   // SQLite reports exceeding the file size limit as an I/O error, not as a full disk.
-  it.live("writes nothing more after its disk has failed", () =>
+  it.live("the log store rejects all further writes after an I/O error", () =>
     Effect.gen(function*() {
       const dataDir = join(yield* tempDir, "data")
       const child = yield* startChild(dataDir, "fill", `trap "" XFSZ; ulimit -f 600; exec "$@"`)
@@ -105,7 +105,7 @@ describe("A process with a log", () => {
     `exec "$1" "$2" "$3" "$4" hold < /dev/null`
 
   it.live.runIf(canMount())(
-    "loses nothing when its disk is full, and continues once there is space",
+    "the log store loses nothing when its disk is full, and continues once there is space",
     () =>
       Effect.gen(function*() {
         const dataDir = join(yield* tempDir, "disk", "data")

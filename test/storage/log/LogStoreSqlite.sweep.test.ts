@@ -25,7 +25,7 @@ const rowsIn = (dataDir: string): number => {
 }
 
 describe("A compacted log", () => {
-  it.effect("deletes 64 old rows per write plus two per entry, until none is left", () =>
+  it.effect("each write deletes 64 compacted rows plus two per new entry, until none is left", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* write(dataDir, { hardState: hardStateOf(1, null), entries: entriesOf(1, 1000) })
@@ -41,7 +41,7 @@ describe("A compacted log", () => {
     }))
 
   // Scanning all remaining rows would add 7 ms to each write; a write without the scan takes well under 1 ms.
-  it.live("does not write more slowly when more rows await deletion", () =>
+  it.live("writes do not get slower when many compacted rows await deletion", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       yield* store.write({ hardState: hardStateOf(1, null), entries: entriesOf(1, 100_000) })

@@ -42,7 +42,7 @@ const watch = (fail?: { readonly code: string }) => {
 
 const long = (index: number) => commandOf(index, new Uint8Array(2_000))
 
-/** Captures the thread pool's syncs from now on. Calling one completes it. */
+/** Intercepts later asynchronous syncs, and returns their callbacks so that a test can complete each sync. */
 const holdSyncs = () => {
   const held: Array<(fault: Error | null) => void> = []
   vi.spyOn(fs, "fdatasync").mockImplementation((_, ended) => void held.push(ended))
@@ -51,7 +51,7 @@ const holdSyncs = () => {
 }
 
 describe("A write", () => {
-  it.effect("syncs the write-ahead log after each commit", () =>
+  it.effect("a write syncs the write-ahead log after each commit", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const store = yield* openSqlite(dataDir, n1)
@@ -63,7 +63,7 @@ describe("A write", () => {
       }
     }))
 
-  it.effect("syncs the same file after a checkpoint restarts the write-ahead log", () =>
+  it.effect("a write syncs the same file after a checkpoint restarts the write-ahead log", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const store = yield* openSqlite(dataDir, n1)
@@ -75,7 +75,7 @@ describe("A write", () => {
       assert.deepStrictEqual(seen.filter((one) => one !== "commit"), [wal, wal, wal])
     }))
 
-  it.effect("checkpoints at a different point than other nodes with the same writes", () =>
+  it.effect("nodes with different store IDs checkpoint at different points, given the same writes", () =>
     Effect.gen(function*() {
       const { get } = StatementSync.prototype
       let isMoved = false
@@ -97,7 +97,7 @@ describe("A write", () => {
       assert.strictEqual(new Set(counts).size, 3, `${counts}`)
     }))
 
-  it.effect("that is small is synced immediately, even if it may be deferred", () =>
+  it.effect("a small write is synced immediately, even if its sync may be deferred", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       const seen = watch()
@@ -105,7 +105,7 @@ describe("A write", () => {
       assert.lengthOf(seen, 2)
     }))
 
-  it.effect("that is large may be synced on another thread, and writes that arrive meanwhile share the next sync", () =>
+  it.effect("a large write is synced in the background, and writes that arrive meanwhile share the next sync", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       const finish = holdSyncs()
@@ -133,7 +133,7 @@ describe("A write", () => {
       yield* Fiber.join(short)
     }))
 
-  it.effect("whose background sync fails also fails all later writes", () =>
+  it.effect("a failed background sync also fails all later writes", () =>
     Effect.gen(function*() {
       const store = yield* openSqlite(yield* tempDir, n1)
       const finish = holdSyncs()
@@ -149,14 +149,17 @@ describe("A write", () => {
       assert.strictEqual((yield* Effect.flip(store.write({ hardState: term1, entries: [] }))).reason, "io")
     }))
 
-  it.effect.each(["EIO", "ENOSPC"])("whose sync fails with %s fails permanently", (code) =>
-    Effect.gen(function*() {
-      const store = yield* openSqlite(yield* tempDir, n1)
-      watch({ code })
-      const write = Effect.flip(store.write({ hardState: term1, entries: entriesOf(1, 1) }))
-      assert.strictEqual((yield* write).reason, "io")
-      vi.restoreAllMocks()
-      syncBuiltinESMExports()
-      assert.strictEqual((yield* write).reason, "io")
-    }))
+  it.effect.each(["EIO", "ENOSPC"])(
+    "a sync that fails with %s makes all later writes fail",
+    (code) =>
+      Effect.gen(function*() {
+        const store = yield* openSqlite(yield* tempDir, n1)
+        watch({ code })
+        const write = Effect.flip(store.write({ hardState: term1, entries: entriesOf(1, 1) }))
+        assert.strictEqual((yield* write).reason, "io")
+        vi.restoreAllMocks()
+        syncBuiltinESMExports()
+        assert.strictEqual((yield* write).reason, "io")
+      })
+  )
 })

@@ -65,7 +65,7 @@ const watchDataSyncs = () => {
 const inodeOf = (...path: ReadonlyArray<string>): number => fs.statSync(join(...path)).ino
 
 describe("A log that is created with its directories", () => {
-  it.effect("survives a power failure, because every directory with a new entry is synced", () =>
+  it.effect("creating a log syncs every directory that gained an entry", () =>
     Effect.gen(function*() {
       const top = yield* tempDir
       const dataDir = join(top, "a", "b")
@@ -76,7 +76,7 @@ describe("A log that is created with its directories", () => {
 })
 
 describe("A log that is opened after its process was killed", () => {
-  it.effect("is synced, with its directory, before any of it is read", () =>
+  it.effect("opening a log after a kill syncs its files and directories before reading them", () =>
     Effect.gen(function*() {
       const dataDir = yield* killed
       const wanted = [
@@ -93,7 +93,7 @@ describe("A log that is opened after its process was killed", () => {
     }))
 
   // After a failed sync, the next one reports success for data that is not on disk.
-  it.effect("is fully checkpointed, so it does not depend on a write-ahead log that may be unsynced", () =>
+  it.effect("opening a log after a kill checkpoints and empties the write-ahead log", () =>
     Effect.gen(function*() {
       const [dataDir, copy] = [yield* killed, yield* tempDir]
       const synced = watchDataSyncs()
@@ -105,7 +105,7 @@ describe("A log that is opened after its process was killed", () => {
       assert.deepStrictEqual((yield* openSqlite(copy, n1)).recovered.entries, recovered.entries)
     }))
 
-  it.effect("opens even if the disk has no space for the checkpoint", () =>
+  it.effect("a log opens even if the disk has no space for the checkpoint", () =>
     Effect.gen(function*() {
       const dataDir = yield* killed
       const exec = DatabaseSync.prototype.exec
@@ -117,7 +117,7 @@ describe("A log that is opened after its process was killed", () => {
     }))
 
   it.effect.each(["log.sqlite", "log.sqlite-wal", "."])(
-    "fails to open if %s cannot be synced",
+    "a log fails to open if %s cannot be synced",
     (name) =>
       Effect.gen(function*() {
         const dataDir = yield* killed

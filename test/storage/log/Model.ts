@@ -1,6 +1,6 @@
 /**
- * A naive model of the log, and random writes that obey Raft's rules. Each write is described relative to the log that
- * it meets, so every sequence of descriptions is valid.
+ * A naive model of the log, and random writes that obey Raft's rules. Each write is described relative to the current
+ * log, so every sequence of descriptions is valid.
  */
 import { Arbitrary, Schema } from "effect"
 import { type Entry, LogIndex } from "../../../src/raft/Entry.ts"

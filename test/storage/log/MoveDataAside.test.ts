@@ -24,7 +24,7 @@ const storeIdIn = (dataDir: string) =>
   Effect.scoped(Effect.map(openSqlite(dataDir, NodeId.make("n1")), ({ recovered }) => recovered.storeId))
 
 describe("A node that rejoins", () => {
-  it.effect("starts with an empty log and a new store id, and its old data is kept", () =>
+  it.effect("--rejoin moves the old data aside, and the node starts with a new store ID", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       const before = yield* storeIdIn(dataDir)
@@ -36,7 +36,7 @@ describe("A node that rejoins", () => {
       assert.notStrictEqual(yield* storeIdIn(dataDir), before)
     }))
 
-  it.effect("keeps its data when it is started with the flag again", () =>
+  it.effect("--rejoin has no effect on a node that has already rejoined", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* storeIdIn(dataDir)
@@ -49,7 +49,7 @@ describe("A node that rejoins", () => {
       assert.includeMembers(readdirSync(dataDir), ["set-aside-1", "set-aside-2"])
     }))
 
-  it.effect("logs that it had no data to move", () =>
+  it.effect("--rejoin logs a warning if there is no data to move aside", () =>
     Effect.gen(function*() {
       const dataDir = join(yield* tempDir, "new")
       assert.strictEqual(
@@ -58,7 +58,7 @@ describe("A node that rejoins", () => {
       )
     }))
 
-  it.effect("fails if its data directory is not a directory", () =>
+  it.effect("--rejoin fails if the data directory is a regular file", () =>
     Effect.gen(function*() {
       const file = join(yield* tempDir, "file")
       writeFileSync(file, "")

@@ -34,8 +34,8 @@ const crashed = Effect.gen(function*() {
   return { dataDir, storeId }
 })
 
-describe("A node's data", () => {
-  it.effect("is moved aside unchanged, and a new store is created", () =>
+describe("setAside", () => {
+  it.effect("setAside moves the data unchanged, and the next start creates a new store", () =>
     Effect.gen(function*() {
       const { dataDir, storeId } = yield* crashed
       const aside = yield* setAside(dataDir)
@@ -51,7 +51,7 @@ describe("A node's data", () => {
       assert.strictEqual(old.storeId, storeId)
     }))
 
-  it.effect("survives a power failure during the move, because each destination is synced before its source", () =>
+  it.effect("setAside syncs the destination directory before the source directory after each rename", () =>
     Effect.gen(function*() {
       const { dataDir } = yield* crashed
       const seen: Array<string> = []
@@ -72,7 +72,7 @@ describe("A node's data", () => {
       assert.deepStrictEqual(moves, [1, 2, 3, 4].flatMap(() => ["moved", "new name synced", "synced"]))
     }))
 
-  it.effect("is moved even if it is unreadable, each time to a new directory", () =>
+  it.effect("setAside moves even unreadable data, and uses a new directory each time", () =>
     Effect.gen(function*() {
       const { dataDir } = yield* crashed
       edit("DELETE FROM hard_state")(dataDir)
@@ -82,7 +82,7 @@ describe("A node's data", () => {
       assert.isTrue(existsSync(logFile(join(dataDir, "set-aside-1"))))
     }))
 
-  it.effect("is not moved if there is none, and no directory is created", () =>
+  it.effect("setAside creates no set-aside directory if there is no data", () =>
     Effect.gen(function*() {
       const dataDir = join(yield* tempDir, "new")
       assert.isNull(yield* setAside(dataDir))
@@ -93,7 +93,7 @@ describe("A node's data", () => {
       assert.isNull(yield* setAside(dataDir))
     }))
 
-  it.effect("is not moved while a process is using it", () =>
+  it.effect("setAside fails as in-use while a process has the log open", () =>
     Effect.gen(function*() {
       const dataDir = yield* tempDir
       yield* openSqlite(dataDir, n1)
@@ -101,7 +101,7 @@ describe("A node's data", () => {
       assert.isTrue(existsSync(logFile(dataDir)))
     }))
 
-  it.effect("cannot be started after a partial move, and is moved completely by the next attempt", () =>
+  it.effect("a partially moved data directory fails to open, and the next setAside completes the move", () =>
     Effect.gen(function*() {
       const { dataDir } = yield* crashed
       const order = inOrder(readdirSync(dataDir))

@@ -31,7 +31,7 @@ const load = (path: string) =>
   Effect.scoped(Effect.flatMap(open(path), (source) => Stream.runCollect(readBlocks(source))))
 
 describe("A snapshot file outside a store", () => {
-  it.effect("yields its header and blocks, even if it is read-only", () =>
+  it.effect("a snapshot file yields its header and blocks, even if the file is read-only", () =>
     Effect.gen(function*() {
       const { path, stored } = yield* save()
       chmodSync(path, 0o400)
@@ -48,28 +48,32 @@ describe("A snapshot file outside a store", () => {
   it.effect.each(
     [
       ["is empty", (path: string) => truncateSync(path, 0), "it is truncated at byte 0"],
-      ["is cut", (path: string) => truncateSync(path, 1_000_000), "it is truncated at byte 1000000"],
+      ["is truncated", (path: string) => truncateSync(path, 1_000_000), "it is truncated at byte 1000000"],
       [
         "has lost its end",
         (path: string) => truncateSync(path, readFileSync(path).length - 36),
         "it is truncated"
       ],
-      ["has more", (path: string) => writeFileSync(path, "x", { flag: "a" }), "it has trailing data after byte"],
       [
-        "is something else",
+        "has trailing data",
+        (path: string) => writeFileSync(path, "x", { flag: "a" }),
+        "it has trailing data after byte"
+      ],
+      [
+        "has unrelated contents",
         (path: string) => writeFileSync(path, "Dear diary, ".repeat(9)),
         "is not a Holdfast snapshot"
       ],
-      ["has a wrong bit", (path: string) => flip(path, 500_000), "has checksum"],
+      ["has a flipped bit", (path: string) => flip(path, 500_000), "has checksum"],
       [
         "has a wrong length",
         (path: string) => flip(path, headerOf(path), 0x80),
         "it claims a block of 2147745792 bytes"
       ],
-      ["has two blocks in each other's places", swapBlocks, "its contents do not match the recorded SHA-256"],
+      ["has two blocks swapped", swapBlocks, "its contents do not match the recorded SHA-256"],
       ["has a wrong header", (path: string) => flip(path, 20), "its header has a wrong checksum"]
     ] as const
-  )("that %s is rejected", ([, damage, message]) =>
+  )("a snapshot file that %s is rejected as corrupt", ([, damage, message]) =>
     Effect.gen(function*() {
       const { path } = yield* save()
       damage(path)
@@ -80,7 +84,7 @@ describe("A snapshot file outside a store", () => {
       assert.include(error.message, path)
     }))
 
-  it.effect("in a newer format is rejected as unsupported", () =>
+  it.effect("a snapshot file in a newer format is rejected as unsupported", () =>
     Effect.gen(function*() {
       const { path } = yield* save()
       const [bytes, end] = [readFileSync(path), headerOf(path) - 4]
@@ -92,7 +96,7 @@ describe("A snapshot file outside a store", () => {
       assert.include(error.message, "it has format 2, but this release supports format 1. Use that release")
     }))
 
-  it.effect("that does not exist is named in the error", () =>
+  it.effect("opening a missing snapshot file fails with the path in the error", () =>
     Effect.gen(function*() {
       const path = join(yield* tempDir, "nowhere")
       const error = yield* Effect.flip(load(path))

@@ -1,5 +1,6 @@
 /**
- * Tests a crash at every step of writing or receiving a snapshot. The store then has the old or the new one, intact.
+ * Tests a crash at every step of writing or receiving a snapshot. Afterward, the store must hold either the old or the
+ * new snapshot, intact.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
@@ -16,7 +17,7 @@ const open = (disk: SnapshotStoreMemory.MemoryDisk) =>
 /** The kinds of crash: only the process is killed, or the machine loses power. */
 const ends = [["the process is killed", () => {}], ["the power fails", SnapshotStoreMemory.crash]] as const
 
-/** Lets a disk perform this many more operations, and then hang. */
+/** Lets a disk perform `steps` more operations, and fails all later operations. */
 const stopAfter = (disk: SnapshotStoreMemory.MemoryDisk, steps: number): void => {
   let left = steps
   disk.trouble = Effect.suspend(() => left-- > 0 ? Effect.void : Effect.fail(failure("io", "memory", "stopped")))
@@ -39,7 +40,8 @@ const receiveAll = Effect.fnUntraced(function*(store: Store, from: Store, stored
 })
 
 /**
- * Crashes a store that has snapshot 3 at each successive step of some work, until the work completes without a crash.
+ * Repeats `work` on a store that holds snapshot 3, crashing one step later each time, until the work completes. Returns
+ * the index of the snapshot that survived each run.
  */
 const stopEverywhere = Effect.fnUntraced(function*(
   end: (disk: SnapshotStoreMemory.MemoryDisk) => void,
@@ -71,16 +73,19 @@ const expectWhole = Effect.fnUntraced(function*(store: Store) {
 })
 
 describe("The latest snapshot", () => {
-  it.effect.each(ends)("is the old or the new one if %s at any step of a write", ([, end]) =>
-    Effect.gen(function*() {
-      const found = yield* stopEverywhere(end, (store) => writeAt(store, 7))
-      assert.isAtLeast(found.length, 8)
-      assert.deepStrictEqual(found, found.toSorted())
-      assert.deepStrictEqual([...new Set(found)], [3, 7])
-    }))
+  it.effect.each(ends)(
+    "the old or the new snapshot is intact if %s at any step of a write",
+    ([, end]) =>
+      Effect.gen(function*() {
+        const found = yield* stopEverywhere(end, (store) => writeAt(store, 7))
+        assert.isAtLeast(found.length, 8)
+        assert.deepStrictEqual(found, found.toSorted())
+        assert.deepStrictEqual([...new Set(found)], [3, 7])
+      })
+  )
 
   it.effect.each(ends)(
-    "is the old or the new one if %s at any step of a transfer",
+    "the old or the new snapshot is intact if %s at any step of a transfer",
     ([, end]) =>
       Effect.gen(function*() {
         const from = yield* open(SnapshotStoreMemory.makeDisk())
@@ -100,7 +105,7 @@ describe("The latest snapshot", () => {
   )
 
   // The node has acted on the snapshot: the log was reset to it, and the older one was deleted.
-  it.effect("survives a power failure once a restart after a kill has found it", () =>
+  it.effect("a snapshot that is found after a process kill also survives a later power failure", () =>
     Effect.gen(function*() {
       const indexOn = (disk: SnapshotStoreMemory.MemoryDisk) =>
         Effect.scoped(Effect.map(open(disk), (store) => store.latest()?.snapshot.index))
@@ -117,7 +122,7 @@ describe("The latest snapshot", () => {
     }))
 
   // Received bytes that were never synced may be lost or wrong, and are then requested again.
-  it.effect("never contains received bytes that a power failure lost", () =>
+  it.effect("a transfer restarts from the beginning if a power failure lost the received bytes", () =>
     Effect.gen(function*() {
       const [from, disk] = [yield* open(SnapshotStoreMemory.makeDisk()), SnapshotStoreMemory.makeDisk()]
       const stored = yield* writeAt(from, 7)
@@ -131,7 +136,7 @@ describe("The latest snapshot", () => {
     }))
 
   // A failed sync loses its data even though the next sync succeeds, so the data is requested again.
-  it.effect("survives a later power failure even if one operation failed during its transfer", () =>
+  it.effect("a received snapshot survives a power failure even if a disk operation failed during the transfer", () =>
     Effect.gen(function*() {
       const from = yield* open(SnapshotStoreMemory.makeDisk())
       const stored = yield* writeAt(from, 7, [...largeBlocks, ...largeBlocks])

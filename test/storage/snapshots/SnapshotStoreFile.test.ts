@@ -53,7 +53,7 @@ const bitByBit = (bytesMax: number) =>
   })
 
 describe("A snapshot on a disk with short reads and writes", () => {
-  it.effect("is stored and read intact", () =>
+  it.effect("a snapshot is stored and read intact despite short reads and writes", () =>
     Effect.gen(function*() {
       const fixture = yield* fileFixture
       yield* bitByBit(7)
@@ -67,7 +67,7 @@ describe("A snapshot on a disk with short reads and writes", () => {
 })
 
 describe("The snapshot directory", () => {
-  it.effect("survives a power failure, because its parent is synced", () =>
+  it.effect("opening the snapshot store syncs the parent of the snapshot directory", () =>
     Effect.gen(function*() {
       const { directory, open } = yield* fileFixture
       const seen = yield* watchSyncs
@@ -77,7 +77,7 @@ describe("The snapshot directory", () => {
 })
 
 describe("A snapshot that was received onto a bad sector", () => {
-  it.effect("is discarded and received again", () =>
+  it.effect("a received snapshot that cannot be read back is discarded and received again", () =>
     Effect.gen(function*() {
       const [elsewhere, fixture] = [yield* fileFixture, yield* fileFixture]
       const from = yield* elsewhere.open

@@ -38,13 +38,13 @@ const memoryFixture = Effect.sync((): Fixture => {
 snapshotStoreContract("SnapshotStoreMemory", memoryFixture)
 
 describe("Snapshots on an in-memory disk", () => {
-  it.effect("are discarded with their store unless the disk is shared", () =>
+  it.effect("in-memory snapshots are discarded with their store unless the disk is shared", () =>
     Effect.gen(function*() {
       yield* Effect.scoped(Effect.flatMap(open(), (store) => writeAt(store, 1)))
       assert.isNull((yield* open()).latest())
     }))
 
-  it.effect("survive a power failure as soon as they are written", () =>
+  it.effect("in-memory snapshots survive a simulated power failure as soon as they are written", () =>
     Effect.gen(function*() {
       const disk = SnapshotStoreMemory.makeDisk()
       yield* Effect.scoped(Effect.flatMap(open(disk), (store) => writeAt(store, 1)))
@@ -52,7 +52,7 @@ describe("Snapshots on an in-memory disk", () => {
       assert.deepStrictEqual(yield* loaded(yield* open(disk)), blocksOf(1))
     }))
 
-  it.effect("can be adopted after a transfer once the disk has space for the rename", () =>
+  it.effect("adopting a received snapshot fails while the disk is full, and succeeds once there is space", () =>
     Effect.gen(function*() {
       const [from, disk] = [yield* open(), SnapshotStoreMemory.makeDisk()]
       const stored = yield* writeAt(from, 7)

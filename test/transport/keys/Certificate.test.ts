@@ -15,7 +15,7 @@ import { makeLogs } from "../Logs.ts"
 const [first, second] = [newKey(["locks.example.com", "*.eu.example.com", "10.0.0.1"]), newKey([])]
 
 describe("A certificate", () => {
-  it("is valid for its DNS names and IP addresses", () => {
+  it("a certificate is valid for its DNS names and IP addresses", () => {
     const { endsAtMillis, isFor } = Result.getOrThrow(parse(first.certificate + second.certificate, first.privateKey))
     const names = [
       "locks.example.com",
@@ -31,7 +31,7 @@ describe("A certificate", () => {
     assert.strictEqual(new Date(endsAtMillis).getUTCFullYear(), 9999)
   })
 
-  it("may share a file with its key", () => {
+  it("a certificate may share a file with its key", () => {
     for (const both of [first.certificate + first.privateKey, first.privateKey + first.certificate]) {
       assert.isTrue(Result.getOrThrow(parse(both, both)).isFor("locks.example.com"))
     }
@@ -51,13 +51,13 @@ describe("A certificate", () => {
       "the key file contains no complete, unencrypted PEM private key"
     ],
     [first.certificate, second.privateKey, "the key does not match the certificate"]
-  ])("is rejected if it or its key is invalid: case %#", (chain, key, fault) => {
+  ])("parsing rejects an invalid certificate or private key: case %#", (chain, key, fault) => {
     assert.deepStrictEqual(parse(chain, key), Result.fail(fault))
   })
 })
 
 describe("A PEM file", () => {
-  it.effect("may start with a byte order mark, as Windows editors write it", () =>
+  it.effect("a PEM file may start with a byte order mark, as Windows editors write it", () =>
     Effect.gen(function*() {
       const [certFile, keyFile] = [join(yield* directory, "a.pem"), join(yield* directory, "a.key")]
       writeFileSync(certFile, `\uFEFF${first.certificate}`)
@@ -67,7 +67,7 @@ describe("A PEM file", () => {
 })
 
 describe("A node whose certificate changes", () => {
-  it.effect("loads a matching pair within ten seconds, and ignores a mismatched one", () =>
+  it.effect("a node loads a new certificate and key within ten seconds, and ignores a mismatched pair", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const [certFile, keyFile] = [join(folder, "a.pem"), join(folder, "a.key")]
@@ -83,7 +83,7 @@ describe("A node whose certificate changes", () => {
       assert.isFalse(states.get("certificate")?.isRefused)
     }).pipe(Effect.provideService(FileStates, new Map()), makeLogs().keep))
 
-  it.live("reloads immediately on request", () =>
+  it.live("a node reloads its certificate immediately on request", () =>
     Effect.gen(function*() {
       const folder = yield* directory
       const [certFile, keyFile] = [join(folder, "a.pem"), join(folder, "a.key")]
@@ -101,7 +101,10 @@ describe("A node whose certificate changes", () => {
     }).pipe(Effect.provideService(FileStates, new Map()), makeLogs().keep))
 })
 
-/** The files are read in real time, each time that the test clock reaches the interval. */
+/**
+ * Advances the test clock by the reload interval until `isSo` holds. Files are read in real time, so each step also
+ * waits briefly.
+ */
 const afterAWhile = Effect.fnUntraced(function*(isSo: () => boolean) {
   while (!isSo()) {
     yield* TestClock.adjust("10 seconds")

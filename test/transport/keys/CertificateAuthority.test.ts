@@ -48,7 +48,7 @@ const link = Effect.fnUntraced(function*(one: Pair, other: Pair, by = authority)
 }, Effect.scoped)
 
 describe("Nodes with certificates from one CA", () => {
-  it.live("connect to each other, but not to other certificates from that CA or from another", () =>
+  it.live("nodes connect only if each has an unexpired certificate from the CA with an allowed name", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* link(a, b), ["linked", "linked"])
       const reasons: ReadonlyArray<readonly [Pair, string]> = [
@@ -62,12 +62,12 @@ describe("Nodes with certificates from one CA", () => {
       }
     }))
 
-  it.live("also connect if they trust only the intermediate CA that signed them", () =>
+  it.live("nodes connect if they trust only the intermediate CA that signed their certificates", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* link(e, e, intermediate), ["linked", "linked"])
     }))
 
-  it("match allowed names case-insensitively, and a wildcard certificate only literally", () => {
+  it("allowed names match case-insensitively, and a wildcard certificate matches only the same wildcard", () => {
     const isNode = (listed: string, ...names: ReadonlyArray<string>) => {
       const key = { ...nodeWith(a), authority: { certificates: "", peerNames: [listed], operatorNames: [] } }
       return authenticates(key, new X509Certificate(newKey(names).certificate), true, "peer")
@@ -82,7 +82,7 @@ describe("Nodes with certificates from one CA", () => {
     assert.deepStrictEqual(cases.map(([listed, name]) => isNode(listed, name)), cases.map(([, , fits]) => fits))
   })
 
-  it("match the rest of a URI exactly", () => {
+  it("the path of an allowed URI is case-sensitive, but its scheme and host are not", () => {
     const operator = (listed: string) => {
       const key = { ...nodeWith(a), authority: { certificates: "", peerNames: [], operatorNames: [listed] } }
       return authenticates(key, new X509Certificate(web.certificate), true, "operator")
@@ -90,7 +90,7 @@ describe("Nodes with certificates from one CA", () => {
     assert.deepStrictEqual(["SPIFFE://Test/ann", "spiffe://test/Ann"].map(operator), [true, false])
   })
 
-  it("recognize operators by separate names, and count nodes as operators", () => {
+  it("an operator's certificate does not authenticate a peer, but a node's authenticates an operator", () => {
     const key = nodeWith(a)
     const judged = (shown: Pair, isAuthorized: boolean) =>
       (["peer", "operator"] as const).map((who) =>
@@ -103,7 +103,7 @@ describe("Nodes with certificates from one CA", () => {
     ])
   })
 
-  it("fail to start with a truncated file", () => {
+  it("parsing rejects a truncated CA file, and a key that does not match the certificate", () => {
     const { parse } = authorityFiles(files)
     const cut = parse(authority.slice(0, -100), a.certificate, a.privateKey)
     assert.include(Result.isFailure(cut) && cut.failure.message, "must contain 1 to 8 complete PEM certificates")

@@ -38,7 +38,7 @@ gAwFdsQqmpDapzRlAiEAwtyKlkI4jpTREtOIWO7gNHplD/vR11Xt3XLy7M83E04=
 const pinnedPin = "sha256//FLML3NjvF58eU6sVZovJ2WNaE10pFC/sZqJFGE1CS8k="
 
 describe("A cluster key", () => {
-  it("has its own certificate, with the expected names and no expiration", () => {
+  it("a cluster key has its own certificate, with the expected names and no expiration", () => {
     const certificate = new X509Certificate(first.certificate)
     assert.isTrue(certificate.verify(certificate.publicKey))
     assert.isFalse(certificate.ca)
@@ -47,11 +47,11 @@ describe("A cluster key", () => {
     assert.match(certificate.validTo, /9999/)
   })
 
-  it("is parsed as it was written, with the current key first", () => {
+  it("a key file survives a round trip, with the current key first", () => {
     assert.deepStrictEqual(Result.getOrThrow(parse(whole)), [first, second])
   })
 
-  it("written by an earlier release is still readable", () => {
+  it("a key file written by an earlier release is still readable", () => {
     assert.deepStrictEqual(Result.getOrThrow(parse(pinned)).map(({ pin }) => curlPin(pin)), [pinnedPin])
   })
 
@@ -66,13 +66,13 @@ describe("A cluster key", () => {
     [first.privateKey + second.certificate, "is corrupt, or was not created by `holdfast cluster-key`"],
     [first.certificate + first.privateKey, "is corrupt, or was not created by `holdfast cluster-key`"],
     [format(Array(9).fill(first)), "contains more than 8 keys"]
-  ])("is rejected if it is malformed: case %#", (text, fault) => {
+  ])("parsing rejects a malformed key file: case %#", (text, fault) => {
     assert.deepStrictEqual(parse(text), Result.fail(fault))
   })
 })
 
-describe("A node whose key file", () => {
-  it.live("changes loads the new keys, and keeps the old ones with one warning if it is truncated or deleted", () =>
+describe("A node's cluster key file", () => {
+  it.live("a node reloads a changed key file, but keeps its keys and warns if the file is truncated or deleted", () =>
     Effect.gen(function*() {
       const file = join(yield* directory, "cluster.pem")
       writeFileSync(file, format([first]))
@@ -92,7 +92,7 @@ describe("A node whose key file", () => {
       ])
     }))
 
-  it.live("is missing fails to start", () =>
+  it.live("a node fails to start if its key file is missing", () =>
     Effect.gen(function*() {
       const { message } = yield* Effect.flip(open(keyFile("/nowhere/cluster.pem")))
       assert.strictEqual(

@@ -6,7 +6,7 @@ export interface Pair {
   readonly privateKey: string
 }
 
-/** Expires in a hundred years. */
+/** The certificate of the test CA, which expires in 2126. */
 export const authority = `-----BEGIN CERTIFICATE-----
 MIIBgDCCASWgAwIBAgIUV6x7hzBYgcYJ1dYNxV+rtmq/N9kwCgYIKoZIzj0EAwIw
 FDESMBAGA1UEAwwJYXV0aG9yaXR5MCAXDTI2MTIyMzE1MDMyM1oYDzIxMjYxMTI5
@@ -20,7 +20,7 @@ Ss4DIQ9wDxfFmPYfJhpgFwcCIQCUBgB5EzrmNw9im2F8xs00gaoqXXTKx/N2tgEu
 -----END CERTIFICATE-----
 `
 
-/** With the names a.nodes.test and localhost. */
+/** A node certificate with the names a.nodes.test and localhost. */
 export const a: Pair = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIBkTCCATagAwIBAgIUY4Qij64gCl7pQ6QE5BXr6Hf+0zYwCgYIKoZIzj0EAwIw
@@ -42,7 +42,7 @@ q2Y31rhol1bWqsUdNygrqNqiKXNi/alwLp7qfy7Xr4iLRAvDyNOfFwtS
 `
 }
 
-/** With the name b.nodes.test. */
+/** A node certificate with the name b.nodes.test. */
 export const b: Pair = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIBfjCCASWgAwIBAgIUY4Qij64gCl7pQ6QE5BXr6Hf+0zcwCgYIKoZIzj0EAwIw
@@ -64,7 +64,7 @@ g9XU2zw4qHp36k6jVnTAG604CRd64e5rmFgpurNKJIL/XrM84qThv1cz
 `
 }
 
-/** From the same CA, with the names www.test and spiffe://test/ann. */
+/** A certificate from the test CA with the names www.test and spiffe://test/ann, which are not node names. */
 export const web: Pair = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIBjzCCATagAwIBAgIUY4Qij64gCl7pQ6QE5BXr6Hf+0zgwCgYIKoZIzj0EAwIw
@@ -107,7 +107,7 @@ mP5ZwGBxJwyrsLxno7Rk/k+twohclQet//e2iAEk2pTzArdTvxfZ65aY
 `
 }
 
-/** Has a node's name, but comes from another CA. */
+/** A certificate that has a node's name but is signed by another CA. */
 export const foreign: Pair = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIBhTCCASugAwIBAgIUcsOJzFY/6uY2XjMAQOl+EDAE3GgwCgYIKoZIzj0EAwIw
@@ -143,7 +143,7 @@ Tw==
 -----END CERTIFICATE-----
 `
 
-/** From the intermediate CA, with the names e.nodes.test and localhost. */
+/** A node certificate from the intermediate CA, with the names e.nodes.test and localhost. */
 export const e: Pair = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIBjjCCATOgAwIBAgIUfcwX3SS4WzW9uHcMDkQhy9HvaYgwCgYIKoZIzj0EAwIw
