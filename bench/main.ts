@@ -8,7 +8,7 @@ import { Effect } from "effect"
 import { Command } from "effect/cli"
 import { all, report } from "./all/Command.ts"
 import { chaos } from "./chaos/Command.ts"
-import { check } from "./check/Command.ts"
+import { cost } from "./cost/Command.ts"
 import { encrypted } from "./encrypted/Command.ts"
 import { failover } from "./failover/Command.ts"
 import { full } from "./full/Command.ts"
@@ -24,7 +24,7 @@ import { watching } from "./watching/Command.ts"
 
 throughput.pipe(
   Command.withSubcommands([
-    { group: "Compare", commands: [check, encrypted, http, peers, watching] },
+    { group: "Compare", commands: [cost, encrypted, http, peers, watching] },
     { group: "Analyze", commands: [page, profile, scale, snapshot, sweep] },
     { group: "Inject faults", commands: [chaos, failover, full] },
     { group: "Write docs/performance/report.md", commands: [all, report] }

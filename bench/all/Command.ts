@@ -1,13 +1,12 @@
 /**
  * `npm run bench -- all` runs the benchmarks behind the generated sections of `docs/performance/report.md`, one after
- * another. It writes the figures, plots and tables into `docs/`, and the baseline for `npm run bench -- check`. It
- * takes about twenty minutes on an idle machine. A part that fails is reported and keeps its previous figures.
+ * another. It writes the figures, plots and tables into `docs/`. It takes about twenty minutes on an idle machine. A
+ * part that fails is reported and keeps its previous figures.
  */
 import { Cause, Console, Effect, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
 import { execFileSync } from "node:child_process"
 import type { NoAnswer } from "../../test/e2e/harness/Http.ts"
-import * as Baseline from "../check/Baseline.ts"
 import * as Http from "../http/Http.ts"
 import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
@@ -17,7 +16,6 @@ import * as Page from "../report/Page.ts"
 import * as Scale from "../scale/Scale.ts"
 import * as Sweep from "../sweep/Sweep.ts"
 import { closedLoads, openLoads } from "../throughput/Load.ts"
-import { verdicts } from "../throughput/Targets.ts"
 import { measure as throughput } from "../throughput/Throughput.ts"
 import * as Figures from "./Figures.ts"
 
@@ -67,10 +65,7 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
           seconds,
           runs
         }),
-        (measured) => {
-          Baseline.write(Machine.machine(), verdicts(measured))
-          return [...measured].map(([load, paired]) => ({ load, ...paired }))
-        }
+        (measured) => [...measured].map(([load, paired]) => ({ load, ...paired }))
       )
   },
   http: {
@@ -127,11 +122,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, option
   // Save after each part, so that a later failure does not lose it.
   Figures.write({ ...Figures.read(), [part]: taken })
   yield* Effect.sync(() => Page.write(Figures.read()))
-  execFileSync(process.execPath, [
-    "scripts/format/main.ts",
-    "docs/performance/figures.json",
-    "bench/check/baseline.json"
-  ])
+  execFileSync(process.execPath, ["scripts/format/main.ts", "docs/performance/figures.json"])
 })
 
 const failed = (part: Figures.Part, cause: Cause.Cause<unknown>) => {

@@ -16,17 +16,17 @@ import { inlineAssets } from "./inlineAssets.ts"
 const root = join(import.meta.dirname, "../..")
 
 /** Returns the chunks. They are three directories deep, like the sources that locate `bin/` by a relative path. */
-export const writeBundles = async (): Promise<ReadonlyArray<OutputChunk>> => {
+export const writeBundles = async (dist = join(root, "dist")): Promise<ReadonlyArray<OutputChunk>> => {
   const promises = { promise: "src/promise.ts", "promise-testing": "src/promise/testing.ts" }
   const own = { cli: "src/cli/main.ts", ...promises, fencing: "src/fencing.ts" }
   const shared = { index: "src/index.ts", testing: "src/testing.ts", fencing: "src/fencing.ts" }
   return [
-    ...await write("cjs", own, join(root, "dist/effect/own"), inlineAssets(root)),
-    ...await write("esm", promises, join(root, "dist/effect/own"), inlineAssets(root)),
+    ...await write("cjs", own, join(dist, "effect/own"), inlineAssets(root)),
+    ...await write("esm", promises, join(dist, "effect/own"), inlineAssets(root)),
     ...await write(
       "esm",
       shared,
-      join(root, "dist/effect/shared"),
+      join(dist, "effect/shared"),
       externalizeStable(join(root, "node_modules/effect"))
     )
   ]

@@ -1,26 +1,26 @@
 /**
- * Tests the detection of performance regressions against the baseline.
+ * Tests how the cost benchmark compares its figures with the baseline and updates it.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { baselineOf, compare } from "../../bench/check/Baseline.ts"
+import { platform, regressions, updated } from "../../bench/cost/Baseline.ts"
 
-const verdict = (what: string, median: number, bound: string) => ({
-  what,
-  ratio: { median, min: median, max: median },
-  bound,
-  isMet: false
-})
+const baseline = { platform, figures: { leader: 1_000, client: 2_000 } }
 
-const worse = (rate: number, latency: number) =>
-  compare(
-    baselineOf("here", [verdict("rate", 0.4, "at least 0.4"), verdict("latency", 2, "at most 1.5")]),
-    [verdict("rate", rate, "at least 0.4"), verdict("latency", latency, "at most 1.5"), verdict("new", 9, "at most 1")]
-  ).filter(({ isWorse }) => isWorse).map(({ what }) => what)
+describe("the cost baseline", () => {
+  it("reports a figure that is more than 10% higher as a regression", () => {
+    assert.deepStrictEqual(regressions(baseline, { leader: 1_101, client: 2_199 }), ["leader"])
+  })
 
-describe("the baseline comparison", () => {
-  it("reports a regression when a rate falls or a latency rises by more than 25%", () => {
-    assert.deepStrictEqual(worse(0.31, 2.49), [])
-    assert.deepStrictEqual(worse(0.29, 2.49), ["rate"])
-    assert.deepStrictEqual(worse(0.31, 2.51), ["latency"])
+  it("accepts an improvement of any size", () => {
+    assert.deepStrictEqual(regressions(baseline, { leader: 1 }), [])
+  })
+
+  it("reports a figure that is not in the baseline, or is not a number", () => {
+    assert.deepStrictEqual(regressions(baseline, { follower: 1, leader: Number.NaN }), ["follower", "leader"])
+  })
+
+  it("keeps the figures that an update does not measure, unless they are from another platform", () => {
+    assert.deepStrictEqual(updated(baseline, { leader: 5 }).figures, { leader: 5, client: 2_000 })
+    assert.deepStrictEqual(updated({ ...baseline, platform: "other" }, { leader: 5 }).figures, { leader: 5 })
   })
 })

@@ -1,0 +1,36 @@
+/**
+ * Bundles the package as it is shipped, and the parties' entry points. Under Valgrind, loading the TypeScript sources
+ * would take minutes.
+ */
+import { Effect } from "effect"
+import { join } from "node:path"
+import { build } from "rolldown"
+import { writeBundles } from "../../scripts/build/bundles.ts"
+import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
+
+/** The paths of the bundles, which exist until the scope closes. */
+export interface Build {
+  readonly cli: string
+  readonly library: string
+  readonly nodeParty: string
+  readonly clientParty: string
+}
+
+export const make = Effect.gen(function*() {
+  const directory = yield* tempDir
+  const dist = join(directory, "dist")
+  yield* Effect.promise(() => writeBundles(dist))
+  const bundleParty = (name: string) =>
+    Effect.promise(async () => {
+      const input = join(import.meta.dirname, "party", name, "main.ts")
+      const file = join(directory, `${name}-party.mjs`)
+      await build({ input, platform: "node", tsconfig: false, output: { file } })
+      return file
+    })
+  return {
+    cli: join(dist, "effect/own/cli.cjs"),
+    library: join(dist, "effect/own/promise.js"),
+    nodeParty: yield* bundleParty("node"),
+    clientParty: yield* bundleParty("client")
+  } satisfies Build
+})

@@ -1,0 +1,29 @@
+/**
+ * The loads of the cost benchmark. Every worker has its own connection, so each batch holds one operation.
+ */
+
+/** Workers cycle on their own locks, cycle on one shared lock, or do one cycle and then stay idle. */
+export type Pattern = "own" | "shared" | "once"
+
+export interface Load {
+  readonly workers: number
+  readonly pattern: Pattern
+  /** The virtual duration of a round, in which an operation travels to the followers and back to the client. */
+  readonly roundMillis: number
+  /** Enough cycles for V8 to optimize the code that runs once per round. */
+  readonly warmUpCycles: number
+  /** Enough cycles to span several garbage collections. */
+  readonly measuredCycles: number
+}
+
+export const loadNames = ["fleet", "single", "contended"] as const
+export type LoadName = typeof loadNames[number]
+
+export const loads: Readonly<Record<LoadName, Load>> = {
+  fleet: { workers: 256, pattern: "own", roundMillis: 2, warmUpCycles: 6_144, measuredCycles: 2_048 },
+  single: { workers: 1, pattern: "own", roundMillis: 0.5, warmUpCycles: 1_000, measuredCycles: 500 },
+  contended: { workers: 32, pattern: "shared", roundMillis: 0.5, warmUpCycles: 1_000, measuredCycles: 500 }
+}
+
+export const roles = ["client", "leader", "follower"] as const
+export type Role = typeof roles[number]

@@ -1,0 +1,91 @@
+/**
+ * Makes a process run only when the benchmark gives it a step. Between steps it blocks on the control channel.
+ *
+ * The sockets and files are real. A loopback write is in the receiver's buffer when the call returns, and only one
+ * party runs at a time, so each step reads the same bytes in every run. The remaining sources of variation are replaced
+ * here: time, random bytes, and the moment at which a background sync completes.
+ */
+import fs from "node:fs"
+import { syncBuiltinESMExports } from "node:module"
+import timers from "node:timers"
+import * as Meter from "./Meter.ts"
+import { controlFd, opcodes, profilers } from "./Protocol.ts"
+import * as VirtualTime from "./VirtualTime.ts"
+
+/** The load generator of the client process. */
+export interface Driver {
+  readonly onStep: () => void
+  readonly progress: () => number
+  readonly addWorkers: (count: number) => void
+}
+
+const { setImmediate } = timers
+
+/** Whether the program has scheduled work for another iteration of the event loop. */
+let isBusy = false
+
+/** The callbacks of background syncs, which complete in the next step. */
+const syncs: Array<fs.NoParamCallback> = []
+
+/** Must run before the measured code is loaded. */
+export const install = (): void => {
+  VirtualTime.install()
+  const trackedSetImmediate = (callback: () => void) => {
+    isBusy = true
+    return setImmediate(callback)
+  }
+  for (const owner of [globalThis, timers]) Object.assign(owner, { setImmediate: trackedSetImmediate })
+  const fdatasync = (file: number, callback: fs.NoParamCallback) => {
+    fs.fdatasyncSync(file)
+    syncs.push(callback)
+  }
+  Object.assign(fs, { fdatasync })
+  Object.assign(crypto, { getRandomValues: fillFromSeed })
+  syncBuiltinESMExports()
+}
+
+/** V8's `--random-seed` determines `Math.random`. */
+const fillFromSeed = (bytes: Uint8Array): Uint8Array => {
+  for (let at = 0; at < bytes.length; at++) bytes[at] = Math.random() * 256
+  return bytes
+}
+
+const command = new Float64Array(2)
+const response = new Float64Array(1)
+
+/** Lets the program start up freely until the first command arrives, and then runs it in lockstep. */
+export const serve = (driver?: Driver): void => {
+  let endMeasurement = (): number => 0
+
+  const respond = (value: number): void => {
+    response[0] = value
+    fs.writeSync(controlFd, response)
+    if (fs.readSync(controlFd, command, 0, command.byteLength, null) === 0) process.exit()
+  }
+  const execute = (opcode: number, argument: number): number => {
+    if (opcode === opcodes.end) return endMeasurement()
+    if (opcode === opcodes.collect) return Meter.retainedBytes()
+    if (opcode === opcodes.spin) return Array.from({ length: 1_000 }, (_, at) => at).length
+    if (opcode === opcodes.begin) endMeasurement = Meter.begin(profilers[argument]!)
+    if (opcode === opcodes.addWorkers) driver?.addWorkers(argument)
+    return 0
+  }
+  const startNextStep = (): void => {
+    while (command[0] !== opcodes.step) respond(execute(command[0]!, command[1]!))
+    VirtualTime.advance(command[1]!)
+    for (const callback of syncs.splice(0)) callback(null)
+    driver?.onStep()
+    setImmediate(endStepWhenIdle)
+  }
+  // Each iteration of the event loop reads the sockets before it runs this.
+  const endStepWhenIdle = (): void => {
+    if (isBusy) {
+      isBusy = false
+      setImmediate(endStepWhenIdle)
+    } else {
+      respond(driver?.progress() ?? 0)
+      startNextStep()
+    }
+  }
+  fs.read(controlFd, command, 0, command.byteLength, null, startNextStep)
+}

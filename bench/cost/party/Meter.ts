@@ -1,0 +1,58 @@
+/**
+ * The measurements that a party takes of itself: allocated bytes, retained bytes, and V8's profiles.
+ */
+import { writeFileSync } from "node:fs"
+import { Session } from "node:inspector"
+import { getPriority } from "node:os"
+import { GCProfiler, getHeapSpaceStatistics, getHeapStatistics } from "node:v8"
+import { profileFile, type Profiler } from "./Protocol.ts"
+
+/** Starts a measurement. The returned function ends it, and returns the bytes allocated on the heap meanwhile. */
+export const begin = (profiler: Profiler): () => number => {
+  const saveProfile = profiler === "none" ? null : startProfiler(profiler)
+  const collections = new GCProfiler()
+  collections.start()
+  const usedBefore = getHeapStatistics().used_heap_size
+  mark()
+  return () => {
+    mark()
+    const growth = getHeapStatistics().used_heap_size - usedBefore
+    const { statistics } = collections.stop()
+    saveProfile?.()
+    return statistics.reduce(
+      (sum, { afterGC, beforeGC }) => sum + beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize,
+      growth
+    )
+  }
+}
+
+/** Calls `markerFunction`, which Holdfast itself never does. */
+const mark = (): void => void getPriority()
+
+const startProfiler = (profiler: "cpu" | "allocation"): () => void => {
+  const session = new Session()
+  session.connect()
+  if (profiler === "cpu") {
+    session.post("Profiler.enable")
+    session.post("Profiler.setSamplingInterval", { interval: 200 })
+    session.post("Profiler.start")
+  } else {
+    const includeGarbage = { includeObjectsCollectedByMajorGC: true, includeObjectsCollectedByMinorGC: true }
+    session.post("HeapProfiler.startSampling", { samplingInterval: 4_096, ...includeGarbage })
+  }
+  // A session on the same thread responds synchronously.
+  return () =>
+    session.post(profiler === "cpu" ? "Profiler.stop" : "HeapProfiler.stopSampling", (error, result) => {
+      if (error !== null) throw error
+      writeFileSync(profileFile, JSON.stringify((result as { readonly profile: object }).profile))
+    })
+}
+
+/** The bytes of live objects and buffers. Compiled code is left out, because it does not grow with the load. */
+export const retainedBytes = (): number => {
+  // The second collection frees what the weak callbacks of the first released.
+  for (let pass = 0; pass < 2; pass++) globalThis.gc!()
+  return getHeapSpaceStatistics()
+    .filter(({ space_name }) => !/code|trusted/.test(space_name))
+    .reduce((sum, { space_used_size }) => sum + space_used_size, process.memoryUsage().arrayBuffers)
+}

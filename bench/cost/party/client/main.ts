@@ -1,0 +1,48 @@
+/**
+ * The client process in lockstep. Each worker has its own `holdfast/promise` client, and so its own connection. The
+ * arguments are the path of the bundled library, the nodes' addresses, and the pattern of the load.
+ */
+/* oxlint-disable no-await-in-loop -- a worker runs one operation at a time */
+import { pathToFileURL } from "node:url"
+import type * as Holdfast from "../../../../src/promise.ts"
+import type { Pattern } from "../../Loads.ts"
+import * as Lockstep from "../Lockstep.ts"
+
+const [library, nodes, pattern] = process.argv.slice(2) as [string, string, Pattern]
+
+Lockstep.install()
+const { createClient }: typeof Holdfast = await import(pathToFileURL(library).href)
+
+/**
+ * Separate programs do not act in unison. Without this limit, all workers would send in the same step, and the leader
+ * would see far larger batches than it does in production.
+ */
+const operationsPerStep = 16
+
+const waiting: Array<() => void> = []
+const nextSlot = () => new Promise<void>((resolve) => waiting.push(resolve))
+
+let workers = 0
+let cycles = 0
+
+const work = async (worker: number): Promise<void> => {
+  await nextSlot()
+  const client = await createClient({ nodes: nodes.split(","), label: "cost" })
+  const cyclesMax = pattern === "once" ? 1 : Infinity
+  for (let cycle = 0; cycle < cyclesMax; cycle++) {
+    await nextSlot()
+    const lock = await client.acquire(pattern === "shared" ? "hot" : `l/${worker}/${cycle % 64}`, { ttl: 30_000 })
+    await nextSlot()
+    await lock.release()
+    cycles += 1
+  }
+}
+
+Lockstep.serve({
+  onStep: () => waiting.splice(0, operationsPerStep).forEach((resume) => resume()),
+  progress: () => cycles,
+  addWorkers: (count) => {
+    for (let added = 0; added < count; added++) void work(workers++)
+  }
+})
+process.stdout.write("ready\n")
