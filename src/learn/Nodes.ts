@@ -91,8 +91,8 @@ export const step = (
   const [after, actions] = RaftCore.step(node.state, event)
   // A leader pause may extend leases, but never shortens them.
   changeNode(draft, id, { state: after, clock: LeaderClock.advance(node.clock, draft.now, timings.electionMin) })
-  report(draft, node.state, after)
-  if (isLeading(after) && !(isLeading(node.state) && node.state.term === after.term)) begin(draft, node, after)
+  logRoleChange(draft, node.state, after)
+  if (isLeading(after) && !(isLeading(node.state) && node.state.term === after.term)) becomeLeader(draft, node, after)
   for (const action of actions) perform(draft, id, action, received)
   if (isRemoved(after) && !isRemoved(node.state)) stop(draft, id)
   const wrote = actions.some(({ _tag }) => _tag === "PersistEntries")
@@ -105,7 +105,7 @@ const stop = (draft: Draft, id: string): void => {
   changeNode(draft, id, { isUp: false })
 }
 
-const begin = (draft: Draft, { id }: Node, { log, term }: RaftState): void => {
+const becomeLeader = (draft: Draft, { id }: Node, { log, term }: RaftState): void => {
   const { now } = draft
   changeNode(draft, id, { clock: LeaderClock.start(RaftLog.lastTime(log), now), pendingRequests: new Map() })
   schedule(draft, now + timings.heartbeat, { _tag: "Timer", to: id, event: Event.HeartbeatDue({ term }) })
@@ -159,7 +159,7 @@ const applyTo = (draft: Draft, id: string, index: LogIndex): void => {
   schedule(draft, draft.now + left, { _tag: "Deadline", to: id })
 }
 
-const report = (draft: Draft, before: RaftState, after: RaftState): void => {
+const logRoleChange = (draft: Draft, before: RaftState, after: RaftState): void => {
   const { self, term } = after
   if (before.role._tag === after.role._tag) return
   if (after.role._tag === "Candidate") logEvent(draft, "election", `${self} requests votes in term ${term}`)

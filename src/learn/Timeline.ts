@@ -28,7 +28,7 @@ export class Timeline {
     this.script = script.map(({ at, action }) => ({ at: tenths(at), action })).toSorted((left, right) =>
       left.at - right.at
     )
-    this.#checkpoints = checkpoints.length > 0 ? [...checkpoints] : [this.#after(begin(seed), -1, 0)]
+    this.#checkpoints = checkpoints.length > 0 ? [...checkpoints] : [this.#replay(begin(seed), -1, 0)]
     this.#latest = this.#checkpoints.at(-1)!
   }
 
@@ -37,12 +37,12 @@ export class Timeline {
     const slot = Math.floor(time / checkpointIntervalMs)
     while (this.#checkpoints.length <= slot) {
       const before = this.#checkpoints.at(-1)!
-      this.#checkpoints.push(this.#go(before, this.#checkpoints.length * checkpointIntervalMs))
+      this.#checkpoints.push(this.#advanceTo(before, this.#checkpoints.length * checkpointIntervalMs))
     }
     const checkpoints = this.#checkpoints[slot]!
     // During playback, each requested time is just after the previous one.
     const from = this.#latest.now <= time && this.#latest.now >= checkpoints.now ? this.#latest : checkpoints
-    this.#latest = this.#go(from, time)
+    this.#latest = this.#advanceTo(from, time)
     return this.#latest
   }
 
@@ -72,12 +72,12 @@ export class Timeline {
     return 0
   }
 
-  #go(world: World, until: number): World {
-    return this.#after(world, world.now, until)
+  #advanceTo(world: World, until: number): World {
+    return this.#replay(world, world.now, until)
   }
 
   /** Advances the simulation to `until`, and performs the user actions that are scheduled after `since`. */
-  #after(world: World, since: number, until: number): World {
+  #replay(world: World, since: number, until: number): World {
     let now = world
     for (const { at, action } of this.script) {
       if (at > since && at <= until) now = perform(advance(now, at), action)

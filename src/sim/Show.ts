@@ -31,9 +31,9 @@ export const show = (options: ShowOptions, paint: Paint, print: (line: string) =
   timeline.head()
   try {
     const stats = simulate(scenario, {
-      recorder: (schedule) => ({
+      recorder: (scheduler) => ({
         isEnabled: true,
-        note: (kind, text, node) => timeline.note(schedule.now, kind, text, node)
+        note: (kind, text, node) => timeline.note(scheduler.now, kind, text, node)
       })
     })
     timeline.end()

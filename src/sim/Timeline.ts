@@ -9,9 +9,9 @@ export type Color = "bold" | "dim" | "red" | "green" | "yellow" | "magenta" | "c
 /** Colors a string, or returns it unchanged. */
 export type Paint = (color: Color, text: string) => string
 
-type Mark = "leader" | "follower" | "down" | "paused"
+type NodeStatus = "leader" | "follower" | "down" | "paused"
 
-const marks: Readonly<Record<Mark, readonly [string, Color]>> = {
+const symbols: Readonly<Record<NodeStatus, readonly [string, Color]>> = {
   leader: ["●", "green"],
   follower: ["·", "dim"],
   down: ["×", "red"],
@@ -47,7 +47,7 @@ const frequentKinds: ReadonlySet<EventKind> = new Set(["session", "grant", "rele
 export class Timeline {
   readonly #paint: Paint
   readonly #print: (line: string) => void
-  readonly #nodes: Array<Mark>
+  readonly #nodes: Array<NodeStatus>
   readonly #pausedUntil: Array<number>
   #term = 0
   /** The time until which frequent events are printed individually. `#linesLeft` limits the number of such lines. */
@@ -69,9 +69,9 @@ export class Timeline {
 
   head(): void {
     const numbers = this.#nodes.map((_, at) => String(at + 1)).join(" ")
-    const legend = (["leader", "follower", "paused", "down"] as const).map((mark) => {
-      const [sign, color] = marks[mark]
-      return `${this.#paint(color, sign)} ${mark}`
+    const legend = (["leader", "follower", "paused", "down"] as const).map((status) => {
+      const [sign, color] = symbols[status]
+      return `${this.#paint(color, sign)} ${status}`
     })
     this.#print(`node states: ${legend.join(", ")}`)
     this.#print(this.#paint("bold", `${"time".padStart(11)}  term  ${numbers}  event`))
@@ -79,7 +79,7 @@ export class Timeline {
 
   note(atMillis: number, kind: EventKind, text: string, node: number | undefined): void {
     if (!frequentKinds.has(kind)) this.#printSummary(atMillis)
-    this.#mark(atMillis, kind, text, node)
+    this.#updateStatus(atMillis, kind, text, node)
     if (!frequentKinds.has(kind)) {
       this.#verboseUntil = Math.max(this.#verboseUntil, atMillis + 2500)
       this.#linesLeft = Math.max(this.#linesLeft, 3)
@@ -93,9 +93,9 @@ export class Timeline {
     this.#printSummary(Infinity)
   }
 
-  #mark(atMillis: number, kind: EventKind, text: string, node: number | undefined): void {
-    for (const [at, mark] of this.#nodes.entries()) {
-      if (mark === "paused" && this.#pausedUntil[at]! <= atMillis) this.#nodes[at] = "follower"
+  #updateStatus(atMillis: number, kind: EventKind, text: string, node: number | undefined): void {
+    for (const [at, status] of this.#nodes.entries()) {
+      if (status === "paused" && this.#pausedUntil[at]! <= atMillis) this.#nodes[at] = "follower"
     }
     const term = /term (\d+)$/.exec(text)?.[1]
     if (kind === "lead" && term !== undefined) this.#term = Math.max(this.#term, Number(term))
@@ -128,7 +128,7 @@ export class Timeline {
   }
 
   #line(atMillis: number, text: string): void {
-    const nodes = this.#nodes.map((mark) => this.#paint(marks[mark][1], marks[mark][0])).join(" ")
+    const nodes = this.#nodes.map((status) => this.#paint(symbols[status][1], symbols[status][0])).join(" ")
     this.#print(`${clock(atMillis).padStart(11)}  ${String(this.#term).padStart(4)}  ${nodes}  ${text}`)
   }
 }

@@ -16,31 +16,31 @@ const reached = (state: State, account: string, limit: keyof Limits, has: number
   return max === undefined || has < max ? undefined : { _tag: "LimitReached", account, limit, max }
 }
 
-export const noMoreSessions = (state: State, account: string | undefined): LimitReached | undefined =>
+export const checkSessionLimit = (state: State, account: string | undefined): LimitReached | undefined =>
   account === undefined ? undefined : reached(state, account, "sessions", sessionsOf(state, account).length)
 
 /**
  * Returns the account limit that a new acquire would exceed. The waiter limit applies only if the acquire must wait.
  */
-export const noMoreClaims = (state: State, { account }: Session, asked: Acquire): LimitReached | undefined => {
+export const checkClaimLimits = (state: State, { account }: Session, command: Acquire): LimitReached | undefined => {
   if (account === undefined) return undefined
   const claims = sessionsOf(state, account).flatMap((session) => session.claims)
   const waits = claims.filter(({ phase }) => phase === "waiting").length
   return reached(state, account, "locks", claims.length) ??
-    (asked.waitMs === 0 || isFree(state, asked) ? undefined : reached(state, account, "waiters", waits))
+    (command.waitMs === 0 || isFree(state, command) ? undefined : reached(state, account, "waiters", waits))
 }
 
-const isFree = ({ grantsAfter, locks, time }: State, asked: Acquire): boolean => {
-  const lock = locks.get(asked.lock)
+const isFree = ({ grantsAfter, locks, time }: State, command: Acquire): boolean => {
+  const lock = locks.get(command.lock)
   if (time < grantsAfter) return false
   const isWaitedFor = lock?.claims.some(({ phase }) => phase === "waiting") === true
-  return !isWaitedFor && (lock === undefined || fits(lock, takenOf(lock), { asked }))
+  return !isWaitedFor && (lock === undefined || fits(lock, takenOf(lock), { command }))
 }
 
 /** Removes a revoked account's waiters and stops renewing its sessions. The account's locks expire with their TTL. */
 export const revoke = (state: State, { account, by, isNow }: Revoked): void => {
   for (const session of sessionsOf(state, account)) {
-    session.takenBack = { by, reason: "revoked", until: 0 }
+    session.revocation = { by, reason: "revoked", until: 0 }
     if (isNow) endSession(state, session, "expired")
     leaveQueues(state, session)
   }

@@ -4,86 +4,86 @@
  * A new claim joins the queue, and the lock is then granted to eligible waiters. A non-blocking claim that was not
  * granted is removed again.
  */
-import { noMoreClaims, noMoreSessions } from "./Accounts.ts"
+import { checkClaimLimits, checkSessionLimit } from "./Accounts.ts"
 import type { Acquire, Deadlock, ModeConflict } from "./Commands.ts"
-import { circleOf } from "./Deadlocks.ts"
+import { findCycle } from "./Deadlocks.ts"
 import { endSession, leave } from "./Expiry.ts"
-import { takeBackFor } from "./ForceRelease.ts"
+import { forceReleaseBlockers } from "./ForceRelease.ts"
 import { enqueue, grant, wake } from "./Grants.ts"
-import { recall, remember } from "./RequestDedup.ts"
-import { isOver, openSession, refuse } from "./Sessions.ts"
+import { lookUpRequest, recordRequest } from "./RequestDedup.ts"
+import { hasGraceElapsed, openSession, rejectAsExpired } from "./Sessions.ts"
 import {
   type Claim,
   claimOf,
   latestAttempt,
   limitOf,
-  type Remembered,
+  permitsOf,
+  type RequestRecord,
   type Session,
   settle,
   settlePlain,
-  type State,
-  takeOf
+  type State
 } from "./State.ts"
-import { grantedBeforeFact, grantedFact, lockHeldFact } from "./Views.ts"
+import { expiredGrantReply, grantedReply, lockHeldReply } from "./Views.ts"
 
-export const acquire = (state: State, asked: Acquire): void => {
-  const isNew = asked.mint !== undefined && !state.sessions.has(asked.session)
-  const refusal = isNew ? noMoreSessions(state, asked.mint!.account) : undefined
-  if (refusal !== undefined) return settle(state, asked.request, refusal)
-  const session = sessionFor(state, asked)
-  if (session === undefined || session.isLeft || isOver(state, session)) {
-    return refuse(state, asked.request, state.sessions.get(asked.session))
+export const acquire = (state: State, command: Acquire): void => {
+  const isNew = command.mint !== undefined && !state.sessions.has(command.session)
+  const rejection = isNew ? checkSessionLimit(state, command.mint!.account) : undefined
+  if (rejection !== undefined) return settle(state, command.request, rejection)
+  const session = sessionFor(state, command)
+  if (session === undefined || session.hasClientLeft || hasGraceElapsed(state, session)) {
+    return rejectAsExpired(state, command.request, state.sessions.get(command.session))
   }
-  acquireIn(state, session, asked)
+  acquireIn(state, session, command)
   // If the session has neither a grant nor a waiter, the client never learns its ID, so it ends.
-  if (asked.mint !== undefined && session.claims.length === 0) endSession(state, session, "closed")
+  if (command.mint !== undefined && session.claims.length === 0) endSession(state, session, "closed")
 }
 
 /** Returns the acquire's session, or undefined if the session has ended or is an implicit session of another lock. */
-const sessionFor = (state: State, asked: Acquire): Session | undefined => {
-  const session = state.sessions.get(asked.session)
-  if (asked.mint === undefined) {
-    return session?.mint === undefined || session.mint.lock === asked.lock ? session : undefined
+const sessionFor = (state: State, command: Acquire): Session | undefined => {
+  const session = state.sessions.get(command.session)
+  if (command.mint === undefined) {
+    return session?.mint === undefined || session.mint.lock === command.lock ? session : undefined
   }
-  if (session === undefined) return openSession(state, asked.session, asked.mint, asked)
+  if (session === undefined) return openSession(state, command.session, command.mint, command)
   // A duplicate may only join the claim that the original command created.
-  const claim = claimOf(session, asked.lock, asked.owner)
-  return claim !== undefined && latestAttempt(claim) === asked.request ? session : undefined
+  const claim = claimOf(session, command.lock, command.owner)
+  return claim !== undefined && latestAttempt(claim) === command.request ? session : undefined
 }
 
-const acquireIn = (state: State, session: Session, asked: Acquire): void => {
-  const known = recall(session, asked)
-  if (typeof known === "string") return settlePlain(state, asked.request, known)
-  if (known?.outcome !== undefined) return again(state, known, asked)
-  const claim = claimOf(session, asked.lock, asked.owner)
-  const limit = limitFor(state, claim, asked)
-  const conflict = conflictOf(state, claim, asked, limit)
+const acquireIn = (state: State, session: Session, command: Acquire): void => {
+  const known = lookUpRequest(session, command)
+  if (typeof known === "string") return settlePlain(state, command.request, known)
+  if (known?.outcome !== undefined) return replayOutcome(state, known, command)
+  const claim = claimOf(session, command.lock, command.owner)
+  const limit = limitFor(state, claim, command)
+  const conflict = conflictOf(state, claim, command, limit)
   if (conflict !== undefined) {
-    if (known === undefined) remember(session, { asked, claim: undefined, outcome: conflict })
-    return settle(state, asked.request, conflict)
+    if (known === undefined) recordRequest(session, { command, claim: undefined, outcome: conflict })
+    return settle(state, command.request, conflict)
   }
-  const refusal = claim === undefined ? noMoreClaims(state, session, asked) : undefined
-  if (refusal !== undefined) return settle(state, asked.request, refusal)
-  if (asked.wish.resize === true) resize(state, asked.lock, limit!)
-  if (claim !== undefined) return retry(state, claim, asked)
-  const entered = enqueue(state, session, asked)
-  if (asked.wish.resize === true && limit! > 1) entered.lock.isResized = true
+  const rejection = claim === undefined ? checkClaimLimits(state, session, command) : undefined
+  if (rejection !== undefined) return settle(state, command.request, rejection)
+  if (command.wish.resize === true) resize(state, command.lock, limit!)
+  if (claim !== undefined) return retry(state, claim, command)
+  const entered = enqueue(state, session, command)
+  if (command.wish.resize === true && limit! > 1) entered.lock.isResized = true
   grant(state, entered.lock)
-  if (entered.phase === "waiting" && !takeBackFor(state, entered)) {
+  if (entered.phase === "waiting" && !forceReleaseBlockers(state, entered)) {
     leave(state, entered, "LockHeld")
     wake(state)
-    return settlePlain(state, asked.request, "EndsOthers")
+    return settlePlain(state, command.request, "EndsOthers")
   }
-  if (entered.phase === "waiting") waitOrLeave(state, entered, asked)
+  if (entered.phase === "waiting") waitOrLeave(state, entered, command)
 }
 
 /** Replays the original outcome for a repeated sequence number. If the grant is still held, this is a normal retry. */
-const again = (state: State, { claim, outcome }: Remembered, asked: Acquire): void => {
-  if (outcome === "Granted" && claim!.phase === "held") return retry(state, claim!, asked)
-  if (outcome === "Granted") return settle(state, asked.request, grantedBeforeFact(claim!))
-  if (outcome === "LockHeld") return settle(state, asked.request, lockHeldFact(state, asked.lock))
-  if (outcome === "WaitTimedOut") return settlePlain(state, asked.request, "WaitTimedOut")
-  settle(state, asked.request, outcome as Deadlock | ModeConflict)
+const replayOutcome = (state: State, { claim, outcome }: RequestRecord, command: Acquire): void => {
+  if (outcome === "Granted" && claim!.phase === "held") return retry(state, claim!, command)
+  if (outcome === "Granted") return settle(state, command.request, expiredGrantReply(claim!))
+  if (outcome === "LockHeld") return settle(state, command.request, lockHeldReply(state, command.lock))
+  if (outcome === "WaitTimedOut") return settlePlain(state, command.request, "WaitTimedOut")
+  settle(state, command.request, outcome as Deadlock | ModeConflict)
 }
 
 /**
@@ -92,13 +92,13 @@ const again = (state: State, { claim, outcome }: Remembered, asked: Acquire): vo
  * The acquire's limit applies if the lock is idle or has the same limit, or if the acquire sets `resize`. Otherwise the
  * lock's limit applies if the lock was resized. A limit never changes from or to 1.
  */
-const limitFor = (state: State, claim: Claim | undefined, asked: Acquire): number | undefined => {
-  const lock = state.locks.get(asked.lock)
-  const own = limitOf(asked.wish)
-  const isCopy = claim !== undefined && latestAttempt(claim) === asked.request
+const limitFor = (state: State, claim: Claim | undefined, command: Acquire): number | undefined => {
+  const lock = state.locks.get(command.lock)
+  const own = limitOf(command.wish)
+  const isDuplicate = claim !== undefined && latestAttempt(claim) === command.request
   if (lock === undefined || lock.permits === own) return own
   if (lock.permits === 1 || own === 1) return undefined
-  if (asked.wish.resize === true && !isCopy) return own
+  if (command.wish.resize === true && !isDuplicate) return own
   return lock.isResized ? lock.permits : undefined
 }
 
@@ -109,15 +109,15 @@ const limitFor = (state: State, claim: Claim | undefined, asked: Acquire): numbe
 const conflictOf = (
   state: State,
   claim: Claim | undefined,
-  asked: Acquire,
+  command: Acquire,
   limit: number | undefined
 ): ModeConflict | undefined => {
-  const { mode, take = 1 } = asked.wish
-  const isSame = claim === undefined || (claim.asked.wish.mode === mode && takeOf(claim) === take)
+  const { mode, take = 1 } = command.wish
+  const isSame = claim === undefined || (claim.command.wish.mode === mode && permitsOf(claim) === take)
   if (limit !== undefined && take <= limit && isSame) return undefined
-  const lock = state.locks.get(asked.lock)
-  const present = claim ?? lock?.claims[0] ?? { asked }
-  return { _tag: "ModeConflict", mode: present.asked.wish.mode, permits: lock?.permits ?? limit! }
+  const lock = state.locks.get(command.lock)
+  const current = claim ?? lock?.claims[0] ?? { command }
+  return { _tag: "ModeConflict", mode: current.command.wish.mode, permits: lock?.permits ?? limit! }
 }
 
 /** Changes a semaphore's limit. Holders keep their permits, and waiters that need more than the limit are rejected. */
@@ -127,8 +127,8 @@ const resize = (state: State, name: string, permits: number): void => {
   Object.assign(lock, { permits, isResized: true })
   for (const claim of lock.claims.filter(({ phase }) => phase === "waiting")) {
     // Removing an earlier waiter may have ended this waiter's session.
-    if (claim.phase !== "waiting" || takeOf(claim) <= permits) continue
-    const conflict: ModeConflict = { _tag: "ModeConflict", mode: claim.asked.wish.mode, permits }
+    if (claim.phase !== "waiting" || permitsOf(claim) <= permits) continue
+    const conflict: ModeConflict = { _tag: "ModeConflict", mode: claim.command.wish.mode, permits }
     settle(state, latestAttempt(claim), conflict)
     leave(state, claim, conflict)
   }
@@ -140,45 +140,45 @@ const resize = (state: State, name: string, permits: number): void => {
  * Handles a retried acquire. The claim keeps its queue position and parameters; only the attempt ID, the wait deadline
  * and `holding` are updated.
  */
-const retry = (state: State, claim: Claim, asked: Acquire): void => {
-  const isCopy = latestAttempt(claim) === asked.request
-  if (isCopy && claim.phase === "waiting") return
-  if (!isCopy) join(state, claim, asked)
-  if (claim.phase === "held") return settle(state, asked.request, grantedFact(claim, state.time))
-  claim.keeps = asked.wish.holding ?? claim.keeps
-  waitOrLeave(state, claim, asked)
+const retry = (state: State, claim: Claim, command: Acquire): void => {
+  const isDuplicate = latestAttempt(claim) === command.request
+  if (isDuplicate && claim.phase === "waiting") return
+  if (!isDuplicate) join(state, claim, command)
+  if (claim.phase === "held") return settle(state, command.request, grantedReply(claim, state.time))
+  claim.holding = command.wish.holding ?? claim.holding
+  waitOrLeave(state, claim, command)
 }
 
 /** Adds a retry to an existing claim. The retry replaces a waiting attempt, or receives the existing grant. */
-const join = (state: State, claim: Claim, asked: Acquire): void => {
+const join = (state: State, claim: Claim, command: Acquire): void => {
   if (claim.phase === "waiting") {
     settlePlain(state, latestAttempt(claim), "Superseded")
-    claim.attempts = [asked.request]
-    return remember(claim.session, { asked, claim, outcome: undefined })
+    claim.attempts = [command.request]
+    return recordRequest(claim.session, { command, claim, outcome: undefined })
   }
-  claim.attempts = [...claim.attempts.filter((attempt) => attempt !== asked.request), asked.request]
+  claim.attempts = [...claim.attempts.filter((attempt) => attempt !== command.request), command.request]
   if (claim.attempts.length > attemptsMax) {
-    claim.attempts = [asked.request]
+    claim.attempts = [command.request]
     claim.isPinned = true
   }
-  remember(claim.session, { asked, claim, outcome: "Granted" })
+  recordRequest(claim.session, { command, claim, outcome: "Granted" })
 }
 
 const attemptsMax = 9
 
-const waitOrLeave = (state: State, claim: Claim, asked: Acquire): void => {
-  claim.deadline = state.time + asked.waitMs
-  const circle = asked.waitMs > 0 && asked.wish.holding !== undefined ? circleOf(state, claim) : undefined
+const waitOrLeave = (state: State, claim: Claim, command: Acquire): void => {
+  claim.deadline = state.time + command.waitMs
+  const circle = command.waitMs > 0 && command.wish.holding !== undefined ? findCycle(state, claim) : undefined
   if (circle !== undefined) {
     const deadlock: Deadlock = { _tag: "Deadlock", circle }
     leave(state, claim, deadlock)
     wake(state)
-    return settle(state, asked.request, deadlock)
+    return settle(state, command.request, deadlock)
   }
-  if (asked.waitMs > 0) return
+  if (command.waitMs > 0) return
   leave(state, claim, "LockHeld")
   // This claim may have been blocking the claims behind it. Grant them first, so that the reply shows the resulting
   // state of the lock.
   wake(state)
-  settle(state, asked.request, lockHeldFact(state, asked.lock))
+  settle(state, command.request, lockHeldReply(state, command.lock))
 }

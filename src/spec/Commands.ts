@@ -20,7 +20,7 @@ export interface OpenSession {
 }
 
 /** Renews a session, or ends it. */
-export interface OfSession {
+export interface SessionCommand {
   readonly _tag: "RenewSession" | "EndSession"
   readonly request: string
   readonly session: string
@@ -188,7 +188,17 @@ export interface Tick {
   readonly _tag: "Tick"
 }
 
-export type Command = OpenSession | OfSession | Acquire | Release | SetValue | Abandon | Free | Transact | KeyTxn | Tick
+export type Command =
+  | OpenSession
+  | SessionCommand
+  | Acquire
+  | Release
+  | SetValue
+  | Abandon
+  | Free
+  | Transact
+  | KeyTxn
+  | Tick
 
 /** An account whose access keys were revoked by a log entry. */
 export interface Revoked {
@@ -251,7 +261,7 @@ export interface ModeConflict {
  * One step of a wait-for cycle: a client that holds the named lock, or waits for it if `token` is null. The client is
  * blocked by the client in the next step.
  */
-export interface InCircle {
+export interface CycleStep {
   readonly name: string
   readonly label: string
   readonly token: number | null
@@ -259,7 +269,7 @@ export interface InCircle {
 
 export interface Deadlock {
   readonly _tag: "Deadlock"
-  readonly circle: ReadonlyArray<InCircle>
+  readonly circle: ReadonlyArray<CycleStep>
 }
 
 /** A revocation notice for one grant, as sent to its client. */
@@ -297,7 +307,7 @@ export interface Released {
 }
 
 /** A reply without further fields. */
-export interface Plain {
+export interface PlainReply {
   readonly _tag:
     | "SessionExpired"
     | "SessionEnded"
@@ -326,7 +336,7 @@ export type Reply =
   | { readonly _tag: "Transacted"; readonly tokens: ReadonlyArray<number> }
   | { readonly _tag: "KeyTxnDone"; readonly outcome: KeyOutcome }
   | { readonly _tag: "SessionExpired"; readonly lives: "for-another-lock" | "taken-back" }
-  | Plain
+  | PlainReply
 
 /** A reply with the ID of its request, which is either the current command or an earlier acquire that was waiting. */
 export interface Settled {

@@ -4,18 +4,18 @@
  * The algorithm simulates the future. It assumes that each holder releases its lock, unless that holder is itself
  * blocked on another acquire. Waiters that are still blocked when nothing changes anymore are deadlocked.
  */
-import type { InCircle } from "./Commands.ts"
+import type { CycleStep } from "./Commands.ts"
 import { fits } from "./Grants.ts"
 import { type Claim, type State, takenOf } from "./State.ts"
 
 /** The wait-for cycle that blocks the waiter, or undefined if the waiter may still be granted the lock. */
-export const circleOf = (state: State, waiter: Claim): ReadonlyArray<InCircle> | undefined => {
+export const findCycle = (state: State, waiter: Claim): ReadonlyArray<CycleStep> | undefined => {
   const waiting = [...state.locks.values()].flatMap(({ claims }) => claims).filter(({ phase }) => phase === "waiting")
   let stuck: ReadonlyArray<Claim> = waiting
   for (let before = -1; before !== stuck.length;) {
     before = stuck.length
     const still = stuck
-    stuck = still.filter((claim) => obstacleOf(claim, still) !== undefined)
+    stuck = still.filter((claim) => blockerOf(claim, still) !== undefined)
   }
   return stuck.includes(waiter) ? walk(waiter, stuck) : undefined
 }
@@ -24,29 +24,29 @@ export const circleOf = (state: State, waiter: Claim): ReadonlyArray<InCircle> |
  * Finds what blocks a waiter: the first waiter at or ahead of its position that conflicts with grants that will never
  * be released, and the oldest of these grants.
  */
-const obstacleOf = (claim: Claim, stuck: ReadonlyArray<Claim>) => {
+const blockerOf = (claim: Claim, stuck: ReadonlyArray<Claim>) => {
   const { lock } = claim
-  const left = takenOf(lock).filter((holder) => isForEver(holder) && keepersOf(holder, stuck).length > 0)
+  const left = takenOf(lock).filter((holder) => isHeldIndefinitely(holder) && keepersOf(holder, stuck).length > 0)
   const queue = lock.claims.filter(({ phase }) => phase === "waiting")
   const blocked = queue.slice(0, queue.indexOf(claim) + 1).find((one) => !fits(lock, left, one))
   return blocked && { blocked, holder: left[0]! }
 }
 
 /** Whether the grant lasts until its holder releases it, that is, whether it is not being force-released. */
-const isForEver = ({ notice, phase, session: { takenBack } }: Claim): boolean =>
-  phase === "held" && notice === undefined && takenBack === undefined
+const isHeldIndefinitely = ({ notice, phase, session: { revocation } }: Claim): boolean =>
+  phase === "held" && notice === undefined && revocation === undefined
 
 const keepersOf = ({ lock, token }: Claim, stuck: ReadonlyArray<Claim>): ReadonlyArray<Claim> =>
-  stuck.filter(({ keeps }) => keeps.some((kept) => kept.name === lock.name && kept.token === token))
-    .toSorted((one, other) => one.born - other.born)
+  stuck.filter(({ holding }) => holding.some((kept) => kept.name === lock.name && kept.token === token))
+    .toSorted((one, other) => one.creationOrder - other.creationOrder)
 
-const walk = (waiter: Claim, stuck: ReadonlyArray<Claim>): ReadonlyArray<InCircle> => {
-  const steps: Array<InCircle> = []
+const walk = (waiter: Claim, stuck: ReadonlyArray<Claim>): ReadonlyArray<CycleStep> => {
+  const steps: Array<CycleStep> = []
   const begins = new Map<Claim, number>()
   let at = waiter
   while (!begins.has(at)) {
     begins.set(at, steps.length)
-    const { blocked, holder } = obstacleOf(at, stuck)!
+    const { blocked, holder } = blockerOf(at, stuck)!
     const { name } = at.lock
     if (blocked !== at) steps.push({ name, label: blocked.session.label, token: null })
     steps.push({ name, label: holder.session.label, token: holder.token })

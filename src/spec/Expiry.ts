@@ -4,12 +4,12 @@
  * Nothing ends early, and nothing that has ended is revived. If several claims end together, all are removed before any
  * of their locks is granted again.
  */
-import { lose } from "./LossNotifications.ts"
-import { forget, tellOutcome } from "./RequestDedup.ts"
-import { modified, removed } from "./Revisions.ts"
+import { recordLoss } from "./LossNotifications.ts"
+import { forget, recordOutcome } from "./RequestDedup.ts"
+import { consumeChangeRevision, consumeRemovalRevision } from "./Revisions.ts"
 import {
   type Claim,
-  isMinting,
+  isOpeningSession,
   latestAttempt,
   type Outcome,
   type Session,
@@ -22,20 +22,20 @@ import {
  * Ends everything whose deadline is before the current time, in deadline order and then creation order. Timestamps are
  * rounded down, so up to one millisecond may remain at the deadline itself.
  */
-export const endWhatIsDue = (state: State): void => {
+export const expireOverdue = (state: State): void => {
   for (let due = firstDue(state); due !== undefined; due = firstDue(state)) {
-    if ("memory" in due) endSession(state, due, due.isLeft ? "closed" : "expired")
+    if ("dedup" in due) endSession(state, due, due.hasClientLeft ? "closed" : "expired")
     else endClaim(state, due)
   }
 }
 
-export const mortals = (state: State): ReadonlyArray<Session | Claim> => [
+export const sessionsAndClaims = (state: State): ReadonlyArray<Session | Claim> => [
   ...state.sessions.values(),
   ...[...state.locks.values()].flatMap(({ claims }) => claims)
 ]
 
 const firstDue = (state: State): Session | Claim | undefined =>
-  mortals(state)
+  sessionsAndClaims(state)
     .filter(({ deadline }) => deadline < state.time)
     .reduce<Session | Claim | undefined>(
       (first, one) => first === undefined || isBefore(one, first) ? one : first,
@@ -43,7 +43,7 @@ const firstDue = (state: State): Session | Claim | undefined =>
     )
 
 const isBefore = (one: Session | Claim, other: Session | Claim): boolean =>
-  one.deadline < other.deadline || (one.deadline === other.deadline && one.born < other.born)
+  one.deadline < other.deadline || (one.deadline === other.deadline && one.creationOrder < other.creationOrder)
 
 const endClaim = (state: State, claim: Claim): void => {
   switch (claim.phase) {
@@ -64,17 +64,17 @@ const endClaim = (state: State, claim: Claim): void => {
  * the client has left the session.
  */
 export const expire = (state: State, claim: Claim): void => {
-  lose(state, claim)
-  if (claim.asked.wish.lockDelayMs <= 0 || claim.session.isLeft) return free(state, claim)
+  recordLoss(state, claim)
+  if (claim.command.wish.lockDelayMs <= 0 || claim.session.hasClientLeft) return free(state, claim)
   detach(state, claim)
-  modified(state)
+  consumeChangeRevision(state)
   claim.phase = "delayed"
-  claim.deadline = state.time + claim.asked.wish.lockDelayMs
+  claim.deadline = state.time + claim.command.wish.lockDelayMs
 }
 
 /** Removes a holder, waiter or lock-delay from its lock. A later call of `wake` grants the lock to its waiters. */
 export const free = (state: State, claim: Claim): void => {
-  removed(state, claim)
+  consumeRemovalRevision(state, claim)
   detach(state, claim)
   claim.phase = "over"
   claim.lock.claims = claim.lock.claims.filter((other) => other !== claim)
@@ -89,12 +89,12 @@ const detach = ({ sessions }: State, claim: Claim): void => {
   const { session } = claim
   if (!session.claims.includes(claim)) return
   session.claims = session.claims.filter((other) => other !== claim)
-  if ((session.ttlMs === Infinity || session.isLeft) && session.claims.length === 0) sessions.delete(session.id)
+  if ((session.ttlMs === Infinity || session.hasClientLeft) && session.claims.length === 0) sessions.delete(session.id)
 }
 
 /** Removes a waiter from the queue without granting the lock, and records the outcome for duplicate requests. */
 export const leave = (state: State, claim: Claim, outcome: Exclude<Outcome, "Granted">): void => {
-  tellOutcome(claim, outcome)
+  recordOutcome(claim, outcome)
   withdraw(state, claim)
 }
 
@@ -115,7 +115,7 @@ export const leaveQueues = (state: State, session: Session): void => {
  */
 const withdraw = (state: State, claim: Claim): void => {
   free(state, claim)
-  if (isMinting(claim)) endSession(state, claim.session, "closed")
+  if (isOpeningSession(claim)) endSession(state, claim.session, "closed")
 }
 
 /** All grants and waiters of a session end with it. If the client itself ends the session, there is no lock-delay. */
@@ -133,11 +133,11 @@ export const endSession = (state: State, session: Session, how: "expired" | "clo
  * attempt. A grant ends only if no other attempt received it, because a client may rely on that response. Returns true
  * if the claim was removed; its requests are then forgotten too.
  */
-export const takeBack = (state: State, claim: Claim, attempt: string): boolean => {
+export const withdrawAttempt = (state: State, claim: Claim, attempt: string): boolean => {
   const others = claim.attempts.filter((other) => other !== attempt)
   if (others.length === claim.attempts.length) return false
   if (others.length > 0 || claim.isPinned) {
-    claim.attempts = others.length > 0 ? others : [nobody]
+    claim.attempts = others.length > 0 ? others : [noAttempt]
     return false
   }
   if (claim.phase === "waiting") settle(state, attempt, { _tag: "Abandoned", withdrawn: true })
@@ -147,4 +147,4 @@ export const takeBack = (state: State, claim: Claim, attempt: string): boolean =
 }
 
 /** A placeholder attempt ID that matches no request. */
-const nobody = ""
+const noAttempt = ""

@@ -9,7 +9,7 @@
 import type { Free, Notice } from "./Commands.ts"
 import { endSession, expire } from "./Expiry.ts"
 import { wake } from "./Grants.ts"
-import { type Claim, type Session, settle, settlePlain, type State, takenOf, takeOf, type Taker } from "./State.ts"
+import { type Claim, permitsOf, type Revoker, type Session, settle, settlePlain, type State, takenOf } from "./State.ts"
 
 export const free = (state: State, command: Free): void => {
   const { lock: name, request, token } = command
@@ -18,11 +18,13 @@ export const free = (state: State, command: Free): void => {
   const [holder, another] = named
   if (holder === undefined) return settlePlain(state, request, "NotHolder")
   if (another !== undefined) return settle(state, request, { _tag: "TokenNeeded", holders: holders.length })
-  const asked = hurried(holder, command)
-  if (asked.dryRun !== true && !mayTake(holder, asked)) return settlePlain(state, request, "EndsOthers")
+  const options = skipGraceIfClientLeft(holder, command)
+  if (options.dryRun !== true && !isPermitted(holder, options)) return settlePlain(state, request, "EndsOthers")
   const before = { session: { ...holder.session }, claim: { ...holder } }
-  const isTrial = asked.dryRun === true && asked.withinMs > 0
-  const outcome = asked.dryRun === true && !isTrial ? endedAtOnce(holder, asked) : takeBack(state, holder, asked)
+  const isTrial = options.dryRun === true && options.withinMs > 0
+  const outcome = options.dryRun === true && !isTrial
+    ? immediateOutcome(holder, options)
+    : revokeGrant(state, holder, options)
   if (isTrial) {
     Object.assign(holder.session, before.session)
     Object.assign(holder, before.claim)
@@ -30,25 +32,26 @@ export const free = (state: State, command: Free): void => {
   settle(state, request, { _tag: "Freed", ...outcome })
 }
 
-const hurried = <T extends Taking>({ session }: Claim, asked: T): T =>
-  session.isLeft ? { ...asked, withinMs: 0, tells: false } : asked
+const skipGraceIfClientLeft = <T extends ForceReleaseOptions>({ session }: Claim, options: T): T =>
+  session.hasClientLeft ? { ...options, withinMs: 0, tells: false } : options
 
-const endedAtOnce = (holder: Claim, asked: Taking) => ({
+const immediateOutcome = (holder: Claim, options: ForceReleaseOptions) => ({
   endsInMs: 0,
-  alsoEnds: asked.wholeSession === true || (asked.tells === true && !isTold(holder, asked))
+  alsoEnds: options.wholeSession === true || (options.tells === true && !canBeNotified(holder, options))
     ? otherLocksOf(holder.session, holder.lock.name)
     : []
 })
 
-const isTold = ({ session, token }: Claim, { hearing }: Taking): boolean => hearing?.includes(token) ?? session.hears
+const canBeNotified = ({ session, token }: Claim, { hearing }: ForceReleaseOptions): boolean =>
+  hearing?.includes(token) ?? session.supportsNotices
 
 const holdersOf = (state: State, name: string): ReadonlyArray<Claim> =>
   state.locks.get(name)?.claims.filter(({ phase }) => phase === "held") ?? []
 
 /** Checks permissions: a force-release that ends a whole session needs permission for every lock of that session. */
-const mayTake = (holder: Claim, asked: Taking): boolean => {
-  const { mayEnd = ["*"], wholeSession, withinMs } = asked
-  if (wholeSession !== true && (withinMs === 0 || isTold(holder, asked))) return true
+const isPermitted = (holder: Claim, options: ForceReleaseOptions): boolean => {
+  const { mayEnd = ["*"], wholeSession, withinMs } = options
+  if (wholeSession !== true && (withinMs === 0 || canBeNotified(holder, options))) return true
   return otherLocksOf(holder.session, holder.lock.name).every((name) =>
     mayEnd.some((one) => one === name || (one.endsWith("*") && name.startsWith(one.slice(0, -1))))
   )
@@ -58,59 +61,61 @@ const mayTake = (holder: Claim, asked: Taking): boolean => {
  * Force-releases the grants that block an acquire, oldest first, until enough permits are free. Does nothing for a
  * non-blocking acquire with a grace period. Returns false if the caller lacks permission.
  */
-export const takeBackFor = (state: State, claim: Claim): boolean => {
-  const { asked: { hearing, mayEnd, tells = false, waitMs, wish: { mode, takeBackMs: withinMs } }, lock, session } =
+export const forceReleaseBlockers = (state: State, claim: Claim): boolean => {
+  const { command: { hearing, mayEnd, tells = false, waitMs, wish: { mode, takeBackMs: withinMs } }, lock, session } =
     claim
   const by = session.account ?? session.label
   if (withinMs === undefined || (waitMs === 0 && withinMs > 0)) return true
   const taken = takenOf(lock)
-  const isOtherMode = taken[0]?.asked.wish.mode !== mode
-  let missing = takeOf(claim) - lock.permits + taken.reduce((sum, other) => sum + takeOf(other), 0)
+  const isOtherMode = taken[0]?.command.wish.mode !== mode
+  let missing = permitsOf(claim) - lock.permits + taken.reduce((sum, other) => sum + permitsOf(other), 0)
   const blocking: Array<Claim> = []
   for (const holder of holdersOf(state, lock.name)) {
     if (!isOtherMode && missing <= 0) break
-    missing -= takeOf(holder)
+    missing -= permitsOf(holder)
     blocking.push(holder)
   }
-  const taking = { withinMs, by, tells, ...(hearing && { hearing }), ...(mayEnd && { mayEnd }) }
-  if (!blocking.every((holder) => mayTake(holder, hurried(holder, taking)))) return false
-  for (const holder of blocking) if (holder.phase === "held") takeBack(state, holder, hurried(holder, taking))
+  const options = { withinMs, by, tells, ...(hearing && { hearing }), ...(mayEnd && { mayEnd }) }
+  if (!blocking.every((holder) => isPermitted(holder, skipGraceIfClientLeft(holder, options)))) return false
+  for (const holder of blocking) {
+    if (holder.phase === "held") revokeGrant(state, holder, skipGraceIfClientLeft(holder, options))
+  }
   wake(state)
   return true
 }
 
-type Taking = Pick<Free, "by" | "hearing" | "mayEnd" | "reason" | "tells" | "wholeSession" | "withinMs">
+type ForceReleaseOptions = Pick<Free, "by" | "hearing" | "mayEnd" | "reason" | "tells" | "wholeSession" | "withinMs">
 
-const takeBack = (state: State, holder: Claim, asked: Taking) => {
-  const { by, reason, tells = false, wholeSession = false, withinMs } = asked
+const revokeGrant = (state: State, holder: Claim, options: ForceReleaseOptions) => {
+  const { by, reason, tells = false, wholeSession = false, withinMs } = options
   const { session } = holder
-  const taker: Taker = reason === undefined ? { by } : { by, reason }
-  if (wholeSession) return takeSession(state, holder, taker, withinMs)
+  const revoker: Revoker = reason === undefined ? { by } : { by, reason }
+  if (wholeSession) return revokeSession(state, holder, revoker, withinMs)
   if (withinMs === 0) {
-    const outcome = endedAtOnce(holder, asked)
-    Object.assign(holder, { notice: taker, tells })
+    const outcome = immediateOutcome(holder, options)
+    Object.assign(holder, { notice: revoker, tells })
     expire(state, holder)
     return outcome
   }
-  if (!isTold(holder, asked)) return takeSession(state, holder, taker, withinMs)
+  if (!canBeNotified(holder, options)) return revokeSession(state, holder, revoker, withinMs)
   const end = Math.max(state.time + withinMs, session.deadline === Infinity ? 0 : session.deadline)
-  if (end < holder.deadline) Object.assign(holder, { deadline: end, notice: taker, tells })
+  if (end < holder.deadline) Object.assign(holder, { deadline: end, notice: revoker, tells })
   return { endsInMs: holder.deadline - state.time, alsoEnds: [] }
 }
 
-const takeSession = (state: State, { lock, session }: Claim, taker: Taker, withinMs: number) => {
+const revokeSession = (state: State, { lock, session }: Claim, revoker: Revoker, withinMs: number) => {
   const alsoEnds = otherLocksOf(session, lock.name)
   if (withinMs === 0) {
     endSession(state, session, "expired")
     return { endsInMs: 0, alsoEnds }
   }
-  const isEndless = session.ttlMs === Infinity
+  const hasNoTtl = session.ttlMs === Infinity
   // A session without expiry ends as if it had just been renewed for the last time.
-  if (isEndless) Object.assign(session, { ttlMs: withinMs, deadline: state.time + withinMs })
-  const until = isEndless ? state.time : state.time + withinMs
-  if (session.takenBack === undefined || until < session.takenBack.until) session.takenBack = { ...taker, until }
+  if (hasNoTtl) Object.assign(session, { ttlMs: withinMs, deadline: state.time + withinMs })
+  const until = hasNoTtl ? state.time : state.time + withinMs
+  if (session.revocation === undefined || until < session.revocation.until) session.revocation = { ...revoker, until }
   // The last renewal may come at the very end of the grace period.
-  const end = Math.max(session.deadline, session.takenBack.until + session.ttlMs)
+  const end = Math.max(session.deadline, session.revocation.until + session.ttlMs)
   return { endsInMs: end - state.time, alsoEnds }
 }
 
@@ -120,11 +125,11 @@ const otherLocksOf = ({ claims }: Session, name: string): ReadonlyArray<string> 
 }
 
 /** Returns the revocation notices to include in the reply to a session renewal. */
-export const noticesTo = ({ time }: State, { claims, lost, takenBack }: Session): ReadonlyArray<Notice> => [
-  ...claims.filter(({ notice, phase }) => phase === "held" && (takenBack ?? notice) !== undefined)
+export const noticesFor = ({ time }: State, { claims, lost, revocation }: Session): ReadonlyArray<Notice> => [
+  ...claims.filter(({ notice, phase }) => phase === "held" && (revocation ?? notice) !== undefined)
     .map(({ deadline, lock, notice, token }) => {
-      const { by, reason } = (takenBack ?? notice)!
-      const endsInMs = Math.max(0, Math.min(deadline, takenBack?.until ?? Infinity) - time)
+      const { by, reason } = (revocation ?? notice)!
+      const endsInMs = Math.max(0, Math.min(deadline, revocation?.until ?? Infinity) - time)
       return { lock: lock.name, token, endsInMs, by, ...(reason !== undefined && { reason }) }
     }),
   ...lost.map((one) => ({ ...one, endsInMs: 0 }))

@@ -4,49 +4,49 @@
  * Locks are granted only here, so this module contains all rules for mutual exclusion, ordering and tokens.
  */
 import type { Acquire } from "./Commands.ts"
-import { remember, tellOutcome } from "./RequestDedup.ts"
+import { recordOutcome, recordRequest } from "./RequestDedup.ts"
 import {
   type Claim,
-  isMinting,
+  isOpeningSession,
   latestAttempt,
   limitOf,
   type Lock,
+  permitsOf,
   type Session,
   settle,
   type State,
-  takenOf,
-  takeOf
+  takenOf
 } from "./State.ts"
-import { grantedFact } from "./Views.ts"
+import { grantedReply } from "./Views.ts"
 
 /** Adds a claim to the end of the lock's queue. If the lock was idle, the acquire sets the lock's permit limit. */
-export const enqueue = (state: State, session: Session, asked: Acquire): Claim => {
-  const lock = state.locks.get(asked.lock) ?? newLock(state, asked)
+export const enqueue = (state: State, session: Session, command: Acquire): Claim => {
+  const lock = state.locks.get(command.lock) ?? newLock(state, command)
   const claim: Claim = {
-    born: ++state.births,
-    asked,
+    creationOrder: ++state.createdCount,
+    command,
     lock,
     session,
     phase: "waiting",
-    attempts: [asked.request],
+    attempts: [command.request],
     isPinned: false,
     since: state.time,
     deadline: Infinity,
     token: 0,
-    value: asked.wish.value,
+    value: command.wish.value,
     notice: undefined,
     tells: false,
-    keeps: asked.wish.holding ?? []
+    holding: command.wish.holding ?? []
   }
   lock.claims.push(claim)
   session.claims.push(claim)
-  remember(session, { asked, claim, outcome: undefined })
+  recordRequest(session, { command, claim, outcome: undefined })
   return claim
 }
 
-const newLock = (state: State, asked: Acquire): Lock => {
-  const permits = limitOf(asked.wish)
-  const lock: Lock = { name: asked.lock, permits, isResized: false, claims: [], lastToken: undefined }
+const newLock = (state: State, command: Acquire): Lock => {
+  const permits = limitOf(command.wish)
+  const lock: Lock = { name: command.lock, permits, isResized: false, claims: [], lastToken: undefined }
   state.locks.set(lock.name, lock)
   return lock
 }
@@ -66,11 +66,11 @@ const admits = (lock: Lock, claim: Claim): boolean => fits(lock, takenOf(lock), 
  * Mutual exclusion: one exclusive holder, only shared holders, or holders of at most `permits` permits in total.
  * Lock-delays count as holders.
  */
-export const fits = ({ permits }: Lock, taken: ReadonlyArray<Claim>, claim: Pick<Claim, "asked">): boolean => {
-  const { asked: { wish: { mode } } } = claim
-  const isOfOneMode = taken.every((other) => other.asked.wish.mode === mode)
-  const permitsTaken = taken.reduce((sum, other) => sum + takeOf(other), 0)
-  return isOfOneMode && (taken.length === 0 || mode === "shared" || permitsTaken + takeOf(claim) <= permits)
+export const fits = ({ permits }: Lock, taken: ReadonlyArray<Claim>, claim: Pick<Claim, "command">): boolean => {
+  const { command: { wish: { mode } } } = claim
+  const isOfOneMode = taken.every((other) => other.command.wish.mode === mode)
+  const permitsTaken = taken.reduce((sum, other) => sum + permitsOf(other), 0)
+  return isOfOneMode && (taken.length === 0 || mode === "shared" || permitsTaken + permitsOf(claim) <= permits)
 }
 
 /** Makes a waiter a holder. Its fencing token comes from a single counter that all locks share. */
@@ -79,11 +79,11 @@ const hold = (state: State, claim: Claim): void => {
   claim.token = ++state.lastToken
   claim.lock.lastToken = claim.token
   claim.since = state.time
-  claim.deadline = state.time + (claim.asked.wish.maxHoldMs ?? Infinity)
+  claim.deadline = state.time + (claim.command.wish.maxHoldMs ?? Infinity)
   // The client only now learns of its implicit session, so the TTL starts now.
-  if (isMinting(claim)) claim.session.deadline = state.time + claim.session.ttlMs
-  tellOutcome(claim, "Granted")
-  settle(state, latestAttempt(claim), grantedFact(claim, state.time))
+  if (isOpeningSession(claim)) claim.session.deadline = state.time + claim.session.ttlMs
+  recordOutcome(claim, "Granted")
+  settle(state, latestAttempt(claim), grantedReply(claim, state.time))
 }
 
 /** Grants every lock that has just lost a holder or waiter, so that no wakeup is lost. Idle locks are deleted. */
@@ -96,12 +96,12 @@ export const wake = (state: State): void => {
 }
 
 /** Grants the locks whose waiters were blocked by the delay after a restore: one batch per entry, oldest first. */
-export const wakeHeldBack = (state: State): void => {
+export const grantAfterRestore = (state: State): void => {
   if (state.time < state.grantsAfter) return
-  for (const lock of heldBack(state).slice(0, wokenMax)) grant(state, lock)
+  for (const lock of locksAwaitingGrant(state).slice(0, restoreBatchMax)) grant(state, lock)
 }
 
-const wokenMax = 1_000
+const restoreBatchMax = 1_000
 
-export const heldBack = (state: State): ReadonlyArray<Lock> =>
+export const locksAwaitingGrant = (state: State): ReadonlyArray<Lock> =>
   [...state.locks.values()].filter((lock) => lock.claims.length > 0 && takenOf(lock).length === 0)

@@ -4,12 +4,12 @@
  *
  * All other etcd behavior, including the results of reads, is checked by a differential test against etcd itself.
  */
-import { noMoreClaims } from "./Accounts.ts"
+import { checkClaimLimits } from "./Accounts.ts"
 import type { Acquire, KeyPut, KeyTxn, Reply } from "./Commands.ts"
 import { free, leave } from "./Expiry.ts"
 import { enqueue, grant } from "./Grants.ts"
-import { modified } from "./Revisions.ts"
-import { isOver } from "./Sessions.ts"
+import { consumeChangeRevision } from "./Revisions.ts"
+import { hasGraceElapsed } from "./Sessions.ts"
 import { type Claim, settle, type State, takenOf } from "./State.ts"
 
 export const keyTxn = (state: State, { request, txn }: KeyTxn): void => {
@@ -50,19 +50,21 @@ const put = (state: State, { lease, range, updateOnly, value }: KeyPut, request:
   const { lock: name, owner, session: id } = lease!
   const [existing, session, lock] = [claimAt(state, range.start), state.sessions.get(id), state.locks.get(name)]
   if (existing === undefined && updateOnly) return rejected("may-not-acquire")
-  if (session === undefined || session.isLeft || isOver(state, session)) return rejected("lease-not-found")
+  if (session === undefined || session.hasClientLeft || hasGraceElapsed(state, session)) {
+    return rejected("lease-not-found")
+  }
   if (existing !== undefined) {
     existing.value = value
-    modified(state)
+    consumeChangeRevision(state)
     return undefined
   }
   if (state.time < state.grantsAfter || (lock && takenOf(lock).length === 0)) return rejected("held-back")
   if (lock !== undefined && lock.permits !== 1) return rejected("semaphore")
   const wish = { mode: "exclusive", permits: 1, lockDelayMs: 0, ...(value ? { value } : {}) } as const
-  const asked: Acquire = { _tag: "Acquire", request: `${request}/key`, lock: name, session: id, owner, wish, waitMs }
-  const limit = noMoreClaims(state, session, asked)
+  const command: Acquire = { _tag: "Acquire", request: `${request}/key`, lock: name, session: id, owner, wish, waitMs }
+  const limit = checkClaimLimits(state, session, command)
   if (limit !== undefined) return limit
-  const claim = enqueue(state, session, asked)
+  const claim = enqueue(state, session, command)
   claim.key = range.start
   claim.deadline = state.time + waitMs
   grant(state, claim.lock)

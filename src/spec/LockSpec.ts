@@ -7,9 +7,9 @@
 import { revoke } from "./Accounts.ts"
 import { acquire } from "./Acquire.ts"
 import type { Command, Limits, LockView, Revoked, SessionView, Settled } from "./Commands.ts"
-import { endWhatIsDue, mortals } from "./Expiry.ts"
+import { expireOverdue, sessionsAndClaims } from "./Expiry.ts"
 import { free } from "./ForceRelease.ts"
-import { heldBack, wake, wakeHeldBack } from "./Grants.ts"
+import { grantAfterRestore, locksAwaitingGrant, wake } from "./Grants.ts"
 import { keyTxn } from "./Keys.ts"
 import { abandon, release, setValue } from "./Release.ts"
 import { end, open, renew } from "./Sessions.ts"
@@ -33,8 +33,8 @@ export class LockSpec {
     { grantsAfter, lastToken, time }: Restored = { time: 0, lastToken: 0, grantsAfter: 0 },
     limitsOf: (account: string) => Limits = () => ({})
   ) {
-    const nothing = { births: 0, sessions: new Map(), locks: new Map(), left: [], settled: [] }
-    this.#state = { time, lastToken, grantsAfter, limitsOf, ...nothing }
+    const empty = { createdCount: 0, sessions: new Map(), locks: new Map(), left: [], settled: [] }
+    this.#state = { time, lastToken, grantsAfter, limitsOf, ...empty }
   }
 
   /**
@@ -50,9 +50,9 @@ export class LockSpec {
     state.settled = []
     state.deletion = undefined
     state.time = Math.max(state.time, time)
-    endWhatIsDue(state)
+    expireOverdue(state)
     wake(state)
-    wakeHeldBack(state)
+    grantAfterRestore(state)
     for (const account of revoked) revoke(state, account)
     wake(state)
     for (const command of commands) {
@@ -79,8 +79,8 @@ export class LockSpec {
   /** The earliest time at which an empty log entry would change the state, for example by expiring a session. */
   nextDeadline(): number | undefined {
     const { grantsAfter, time } = this.#state
-    const grants = heldBack(this.#state).length > 0 ? Math.max(grantsAfter, time + 1) : Infinity
-    const next = Math.min(grants, ...mortals(this.#state).map(({ deadline }) => deadline + 1))
+    const grants = locksAwaitingGrant(this.#state).length > 0 ? Math.max(grantsAfter, time + 1) : Infinity
+    const next = Math.min(grants, ...sessionsAndClaims(this.#state).map(({ deadline }) => deadline + 1))
     return next === Infinity ? undefined : next
   }
 

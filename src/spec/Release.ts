@@ -5,53 +5,53 @@
  * A release ends only the grant that matches its session, token and, if given, owner.
  */
 import type { Abandon, Release, Reply, SetValue } from "./Commands.ts"
-import { free, takeBack } from "./Expiry.ts"
-import { answer } from "./LossNotifications.ts"
-import { hasReleased, recall, remember, rememberRelease } from "./RequestDedup.ts"
-import { modified } from "./Revisions.ts"
+import { free, withdrawAttempt } from "./Expiry.ts"
+import { acknowledgeLoss } from "./LossNotifications.ts"
+import { hasReleased, lookUpRequest, recordRelease, recordRequest } from "./RequestDedup.ts"
+import { consumeChangeRevision } from "./Revisions.ts"
 import { claimOf, type Session, settle, settlePlain, type State } from "./State.ts"
 
-export const release = (state: State, asked: Release): void => {
-  const session = state.sessions.get(asked.session)
-  if (session === undefined) return settle(state, asked.request, nothingFor(asked))
-  const known = recall(session, asked)
-  if (typeof known === "string") return settlePlain(state, asked.request, known)
+export const release = (state: State, command: Release): void => {
+  const session = state.sessions.get(command.session)
+  if (session === undefined) return settle(state, command.request, noMatchReply(command))
+  const known = lookUpRequest(session, command)
+  if (typeof known === "string") return settlePlain(state, command.request, known)
   settle(
     state,
-    asked.request,
-    known === undefined ? releaseIn(state, session, asked) : { _tag: outcomeOf(known.outcome) }
+    command.request,
+    known === undefined ? releaseIn(state, session, command) : { _tag: outcomeOf(known.outcome) }
   )
 }
 
-const releaseIn = (state: State, session: Session, asked: Release): Reply => {
+const releaseIn = (state: State, session: Session, command: Release): Reply => {
   const held = session.claims.find((claim) =>
-    claim.phase === "held" && claim.lock.name === asked.lock && claim.token === asked.token &&
-    (asked.owner === undefined || claim.asked.owner === asked.owner)
+    claim.phase === "held" && claim.lock.name === command.lock && claim.token === command.token &&
+    (command.owner === undefined || claim.command.owner === command.owner)
   )
-  const outcome = held !== undefined || hasReleased(session, asked) ? "Released" : "NotHolder"
-  remember(session, { asked, claim: undefined, outcome })
-  answer(session, asked.lock, asked.token)
+  const outcome = held !== undefined || hasReleased(session, command) ? "Released" : "NotHolder"
+  recordRequest(session, { command, claim: undefined, outcome })
+  acknowledgeLoss(session, command.lock, command.token)
   if (held !== undefined) {
-    rememberRelease(session, held)
+    recordRelease(session, held)
     free(state, held)
   }
-  return outcome === "Released" ? { _tag: outcome, ended: held !== undefined } : nothingFor(asked)
+  return outcome === "Released" ? { _tag: outcome, ended: held !== undefined } : noMatchReply(command)
 }
 
 /**
  * The reply to a release that matches no grant. Token 0 means "the owner's grant, if any", so that release succeeds. If
  * the owner had a grant, the leader would have filled in its token.
  */
-const nothingFor = ({ token }: Release): Reply =>
+const noMatchReply = ({ token }: Release): Reply =>
   token === 0 ? { _tag: "Released", ended: false } : { _tag: "NotHolder" }
 
 const outcomeOf = (outcome: unknown): "Released" | "NotHolder" => outcome === "Released" ? "Released" : "NotHolder"
 
-export const abandon = (state: State, asked: Abandon): void => {
-  const session = state.sessions.get(asked.session)
-  const claim = session && claimOf(session, asked.lock, asked.owner)
-  const withdrawn = claim !== undefined && takeBack(state, claim, asked.attempt)
-  settle(state, asked.request, { _tag: "Abandoned", withdrawn })
+export const abandon = (state: State, command: Abandon): void => {
+  const session = state.sessions.get(command.session)
+  const claim = session && claimOf(session, command.lock, command.owner)
+  const withdrawn = claim !== undefined && withdrawAttempt(state, claim, command.attempt)
+  settle(state, command.request, { _tag: "Abandoned", withdrawn })
 }
 
 /** Changes the value of a grant. Only the session that holds the lock may do so. */
@@ -61,7 +61,7 @@ export const setValue = (state: State, { lock, request, session, token, value }:
   )
   if (holder !== undefined) {
     holder.value = value
-    modified(state)
+    consumeChangeRevision(state)
   }
   settlePlain(state, request, holder === undefined ? "NotHolder" : "ValueSet")
 }

@@ -6,63 +6,61 @@
  * recognizes its last 128 releases even without a `seq`.
  */
 import type { Acquire, Release } from "./Commands.ts"
-import type { Claim, Outcome, Remembered, Session } from "./State.ts"
+import type { Claim, Outcome, RequestRecord, Session } from "./State.ts"
 
 const outcomesMax = 4_096
 const releasesMax = 128
 
 /** Whether the client has already marked this request as done. If not, discards the outcomes up to `seqDone`. */
 export const isStale = (
-  { memory }: Session,
+  { dedup }: Session,
   { seq, seqDone = -1 }: Pick<Acquire, "seq" | "seqDone">
 ): boolean => {
-  if (seq !== undefined && seq <= Math.max(memory.seqDone, seqDone)) return true
-  memory.seqDone = Math.max(memory.seqDone, seqDone)
-  for (const known of memory.requests.keys()) if (known <= memory.seqDone) memory.requests.delete(known)
+  if (seq !== undefined && seq <= Math.max(dedup.seqDone, seqDone)) return true
+  dedup.seqDone = Math.max(dedup.seqDone, seqDone)
+  for (const known of dedup.requests.keys()) if (known <= dedup.seqDone) dedup.requests.delete(known)
   return false
 }
 
 /** Looks up a request by sequence number. Returns its stored record, a rejection reason, or undefined if it is new. */
-export const recall = (
+export const lookUpRequest = (
   session: Session,
-  asked: Acquire | Release
-): Remembered | "RequestStale" | "TooManyOutcomes" | undefined => {
-  if (isStale(session, asked)) return "RequestStale"
-  const { memory } = session
-  const { seq } = asked
+  command: Acquire | Release
+): RequestRecord | "RequestStale" | "TooManyOutcomes" | undefined => {
+  if (isStale(session, command)) return "RequestStale"
+  const { dedup } = session
+  const { seq } = command
   if (seq === undefined) return undefined
-  const remembered = memory.requests.get(seq)
-  if (remembered !== undefined) return meaning(remembered.asked) === meaning(asked) ? remembered : "RequestStale"
-  return memory.requests.size < outcomesMax ? undefined : "TooManyOutcomes"
+  const record = dedup.requests.get(seq)
+  if (record !== undefined) return fingerprint(record.command) === fingerprint(command) ? record : "RequestStale"
+  return dedup.requests.size < outcomesMax ? undefined : "TooManyOutcomes"
 }
 
 /** Identifies what a request does. Requests with the same sequence number are duplicates only if this matches too. */
-const meaning = (asked: Acquire | Release): string =>
-  JSON.stringify([asked._tag, asked.lock, asked._tag === "Acquire" ? asked.owner : asked.token])
+const fingerprint = (command: Acquire | Release): string =>
+  JSON.stringify([command._tag, command.lock, command._tag === "Acquire" ? command.owner : command.token])
 
-export const remember = ({ memory }: Session, what: Remembered): void => {
-  if (what.asked.seq !== undefined) memory.requests.set(what.asked.seq, what)
+export const recordRequest = ({ dedup }: Session, record: RequestRecord): void => {
+  if (record.command.seq !== undefined) dedup.requests.set(record.command.seq, record)
 }
 
 /** Stores this outcome for every request that created or joined the claim. */
-export const tellOutcome = (claim: Claim, outcome: Outcome): void => {
-  for (const remembered of claim.session.memory.requests.values()) {
-    if (remembered.claim === claim) remembered.outcome = outcome
+export const recordOutcome = (claim: Claim, outcome: Outcome): void => {
+  for (const record of claim.session.dedup.requests.values()) {
+    if (record.claim === claim) record.outcome = outcome
   }
 }
 
 /** Deletes the deduplication records of a withdrawn acquire, so that a retry is treated as a new request. */
 export const forget = (claim: Claim): void => {
-  const { requests } = claim.session.memory
-  for (const [seq, remembered] of requests) if (remembered.claim === claim) requests.delete(seq)
+  const { requests } = claim.session.dedup
+  for (const [seq, record] of requests) if (record.claim === claim) requests.delete(seq)
 }
 
-export const rememberRelease = ({ memory }: Session, { asked: { owner }, lock: { name }, token }: Claim): void => {
-  memory.released.push({ lock: name, owner, token })
-  if (memory.released.length > releasesMax) memory.released.shift()
+export const recordRelease = ({ dedup }: Session, { command: { owner }, lock: { name }, token }: Claim): void => {
+  dedup.released.push({ lock: name, owner, token })
+  if (dedup.released.length > releasesMax) dedup.released.shift()
 }
 
-export const hasReleased = ({ memory }: Session, { lock, owner, token }: Release): boolean =>
-  memory.released.some((one) =>
-    one.lock === lock && one.token === token && (owner === undefined || one.owner === owner)
-  )
+export const hasReleased = ({ dedup }: Session, { lock, owner, token }: Release): boolean =>
+  dedup.released.some((one) => one.lock === lock && one.token === token && (owner === undefined || one.owner === owner))

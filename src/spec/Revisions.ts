@@ -5,7 +5,7 @@
 import type { Claim, State } from "./State.ts"
 
 /** Consumes a revision when a grant's value changes or a lock-delay begins. */
-export const modified = (state: State): void => {
+export const consumeChangeRevision = (state: State): void => {
   if (state.hasRevisions) state.lastToken++
 }
 
@@ -13,7 +13,7 @@ export const modified = (state: State): void => {
  * Consumes a revision when a holder or waiter is removed. A waiter without an etcd revision consumes none. Keys of one
  * session that are deleted together share one revision.
  */
-export const removed = (state: State, claim: Claim): void => {
+export const consumeRemovalRevision = (state: State, claim: Claim): void => {
   if (!state.hasRevisions || (claim.phase === "waiting" && claim.queuedAt === undefined)) return
   const { deletion } = state
   const isShared = claim.key !== undefined && deletion?.session === claim.session &&

@@ -4,11 +4,11 @@
  * A renewal restarts the TTL of a live session, and never revives an ended one. Only a renewal with a different TTL can
  * shorten a session. After its client has left, a session lasts for one more TTL, but the client can no longer use it.
  */
-import { noMoreSessions } from "./Accounts.ts"
-import type { Acquire, OfSession, OpenSession } from "./Commands.ts"
+import { checkSessionLimit } from "./Accounts.ts"
+import type { Acquire, OpenSession, SessionCommand } from "./Commands.ts"
 import { endSession, leaveQueues } from "./Expiry.ts"
-import { noticesTo } from "./ForceRelease.ts"
-import { isDisowned } from "./LossNotifications.ts"
+import { noticesFor } from "./ForceRelease.ts"
+import { mustExpire } from "./LossNotifications.ts"
 import { isStale } from "./RequestDedup.ts"
 import { type Session, settle, settlePlain, type State } from "./State.ts"
 import { leaseOf } from "./Views.ts"
@@ -21,58 +21,58 @@ export const openSession = (
 ): Session => {
   const session: Session = {
     id,
-    born: ++state.births,
+    creationOrder: ++state.createdCount,
     ttlMs,
     label,
     account,
-    hears: notices,
-    takenBack: undefined,
-    isLeft: false,
+    supportsNotices: notices,
+    revocation: undefined,
+    hasClientLeft: false,
     lost: [],
     mint,
     deadline: state.time + ttlMs,
     claims: [],
-    memory: { seqDone: -1, requests: new Map(), released: [] }
+    dedup: { seqDone: -1, requests: new Map(), released: [] }
   }
   state.sessions.set(id, session)
   return session
 }
 
 /** Opens a session. If the session already exists, the command is a duplicate and changes nothing. */
-export const open = (state: State, asked: OpenSession): void => {
-  const living = state.sessions.get(asked.session)
-  const refusal = living === undefined ? noMoreSessions(state, asked.account) : undefined
-  if (refusal !== undefined) return settle(state, asked.request, refusal)
-  const session = living ?? openSession(state, asked.session, asked, undefined)
-  settle(state, asked.request, { _tag: "SessionOpened", ...leaseOf(session, state.time) })
+export const open = (state: State, command: OpenSession): void => {
+  const existing = state.sessions.get(command.session)
+  const rejection = existing === undefined ? checkSessionLimit(state, command.account) : undefined
+  if (rejection !== undefined) return settle(state, command.request, rejection)
+  const session = existing ?? openSession(state, command.session, command, undefined)
+  settle(state, command.request, { _tag: "SessionOpened", ...leaseOf(session, state.time) })
 }
 
-export const renew = (state: State, asked: OfSession): void => {
-  const { account, leaves = false, request, session: id } = asked
+export const renew = (state: State, command: SessionCommand): void => {
+  const { account, leaves = false, request, session: id } = command
   const session = state.sessions.get(id)
-  if (session === undefined || isOver(state, session) || (session.isLeft && !leaves)) {
-    return refuse(state, request, session)
+  if (session === undefined || hasGraceElapsed(state, session) || (session.hasClientLeft && !leaves)) {
+    return rejectAsExpired(state, request, session)
   }
   session.account ??= account
-  if (!session.isLeft) prolong(state, session, asked)
-  if (session.isLeft) {
+  if (!session.hasClientLeft) extendLease(state, session, command)
+  if (session.hasClientLeft) {
     leaveQueues(state, session)
     if (session.claims.length === 0) {
       endSession(state, session, "closed")
       return settlePlain(state, request, "SessionExpired")
     }
   }
-  if (isDisowned(session)) return settle(state, request, { _tag: "SessionExpired", lives: "taken-back" })
-  const notices = noticesTo(state, session)
-  const told = notices.length === 0 && session.takenBack === undefined ? {} : { notices }
-  settle(state, request, { _tag: "SessionRenewed", ...leaseOf(session, state.time), ...told })
+  if (mustExpire(session)) return settle(state, request, { _tag: "SessionExpired", lives: "taken-back" })
+  const notices = noticesFor(state, session)
+  const noticeFields = notices.length === 0 && session.revocation === undefined ? {} : { notices }
+  settle(state, request, { _tag: "SessionRenewed", ...leaseOf(session, state.time), ...noticeFields })
 }
 
-const prolong = (state: State, session: Session, asked: OfSession): void => {
-  const { leaves = false, ttlMs } = asked
-  if ((leaves || ttlMs !== undefined) && !isStale(session, asked)) {
+const extendLease = (state: State, session: Session, command: SessionCommand): void => {
+  const { leaves = false, ttlMs } = command
+  if ((leaves || ttlMs !== undefined) && !isStale(session, command)) {
     if (ttlMs !== undefined) session.ttlMs = ttlFor(session, ttlMs)
-    session.isLeft = leaves
+    session.hasClientLeft = leaves
   }
   session.deadline = state.time + session.ttlMs
 }
@@ -84,22 +84,22 @@ const prolong = (state: State, session: Session, asked: OfSession): void => {
 export const ttlFor = (session: Session, ttlMs: number): number => {
   if (ttlMs === Infinity && session.claims.length === 0) return session.ttlMs
   const isShorter = ttlMs < session.ttlMs
-  return (isShorter ? session.claims.length < 2 : session.takenBack === undefined) ? ttlMs : session.ttlMs
+  return (isShorter ? session.claims.length < 2 : session.revocation === undefined) ? ttlMs : session.ttlMs
 }
 
 /** Whether the grace period of the session's revocation has fully elapsed. */
-export const isOver = ({ time }: State, { takenBack }: Session): boolean =>
-  takenBack !== undefined && takenBack.until < time
+export const hasGraceElapsed = ({ time }: State, { revocation }: Session): boolean =>
+  revocation !== undefined && revocation.until < time
 
 /** Rejects a request whose session is unknown, revoked, or bound to another lock. */
-export const refuse = (state: State, request: string, session: Session | undefined): void => {
-  if (session === undefined || session.isLeft) return settlePlain(state, request, "SessionExpired")
-  const lives = isOver(state, session) ? "taken-back" : "for-another-lock"
+export const rejectAsExpired = (state: State, request: string, session: Session | undefined): void => {
+  if (session === undefined || session.hasClientLeft) return settlePlain(state, request, "SessionExpired")
+  const lives = hasGraceElapsed(state, session) ? "taken-back" : "for-another-lock"
   settle(state, request, { _tag: "SessionExpired", lives })
 }
 
 /** Ends a session. The command is idempotent: the reply is the same if the session has already ended. */
-export const end = (state: State, { request, session: id }: OfSession): void => {
+export const end = (state: State, { request, session: id }: SessionCommand): void => {
   const session = state.sessions.get(id)
   if (session !== undefined) endSession(state, session, "closed")
   settlePlain(state, request, "SessionEnded")

@@ -10,20 +10,20 @@ import type {
   Deadlock,
   Limits,
   ModeConflict,
-  Plain,
+  PlainReply,
   Release,
   Reply,
   Settled
 } from "./Commands.ts"
 
 /** The caller that force-releases a lock, and its reason. */
-export interface Taker {
+export interface Revoker {
   readonly by: string
   readonly reason?: string
 }
 
 /** A grant that ended without a release. */
-export interface Lost extends Taker {
+export interface Lost extends Revoker {
   readonly lock: string
   readonly token: number
 }
@@ -31,16 +31,16 @@ export interface Lost extends Taker {
 /** A client's lease. When the session ends, so do all of its holders and waiters. */
 export interface Session {
   id: string
-  readonly born: number
+  readonly creationOrder: number
   ttlMs: number
   readonly label: string
   account: string | undefined
   /** Whether the client supports revocation notices. */
-  readonly hears: boolean
+  readonly supportsNotices: boolean
   /** Set if the whole session is being revoked. Renewals are accepted only up to the time `until`. */
-  takenBack: (Taker & { readonly until: number }) | undefined
+  revocation: (Revoker & { readonly until: number }) | undefined
   /** Whether the client has finished, so that its locks are kept only for their minimum hold. */
-  isLeft: boolean
+  hasClientLeft: boolean
   /** Lost grants that the client has not acknowledged, oldest first. */
   lost: Array<Lost>
   /** The acquire that created this session, if it is implicit. The session is then valid only for that lock. */
@@ -48,20 +48,20 @@ export interface Session {
   deadline: number
   /** The session's holders and waiters, oldest first. */
   claims: Array<Claim>
-  readonly memory: Memory
+  readonly dedup: DedupState
 }
 
 /** A session's deduplication state: a duplicate gets the original outcome and is not applied again. */
-export interface Memory {
+export interface DedupState {
   /** The highest sequence number whose outcome the client no longer needs. */
   seqDone: number
-  readonly requests: Map<number, Remembered>
+  readonly requests: Map<number, RequestRecord>
   readonly released: Array<{ readonly lock: string; readonly owner: string; readonly token: number }>
 }
 
 /** The deduplication record of one request: the claim that it created or joined, and its outcome once known. */
-export interface Remembered {
-  readonly asked: Acquire | Release
+export interface RequestRecord {
+  readonly command: Acquire | Release
   readonly claim: Claim | undefined
   outcome: Outcome | undefined
 }
@@ -86,9 +86,9 @@ export interface Lock {
  * blocks the lock for the lock-delay. It never returns to an earlier phase.
  */
 export interface Claim {
-  readonly born: number
+  readonly creationOrder: number
   /** The acquire command that created the claim. */
-  readonly asked: Acquire
+  readonly command: Acquire
   readonly lock: Lock
   readonly session: Session
   phase: "waiting" | "held" | "delayed" | "over"
@@ -102,11 +102,11 @@ export interface Claim {
   token: number
   value: string | undefined
   /** The caller and reason of a pending force-release. If set, the grant ends at `deadline`. */
-  notice: Taker | undefined
+  notice: Revoker | undefined
   /** Whether the revocation notice is repeated until the client acknowledges it, even after the grant has ended. */
   tells: boolean
   /** The other locks that the caller holds while it waits, as listed by its latest attempt. */
-  keeps: NonNullable<AcquireParams["holding"]>
+  holding: NonNullable<AcquireParams["holding"]>
   /** The etcd key that created this claim, and (in `queuedAt`) the create revision of that key. */
   key?: string
   queuedAt?: number
@@ -122,7 +122,7 @@ export interface State {
   /** Set once etcd revisions share the token counter. `deletion` is the latest key deletion. See `Revisions.ts`. */
   hasRevisions?: true
   deletion?: { readonly session: Session; readonly revision: number } | undefined
-  births: number
+  createdCount: number
   sessions: Map<string, Session>
   readonly locks: Map<string, Lock>
   readonly limitsOf: (account: string) => Limits
@@ -135,7 +135,7 @@ export const settle = (state: State, request: string, reply: Reply): void => {
   state.settled.push({ request, reply })
 }
 
-export const settlePlain = (state: State, request: string, _tag: Plain["_tag"]): void =>
+export const settlePlain = (state: State, request: string, _tag: PlainReply["_tag"]): void =>
   settle(state, request, { _tag })
 
 /** The claims that hold the lock, or block it in a lock-delay. */
@@ -143,14 +143,14 @@ export const takenOf = (lock: Lock): ReadonlyArray<Claim> => lock.claims.filter(
 
 /** Returns the holder or waiter of a lock with this session and owner, if any. */
 export const claimOf = (session: Session, lock: string, owner: string): Claim | undefined =>
-  session.claims.find((claim) => claim.lock.name === lock && claim.asked.owner === owner)
+  session.claims.find((claim) => claim.lock.name === lock && claim.command.owner === owner)
 
 export const latestAttempt = ({ attempts }: Claim): string => attempts.at(-1)!
 
 /** Whether the latest attempt created the session, in which case the client does not know the session ID yet. */
-export const isMinting = (claim: Claim): boolean => claim.session.mint?.request === latestAttempt(claim)
+export const isOpeningSession = (claim: Claim): boolean => claim.session.mint?.request === latestAttempt(claim)
 
-export const takeOf = ({ asked: { wish: { take = 1 } } }: Pick<Claim, "asked">): number => take
+export const permitsOf = ({ command: { wish: { take = 1 } } }: Pick<Claim, "command">): number => take
 
 /** The permit limit that an acquire requests. Shared mode has no limit, and counts as 1 like an exclusive lock. */
 export const limitOf = ({ mode, permits }: AcquireParams): number => mode === "shared" ? 1 : permits

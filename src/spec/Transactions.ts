@@ -4,9 +4,9 @@
 import { acquire } from "./Acquire.ts"
 import type { LimitReached, LockChange, Transact } from "./Commands.ts"
 import { endSession, free } from "./Expiry.ts"
-import { isDisowned } from "./LossNotifications.ts"
-import { modified } from "./Revisions.ts"
-import { isOver, ttlFor } from "./Sessions.ts"
+import { mustExpire } from "./LossNotifications.ts"
+import { consumeChangeRevision } from "./Revisions.ts"
+import { hasGraceElapsed, ttlFor } from "./Sessions.ts"
 import { type Claim, settle, settlePlain, type State } from "./State.ts"
 
 export const transact = (state: State, { changes, expect, request }: Transact): void => {
@@ -60,7 +60,8 @@ const limitFor = (state: State, change: LockChange, earlier: ReadonlyArray<LockC
 const isRevoked = (state: State, change: LockChange): boolean => {
   if (change._tag !== "Update" || change.ttlMs === undefined) return false
   const session = state.sessions.get(change.session)!
-  return session.isLeft || isOver(state, session) || isDisowned(session) || ttlFor(session, change.ttlMs) < change.ttlMs
+  return session.hasClientLeft || hasGraceElapsed(state, session) || mustExpire(session) ||
+    ttlFor(session, change.ttlMs) < change.ttlMs
 }
 
 /** Applies one change of a transaction. Returns the new fencing token for a `Take`, and an empty array otherwise. */
@@ -84,7 +85,7 @@ const apply = (state: State, change: LockChange, request: string): ReadonlyArray
   }
   if (change.value !== undefined) {
     holder.value = change.value
-    modified(state)
+    consumeChangeRevision(state)
   }
   session.id = change.newSession ?? session.id
   state.sessions = new Map([...state.sessions.values()].map((one) => [one.id, one]))

@@ -4,25 +4,25 @@
  * Reads have no side effects. A holder whose deadline has passed shows 0 ms remaining until a log entry expires it.
  */
 import type { Granted, Holder, LockHeld, LockView, SessionView } from "./Commands.ts"
-import { type Claim, type Lock, type Session, type State, takenOf, takeOf } from "./State.ts"
+import { type Claim, type Lock, permitsOf, type Session, type State, takenOf } from "./State.ts"
 
 const left = (deadline: number, now: number): number => Math.max(0, deadline - now)
 
 /** The duration that is reported for a grant or session that never expires. */
-const endlessMs = 2_147_483_647
+const noExpiryMs = 2_147_483_647
 
 const endOf = (deadline: number, now: number) => ({
-  expiresInMs: Math.min(left(deadline, now), endlessMs),
+  expiresInMs: Math.min(left(deadline, now), noExpiryMs),
   ...(deadline === Infinity && { expires: "never" as const })
 })
 
-const ttlOf = ({ ttlMs }: Session): number => ttlMs === Infinity ? endlessMs : ttlMs
+const ttlOf = ({ ttlMs }: Session): number => ttlMs === Infinity ? noExpiryMs : ttlMs
 
 export const leaseOf = (session: Session, now: number) => ({ ttlMs: ttlOf(session), ...endOf(session.deadline, now) })
 
-const provenBy = ({ account }: Session) => account === undefined ? {} : { account }
+const accountFields = ({ account }: Session) => account === undefined ? {} : { account }
 
-const keptBy = ({ isLeft }: Session) => isLeft ? { kept: true as const } : {}
+const minimumHoldFields = ({ hasClientLeft }: Session) => hasClientLeft ? { kept: true as const } : {}
 
 /** A grant ends with its session or at its `maxHoldMs`, whichever is sooner. */
 const holdOf = (claim: Claim, now: number) => ({
@@ -30,17 +30,17 @@ const holdOf = (claim: Claim, now: number) => ({
   ...(claim.deadline !== Infinity && { holdEndsInMs: left(claim.deadline, now) })
 })
 
-export const grantedFact = (claim: Claim, now: number): Granted => ({
+export const grantedReply = (claim: Claim, now: number): Granted => ({
   _tag: "Granted",
-  mode: claim.asked.wish.mode,
-  owner: claim.asked.owner,
+  mode: claim.command.wish.mode,
+  owner: claim.command.owner,
   token: claim.token,
   ttlMs: ttlOf(claim.session),
   ...holdOf(claim, now)
 })
 
 /** The reply to a duplicate acquire whose grant has already ended: the original grant, with `expiresInMs` 0. */
-export const grantedBeforeFact = ({ asked: { owner, wish: { mode } }, session, token }: Claim): Granted => ({
+export const expiredGrantReply = ({ command: { owner, wish: { mode } }, session, token }: Claim): Granted => ({
   _tag: "Granted",
   mode,
   owner,
@@ -51,7 +51,7 @@ export const grantedBeforeFact = ({ asked: { owner, wish: { mode } }, session, t
 
 const holdersListedMax = 100
 
-export const lockHeldFact = (state: State, name: string): LockHeld => {
+export const lockHeldReply = (state: State, name: string): LockHeld => {
   const { holders, lockDelayLeftMs, queueLength } = viewLock(state, name, state.time)
   return { _tag: "LockHeld", holders: holders.slice(0, holdersListedMax), queueLength, lockDelayLeftMs }
 }
@@ -61,7 +61,7 @@ export const viewLock = (state: State, name: string, now: number): LockView => {
   const taken = lock === undefined ? [] : takenOf(lock)
   return {
     name,
-    mode: taken[0]?.asked.wish.mode ?? null,
+    mode: taken[0]?.command.wish.mode ?? null,
     permits: lock?.permits ?? 1,
     holders: taken.filter(({ phase }) => phase === "held").map((claim) => holderOf(claim, now)),
     queueLength: (lock?.claims.length ?? 0) - taken.length,
@@ -72,15 +72,15 @@ export const viewLock = (state: State, name: string, now: number): LockView => {
 
 const holderOf = (claim: Claim, now: number): Holder => ({
   label: claim.session.label,
-  ...provenBy(claim.session),
-  owner: claim.asked.owner,
-  mode: claim.asked.wish.mode,
+  ...accountFields(claim.session),
+  owner: claim.command.owner,
+  mode: claim.command.wish.mode,
   token: claim.token,
   heldMs: Math.max(0, now - claim.since),
   ...holdOf(claim, now),
   ...(claim.value !== undefined && { value: claim.value }),
-  ...(takeOf(claim) > 1 && { take: takeOf(claim) }),
-  ...keptBy(claim.session)
+  ...(permitsOf(claim) > 1 && { take: permitsOf(claim) }),
+  ...minimumHoldFields(claim.session)
 })
 
 /** The time until the lock can be granted again after a lock-delay, or after the cluster-wide delay of a restore. */
@@ -92,11 +92,11 @@ const delayLeft = (state: State, lock: Lock | undefined, now: number): number =>
 export const viewSessions = (state: State, now: number): ReadonlyArray<SessionView> =>
   [...state.sessions.values()].map((session) => ({
     label: session.label,
-    ...provenBy(session),
+    ...accountFields(session),
     ...leaseOf(session, now),
     holds: session.claims.filter(({ phase }) => phase === "held").length,
     waits: session.claims.filter(({ phase }) => phase === "waiting").length,
-    ...keptBy(session)
+    ...minimumHoldFields(session)
   }))
 
 /** Whether the token belongs to a current holder. */

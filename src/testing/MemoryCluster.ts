@@ -122,7 +122,7 @@ const make = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const node = yield* RaftNode
   const locks = yield* Locks
-  const conversations = yield* ClientStreams
+  const streams = yield* ClientStreams
   const events = yield* Events
   /** Ends a session under both possible owners, since it may have been opened before the client got its access key. */
   const endSessionOf = ({ account }: TestKey): ConstructorParameters<typeof HeldLocks>[0] => (id) => {
@@ -141,7 +141,7 @@ const make = Effect.gen(function*() {
       const processPause = new ProcessPause(clock, connection)
       const key = new TestKey(`client${clients += 1}`, node)
       const held = new HeldLocks(endSessionOf(key))
-      const transport = makeTransport(connection, key.caller, conversations, events)
+      const transport = makeTransport(connection, key.caller, streams, events)
       const watched = Effect.gen(function*() {
         const client = yield* Client
         // Runs before the client's own finalizer, whose remaining waits must not need the test clock.

@@ -92,7 +92,7 @@ const hasGrant = (outcomes: Outcomes): boolean => outcomes.some(({ _tag }) => _t
 export const makeTransport = (
   connection: TestConnection,
   caller: Caller,
-  conversations: ClientStreams["Service"],
+  streams: ClientStreams["Service"],
   events: Events["Service"]
 ): ClientTransport["Service"] => ({
   nodes: [address],
@@ -105,7 +105,7 @@ export const makeTransport = (
     if (connection.isCut) return yield* new NoAnswer({ address, why: "disconnected" })
     const link = connection.opened()
     yield* Effect.addFinalizer(() => Effect.sync(() => connection.closed(link)))
-    const operate = yield* conversations.open({
+    const operate = yield* streams.open({
       caller,
       send: (outcomes) => connection.deliver(link, BatchCodec.outcomes.decode(outcomes), onOutcomes),
       ended: () => {}

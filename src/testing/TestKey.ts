@@ -33,9 +33,9 @@ export class TestKey {
   /** Sets the permissions of the client's access key. An empty list makes the key invalid. */
   allow(may: ReadonlyArray<string>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
-      for (const right of may) {
-        const fault = Result.match(checked(right), { onSuccess: () => null, onFailure: (why) => why })
-        if (fault !== null) return yield* Effect.die(new Error(fault))
+      for (const permission of may) {
+        const problem = Result.match(checked(permission), { onSuccess: () => null, onFailure: (why) => why })
+        if (problem !== null) return yield* Effect.die(new Error(problem))
       }
       const { account } = this
       this.#hash = may.length === 0 ? `no key of ${account}` : account

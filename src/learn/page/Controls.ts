@@ -8,8 +8,8 @@ import { isRemoved } from "../../raft/RaftState.ts"
 import { isCut, linkOf } from "../Network.ts"
 import { nodesMax, type UserAction } from "../UserActions.ts"
 import type { Client, Node, World } from "../World.ts"
+import type { Layout } from "./DiagramLayout.ts"
 import { clientStatus, roleOf } from "./Labels.ts"
-import type { Layout } from "./Layout.ts"
 
 type Act = (...actions: ReadonlyArray<UserAction>) => void
 

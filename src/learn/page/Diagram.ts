@@ -7,8 +7,8 @@ import { storageName } from "../Clients.ts"
 import { linkOf, lossPoint } from "../Network.ts"
 import type { UserAction } from "../UserActions.ts"
 import type { Arrival, Client, Node, ScheduledTask, World } from "../World.ts"
+import { between, type Layout, type Point } from "./DiagramLayout.ts"
 import { clientStatus, roleOf, styleOf, termClass } from "./Labels.ts"
-import { between, type Layout, type Point } from "./Layout.ts"
 
 interface Props {
   readonly world: World

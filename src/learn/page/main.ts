@@ -11,7 +11,7 @@ import { blockedReason, waitReason } from "../Pacing.ts"
 import * as Permalink from "../Permalink.ts"
 import { ClusterControls, Hotspots } from "./Controls.ts"
 import { Diagram } from "./Diagram.ts"
-import { layoutOf } from "./Layout.ts"
+import { layoutOf } from "./DiagramLayout.ts"
 import { EventLog, Legend } from "./Legend.ts"
 import { Lesson, Rules, SharedScenario } from "./Lesson.ts"
 import { Logs } from "./LogTable.ts"
@@ -27,11 +27,11 @@ const fromUrl = () => {
 }
 
 /** The width of the diagram, which determines its layout and the number of visible log entries. */
-const useWidth = (picture: RefObject<HTMLElement | null>): number => {
+const useWidth = (diagram: RefObject<HTMLElement | null>): number => {
   const [width, setWidth] = useState(innerWidth)
   useEffect(() => {
     const observer = new ResizeObserver(([entry]) => setWidth(Math.round(entry!.contentRect.width)))
-    observer.observe(picture.current!)
+    observer.observe(diagram.current!)
     return () => observer.disconnect()
   }, [])
   return width
@@ -89,8 +89,8 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
     setSelected(name)
     player.hold(name !== null)
   }
-  const picture = useRef<HTMLDivElement>(null)
-  const width = useWidth(picture)
+  const diagram = useRef<HTMLDivElement>(null)
+  const width = useWidth(diagram)
   const isNarrow = width < 560
   const layout = useMemo(() => layoutOf(world, scene, isNarrow), [world.nodes.length, scene, isNarrow])
   const columns = Math.max(4, Math.min(16, Math.floor((width - 56) / 58)))
@@ -104,7 +104,7 @@ const Cluster = ({ player, scene }: { readonly player: Player; readonly scene: S
   const below = useMemo(() => html`<${ClusterControls} world=${world} act=${player.do} />`, changed)
   const events = useMemo(() => html`<${EventLog} world=${world} />`, changed)
   return html`<div class="world">
-    <div class="card" ref=${picture}>
+    <div class="card" ref=${diagram}>
       <div class=${`picture ${isNarrow ? "narrow" : ""}`} onClick=${({ target }: MouseEvent) =>
     (target as Element).closest("svg") && select(null)}>
         <${Diagram} world=${world} layout=${layout} act=${player.do} />${hotspots}

@@ -91,8 +91,10 @@ export const readable = (
 ): Readable => {
   const tooOld = unableToRead(cluster, state, command, leader)
   if (tooOld === null) return { command }
-  const less = withoutHint(command)
-  return less === null || unableToRead(cluster, state, less, leader) !== null ? { tooOld } : { command: less }
+  const simplified = withoutHint(command)
+  return simplified === null || unableToRead(cluster, state, simplified, leader) !== null
+    ? { tooOld }
+    : { command: simplified }
 }
 
 /**

@@ -6,7 +6,7 @@ import type { RequestId } from "../../lock/Identifiers.ts"
 import type { LockCommand } from "../../lock/LockCommand.ts"
 import type { Rng } from "../Rng.ts"
 import type { Scenario } from "../Scenario.ts"
-import type { Schedule } from "../Schedule.ts"
+import type { Scheduler } from "../VirtualTimeScheduler.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { Answer } from "./SimReplica.ts"
 
@@ -21,12 +21,12 @@ export interface Call {
 export class ClientLink {
   isPerfect = false
   readonly #scenario: Scenario
-  readonly #schedule: Schedule
+  readonly #scheduler: Scheduler
   readonly #rng: Rng
 
-  constructor(scenario: Scenario, schedule: Schedule, rng: Rng) {
+  constructor(scenario: Scenario, scheduler: Scheduler, rng: Rng) {
     this.#scenario = scenario
-    this.#schedule = schedule
+    this.#scheduler = scheduler
     this.#rng = rng
   }
 
@@ -63,7 +63,7 @@ export class ClientLink {
   #cancelAttempt(node: SimNode, make: (request: RequestId) => LockCommand): void {
     if (!this.#rng.chance(0.5)) return
     const { incarnation } = node
-    this.#schedule.after(this.#rng.next() * this.#scenario.clients.patienceMillis * 2, () => {
+    this.#scheduler.after(this.#rng.next() * this.#scenario.clients.patienceMillis * 2, () => {
       if (node.incarnation === incarnation) node.submit(make, () => {})
     })
   }
@@ -72,7 +72,7 @@ export class ClientLink {
   #transmit(run: () => void): boolean {
     const { clients: { lossRate }, delayMillisMax } = this.#scenario
     if (!this.isPerfect && this.#rng.chance(lossRate)) return false
-    this.#schedule.after(this.#rng.next() * (this.isPerfect ? 2 : delayMillisMax), run)
+    this.#scheduler.after(this.#rng.next() * (this.isPerfect ? 2 : delayMillisMax), run)
     return true
   }
 }

@@ -7,8 +7,8 @@ import { hasRaftState, mayLose } from "../DiskLoss.ts"
 import { type Fault, pickAt, sideOf } from "../Fault.ts"
 import type { Rng } from "../Rng.ts"
 import type { Scenario } from "../Scenario.ts"
-import type { Schedule } from "../Schedule.ts"
 import type { SimRecorder } from "../SimRecorder.ts"
+import type { Scheduler } from "../VirtualTimeScheduler.ts"
 import type { SimNetwork } from "./SimNetwork.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { SimWorld } from "./SimWorld.ts"
@@ -17,7 +17,7 @@ interface Context {
   readonly world: SimWorld
   readonly network: SimNetwork
   readonly scenario: Scenario
-  readonly schedule: Schedule
+  readonly scheduler: Scheduler
   readonly rng: Rng
   readonly recorder: SimRecorder
 }
@@ -39,10 +39,10 @@ export class Faults {
   }
 
   begin(): void {
-    const { scenario: { faults, startMillisMax }, schedule, world } = this.#context
-    for (const node of world.nodes) schedule.after(this.#rng.next() * startMillisMax, () => node.start())
+    const { scenario: { faults, startMillisMax }, scheduler, world } = this.#context
+    for (const node of world.nodes) scheduler.after(this.#rng.next() * startMillisMax, () => node.start())
     for (const fault of faults) {
-      schedule.after(fault.atMillis, () => {
+      scheduler.after(fault.atMillis, () => {
         if (!this.#isOver) this.#inject(fault)
       })
     }
@@ -65,9 +65,9 @@ export class Faults {
 
   /** Sometimes crashes or isolates a newly elected leader, which leaves its entries on only a few disks. */
   elected(node: SimNode): void {
-    const { scenario: { delayMillisMax, huntsLeaders }, schedule } = this.#context
+    const { scenario: { delayMillisMax, huntsLeaders }, scheduler } = this.#context
     if (!huntsLeaders || this.#isOver || !this.#rng.chance(0.6)) return
-    schedule.after(this.#rng.next() * 3 * delayMillisMax, () => {
+    scheduler.after(this.#rng.next() * 3 * delayMillisMax, () => {
       if (this.#isOver) return
       if (this.#rng.chance(0.7)) this.#crash(node)
       else this.#partition(new Set([node]))
@@ -77,7 +77,7 @@ export class Faults {
   /** Sometimes crashes a node during snapshot installation, which leaves the new snapshot next to the old log. */
   installing(node: SimNode): void {
     if (this.#isOver || !this.#rng.chance(this.#context.scenario.installCrashRate)) return
-    this.#context.schedule.after(this.#rng.next() * node.syncMillisMax, () => {
+    this.#context.scheduler.after(this.#rng.next() * node.syncMillisMax, () => {
       if (!this.#isOver) this.#crash(node)
     })
   }
@@ -150,7 +150,7 @@ export class Faults {
     this.diskFaults += 1
     const text = kind === "full-disk" ? "is full" : "hangs"
     this.#context.recorder.note("disk", `the disk of ${node.id} ${text} for ${millis} ms`, node.at)
-    node.stuckUntil = this.#context.schedule.now + millis
+    node.stuckUntil = this.#context.scheduler.now + millis
   }
 
   #setBack(node: SimNode, millis: number): void {
@@ -173,8 +173,8 @@ export class Faults {
   }
 
   #restart(node: SimNode): void {
-    const { recorder, scenario: { restartMillisMax }, schedule } = this.#context
-    schedule.after(this.#rng.between(1, restartMillisMax), () => {
+    const { recorder, scenario: { restartMillisMax }, scheduler } = this.#context
+    scheduler.after(this.#rng.between(1, restartMillisMax), () => {
       if (!node.isUp) recorder.note("start", `${node.id} restarts`, node.at)
       node.start()
     })
@@ -203,13 +203,13 @@ export class Faults {
   /** Cuts and restores the connection between two nodes several times. */
   #flap(a: SimNode, b: SimNode, times: number, millis: number): void {
     if (times === 0 || this.#isOver || a === b) return
-    const { network, schedule } = this.#context
+    const { network, scheduler } = this.#context
     if (times % 2 === 0) this.#cut([a], [b], true)
     else {
       network.restore(a, b)
       this.#context.recorder.note("heal", `the link between ${a.id} and ${b.id} is restored`)
     }
-    schedule.after(millis, () => this.#flap(a, b, times - 1, millis))
+    scheduler.after(millis, () => this.#flap(a, b, times - 1, millis))
   }
 }
 
@@ -217,9 +217,9 @@ export class Faults {
 const mayWipe = (world: SimWorld, node: SimNode): boolean =>
   !world.isShrinking() && mayLose(world, node) && avoidsSecondBootstrap(world, node)
 
-const avoidsSecondBootstrap = ({ founders, nodes }: SimWorld, node: SimNode): boolean => {
-  const empty = nodes.slice(0, founders).filter((other) =>
+const avoidsSecondBootstrap = ({ initialVoters, nodes }: SimWorld, node: SimNode): boolean => {
+  const empty = nodes.slice(0, initialVoters).filter((other) =>
     other !== node && other.members.length > 0 && other.disk.log.lastIndex === 0
   )
-  return !hasRaftState(node) || empty.length + 1 < founders
+  return !hasRaftState(node) || empty.length + 1 < initialVoters
 }

@@ -7,7 +7,7 @@ import { isRemoved } from "../../raft/RaftState.ts"
 import { hasAllStores, mayLose } from "../DiskLoss.ts"
 import type { Rng } from "../Rng.ts"
 import type { Scenario } from "../Scenario.ts"
-import type { Schedule } from "../Schedule.ts"
+import type { Scheduler } from "../VirtualTimeScheduler.ts"
 import type { SimNetwork } from "./SimNetwork.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { SimWorld } from "./SimWorld.ts"
@@ -20,7 +20,7 @@ export class Operator {
   readonly #world: SimWorld
   readonly #network: SimNetwork
   readonly #scenario: Scenario
-  readonly #schedule: Schedule
+  readonly #scheduler: Scheduler
   readonly #rng: Rng
 
   constructor(
@@ -28,20 +28,20 @@ export class Operator {
       readonly world: SimWorld
       readonly network: SimNetwork
       readonly scenario: Scenario
-      readonly schedule: Schedule
+      readonly scheduler: Scheduler
       readonly rng: Rng
     }
   ) {
     this.#world = context.world
     this.#network = context.network
     this.#scenario = context.scenario
-    this.#schedule = context.schedule
+    this.#scheduler = context.scheduler
     this.#rng = context.rng
   }
 
   begin(): void {
     if (this.#scenario.changeMillis === 0) return
-    this.#schedule.after(this.#scenario.changeMillis * (0.5 + this.#rng.next()), () => {
+    this.#scheduler.after(this.#scenario.changeMillis * (0.5 + this.#rng.next()), () => {
       if (this.#isOver) return
       const event = this.#change()
       for (const node of this.#world.nodes) if (node.isLeader) node.offer(event)
@@ -57,7 +57,7 @@ export class Operator {
   /** Called after each node step. If the node has learned that it was removed, schedules its shutdown. */
   turned({ id, incarnation, state }: SimNode): void {
     if (!state || !isRemoved(state)) return
-    this.#schedule.after(this.#rng.next(), () => {
+    this.#scheduler.after(this.#rng.next(), () => {
       const node = this.#world.nodes.find((other) => other.id === id)
       if (node?.incarnation === incarnation) this.removed(node)
     })
@@ -71,12 +71,12 @@ export class Operator {
     node.members = []
     node.requestsJoin = this.#isOver || this.#rng.chance(0.7)
     this.#network.crashed(node)
-    this.#schedule.after(this.#rng.between(1, this.#scenario.restartMillisMax), () => node.start())
+    this.#scheduler.after(this.#rng.between(1, this.#scenario.restartMillisMax), () => node.start())
   }
 
   /** Whether a member removal was requested in the last second. A paused leader may not have received it yet. */
   isRemoving(): boolean {
-    return this.#schedule.now < this.#removedAt + 1000
+    return this.#scheduler.now < this.#removedAt + 1000
   }
 
   #change(): Event {
@@ -87,7 +87,7 @@ export class Operator {
       case "remove":
         // If a disk is already lost, removing another node could cost the quorum.
         if (!hasAllStores(this.#world, nodeId)) return Event.TransferRequested({ to: nodeId })
-        this.#removedAt = this.#schedule.now
+        this.#removedAt = this.#scheduler.now
         return Event.ChangeRequested({ change: { _tag: "Remove", nodeId } })
       case "transfer":
         return Event.TransferRequested({ to: this.#rng.chance(0.3) ? null : nodeId })

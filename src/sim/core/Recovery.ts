@@ -5,7 +5,7 @@
  */
 import type { Member } from "../../raft/Membership.ts"
 import { type Scenario, slowestRate } from "../Scenario.ts"
-import type { Schedule } from "../Schedule.ts"
+import type { Scheduler } from "../VirtualTimeScheduler.ts"
 import type { SimClients } from "./SimClient.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { SimWorld } from "./SimWorld.ts"
@@ -14,28 +14,28 @@ import type { SimWorld } from "./SimWorld.ts"
 const recoveryMillisMax = 6000
 
 /** Waits until the cluster has recovered, and returns how long that took. */
-export const recover = (world: SimWorld, scenario: Scenario, schedule: Schedule, clients: SimClients): number => {
+export const recover = (world: SimWorld, scenario: Scenario, scheduler: Scheduler, clients: SimClients): number => {
   const { nodes } = world
   const healedAt = world.committed.length
   const settled = () => world.committed.length > healedAt && nodes.every((node) => isSettled(world, node, healedAt))
-  if (!wait(schedule, recoveryMillisMax, settled)) throw new Error(`no recovery: ${nodes.map(describe).join("; ")}`)
+  if (!wait(scheduler, recoveryMillisMax, settled)) throw new Error(`no recovery: ${nodes.map(describe).join("; ")}`)
   clients.close()
   const served = () => clients.haveLeft && nodes.every((node) => node.isUp)
-  if (!wait(schedule, servedMillisMax(scenario), served)) throw new Error("a client still waits after recovery")
+  if (!wait(scheduler, servedMillisMax(scenario), served)) throw new Error("a client still waits after recovery")
   const { table } = world.reference
   const locks = () => table.locks({ limit: 1 }, table.time).locks
-  if (!wait(schedule, leaseMillisMax(scenario), () => !table.hasSessions && locks().length === 0)) {
+  if (!wait(scheduler, leaseMillisMax(scenario), () => !table.hasSessions && locks().length === 0)) {
     const [sessions, held] = [table.sessions({ limit: 1 }, table.time), locks()].map((one) => JSON.stringify(one))
     throw new Error(`a lease never expires: ${sessions} ${held}`)
   }
-  return schedule.now - scenario.faultyMillis
+  return scheduler.now - scenario.faultyMillis
 }
 
-const wait = (schedule: Schedule, millisMax: number, isDone: () => boolean): boolean => {
-  const until = schedule.now + millisMax
+const wait = (scheduler: Scheduler, millisMax: number, isDone: () => boolean): boolean => {
+  const until = scheduler.now + millisMax
   while (!isDone()) {
-    if (schedule.now >= until) return false
-    schedule.run(schedule.now + 10)
+    if (scheduler.now >= until) return false
+    scheduler.run(scheduler.now + 10)
   }
   return true
 }
@@ -65,13 +65,13 @@ const leaseMillisMax = (scenario: Scenario): number => {
 const isSettled = (world: SimWorld, { requestsJoin, disk, id, members, state }: SimNode, healedAt: number): boolean => {
   const known = world.configs.at(-1)?.membership.members ?? []
   const member = known.find(({ nodeId }) => nodeId === id)
-  const isIn = member?.storeId === disk.storeId && (member.voter || isTooMany(world, known))
+  const isIn = member?.storeId === disk.storeId && (member.voter || isPromotionUnsafe(world, known))
   if (requestsJoin && members.length === 0 && !isIn) return false
   return !member || (state?.commitIndex ?? 0) > healedAt
 }
 
 /** Whether promoting another voter is unsafe, because the voters with intact disks would no longer be a majority. */
-const isTooMany = ({ nodes }: SimWorld, members: ReadonlyArray<Member>): boolean => {
+const isPromotionUnsafe = ({ nodes }: SimWorld, members: ReadonlyArray<Member>): boolean => {
   const voters = members.filter(({ voter }) => voter)
   const here = voters.filter(({ nodeId, storeId }) =>
     nodes.some(({ disk, id }) => id === nodeId && disk.storeId === storeId)

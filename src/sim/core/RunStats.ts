@@ -72,7 +72,7 @@ export class RunStats {
     let handsOver = false
     for (const action of actions) {
       installs ||= action._tag === "InstallSnapshot"
-      handsOver ||= asksForTransfer(action)
+      handsOver ||= isTransferVoteRequest(action)
       if (action._tag === "ConfirmRead") this.reads += 1
       if (action._tag === "SendSnapshot") this.snapshotsSent += 1
       if (action._tag === "CompactLog") this.compactions += 1
@@ -86,9 +86,9 @@ export class RunStats {
     if (handsOver) this.handovers += 1
     if (after.snapshot !== before.snapshot && !installs) this.snapshots += 1
     const { commitIndex, log, role, term } = after
-    const place = node.id.charCodeAt(4)
+    const nodeCode = node.id.charCodeAt(4)
     this.#mix(now * 1000)
-    this.#mix(place)
+    this.#mix(nodeCode)
     this.#mix(role._tag.length)
     this.#mix(term)
     this.#mix(log.lastIndex)
@@ -147,7 +147,7 @@ export class RunStats {
   }
 }
 
-const asksForTransfer = (action: Action): boolean =>
+const isTransferVoteRequest = (action: Action): boolean =>
   action._tag === "SendAfterSync" && action.message._tag === "RequestVote" && action.message.transfer
 
 const isHandingOver = ({ role }: RaftState): boolean => role._tag === "Leader" && role.transfer !== null

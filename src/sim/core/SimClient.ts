@@ -10,18 +10,18 @@ import type { Deadlock, Granted, LockReply, Notice } from "../../lock/LockReply.
 import type { Holding, Holdings } from "../Holdings.ts"
 import type { Rng } from "../Rng.ts"
 import { drawRate, type Scenario } from "../Scenario.ts"
-import type { Schedule } from "../Schedule.ts"
 import type { SimRecorder } from "../SimRecorder.ts"
+import type { Scheduler } from "../VirtualTimeScheduler.ts"
 import { fail } from "../World.ts"
+import { Lease } from "./ClientLease.ts"
 import type { ClientLink } from "./ClientLink.ts"
-import { Lease } from "./Lease.ts"
 import type { SimNode } from "./SimNode.ts"
 import { type RequestContext, type RequestSpec, SimRequest } from "./SimRequest.ts"
 import { type AcquireSpec, drawAcquire, drawGraceMillis, drawTtl } from "./Workload.ts"
 
 export interface ClientContext {
   readonly scenario: Scenario
-  readonly schedule: Schedule
+  readonly scheduler: Scheduler
   readonly nodes: ReadonlyArray<SimNode>
   readonly link: ClientLink
   readonly holdings: Holdings
@@ -30,7 +30,7 @@ export interface ClientContext {
   /** Whether clock drift is within the bound of the timing guarantees. */
   readonly isDriftBounded: boolean
   /** Whether one of the session's locks was force-released. The session may then end before the client's deadline. */
-  readonly isTakenBack: (session: SessionHash) => boolean
+  readonly wasForceReleased: (session: SessionHash) => boolean
   readonly isClosing: () => boolean
 }
 
@@ -80,7 +80,7 @@ export class SimClient {
         this.#lease = lease
         this.#watch(lease)
         this.#renew(lease)
-        this.#think(lease)
+        this.#idle(lease)
       }
     })
   }
@@ -88,7 +88,7 @@ export class SimClient {
   /** Gives up the session when the local deadline passes. */
   #watch(lease: Lease): void {
     const left = lease.deadline - this.#now()
-    this.#context.schedule.after(Math.max(0.01, left), () => {
+    this.#context.scheduler.after(Math.max(0.01, left), () => {
       if (lease.isOver || this.isGone) return
       if (this.#now() < lease.deadline) return this.#watch(lease)
       this.#lose(lease, "fails to renew in time")
@@ -118,9 +118,9 @@ export class SimClient {
   /** Handles an expired session. Expiry before the client's local deadline is a violation. */
   #expired(lease: Lease, reply: LockReply): boolean {
     if (reply._tag !== "SessionExpired") return false
-    const { isDriftBounded, isTakenBack } = this.#context
+    const { isDriftBounded, wasForceReleased } = this.#context
     const isEarly = !lease.isOver && !lease.isEnding && this.#now() < lease.deadline
-    if (isEarly && isDriftBounded && !isTakenBack(lease.session)) {
+    if (isEarly && isDriftBounded && !wasForceReleased(lease.session)) {
       fail(`the session of ${this.id} ended ${Math.ceil(lease.deadline - this.#now())} ms before its deadline`)
     }
     this.#lose(lease, isEarly && isDriftBounded ? "has its session revoked" : "finds its session expired")
@@ -148,7 +148,7 @@ export class SimClient {
     this.#holdings.delete(holding)
   }
 
-  #think(lease: Lease): void {
+  #idle(lease: Lease): void {
     const { isClosing, scenario: { clients } } = this.#context
     if (isClosing() || this.#rng.chance(0.04)) return this.#end(lease)
     if (this.#rng.chance(clients.pauseRate)) this.#pause(lease)
@@ -180,7 +180,7 @@ export class SimClient {
   }
 
   /** Acquires a lock. Like the client library, a retry lists the locks that the client already holds. */
-  #acquire(lease: Lease, next = (): void => this.#think(lease), holding: HeldLocks = []): void {
+  #acquire(lease: Lease, next = (): void => this.#idle(lease), holding: HeldLocks = []): void {
     const { counts, scenario: { clients } } = this.#context
     const requestedAt = this.#now()
     const requested = drawAcquire(this.#rng, this.#context.scenario, this.#acquires += 1)
@@ -234,7 +234,7 @@ export class SimClient {
 
   #granted(
     lease: Lease,
-    wish: AcquireSpec,
+    params: AcquireSpec,
     { expiresInMs, holdEndsInMs, sentAt, token }: Granted & { readonly sentAt: number },
     next: () => void
   ): void {
@@ -242,12 +242,12 @@ export class SimClient {
     const holdEnds = holdEndsInMs === undefined ? Infinity : lease.until(sentAt, holdEndsInMs)
     const until = (): number => Math.min(lease.endOf(token), holdEnds)
     counts.grants += 1
-    const holding: Holding = { ...wish, client: this.id, token, until, isOver: false }
+    const holding: Holding = { ...params, client: this.id, token, until, isOver: false }
     // The grant may have expired already, but it is still the first outcome of its request.
     if (expiresInMs === 0 || until() <= this.#now()) return this.#release(lease, { ...holding, until: () => 0 }, next)
     this.#holdings.add(holding)
     holdings.begin(holding)
-    if (recorder.isEnabled) recorder.note("grant", `${this.id} acquires ${wish.lock} with token ${token}`)
+    if (recorder.isEnabled) recorder.note("grant", `${this.id} acquires ${params.lock} with token ${token}`)
     if (this.#rng.chance(clients.vanishRate)) return this.#crash()
     if (this.#rng.chance(clients.pauseRate)) this.#pause(lease)
     const release = (): void => {
@@ -258,7 +258,7 @@ export class SimClient {
     const wantsMore = clients.powerRate > 0 && this.#holdings.size === 1 && this.#rng.chance(clients.powerRate)
     this.#later(this.#rng.next() * clients.holdMillisMax, () => {
       if (!wantsMore || lease.isOver || isClosing()) return release()
-      this.#acquire(lease, release, [{ name: wish.lock, token }])
+      this.#acquire(lease, release, [{ name: params.lock, token }])
     })
   }
 
@@ -303,21 +303,29 @@ export class SimClient {
     return new SimRequest(this.#requestContext, spec)
   }
 
-  readonly #now = (): number => this.#context.schedule.now
+  readonly #now = (): number => this.#context.scheduler.now
 
-  readonly #awake = (run: () => void): void => {
+  readonly #whenRunning = (run: () => void): void => {
     if (this.isGone) return
     const left = this.#pausedUntil - this.#now()
-    if (left > 0) this.#context.schedule.after(left, () => this.#awake(run))
+    if (left > 0) this.#context.scheduler.after(left, () => this.#whenRunning(run))
     else run()
   }
 
   readonly #later = (millis: number, run: () => void): void =>
-    this.#context.schedule.after(millis / this.#rate, () => this.#awake(run))
+    this.#context.scheduler.after(millis / this.#rate, () => this.#whenRunning(run))
 
   get #requestContext(): RequestContext {
     const { link, nodes, scenario: { clients: { patienceMillis } } } = this.#context
-    return { nodes, link, rng: this.#rng, patienceMillis, now: this.#now, later: this.#later, awake: this.#awake }
+    return {
+      nodes,
+      link,
+      rng: this.#rng,
+      patienceMillis,
+      now: this.#now,
+      later: this.#later,
+      whenRunning: this.#whenRunning
+    }
   }
 }
 
@@ -429,7 +437,7 @@ export class SimClients {
       this.#count += 1
       this.#all = [...this.#all, new SimClient(`client${this.#count}`, this.#rng.fork(), this.#context)]
     }
-    this.#context.schedule.after(thinkMillisMax, () => this.begin())
+    this.#context.scheduler.after(thinkMillisMax, () => this.begin())
   }
 
   close(): void {

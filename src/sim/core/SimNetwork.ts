@@ -13,7 +13,7 @@ import type { RaftMessage } from "../../raft/RaftMessage.ts"
 import { configAt, memberOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
 import type { Rng } from "../Rng.ts"
 import type { Scenario } from "../Scenario.ts"
-import type { Schedule } from "../Schedule.ts"
+import type { Scheduler } from "../VirtualTimeScheduler.ts"
 import type { SimNode } from "./SimNode.ts"
 
 type InstallSnapshot = Extract<RaftMessage, { _tag: "InstallSnapshot" }>
@@ -46,10 +46,10 @@ export class SimNetwork {
   /** All pairs of nodes, in the order in which they connect. */
   readonly #pairs: ReadonlyArray<Pair>
   readonly #scenario: Scenario
-  readonly #schedule: Schedule
+  readonly #scheduler: Scheduler
   readonly #rng: Rng
   /** Called when a node learns from a peer that it was removed. */
-  readonly #dismissed: (node: SimNode) => void
+  readonly #onRemoved: (node: SimNode) => void
   /** The connection that each node believes it has to each peer. `#stores` has the last store ID that the peer sent. */
   readonly #seen = new Map<number, Link>()
   readonly #stores = new Map<number, StoreId>()
@@ -59,36 +59,36 @@ export class SimNetwork {
     context: {
       readonly nodes: ReadonlyArray<SimNode>
       readonly scenario: Scenario
-      readonly schedule: Schedule
+      readonly scheduler: Scheduler
       readonly rng: Rng
-      readonly dismissed: (node: SimNode) => void
+      readonly onRemoved: (node: SimNode) => void
     }
   ) {
     this.#nodes = context.nodes
     this.#byId = new Map(context.nodes.map((node) => [node.id, node]))
     this.#pairs = context.nodes.flatMap((a, at) => context.nodes.slice(at + 1).map((b) => ({ a, b, link: undefined })))
     this.#scenario = context.scenario
-    this.#schedule = context.schedule
+    this.#scheduler = context.scheduler
     this.#rng = context.rng
-    this.#dismissed = context.dismissed
+    this.#onRemoved = context.onRemoved
   }
 
   /** Periodically connects disconnected pairs, and closes links to peers that are no longer admitted. */
   dial(): void {
     for (const pair of this.#pairs) if (!isSettled(pair)) this.#reconcile(pair)
-    this.#schedule.after(25, () => this.dial())
+    this.#scheduler.after(25, () => this.dial())
   }
 
   #reconcile(pair: Pair): void {
     const { a, b, link } = pair
     if (!a.state || !b.state || this.#isCut(a, b) || this.#isCut(b, a)) return
     const requestsJoin = (node: SimNode): boolean => link ? link.joining.has(node) : joins(node)
-    const verdicts = [admissionOf(a.state, b, requestsJoin(b)), admissionOf(b.state, a, requestsJoin(a))]
-    if (verdicts.some((verdict) => verdict !== "admitted")) {
+    const decisions = [admissionOf(a.state, b, requestsJoin(b)), admissionOf(b.state, a, requestsJoin(a))]
+    if (decisions.some((decision) => decision !== "admitted")) {
       this.#break(pair, a)
-      // Each node learns the other's verdict.
-      if (verdicts[0] === "removed") this.#dismissed(b)
-      if (verdicts[1] === "removed") this.#dismissed(a)
+      // Each node learns whether the other admits it.
+      if (decisions[0] === "removed") this.#onRemoved(b)
+      if (decisions[1] === "removed") this.#onRemoved(a)
     } else if (!link) {
       this.#connect(pair)
     } else if (memberOf(a.state, b.id) && memberOf(b.state, a.id)) {
@@ -119,7 +119,7 @@ export class SimNetwork {
       this.#isCut(from, peer) || (!this.isPerfect && this.#rng.chance(this.#scenario.transferLossRate))
     const copies = !isLost && !this.isPerfect && this.#rng.chance(this.#scenario.duplicateRate) ? 2 : 1
     for (let copy = 0; copy < copies; copy++) {
-      this.#schedule.after(this.#delay() + this.#transferMillis(), () => {
+      this.#scheduler.after(this.#delay() + this.#transferMillis(), () => {
         // The snapshot arrives only if the receiver knows of the link.
         const arrives = !isLost && this.#seen.has(directionKey(peer, from)) && this.#acceptsStore(peer, from, storeId)
         if (arrives) peer.receive(from.id, message, stored.image)
@@ -162,7 +162,7 @@ export class SimNetwork {
       this.lost += 1
       return
     }
-    this.#schedule.after(this.#delay(), () => {
+    this.#scheduler.after(this.#delay(), () => {
       // A plain object literal, because this runs for every delivered message.
       if (this.#acceptsStore(to, from, storeId)) to.offer({ _tag: "Received", from: from.id, message })
     })
@@ -201,7 +201,7 @@ export class SimNetwork {
         joins: link.joining.has(peer) ? `${peer.id}:9081` : null,
         listed: this.#listOf(peer)
       }
-      this.#schedule.after(this.#delay(), () => {
+      this.#scheduler.after(this.#delay(), () => {
         if (pair.link !== link || !self.isUp) return
         this.#forget(self, peer)
         this.#seen.set(directionKey(self, peer), link)
@@ -224,7 +224,7 @@ export class SimNetwork {
     pair.link = undefined
     const second = pair.a === first ? pair.b : pair.a
     for (const [self, peer] of [[first, second], [second, first]] as const) {
-      this.#schedule.after(this.#delay(), () => {
+      this.#scheduler.after(this.#delay(), () => {
         if (link && this.#seen.get(directionKey(self, peer)) === link) this.#forget(self, peer)
       })
     }
@@ -253,8 +253,12 @@ const admissionOf = (self: RaftState, peer: SimNode, isJoining: boolean): "admit
   const { disk: { storeId }, id, state } = peer
   if (memberOf(self, id) || membersOf(self).length === 0) return "admitted"
   // Until the removal is committed, the cluster may need the removed node, and the node has to learn of it.
-  if (isLeading(self, id) || names(configAt(self, self.commitIndex)?.membership, id)) return "admitted"
-  if (isJoining) return self.configs.some(({ membership }) => names(membership, id, storeId)) ? "removed" : "admitted"
+  if (isLeading(self, id) || includesNode(configAt(self, self.commitIndex)?.membership, id)) return "admitted"
+  if (isJoining) {
+    return self.configs.some(({ membership }) => includesNode(membership, id, storeId))
+      ? "removed"
+      : "admitted"
+  }
   // The peer has entries that are not known to be committed here, and one of them may add it.
   const lastIndex = state?.log.lastIndex ?? 0
   if (lastIndex > self.commitIndex) return "admitted"
@@ -267,5 +271,5 @@ const joins = ({ requestsJoin, members, state }: SimNode): boolean =>
 
 const isLeading = ({ role }: RaftState, id: NodeId): boolean => role._tag === "Leader" && role.progress.has(id)
 
-const names = (membership: Membership | undefined, id: NodeId, store?: StoreId): boolean =>
+const includesNode = (membership: Membership | undefined, id: NodeId, store?: StoreId): boolean =>
   membership?.members.some(({ nodeId, storeId }) => nodeId === id && (store ?? storeId) === storeId) === true

@@ -19,10 +19,10 @@ import type { Snapshot } from "../../raft/Snapshot.ts"
 import type { LogWrite } from "../../storage/LogStore.ts"
 import type { Rng } from "../Rng.ts"
 import { drawRate, type Scenario } from "../Scenario.ts"
-import type { Schedule } from "../Schedule.ts"
+import type { Scheduler } from "../VirtualTimeScheduler.ts"
 import { emptyDisk, recovered, type SimDisk, SimWrites, stateOn, type Stored } from "./SimDisk.ts"
 import { type Image, SimMachine } from "./SimMachine.ts"
-import { type Answer, makeReplica, refuseUnsent, submit, takeAll } from "./SimReplica.ts"
+import { type Answer, makeReplica, rejectUnsent, submit, takeAll } from "./SimReplica.ts"
 import { SimSnapshotter } from "./SimSnapshotter.ts"
 import { Timers } from "./Timers.ts"
 
@@ -40,7 +40,7 @@ export interface NodeContext {
   readonly scenario: Scenario
   readonly members: ReadonlyArray<Member>
   readonly requestsJoin: boolean
-  readonly schedule: Schedule
+  readonly scheduler: Scheduler
   readonly rng: Rng
   readonly listener: Listener
 }
@@ -100,14 +100,14 @@ export class SimNode {
     this.syncMillisMax = syncMillisMax
     this.#clockRate = drawRate(scenario, rng)
     this.#writes = new SimWrites(emptyDisk(this.#storeId()))
-    const ticking = {
+    const timerHost = {
       offer: (event: Event) => this.offer(event),
       tickDue: () => this.offer({ _tag: "TickDue", term: this.state!.term }),
-      now: () => this.#context.schedule.now * this.#clockRate,
+      now: () => this.#context.scheduler.now * this.#clockRate,
       leads: (term: number) => this.state?.term === term && this.isLeader,
       later: (millis: number, run: () => void) => this.#later(millis / this.#clockRate, run)
     }
-    this.#timers = new Timers(ticking, timings, rng.fork())
+    this.#timers = new Timers(timerHost, timings, rng.fork())
     this.#snapshotter = new SimSnapshotter(
       this,
       scenario.snapshotMillis,
@@ -139,8 +139,13 @@ export class SimNode {
     this.#timers.restart()
     const { scenario } = this.#context
     this.state = stateOn(this.disk, this.id, this.members, scenario.settings)
-    const place = { scenario, now: () => this.#now(), machine: () => this.machine, applied: () => this.#work() }
-    this.#replica = makeReplica(place, this.state, stored?.snapshot ?? null)
+    const replicaContext = {
+      scenario,
+      now: () => this.#now(),
+      machine: () => this.machine,
+      applied: () => this.#simulateApplyCost()
+    }
+    this.#replica = makeReplica(replicaContext, this.state, stored?.snapshot ?? null)
     this.#timers.armElection(0, "timeout")
     this.#snapshotter.start()
     this.#context.listener.restarted(this)
@@ -164,7 +169,7 @@ export class SimNode {
   }
 
   pause(millis: number): void {
-    this.pausedUntil = this.#context.schedule.now + millis
+    this.pausedUntil = this.#context.scheduler.now + millis
     this.#later(millis, () => this.#wake())
   }
 
@@ -205,17 +210,17 @@ export class SimNode {
 
   /** The local time, with the microsecond resolution of the real monotonic clock. */
   #now(): number {
-    const millis = this.#context.schedule.now * this.#clockRate - this.#clockBack + this.#workedMillis
+    const millis = this.#context.scheduler.now * this.#clockRate - this.#clockBack + this.#workedMillis
     return Math.floor(millis * 1000) / 1000
   }
 
   #wake(): void {
     if (this.#isWoken || this.#isBusy || !this.#replica || Queue.sizeUnsafe(this.#replica.inbox) === 0) return
     this.#isWoken = true
-    const wait = Math.max(0, this.pausedUntil - this.#context.schedule.now)
+    const wait = Math.max(0, this.pausedUntil - this.#context.scheduler.now)
     this.#later(wait + (this.#rng.chance(0.3) ? this.#rng.next() : 0), () => {
       this.#isWoken = false
-      if (this.pausedUntil <= this.#context.schedule.now) this.#turn()
+      if (this.pausedUntil <= this.#context.scheduler.now) this.#turn()
     })
   }
 
@@ -279,9 +284,9 @@ export class SimNode {
   }
 
   #begin(write: LogWrite | null, stored: Stored | null, written: () => void, slow = 1): void {
-    const { schedule, corruptWrite } = this.#context
+    const { scheduler, corruptWrite } = this.#context
     const end = this.#writes.begin(stored, write && corruptWrite(write))
-    this.#later(Math.max(0, this.stuckUntil - schedule.now) + this.#rng.next() * this.syncMillisMax * slow, () => {
+    this.#later(Math.max(0, this.stuckUntil - scheduler.now) + this.#rng.next() * this.syncMillisMax * slow, () => {
       end()
       written()
     })
@@ -290,25 +295,25 @@ export class SimNode {
   #end(): void {
     const tickAt = this.#replica!.proposer.nextTickAt(this.state!)
     this.#timers.setTick(tickAt === null ? Infinity : Math.max(0, tickAt - this.#now()))
-    refuseUnsent(this.#replica!.requests, this.#submitted)
-    if (this.#workedMillis === 0) return this.#rest()
-    this.#later(this.#workedMillis / this.#clockRate, () => this.#rest())
+    rejectUnsent(this.#replica!.requests, this.#submitted)
+    if (this.#workedMillis === 0) return this.#becomeIdle()
+    this.#later(this.#workedMillis / this.#clockRate, () => this.#becomeIdle())
   }
 
-  #rest(): void {
+  #becomeIdle(): void {
     this.#workedMillis = 0
     this.#isBusy = false
     this.#wake()
   }
 
   /** Simulates the cost of applying an entry: usually zero, but sometimes over the budget of a main-loop iteration. */
-  #work(): void {
+  #simulateApplyCost(): void {
     if (this.#rng.chance(0.02)) this.#workedMillis += 11
   }
 
   #later(millis: number, run: () => void): void {
     const { incarnation } = this
-    this.#context.schedule.after(millis, () => {
+    this.#context.scheduler.after(millis, () => {
       if (this.incarnation === incarnation) run()
     })
   }

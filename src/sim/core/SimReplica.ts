@@ -29,8 +29,8 @@ export interface ReplicaContext {
   readonly applied: () => void
 }
 
-export const makeReplica = (place: ReplicaContext, state: RaftState, snapshot: Snapshot | null): Replica.Replica => {
-  const { now, scenario } = place
+export const makeReplica = (context: ReplicaContext, state: RaftState, snapshot: Snapshot | null): Replica.Replica => {
+  const { now, scenario } = context
   const env: Environment = {
     config: configOf(scenario, state),
     now,
@@ -43,7 +43,7 @@ export const makeReplica = (place: ReplicaContext, state: RaftState, snapshot: S
   const options: Replica.ReplicaOptions = {
     env,
     inbox: Effect.runSync(Queue.unbounded<NodeEvent, LogStoreError>()),
-    lockStore: lockStoreOf(place),
+    lockStore: lockStoreOf(context),
     logStore: { recovered: { boots: 1, peers: new Map() } } as never,
     snapshotStore: undefined as never,
     memoryLimit: 0
@@ -109,14 +109,14 @@ export const submit = (
     if ("reply" in outcome) answer(outcome.reply as LockReply)
     else if (outcome.failure !== "outcome-unknown") answer({ _tag: "NotLeader" })
   }
-  const asked = { request, operation: { command }, origin: null, trace: undefined }
-  const pending = makePending({ ...asked, deadlineMillis: Infinity, settle }, env.now())
+  const fields = { request, operation: { command }, origin: null, trace: undefined }
+  const pending = makePending({ ...fields, deadlineMillis: Infinity, settle }, env.now())
   requests.add(pending)
   Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })
 }
 
 /** Fails the requests that were not proposed. Simulated nodes do not forward requests; clients find the leader. */
-export const refuseUnsent = (requests: Requests, submitted: ReadonlyArray<Pending>): void => {
+export const rejectUnsent = (requests: Requests, submitted: ReadonlyArray<Pending>): void => {
   for (const pending of submitted) {
     if (!requests.isUnsent(pending)) continue
     requests.remove(pending.request)

@@ -19,7 +19,7 @@ export interface RequestContext {
   /** Schedules a callback on the client's clock, deferred while the client is paused. */
   readonly later: (millis: number, run: () => void) => void
   /** Runs a callback now, or when the client's pause ends. */
-  readonly awake: (run: () => void) => void
+  readonly whenRunning: (run: () => void) => void
 }
 
 export interface RequestSpec {
@@ -55,18 +55,18 @@ export class SimRequest {
 
   #send(): void {
     if (this.#isAnswered || this.#spec.isOver()) return
-    const { awake, later, link, nodes, now, patienceMillis, rng } = this.#requestContext
+    const { whenRunning, later, link, nodes, now, patienceMillis, rng } = this.#requestContext
     const attempt = this.#attempt += 1
     const sentAt = now()
     // The client usually knows the leader.
     const leader = rng.chance(0.7) ? nodes.find(({ isLeader }) => isLeader) : undefined
-    const again = (): void => {
+    const retry = (): void => {
       if (this.#attempt === attempt) this.#send()
     }
     const receive = (answer: Answer): void =>
-      awake(() => {
+      whenRunning(() => {
         if (this.#isAnswered) return
-        if (answer._tag === "NotLeader") return later(rng.between(5, 40), again)
+        if (answer._tag === "NotLeader") return later(rng.between(5, 40), retry)
         // A newer attempt has replaced this one.
         if (answer._tag === "Superseded") return
         this.#isAnswered = true
@@ -74,6 +74,6 @@ export class SimRequest {
       })
     const { abandon, make } = this.#spec
     this.#calls.push(link.call(leader ?? rng.pick(nodes), make, receive, abandon))
-    later(patienceMillis * (0.5 + rng.next()), again)
+    later(patienceMillis * (0.5 + rng.next()), retry)
   }
 }

@@ -9,7 +9,7 @@ import type { SimNode } from "./SimNode.ts"
 export interface SimWorld extends World {
   readonly nodes: ReadonlyArray<SimNode>
   /** The number of empty nodes that bootstrap the cluster. */
-  readonly founders: number
+  readonly initialVoters: number
   /** Whether a member removal may be in flight. Wiping a disk at the same time could lose the quorum. */
   readonly isShrinking: () => boolean
   /** A lock table that has applied the whole history. */

@@ -14,9 +14,9 @@ import { checkerOf } from "../invariants/all.ts"
 import * as ReplicatedClock from "../invariants/ReplicatedClock.ts"
 import { Rng } from "../Rng.ts"
 import { isReliable, type Scenario } from "../Scenario.ts"
-import { Schedule } from "../Schedule.ts"
 import { noRecorder, recordTurn, type SimRecorder } from "../SimRecorder.ts"
 import { Violation } from "../Violation.ts"
+import { Scheduler } from "../VirtualTimeScheduler.ts"
 import type { Turn } from "../World.ts"
 import { ClientLink } from "./ClientLink.ts"
 import { Faults } from "./Faults.ts"
@@ -33,36 +33,36 @@ import { permitsMax } from "./Workload.ts"
 
 export interface SimulationOptions {
   readonly corruptWrite?: NodeContext["corruptWrite"]
-  readonly recorder?: (schedule: Schedule) => SimRecorder
+  readonly recorder?: (scheduler: Scheduler) => SimRecorder
 }
 
 export const simulate = (
   scenario: Scenario,
   { recorder = () => noRecorder, corruptWrite = identity }: SimulationOptions = {}
 ): RunStats => {
-  const schedule = new Schedule()
+  const scheduler = new Scheduler()
   try {
-    return run(scenario, { corruptWrite, schedule, recorder: recorder(schedule) })
+    return run(scenario, { corruptWrite, scheduler, recorder: recorder(scheduler) })
   } catch (cause) {
-    throw new Violation(scenario, schedule.now, cause)
+    throw new Violation(scenario, scheduler.now, cause)
   }
 }
 
 interface Context {
   readonly corruptWrite: NodeContext["corruptWrite"]
-  readonly schedule: Schedule
+  readonly scheduler: Scheduler
   readonly recorder: SimRecorder
 }
 
-const run = (scenario: Scenario, { recorder, schedule, corruptWrite }: Context): RunStats => {
+const run = (scenario: Scenario, { recorder, scheduler, corruptWrite }: Context): RunStats => {
   const rng = new Rng(scenario.seed)
   const world: SimWorld = {
     nodes: [],
-    founders: scenario.voters,
+    initialVoters: scenario.voters,
     committed: [],
     configs: [],
     reference: new SimMachine(),
-    now: () => schedule.now,
+    now: () => scheduler.now,
     canonical: identity,
     commandsOf,
     isShrinking: () => false
@@ -70,14 +70,14 @@ const run = (scenario: Scenario, { recorder, schedule, corruptWrite }: Context):
   const stats = new RunStats()
   const parts: Parts = { faults: undefined!, network: undefined!, operator: undefined! }
   const listener = watch(world, scenario, stats, recorder, parts)
-  const nodes = nodesOf({ corruptWrite, scenario, schedule, listener }, rng)
-  const context = { world, scenario, schedule, recorder }
+  const nodes = nodesOf({ corruptWrite, scenario, scheduler, listener }, rng)
+  const context = { world, scenario, scheduler, recorder }
   parts.network = new SimNetwork({
     nodes,
     scenario,
-    schedule,
+    scheduler,
     rng: rng.fork(),
-    dismissed: (node) => parts.operator.removed(node)
+    onRemoved: (node) => parts.operator.removed(node)
   })
   const { network } = parts
   const faults = parts.faults = new Faults({ ...context, network, rng: rng.fork() })
@@ -89,15 +89,15 @@ const run = (scenario: Scenario, { recorder, schedule, corruptWrite }: Context):
   operator.begin()
   faults.begin()
   clients.all.begin()
-  load(world, scenario, schedule, rng.fork())
-  schedule.run(scenario.faultyMillis)
+  load(world, scenario, scheduler, rng.fork())
+  scheduler.run(scenario.faultyMillis)
   stats.faulted(faults, network, nodes)
   stats.removals = operator.removals
 
   faults.end()
   operator.end()
   clients.link.isPerfect = true
-  stats.recovered(recover(world, scenario, schedule, clients.all))
+  stats.recovered(recover(world, scenario, scheduler, clients.all))
   stats.clients(clients.counts)
   return stats
 }
@@ -141,29 +141,29 @@ const watch = (world: SimWorld, scenario: Scenario, stats: RunStats, recorder: S
 const messagesMax = ({ faultyMillis }: Scenario): number => 40 * (faultyMillis + 10_000)
 
 const clientsOf = (
-  context: Pick<ClientContext, "scenario" | "schedule" | "recorder"> & { readonly world: SimWorld },
+  context: Pick<ClientContext, "scenario" | "scheduler" | "recorder"> & { readonly world: SimWorld },
   nodes: ReadonlyArray<SimNode>,
   rng: Rng
 ) => {
-  const { recorder, scenario, schedule, world } = context
+  const { recorder, scenario, scheduler, world } = context
   const counts = new Counts()
-  const link = new ClientLink(scenario, schedule, rng.fork())
+  const link = new ClientLink(scenario, scheduler, rng.fork())
   const isStrict = isReliable(scenario)
-  const holdings = new Holdings(() => schedule.now, isStrict, scenario.clients.powerRate > 0 ? permitsMax : 1)
-  const isTakenBack = (session: SessionHash) => world.reference.takenBack.has(session)
+  const holdings = new Holdings(() => scheduler.now, isStrict, scenario.clients.powerRate > 0 ? permitsMax : 1)
+  const wasForceReleased = (session: SessionHash) => world.reference.takenBack.has(session)
   return {
     counts,
     link,
     all: new SimClients({
       scenario,
-      schedule,
+      scheduler,
       recorder,
       nodes,
       link,
       holdings,
       counts,
       isDriftBounded: isStrict,
-      isTakenBack
+      wasForceReleased
     }, rng.fork())
   }
 }
@@ -177,13 +177,13 @@ const nodesOf = (context: Omit<NodeContext, "members" | "requestsJoin" | "rng">,
   const { hasLongLists, learners, spares, voters } = context.scenario
   const ids = Array.from({ length: voters + learners + spares }, (_, at) => NodeId.make(`node${at + 1}`))
   const all = ids.map((nodeId): Member => ({ nodeId, raft: `${nodeId}:9081`, voter: true, storeId: null }))
-  const founders = all.slice(0, voters)
-  const longList = hasLongLists ? [...founders, ...all.slice(voters + learners)] : []
+  const initialVoters = all.slice(0, voters)
+  const longList = hasLongLists ? [...initialVoters, ...all.slice(voters + learners)] : []
   return ids.map((id, at) => {
     const isSpare = at >= voters + learners
     return new SimNode(id, at, {
       ...context,
-      members: at < voters ? founders : isSpare ? longList : [],
+      members: at < voters ? initialVoters : isSpare ? longList : [],
       requestsJoin: !isSpare || (!hasLongLists && at % 2 === 0),
       rng: rng.fork()
     })
@@ -191,10 +191,10 @@ const nodesOf = (context: Omit<NodeContext, "members" | "requestsJoin" | "rng">,
 }
 
 /** Sends background load to every node that considers itself leader, even if it has been deposed. */
-const load = ({ nodes }: SimWorld, scenario: Scenario, schedule: Schedule, rng: Rng): void => {
+const load = ({ nodes }: SimWorld, scenario: Scenario, scheduler: Scheduler, rng: Rng): void => {
   let count = 0
   const every = (millis: number, event: () => Event): void =>
-    schedule.after(millis * (0.5 + rng.next()), () => {
+    scheduler.after(millis * (0.5 + rng.next()), () => {
       for (const node of nodes) if (node.isLeader) node.offer(event())
       every(millis, event)
     })

@@ -22,7 +22,7 @@ export class Timers {
   readonly #node: TimerHost
   readonly #timings: Timings
   readonly #rng: Rng
-  readonly #silent: LazyTimer
+  readonly #leaderTimeout: LazyTimer
   readonly #timeout: LazyTimer
   readonly #tick: LazyTimer
   #arming = 0
@@ -31,14 +31,14 @@ export class Timers {
     this.#node = node
     this.#timings = timings
     this.#rng = rng
-    this.#silent = new LazyTimer(node, () => node.offer(Event.LeaderSilent({ arming: this.#arming })))
+    this.#leaderTimeout = new LazyTimer(node, () => node.offer(Event.LeaderSilent({ arming: this.#arming })))
     this.#timeout = new LazyTimer(node, () => node.offer(Event.ElectionTimedOut({ arming: this.#arming })))
     this.#tick = new LazyTimer(node, () => node.tickDue())
   }
 
   /** Cancels the timers of the previous incarnation. */
   restart(): void {
-    for (const timer of [this.#silent, this.#timeout, this.#tick]) timer.forget()
+    for (const timer of [this.#leaderTimeout, this.#timeout, this.#tick]) timer.forget()
   }
 
   armElection(arming: number, after: "timeout" | "lost-leader"): void {
@@ -51,7 +51,7 @@ export class Timers {
       this.#node.later(electionMillisMin, () => this.#node.offer(Event.ElectionTimedOut({ arming })))
     }
     this.#arming = arming
-    this.#silent.set(electionMillisMin)
+    this.#leaderTimeout.set(electionMillisMin)
     this.#timeout.set(timeout)
   }
 

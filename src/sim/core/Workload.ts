@@ -19,18 +19,18 @@ export interface AcquireSpec {
   readonly takeBackMs?: number
 }
 
-export const drawAcquire = (rng: Rng, { clients, seed }: Scenario, visit: number): AcquireSpec => {
-  const place = rng.between(0, clients.locks - 1)
-  const kind = kinds[(place + seed) % kinds.length]!
+export const drawAcquire = (rng: Rng, { clients, seed }: Scenario, acquireNumber: number): AcquireSpec => {
+  const lockIndex = rng.between(0, clients.locks - 1)
+  const kind = kinds[(lockIndex + seed) % kinds.length]!
   return {
-    lock: LockName.make(`lock${place + 1}`),
-    owner: `visit${visit}`,
+    lock: LockName.make(`lock${lockIndex + 1}`),
+    owner: `visit${acquireNumber}`,
     mode: kind === "rw" && rng.chance(0.6) ? "shared" : "exclusive",
     permits: kind === "semaphore" ? 2 : 1,
     waitMs: Math.floor(rng.next() * clients.waitMillisMax),
     lockDelayMs: rng.chance(0.2) ? 100 : 0,
     ...(rng.chance(0.2) ? { maxHoldMs: Math.ceil(clients.holdMillisMax * 1.5) } : {}),
-    ...(clients.powerRate > 0 ? drawAdvancedOptions(rng, clients, kind, visit) : {})
+    ...(clients.powerRate > 0 ? drawAdvancedOptions(rng, clients, kind, acquireNumber) : {})
   }
 }
 
@@ -47,10 +47,10 @@ const drawAdvancedOptions = (
   rng: Rng,
   clients: Clients,
   kind: (typeof kinds)[number],
-  visit: number
+  acquireNumber: number
 ): Partial<AcquireSpec> => {
   const within = rng.chance(clients.powerRate) ? drawGraceMillis(rng, clients) : undefined
-  const takeBack = within === undefined ? {} : { takeBackMs: visit % 3 === 0 ? 0 : within }
+  const takeBack = within === undefined ? {} : { takeBackMs: acquireNumber % 3 === 0 ? 0 : within }
   if (kind === "rw") return takeBack
   // A lock with a limit of 1 rejects a different limit unless it is idle.
   const wantsOther = rng.chance(kind === "semaphore" ? clients.powerRate : clients.powerRate / 4)

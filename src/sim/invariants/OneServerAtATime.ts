@@ -25,7 +25,10 @@ const check = (id: string, state: RaftState, index: number): void => {
   if (RaftLog.termAt(state.log, state.commitIndex) !== state.term) {
     fail(`${id} changes the membership before an entry of term ${state.term} is committed`)
   }
-  const changes = [...lost(before.membership, config.membership), ...lost(config.membership, before.membership)]
+  const changes = [
+    ...removedVoters(before.membership, config.membership),
+    ...removedVoters(config.membership, before.membership)
+  ]
   if (changes.length > 1) fail(`${id} changes the voters ${changes.join(" and ")} at once`)
 }
 
@@ -33,7 +36,7 @@ const check = (id: string, state: RaftState, index: number): void => {
  * Returns the voters of membership `one` that are not voters of membership `other`. Recording a voter's store ID for
  * the first time does not count as a change, because that voter could not vote before.
  */
-const lost = (one: Membership, other: Membership): ReadonlyArray<string> =>
+const removedVoters = (one: Membership, other: Membership): ReadonlyArray<string> =>
   one.members.filter((member) =>
     member.voter &&
     !other.members.some(({ nodeId, storeId, voter }) =>

@@ -12,7 +12,7 @@ import { fail, type Invariant, isSame, type ObservedNode, type World } from "../
 export const make = (world: World): Invariant => {
   const seen = new WeakMap<ObservedNode, RaftState["snapshot"]>()
   const newest = new WeakMap<ObservedNode, { readonly incarnation: number; readonly index: number }>()
-  const neverRegresses = (node: ObservedNode): void => {
+  const checkNoRegression = (node: ObservedNode): void => {
     const { disk: { stored }, id, incarnation } = node
     const index = stored?.snapshot.index ?? 0
     const known = newest.get(node)
@@ -23,36 +23,40 @@ export const make = (world: World): Invariant => {
     newest.set(node, { incarnation, index })
   }
   const check = (node: ObservedNode, state: RaftState): void => {
-    neverRegresses(node)
+    checkNoRegression(node)
     if (seen.get(node) === state.snapshot) return
     seen.set(node, state.snapshot)
-    onDisk(node)
-    if (state.snapshot) covers(world, node.id, state.snapshot)
-    starts(world, node.id, state)
+    checkDiskCoverage(node)
+    if (state.snapshot) checkMatchesHistory(world, node.id, state.snapshot)
+    checkLogStart(world, node.id, state)
   }
   return {
     name: "snapshots",
     turned: ({ actions, after, node }) => {
       check(node, after)
       if (actions.some(({ _tag }) => _tag === "InstallSnapshot" || _tag === "CompactLog")) {
-        knowsMembers(world, node.id, after)
-        starts(world, node.id, after)
-        onDisk(node)
+        checkMembership(world, node.id, after)
+        checkLogStart(world, node.id, after)
+        checkDiskCoverage(node)
       }
     },
     restarted: (node) => {
       seen.delete(node)
       check(node, node.state!)
-      knowsMembers(world, node.id, node.state!)
+      checkMembership(world, node.id, node.state!)
     }
   }
 }
 
-const onDisk = ({ disk: { log: { start }, stored }, id }: ObservedNode): void => {
+const checkDiskCoverage = ({ disk: { log: { start }, stored }, id }: ObservedNode): void => {
   if ((stored?.snapshot.index ?? 0) < start.index) fail(`${id} lacks entry ${start.index}, and no snapshot covers it`)
 }
 
-const covers = (world: World, id: string, { configIndex, index, membership, term, time }: Snapshot): void => {
+const checkMatchesHistory = (
+  world: World,
+  id: string,
+  { configIndex, index, membership, term, time }: Snapshot
+): void => {
   const last = world.committed[index - 1]
   if (last?.term !== term || last.time !== time) fail(`${id} has an uncommitted snapshot at ${index}/${term}`)
   const config = committedConfig(world, index)
@@ -61,7 +65,7 @@ const covers = (world: World, id: string, { configIndex, index, membership, term
   }
 }
 
-const starts = ({ committed }: World, id: string, { log: { start }, snapshot }: RaftState): void => {
+const checkLogStart = ({ committed }: World, id: string, { log: { start }, snapshot }: RaftState): void => {
   if (start.index > (snapshot?.index ?? 0)) fail(`${id} has a gap between its snapshot and entry ${start.index}`)
   const before = committed[start.index - 1]
   if (start.index > 0 && (before?.term !== start.term || before.time !== start.time)) {
@@ -70,7 +74,7 @@ const starts = ({ committed }: World, id: string, { log: { start }, snapshot }: 
 }
 
 /** Checks that the node uses the latest membership in its log, including the compacted part of the log. */
-const knowsMembers = (world: World, id: string, { configs, log }: RaftState): void => {
+const checkMembership = (world: World, id: string, { configs, log }: RaftState): void => {
   const expected = latestConfig(world, log)
   const known = configs.at(-1)
   if (!isSame(expected, known)) {

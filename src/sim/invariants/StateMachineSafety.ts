@@ -29,7 +29,7 @@ export const make = (world: World, committed: (entry: Entry, node: ObservedNode)
       if (world.committed.length !== index - 1) return fail(`${node.id} commits ${index} over a gap`)
       commit(world, entry)
       committed(entry, node)
-      onDisks(world, turn, entry)
+      checkOnMajority(world, turn, entry)
     }
   }
 })
@@ -39,7 +39,7 @@ export const make = (world: World, committed: (entry: Entry, node: ObservedNode)
  * membership changed in the same step, a majority of the old or the new membership is accepted. A disk that has since
  * been wiped is assumed to have had the entry.
  */
-const onDisks = (world: World, { after, before, node }: Turn, entry: Entry): void => {
+const checkOnMajority = (world: World, { after, before, node }: Turn, entry: Entry): void => {
   const isNew = after.configs.at(-1)?.index !== before.configs.at(-1)?.index
   const memberships = after.configs.slice(isNew ? -2 : -1).map(({ membership }) => membership)
   const holdersOf = ({ members }: Membership) =>

@@ -263,7 +263,7 @@ const awaitQueued = (backend: Backend, client: Client, claim: Claim): Effect.Eff
   return pollOnEvents(
     backend,
     claim,
-    Effect.flatMap(waits("stale"), (isSo) => isSo === null ? Effect.succeed(null) : waits("linearizable"))
+    Effect.flatMap(waits("stale"), (result) => result === null ? Effect.succeed(null) : waits("linearizable"))
   )
 }
 

@@ -7,7 +7,7 @@ interface Task {
   readonly run: () => void
 }
 
-export class Schedule {
+export class Scheduler {
   now = 0
   readonly #heap: Array<Task> = []
   /** A FIFO queue of tasks without a delay, which bypass the heap. `#taken` counts those that have already run. */
