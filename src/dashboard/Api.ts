@@ -112,7 +112,7 @@ const searchParams = (search: LockSearch) =>
 
 export type ProcessAction = "start" | "stop" | "kill" | "freeze" | "resume"
 
-/** The `dev/` routes exist only under `holdfast dev` and are not part of `api/`. */
+/** The response of `dev/state`. The `dev/` routes exist only under `holdfast dev` and are not part of `api/`. */
 interface DevState {
   /** The process state of each node. `elsewhere` means that the node is running but was started by another process. */
   readonly nodes: ReadonlyArray<{ nodeId: string; state: "running" | "frozen" | "stopped" | "elsewhere" }>

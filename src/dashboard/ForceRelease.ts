@@ -29,7 +29,7 @@ const describeImpact = (holder: Holder, { alsoEnds, endsInMs }: Freed) => {
   }`
 }
 
-/** The caller must render `feedback`, which contains the dialog and the outcome. */
+/** A hook that provides the force-release button. The caller must render `feedback`: the dialog and the outcome. */
 export const useForceRelease = (): readonly [button: ForceReleaseButton, feedback: ComponentChildren] => {
   const [confirm, dialog] = useConfirm()
   const [failure, setFailure] = useState("")

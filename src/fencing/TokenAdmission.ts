@@ -38,8 +38,8 @@ export type LockTokenOptions<Request, Check, Route extends Array<unknown> = []> 
   }
   & ({
     /**
-     * One holder at a time: the highest token wins. The fence keeps tokens only in memory. To reject previous holders
-     * after a restart too, also set `check`.
+     * Exclusive mode allows one holder at a time, and the highest token wins. The fence keeps tokens only in memory. To
+     * reject previous holders after a restart too, also set `check`.
      */
     readonly mode?: "exclusive"
     readonly check?: Check
@@ -47,8 +47,8 @@ export type LockTokenOptions<Request, Check, Route extends Array<unknown> = []> 
     readonly fence?: Fence
   } | {
     /**
-     * Several holders at a time, for a shared lock or a semaphore. Their tokens cannot be compared, so each is
-     * validated with `check`.
+     * Shared mode allows several holders at a time, for a shared lock or a semaphore. Their tokens cannot be compared,
+     * so each token is validated with `check`.
      */
     readonly mode: "shared"
     readonly check: Check

@@ -1,5 +1,5 @@
 /**
- * A promise interface to `Fence`, for programs without Effect and for frameworks that have no middleware here.
+ * A promise interface to `Fence`, for programs without Effect and for frameworks that the middlewares do not support.
  */
 import { Effect } from "effect"
 import type { Fence } from "./Fence.ts"

@@ -149,7 +149,7 @@ const retry = (state: State, claim: Claim, command: Acquire): void => {
   waitOrLeave(state, claim, command)
 }
 
-/** Adds a retry to an existing claim. The retry replaces a waiting attempt, or receives the existing grant. */
+/** Attaches a retried acquire to its waiter or holder. It replaces the waiting attempt, or receives the same grant. */
 const join = (state: State, claim: Claim, command: Acquire): void => {
   if (claim.phase === "waiting") {
     settlePlain(state, latestAttempt(claim), "Superseded")

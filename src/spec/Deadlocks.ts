@@ -32,7 +32,7 @@ const blockerOf = (claim: Claim, stuck: ReadonlyArray<Claim>) => {
   return blocked && { blocked, holder: left[0]! }
 }
 
-/** Whether the grant lasts until its holder releases it, that is, whether it is not being force-released. */
+/** Whether the grant can be expected to last until its holder releases it. False during a force-release. */
 const isHeldIndefinitely = ({ notice, phase, session: { revocation } }: Claim): boolean =>
   phase === "held" && notice === undefined && revocation === undefined
 

@@ -82,8 +82,8 @@ export const free = (state: State, claim: Claim): void => {
 }
 
 /**
- * Removes a claim from its session. If it was the last claim, a session that has no TTL or whose client has left ends
- * too.
+ * Removes a holder or waiter from its session. A session that is now empty ends if it has no TTL or its client has
+ * left.
  */
 const detach = ({ sessions }: State, claim: Claim): void => {
   const { session } = claim

@@ -119,7 +119,7 @@ export interface State {
   lastToken: number
   /** No lock is granted before this time: see `StartupRecovery`. */
   readonly grantsAfter: number
-  /** Set once etcd revisions share the token counter. `deletion` is the latest key deletion. See `Revisions.ts`. */
+  /** True after the first etcd transaction, from which point etcd revisions also use the token counter. */
   hasRevisions?: true
   deletion?: { readonly session: Session; readonly revision: number } | undefined
   createdCount: number

@@ -30,7 +30,7 @@ export class HeldLocks {
     this.#locks.set(held.name, locks.add(held))
   }
 
-  /** Returns the handles that currently hold a lock. */
+  /** Returns this client's live handles for the named lock. */
   of(name: string): ReadonlyArray<HeldLock> {
     const locks = this.#locks.get(name) ?? new Set()
     for (const held of locks) if (held.loss !== null) locks.delete(held)

@@ -119,7 +119,7 @@ interface Due {
   readonly apply: (commands: ReadonlyArray<LockCommand>) => void
 }
 
-/** Expires claims and sessions at their deadlines. */
+/** Expires sessions, holds and waits at their deadlines. */
 const tick = (applied: Latch.Latch, due: () => Due): Effect.Effect<never> =>
   Effect.forever(Effect.suspend(() => {
     applied.closeUnsafe()

@@ -16,7 +16,7 @@ interface Cluster {
   readonly lockStore: LockStore["Service"]
 }
 
-/** The first protocol version whose nodes can read entries of format 4 and lock snapshots of format 3. */
+/** The first peer protocol version that supports accounts, which need entry format 4 and lock snapshot format 3. */
 export const oldestThatReads = 3
 
 /** The first protocol version that supports the permission to download a backup. */

@@ -66,7 +66,7 @@ export class SimNode {
   /** No write completes before this time, because the disk is full or stalled. */
   stuckUntil = 0
   syncMillisMax: number
-  /** The incarnation number. Tasks scheduled by an earlier incarnation are ignored. */
+  /** A counter that increases at each crash and restart. Tasks that were scheduled under an older value are ignored. */
   incarnation = 0
   readonly #context: NodeContext
   readonly #rng: Rng

@@ -12,6 +12,6 @@ export interface SimWorld extends World {
   readonly initialVoters: number
   /** Whether a member removal may be in flight. Wiping a disk at the same time could lose the quorum. */
   readonly isShrinking: () => boolean
-  /** A lock table that has applied the whole history. */
+  /** The reference state machine: a lock table that has applied every committed entry in order. */
   readonly reference: SimMachine
 }

@@ -159,7 +159,7 @@ class View {
     this.#keys.set(key.toString(), kv)
   }
 
-  /** The client's own key in the queue of this lock, if the transaction has read or created one. */
+  /** Returns the client's etcd key in this lock's queue, if the transaction has read or created that key. */
   ownKeyIn(lock: string | null): KeyValue | undefined {
     return [...this.#keys.values()].find((kv): kv is KeyValue => kv !== null && isQueueKeyOf(lock, kv.key))
   }
