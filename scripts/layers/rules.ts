@@ -64,7 +64,11 @@ const layers: ReadonlyArray<Layer> = [
   },
   {
     name: "cli",
-    may: ["^src/(net|time|config|client|api|node|access|storage|transport/keys)/", "^src/sim/Show\\.ts$", assemblies],
+    may: [
+      "^src/(net|time|config|client|api|node|access|storage|transport/keys)/",
+      "^src/sim/DemoRun\\.ts$",
+      assemblies
+    ],
     why: "commands start assemblies and use clients"
   }
 ]

@@ -2,7 +2,7 @@
  * The output of `holdfast simulate`: one line per event, identical for the same seed, followed by a summary.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { show } from "../../src/sim/Show.ts"
+import { show } from "../../src/sim/DemoRun.ts"
 
 const shown = (seed: number, hours = 0.02) => {
   const lines: Array<string> = []

@@ -4,7 +4,7 @@
  */
 import { Console, Effect, Option, Schema } from "effect"
 import { Command, Flag } from "effect/cli"
-import { show, type Shown } from "../../sim/Show.ts"
+import { show, type Shown } from "../../sim/DemoRun.ts"
 import { UsageError } from "../CommandErrors.ts"
 import { styleFor } from "../output/Style.ts"
 
