@@ -75,8 +75,8 @@ describe("the batch codec", () => {
   })
 
   it("the batch codec preserves negative numbers, so that the node can report the invalid field", () => {
-    const wrong: Group = { operations: [{ ...bare, waitMs: -1 }, { ...bare, permits: -3 }] }
-    assert.deepStrictEqual(BatchCodec.batch.decode(BatchCodec.batch.encode([wrong])), [wrong])
+    const invalid: Group = { operations: [{ ...bare, waitMs: -1 }, { ...bare, permits: -3 }] }
+    assert.deepStrictEqual(BatchCodec.batch.decode(BatchCodec.batch.encode([invalid])), [invalid])
   })
 
   it("the batch codec encodes an acquire in under 40 bytes and a grant in under 16", () => {

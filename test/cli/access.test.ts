@@ -68,8 +68,10 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
           if (command[0] !== "watch") assert.strictEqual((yield* call("HOLDFAST_KEY", key, ...command)).code, 0)
         }
         const { http } = yield* RealNode.RealNode
-        const refused = yield* Effect.promise(() => fetch(`http://${http}/v1/locks`).then((answer) => answer.text()))
-        assert.match(refused, /"the cluster requires a key: send it in the header `Authorization: Bearer KEY`/)
+        const rejected = yield* Effect.promise(() =>
+          fetch(`http://${http}/v1/locks`).then((response) => response.text())
+        )
+        assert.match(rejected, /"the cluster requires a key: send it in the header `Authorization: Bearer KEY`/)
         assert.match((yield* call("HOLDFAST_KEY", key, ...disable)).stderr, /^this requires the cluster key/)
         const log = yield* asOperator(...status.slice(0, 1), "log")
         assert.match(log.stdout, /^[-\d]{10} [:\d]{8} +operator +127\.0\.0\.1 +make-key +ann +admin/m)
@@ -86,7 +88,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
       const folder = yield* directory
       assert.strictEqual((yield* asOperator("auth", "disable")).code, 0)
       const { http } = yield* RealNode.RealNode
-      const metrics = Effect.promise(() => fetch(`http://${http}/metrics`).then((answer) => answer.text()))
+      const metrics = Effect.promise(() => fetch(`http://${http}/metrics`).then((response) => response.text()))
       assert.notInclude(yield* metrics, "backup_timestamp")
       assert.strictEqual((yield* anonymously("snapshot", "save", join(folder, "without"))).code, 0)
       assert.match(yield* metrics, /^holdfast_backup_timestamp_seconds \d{10}/m)

@@ -97,10 +97,10 @@ describe("holdfast cluster-key", () => {
       const none = yield* holdfast("cluster-key", "show")
       assert.deepStrictEqual([none.code, none.stdout], [64, ""])
       assert.include(none.stderr, "no key file given: pass it as an argument or set HOLDFAST_CLUSTER_KEY_FILE")
-      const wrong = yield* holdfast("cluster-key", "show", "package.json")
-      assert.strictEqual(wrong.code, 64)
+      const invalid = yield* holdfast("cluster-key", "show", "package.json")
+      assert.strictEqual(invalid.code, 64)
       assert.include(
-        wrong.stderr,
+        invalid.stderr,
         "the key file package.json contains no key: create one with `holdfast cluster-key new`"
       )
     }))

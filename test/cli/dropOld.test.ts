@@ -21,10 +21,10 @@ describe("holdfast cluster-key drop-old", () => {
       // The key file itself serves as the credential.
       delete process.env["HOLDFAST_CLUSTER_KEY_FILE"]
       const drop = holdfast("cluster-key", "drop-old", clusterKeyFile, `--nodes=${rpc}`)
-      const refused = yield* drop
-      assert.deepStrictEqual([refused.code, refused.stdout, yield* keysIn(clusterKeyFile)], [1, "", 2])
+      const rejected = yield* drop
+      assert.deepStrictEqual([rejected.code, rejected.stdout, yield* keysIn(clusterKeyFile)], [1, "", 2])
       assert.include(
-        refused.stderr,
+        rejected.stderr,
         `these access keys pin the old cluster key and stop working without it: worker ${id}.`
       )
       process.env["HOLDFAST_CLUSTER_KEY_FILE"] = clusterKeyFile
@@ -38,9 +38,9 @@ describe("holdfast cluster-key drop-old", () => {
       const file = join(yield* directory, "cluster.pem")
       const [port] = yield* freePorts(1)
       for (const does of ["new", "rotate"]) yield* holdfast("cluster-key", does, file)
-      const refused = yield* holdfast("cluster-key", "drop-old", file, `--nodes=127.0.0.1:${port}`)
-      assert.deepStrictEqual([refused.code, yield* keysIn(file)], [69, 2], refused.stderr)
-      assert.include(refused.stderr, "--yes")
+      const rejected = yield* holdfast("cluster-key", "drop-old", file, `--nodes=127.0.0.1:${port}`)
+      assert.deepStrictEqual([rejected.code, yield* keysIn(file)], [69, 2], rejected.stderr)
+      assert.include(rejected.stderr, "--yes")
       assert.deepStrictEqual([(yield* holdfast("cluster-key", "drop-old", file, "--yes")).code, yield* keysIn(file)], [
         0,
         1

@@ -15,11 +15,11 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   it.effect("history shows current and past holders, and filters them with --at", () =>
     Effect.gen(function*() {
       const { http } = yield* RealNode.RealNode
-      const ask = (target: string, body: object) =>
+      const postTo = (target: string, body: object) =>
         Effect.map(send(Number(http.split(":")[1]), post(`/v1/locks/jobs%2Fa${target}`, body)), json)
-      const { session, token } = yield* ask("/acquire", { ttlMs: 5000, label: "ann" })
-      yield* ask("/release", { session, token })
-      yield* ask("/acquire", { ttlMs: 5000, label: "bob", owner: "x" })
+      const { session, token } = yield* postTo("/acquire", { ttlMs: 5000, label: "ann" })
+      yield* postTo("/release", { session, token })
+      yield* postTo("/acquire", { ttlMs: 5000, label: "bob", owner: "x" })
       const { stdout } = yield* call("jobs/a")
       const [header, present, past] = stdout.split("\n")
       assert.match(header ?? "", /^token +holder +mode +granted +ended +held +status$/)
@@ -35,29 +35,29 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         (yield* call("jobs/a", "--at=2001-01-01T00:00")).stdout,
         "No holder is recorded for jobs/a at 2001-01-01T00:00."
       )
-      const wrong = yield* call("jobs/a", "--at=tea")
-      assert.deepStrictEqual([wrong.code, wrong.stdout], [64, ""])
+      const invalid = yield* call("jobs/a", "--at=tea")
+      assert.deepStrictEqual([invalid.code, invalid.stdout], [64, ""])
     }))
 
   it.effect("history shows a force-release as `freed`, but as `max-hold` to clients of the first release", () =>
     Effect.gen(function*() {
       const { http, rpc } = yield* RealNode.RealNode
-      const ask = (target: string, body: object) => send(Number(http.split(":")[1]), post(target, body))
+      const postTo = (target: string, body: object) => send(Number(http.split(":")[1]), post(target, body))
       const nodes = [Option.getOrThrow(parseAddress(rpc))]
       const begun = yield* Deferred.make<void>()
       const reason = yield* Deferred.make<string>()
       const notice = yield* Deferred.make<unknown>()
-      const tell = (watched: WatchUpdate) => {
+      const onUpdate = (watched: WatchUpdate) => {
         if (watched.event === "at") return Effect.asVoid(Deferred.succeed(begun, undefined))
         if (watched.event === "notice") return Effect.asVoid(Deferred.succeed(notice, watched.data.by))
         return watched.event === "expired" ? Effect.asVoid(Deferred.succeed(reason, watched.data.reason)) : Effect.void
       }
-      yield* Effect.forkChild(watchEvents({ nodes, prefix: "taken", onUpdate: tell }))
+      yield* Effect.forkChild(watchEvents({ nodes, prefix: "taken", onUpdate }))
       yield* Deferred.await(begun)
-      yield* ask("/v1/locks/taken/acquire", { ttlMs: 5000, label: "ann" })
-      yield* ask("/v1/locks/taken/free", { label: "ops" })
+      yield* postTo("/v1/locks/taken/acquire", { ttlMs: 5000, label: "ann" })
+      yield* postTo("/v1/locks/taken/free", { label: "ops" })
       assert.strictEqual(yield* Deferred.await(notice), "ops")
-      yield* ask("/v1/locks/taken/free", { withinMs: 0 })
+      yield* postTo("/v1/locks/taken/free", { withinMs: 0 })
       assert.match((yield* call("taken")).stdout, / freed$/)
       const old = yield* Effect.flatMap(
         connect(nodes[0]!),

@@ -43,8 +43,8 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
       const asOperator = (...args: ReadonlyArray<string>) =>
         call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
       const make = asOperator("key", "new", "filed", "--allow=look:*", `--file=${file}`)
-      const refused = yield* asOperator("key", "new", "filed", `--file=${file}`)
-      assert.deepStrictEqual([refused.code === 0, existsSync(file)], [false, false], refused.stderr)
+      const rejected = yield* asOperator("key", "new", "filed", `--file=${file}`)
+      assert.deepStrictEqual([rejected.code === 0, existsSync(file)], [false, false], rejected.stderr)
       const { code, stderr, stdout } = yield* make
       assert.deepStrictEqual([code, stdout], [0, file], stderr)
       assert.strictEqual(statSync(file).mode & 0o777, 0o600)
@@ -102,8 +102,8 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
         const { code, stderr } = yield* asWorker(...command)
         assert.deepStrictEqual([code, stderr.startsWith("worker may not acquire \"deploy\": ")], [77, true], stderr)
       }
-      const refused = yield* asWorker("key", "list")
-      assert.deepStrictEqual([refused.code, refused.stderr.slice(0, 40)], [
+      const rejected = yield* asWorker("key", "list")
+      assert.deepStrictEqual([rejected.code, rejected.stderr.slice(0, 40)], [
         77,
         "worker may not administer the cluster: i"
       ])

@@ -120,8 +120,13 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
   it.effect("status also queries the members that the given node reports", () =>
     Effect.gen(function*() {
       const other = yield* portOf({ nodeId: "node2" })
-      const founder = { raft: "127.0.0.1:9081", http: null, voter: true }
-      const member = (nodeId: string, rpc: string | null) => ({ ...founder, nodeId, rpc, self: nodeId === "node1" })
+      const initialMember = { raft: "127.0.0.1:9081", http: null, voter: true }
+      const member = (nodeId: string, rpc: string | null) => ({
+        ...initialMember,
+        nodeId,
+        rpc,
+        self: nodeId === "node1"
+      })
       const rpcs = { node1: "127.0.0.1:7081", node2: `127.0.0.1:${other}`, node3: "127.0.0.1:1", node4: null }
       const port = yield* portOf({ members: Object.entries(rpcs).map(([nodeId, rpc]) => member(nodeId, rpc)) })
       const { code, stdout } = yield* holdfast("status", `--nodes=127.0.0.1:${port}`)

@@ -34,13 +34,13 @@ const accessOf = Effect.fnUntraced(function*(dataDir: string) {
   return accessIn(restoring.parts())
 }, Effect.scoped)
 
-const asked = { request: "a/b/1", by: "operator", from: "::1" }
+const origin = { request: "a/b/1", by: "operator", from: "::1" }
 
 /** Writes a backup in which `ann` has a key and `commands` were applied, and returns a function to restore it. */
 const backupAfter = Effect.fnUntraced(function*(...commands: ReadonlyArray<AccessCommand>) {
   const path = yield* directory
   const access = new AccessTable()
-  access.apply({ _tag: "MakeKey", ...asked, account: "ann", may: ["see"], hash: "aa", endsAt: null }, 1)
+  access.apply({ _tag: "MakeKey", ...origin, account: "ann", may: ["see"], hash: "aa", endsAt: null }, 1)
   for (const command of commands) access.apply(command, 2)
   writeBackup(join(path, "backup"), partsOf(access))
   const restore = Effect.fnUntraced(function*(name: string, ...flags: ReadonlyArray<string>) {
@@ -65,7 +65,7 @@ describe("Restoring a backup with access keys", () => {
 
   it.live("a restore keeps authentication enabled, with or without --forget-keys", () =>
     Effect.gen(function*() {
-      const { access, restore } = yield* backupAfter({ _tag: "Close", ...asked })
+      const { access, restore } = yield* backupAfter({ _tag: "Close", ...origin })
       const kept = yield* restore("kept")
       assert.strictEqual((yield* accessOf(kept.dataDir)).digest(), access.digest())
       const forgotten = yield* restore("forgotten", "--forget-keys")
@@ -81,7 +81,7 @@ describe("Restoring a backup with access keys", () => {
 
   it.live("a restored node that requires authentication needs a cluster key and rejects anonymous calls", () =>
     Effect.gen(function*() {
-      const { path, restore } = yield* backupAfter({ _tag: "Close", ...asked })
+      const { path, restore } = yield* backupAfter({ _tag: "Close", ...origin })
       const { dataDir } = yield* restore("data", "--forget-keys")
       const keyless = yield* Effect.flip(Effect.scoped(RealNode.start(dataDir)))
       assert.match(keyless.message, /^this cluster requires authentication, but the node has no cluster key/)

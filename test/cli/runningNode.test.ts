@@ -109,9 +109,9 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A single-
       assert.deepInclude(restored, { lastToken: { backup: 1, restored: 2 ** 40 }, grantsAfterMs: ttlMs })
       assert.notStrictEqual(restored.clusterId, inspected.clusterId)
       const renewed = yield* RealNode.start(dataDir)
-      const [refused, granted] = [yield* acquire(renewed.http), yield* acquire(renewed.http, 2 * ttlMs)]
-      assert.include(refused, { type: "/problems/lock-held", queueLength: 0 })
-      assert.isAbove(Number(refused["lockDelayLeftMs"]), 0)
+      const [rejected, granted] = [yield* acquire(renewed.http), yield* acquire(renewed.http, 2 * ttlMs)]
+      assert.include(rejected, { type: "/problems/lock-held", queueLength: 0 })
+      assert.isAbove(Number(rejected["lockDelayLeftMs"]), 0)
       assert.strictEqual(granted["token"], 2 ** 40 + 1)
     }))
 })
@@ -126,7 +126,7 @@ const post = (http: string, name: string, body: object) =>
       method: "POST",
       headers: { "content-type": "application/json" },
       body: JSON.stringify(body)
-    }).then((answer) => answer.json() as Promise<Record<string, unknown>>)
+    }).then((response) => response.json() as Promise<Record<string, unknown>>)
   )
 
 /** Runs a command that needs no node. */

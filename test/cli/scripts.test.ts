@@ -132,33 +132,33 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       assert.strictEqual(yield* codeOf("release", "taken", `--session=${session}`, `--token=${token + 1}`), 74)
       assert.strictEqual(yield* codeOf("renew", "--session=unknown"), 74)
       for (
-        const wrong of [["acquire", ""], ["acquire", "a", "--ttl=1ms"], ["acquire", "a", "--ttl=15"], [
+        const invalid of [["acquire", ""], ["acquire", "a", "--ttl=1ms"], ["acquire", "a", "--ttl=15"], [
           "check",
           "a",
           "x"
         ]]
       ) {
-        assert.strictEqual(yield* codeOf(...wrong), 64, wrong.join(" "))
+        assert.strictEqual(yield* codeOf(...invalid), 64, invalid.join(" "))
       }
       const span = "--ttl must be a duration from 1s to 1d, such as 15s"
       assert.strictEqual((yield* call("acquire", "a", "--ttl=10ms")).stderr, span)
       const { rpc } = yield* RealNode.RealNode
-      const sayOf = (ttl: string) =>
+      const stderrFor = (ttl: string) =>
         Effect.map(holdfast("run", `--nodes=${rpc}`, "a", `--ttl=${ttl}`, "--", "true"), ({ stderr }) => stderr)
-      assert.strictEqual(yield* sayOf("2d"), span)
-      assert.strictEqual(yield* sayOf("0"), "--ttl must be a duration above 0, such as 15s")
+      assert.strictEqual(yield* stderrFor("2d"), span)
+      assert.strictEqual(yield* stderrFor("0"), "--ttl must be a duration above 0, such as 15s")
       assert.match((yield* call("acquire", "a", "--permits=x")).stderr, /"x"\. Expected: a number\n/)
       assert.match((yield* call("acquire", "a", "--permits=1.5")).stderr, /"1\.5"\. Expected: a whole number\n/)
       // An invalid request is rejected immediately, not reported as an unknown outcome.
-      const refused = (...args: ReadonlyArray<string>) =>
+      const rejectionOf = (...args: ReadonlyArray<string>) =>
         Effect.map(call(...args), ({ code, stderr }) => [code, stderr.split(" must be ")[0]])
-      assert.deepStrictEqual(yield* refused("acquire", "a", "--permits=10001"), [64, "`permits`"])
+      assert.deepStrictEqual(yield* rejectionOf("acquire", "a", "--permits=10001"), [64, "`permits`"])
       assert.match(
         (yield* call("acquire", "a", "--permits=0")).stderr,
         /--permits: "0"\. Expected: a whole number above 0/
       )
-      assert.deepStrictEqual(yield* refused("free", "taken", "--within=100d"), [64, "--within"])
-      assert.deepStrictEqual(yield* refused("free", "taken", `--reason=${"x".repeat(513)}`), [64, "`reason`"])
+      assert.deepStrictEqual(yield* rejectionOf("free", "taken", "--within=100d"), [64, "--within"])
+      assert.deepStrictEqual(yield* rejectionOf("free", "taken", `--reason=${"x".repeat(513)}`), [64, "`reason`"])
       // The sessions of the failed acquires have ended.
       const { locks } = yield* json("locks", "taken")
       assert.deepInclude(locks[0], { name: "taken", queueLength: 0 })

@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { request } from "../e2e/harness/Http.ts"
 import { compileCache, launcher, sourceLauncher } from "../e2e/harness/Program.ts"
 import { directory } from "./support/Directory.ts"
-import { canLook } from "./support/Processes.ts"
+import { hasProcFs } from "./support/Processes.ts"
 import * as RealNode from "./support/RealNode.ts"
 
 const root = join(import.meta.dirname, "../..")
@@ -58,7 +58,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     Effect.gen(function*() {
       const [, section = ""] = readFileSync(join(root, "README.md"), "utf8").split("## Try a failover")
       const blocks = [...section.matchAll(/```(?:sh)?\n([^]*?)\n```/g)].map(([, text = ""]) => text)
-      const [, status, nodes, run, ran, second, refused, killAndLook = "", locks] = blocks
+      const [, status, nodes, run, ran, second, rejected, killAndLook = "", locks] = blocks
       const work = run?.replace("sleep 60", "until [ -e seen ]; do sleep 0.05; done")
       const look = killAndLook.split("\n").at(-1)
       const { out } = yield* bash(`
@@ -70,7 +70,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       // On a slow machine a duration may exceed a minute, and then has two units.
       const masked = (text = "") =>
         text.replaceAll(/\d+m (?=\d+s)/g, "").replaceAll(/\d+(ms|m|s)?\b/g, "0").replaceAll(/ +/g, " ")
-      assert.strictEqual(masked(out), masked([nodes?.split("\n")[0], ran, refused, locks, ""].join("\n")))
+      assert.strictEqual(masked(out), masked([nodes?.split("\n")[0], ran, rejected, locks, ""].join("\n")))
     }), slow)
 
   it.effect("`run` needs no --, and rejects a trailing flag that would weaken the lock", () =>
@@ -132,17 +132,17 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     slow
   )
 
-  it.effect.runIf(canLook)(
+  it.effect.runIf(hasProcFs)(
     "a signal that was ignored at startup stays ignored in both `run` and its command",
     () =>
       Effect.gen(function*() {
         const job = `sh -c 'touch up; until [ -e go ]; do sleep 0.05; done; grep SigIgn /proc/self/status'`
-        const hungUp = "until [ -e up ]; do sleep 0.05; done; kill -HUP $!; sleep 0.5; touch go; wait $!; echo $?"
+        const sendHangup = "until [ -e up ]; do sleep 0.05; done; kill -HUP $!; sleep 0.5; touch go; wait $!; echo $?"
         const [ignoring, underNohup, plain] = yield* Effect.all([
-          bash(`trap '' HUP; holdfast run ignoring -- ${job} & ${hungUp}`),
+          bash(`trap '' HUP; holdfast run ignoring -- ${job} & ${sendHangup}`),
           // Simulates `nohup` in a terminal, where stdin is the only evidence.
-          bash(`node "$LAUNCHER" run nohup -- ${job} 0> /dev/null & ${hungUp}`),
-          bash(`holdfast run plain -- ${job} & ${hungUp}`)
+          bash(`node "$LAUNCHER" run nohup -- ${job} 0> /dev/null & ${sendHangup}`),
+          bash(`holdfast run plain -- ${job} & ${sendHangup}`)
         ], { concurrency: 3 })
         assert.match(ignoring.out, /^SigIgn:\s*0*[13579bdf]\n0\n$/)
         assert.match(underNohup.out, /^SigIgn:\s*0*1\n0\n$/)
@@ -151,7 +151,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     slow
   )
 
-  it.effect.runIf(canLook)(
+  it.effect.runIf(hasProcFs)(
     "the command inherits exactly the descriptors that the script opened",
     () =>
       Effect.gen(function*() {

@@ -10,7 +10,7 @@ import { gzipSync } from "node:zlib"
 import { acquire } from "../lock/support/commands.ts"
 import { piecesOf } from "../lock/support/snapshots.ts"
 import { Story } from "../lock/support/Story.ts"
-import { backupBytes, writeBackup, wrongFiles } from "./support/BackupFile.ts"
+import { backupBytes, invalidBackups, writeBackup } from "./support/BackupFile.ts"
 import { directory } from "./support/Directory.ts"
 import { holdfast } from "./support/running.ts"
 
@@ -73,7 +73,7 @@ describe("holdfast snapshot inspect", () => {
 })
 
 describe("holdfast snapshot inspect with an invalid file", () => {
-  it.effect.each(wrongFiles)(
+  it.effect.each(invalidBackups)(
     "snapshot inspect rejects a file that %s",
     ([, bytes, expected]) =>
       Effect.gen(function*() {

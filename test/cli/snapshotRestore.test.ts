@@ -19,7 +19,7 @@ import { LogStore, type LogStoreError } from "../../src/storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../src/storage/SnapshotStore.ts"
 import { restored as restoredTable } from "../lock/support/snapshots.ts"
-import { writeBackup, wrongFiles } from "./support/BackupFile.ts"
+import { invalidBackups, writeBackup } from "./support/BackupFile.ts"
 import { directory } from "./support/Directory.ts"
 import { holdfast } from "./support/running.ts"
 
@@ -30,7 +30,7 @@ afterEach(() => {
   syncBuiltinESMExports()
 })
 
-const place = Effect.map(directory, (path) => {
+const makePaths = Effect.map(directory, (path) => {
   const [file, dataDir] = [join(path, "backup"), join(path, "deep", "my data")]
   writeBackup(file)
   return { path, file, dataDir }
@@ -56,7 +56,7 @@ const open = Effect.fnUntraced(function*(dataDir: string) {
 describe("holdfast snapshot restore", () => {
   it.effect("a restore reports the effect on tokens, sessions and locks, and how to start the node", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       const { code, stderr, stdout } = yield* restore(at)
       assert.deepStrictEqual([code, stderr], [0, ""])
       const [first, ...rest] = stdout.split("\n")
@@ -77,7 +77,7 @@ describe("holdfast snapshot restore", () => {
 
   it.effect("a restore writes the log and snapshot of a new single-node cluster", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       const { clusterId, ...expected } = JSON.parse((yield* restore(at, "--json")).stdout)
       assert.deepStrictEqual(expected, {
         nodeId: "a",
@@ -107,7 +107,7 @@ describe("holdfast snapshot restore", () => {
 
   it.effect("a restore gives each restored cluster a unique ID", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       const ids = yield* Effect.forEach(["x", "y"], (name) =>
         Effect.map(restore({ ...at, dataDir: join(at.path, name) }, "--json"), ({ stdout }) =>
           JSON.parse(stdout).clusterId))
@@ -116,7 +116,7 @@ describe("holdfast snapshot restore", () => {
 
   it.effect("a restore honors --grant-now and --tokens-above", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       const above = 5 * range + 7
       const { stdout } = yield* restore(at, "--grant-now", `--tokens-above=${above}`)
       assert.include(stdout, `Tokens continue above ${6 * range}; the last token in the backup is 1.`)
@@ -125,7 +125,7 @@ describe("holdfast snapshot restore", () => {
 
   it.effect("a restore accepts an existing directory that contains only lost+found", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       mkdirSync(join(at.dataDir, "lost+found"), { recursive: true })
       assert.strictEqual((yield* restore(at)).code, 0)
     }))
@@ -134,7 +134,7 @@ describe("holdfast snapshot restore", () => {
 describe("A second restore of a backup", () => {
   it.effect("a second restore issues different tokens if it is given the suggested --tokens-above", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       const first = JSON.parse((yield* restore(at, "--json")).stdout).lastToken.restored
       const elsewhere = { ...at, dataDir: join(at.path, "elsewhere") }
       const { stdout } = yield* restore(elsewhere, "--json", `--tokens-above=${first}`)
@@ -157,7 +157,7 @@ describe("An interrupted restore", () => {
   )
 
   /** Fails when the restore starts to write the snapshot. */
-  const cutShort = Effect.fnUntraced(function*(at: { readonly file: string; readonly dataDir: string }) {
+  const interruptedRestore = Effect.fnUntraced(function*(at: { readonly file: string; readonly dataDir: string }) {
     const full = () => {
       throw new Error("the disk is full")
     }
@@ -173,7 +173,7 @@ describe("An interrupted restore", () => {
 
   it.effect("a restore syncs its marker file before it writes anything else", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       const seen = new Set<string>()
       const { fsyncSync } = fs
       vi.spyOn(fs, "fsyncSync").mockImplementation((file) => {
@@ -189,8 +189,8 @@ describe("An interrupted restore", () => {
 
   it.effect("no node starts on an interrupted restore's directory, and the next restore recreates it", () =>
     Effect.gen(function*() {
-      const at = yield* place
-      assert.strictEqual((yield* cutShort(at))._tag, "Failure")
+      const at = yield* makePaths
+      assert.strictEqual((yield* interruptedRestore(at))._tag, "Failure")
       assert.includeMembers(readdirSync(at.dataDir), ["restoring", "log.sqlite"])
       const error = yield* Effect.flip(open(at.dataDir))
       assert.strictEqual(error.reason, "unfinished")
@@ -206,7 +206,7 @@ describe("An interrupted restore", () => {
     "a restore starts over if an interrupted one had written %s besides the marker file",
     (what) =>
       Effect.gen(function*() {
-        const at = yield* place
+        const at = yield* makePaths
         if (what === "everything") yield* restoreLater(at)
         mkdirSync(at.dataDir, { recursive: true })
         writeFileSync(mark(at.dataDir), "")
@@ -223,7 +223,7 @@ describe("An interrupted restore", () => {
 
   it.effect("a restore leaves the directory alone if another process has completed a restore there", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       yield* restore(at)
       assert.match((yield* restore(at)).stderr, / already contains a node's data .* start that node, or choose/)
       const error = Effect.try({
@@ -238,7 +238,7 @@ describe("An interrupted restore", () => {
 describe("A failing restore", () => {
   it.effect("a restore leaves a non-empty directory untouched", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       mkdirSync(at.dataDir, { recursive: true })
       writeFileSync(join(at.dataDir, "LOCK"), "")
       const { code, stderr, stdout } = yield* restore(at)
@@ -249,17 +249,17 @@ describe("A failing restore", () => {
 
   it.effect("a restore rejects a file as the data directory", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       const { code, stderr } = yield* restore({ ...at, dataDir: at.file })
       assert.strictEqual(code, 1)
       assert.match(stderr, /backup cannot be used: ENOTDIR: not a directory/)
     }))
 
-  it.effect.each(wrongFiles)(
+  it.effect.each(invalidBackups)(
     "a restore creates no directory for a backup that %s",
     ([, bytes, expected]) =>
       Effect.gen(function*() {
-        const at = yield* place
+        const at = yield* makePaths
         writeFileSync(at.file, bytes())
         const { code, stderr, stdout } = yield* restore(at)
         assert.deepStrictEqual([code, stdout], [1, ""])
@@ -270,14 +270,14 @@ describe("A failing restore", () => {
 
   it.effect("a restore fails if --tokens-above leaves no tokens to issue", () =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       const { code, stderr } = yield* restore(at, `--tokens-above=${2 ** 53 - 1}`)
       assert.strictEqual(code, 1)
       assert.include(stderr, "there are no tokens left above 9007199254740991")
       assert.isFalse(existsSync(at.dataDir))
     }))
 
-  const wrongCalls: ReadonlyArray<readonly [flag: string, expected: RegExp]> = [
+  const invalidFlags: ReadonlyArray<readonly [flag: string, expected: RegExp]> = [
     ["--tokens-above=-1", /-1[^]*a whole number below 2\^53/],
     ["--tokens-above=9007199254740992", /9007199254740992[^]*a whole number/],
     ["--tokens-above=many", /many/],
@@ -285,9 +285,9 @@ describe("A failing restore", () => {
     ["--raft=h", /"h"[^]*host:port/]
   ]
 
-  it.effect.each(wrongCalls)("a restore with %s is a usage error", ([flag, expected]) =>
+  it.effect.each(invalidFlags)("a restore with %s is a usage error", ([flag, expected]) =>
     Effect.gen(function*() {
-      const at = yield* place
+      const at = yield* makePaths
       const flags = ["--node-id=a", "--raft=h:1"].filter((given) => !flag.startsWith(given.slice(0, 6)))
       const { code, stderr } = yield* holdfast(
         "snapshot",

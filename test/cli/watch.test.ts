@@ -32,12 +32,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   /** The output while two locks are acquired and one of them is released. */
   const watch = Effect.fnUntraced(function*(count: number, ...args: ReadonlyArray<string>) {
     const { http, rpc } = yield* RealNode.RealNode
-    const ask = (target: string, body: object) => send(Number(http.split(":")[1]), post(target, body))
+    const postTo = (target: string, body: object) => send(Number(http.split(":")[1]), post(target, body))
     const watching = yield* Effect.forkChild(run(["watch", ...args, `--nodes=${rpc}`]))
     yield* hasBegun
-    yield* ask(`/v1/locks/jobs%2F${count}/acquire`, { ttlMs: 600_000, label: "ann" })
-    const { session, token } = json(yield* ask("/v1/locks/door/acquire", { ttlMs: 600_000, label: "bob", owner: "x" }))
-    yield* ask("/v1/locks/door/release", { session, token })
+    yield* postTo(`/v1/locks/jobs%2F${count}/acquire`, { ttlMs: 600_000, label: "ann" })
+    const { session, token } = json(
+      yield* postTo("/v1/locks/door/acquire", { ttlMs: 600_000, label: "bob", owner: "x" })
+    )
+    yield* postTo("/v1/locks/door/release", { session, token })
     const lines = yield* hasPrinted(count)
     yield* Fiber.interrupt(watching)
     return lines

@@ -36,31 +36,34 @@ const get = (node: string, key: KeySource) =>
   )
 
 /** The error of an operator's command when it cannot verify the node. */
-const whyNot = Effect.fnUntraced(function*(port: number, key: ClusterKey) {
-  const proof = Effect.mapError(Effect.fromResult(credentialsFromKey(keyFor(key))), (why) => new CredentialsError(why))
+const connectionError = Effect.fnUntraced(function*(port: number, key: ClusterKey) {
+  const credentials = Effect.mapError(
+    Effect.fromResult(credentialsFromKey(keyFor(key))),
+    (why) => new CredentialsError(why)
+  )
   const asked = Layer.build(AdminClient.layer([{ host: "127.0.0.1", port }]))
   const { message } = yield* Effect.flip(
-    Effect.provideService(asked, CurrentCredentials, Effect.map(proof, (one) => [one]))
+    Effect.provideService(asked, CurrentCredentials, Effect.map(credentials, (one) => [one]))
   )
   return message.replace(String(port), "…")
 })
 
 /** Imitates a node without a cluster key, and records everything that it receives. */
 const listening = Effect.gen(function*() {
-  let heard = ""
+  let received = ""
   const server = yield* Effect.acquireRelease(
     Effect.callback<Server>((resume) => {
       const server = createServer((socket) => {
         socket.write(preamble)
         socket.on("error", () => {}).on("data", (bytes) => {
-          heard += bytes.toString("latin1")
+          received += bytes.toString("latin1")
         })
       })
       server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
     }),
     (server) => Effect.sync(() => server.close())
   )
-  return { port: (server.address() as AddressInfo).port, heard: () => heard }
+  return { port: (server.address() as AddressInfo).port, received: () => received }
 })
 
 layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (it) => {
@@ -94,7 +97,7 @@ layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (
     Effect.gen(function*() {
       const pins = `the key expects ${foreign.pin.slice(0, 4)}…, but it presented ${older.pin.slice(0, 4)}…`
       assert.strictEqual(
-        yield* whyNot(yield* RpcTestServer.port, foreign),
+        yield* connectionError(yield* RpcTestServer.port, foreign),
         `no node is reachable at 127.0.0.1:… (does not belong to this key's cluster: ${pins})`
       )
     }))
@@ -103,16 +106,16 @@ layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (
 describe("A client with a key", () => {
   it.live("a client never sends its access key to a node that does not use TLS", () =>
     Effect.gen(function*() {
-      const { heard, port } = yield* listening
+      const { received, port } = yield* listening
       assert.strictEqual(
-        yield* whyNot(port, present),
+        yield* connectionError(port, present),
         "no node is reachable at 127.0.0.1:… (does not use TLS, so the key was not sent: " +
           "start it with --cluster-key-file)"
       )
-      assert.isFalse(heard().includes("hfk_") || heard().includes("hold-"))
+      assert.isFalse(received().includes("hfk_") || received().includes("hold-"))
     }))
 
-  const refusals: ReadonlyArray<readonly [key: string, nodes: ReadonlyArray<string>, detail: string]> = [
+  const invalidKeys: ReadonlyArray<readonly [key: string, nodes: ReadonlyArray<string>, detail: string]> = [
     ["hfk_short", ["127.0.0.1:1"], "`key` is not an access key: expected hfk_ followed by 48 characters."],
     [
       keyFor(present),
@@ -121,12 +124,12 @@ describe("A client with a key", () => {
     ]
   ]
 
-  it.live.each(refusals)(
+  it.live.each(invalidKeys)(
     "creating a client fails immediately for the key %s with the nodes %j",
     ([key, nodes, detail]) =>
       Effect.gen(function*() {
-        const refused = yield* Effect.flip(Layer.build(LockClient.layerRpc({ key, nodes })))
-        assert.deepInclude(refused, { field: "key", detail })
+        const rejected = yield* Effect.flip(Layer.build(LockClient.layerRpc({ key, nodes })))
+        assert.deepInclude(rejected, { field: "key", detail })
       })
   )
 })
@@ -135,14 +138,14 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("A client with a key, o
   it.effect("an HTTP client tries each of its cluster keys, and explains the error if none matches", () =>
     Effect.gen(function*() {
       const baseUrl = `https://127.0.0.1:${yield* HttpTestServer.port}`
-      const proofOf = ({ certificate, pin, privateKey }: ClusterKey): Credentials => ({
+      const credentialsOf = ({ certificate, pin, privateKey }: ClusterKey): Credentials => ({
         pin,
         key: null,
         own: { key: privateKey, cert: certificate }
       })
       const status = (...shown: ReadonlyArray<ClusterKey>) =>
         Effect.flatMap(makeApiClient(baseUrl), (client) => client.cluster.status()).pipe(
-          Effect.provideService(CurrentCredentials, Effect.succeed(shown.map(proofOf)))
+          Effect.provideService(CurrentCredentials, Effect.succeed(shown.map(credentialsOf)))
         )
       assert.strictEqual((yield* status(foreign, older)).nodeId, "node1")
       assert.include(describeHttpError(yield* Effect.flip(status(foreign))), "does not belong to this key's cluster")

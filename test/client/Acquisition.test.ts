@@ -30,7 +30,7 @@ describe("An acquire", () => {
     const client = makeManualEngine()
     const held = client.acquire("a")
     client.settle()
-    const asked = client.acquire("b", { params: { maxHoldMs: 1000 }, waitMillis: 10_000 })
+    const attempt = client.acquire("b", { params: { maxHoldMs: 1000 }, waitMillis: 10_000 })
     client.take().forEach(client.perform)
     client.dropResponses()
     client.dispatcher.disconnected()
@@ -38,15 +38,15 @@ describe("An acquire", () => {
     client.dispatcher.connected()
     client.settle()
     assert.strictEqual(held.lock?.state, "held")
-    assert.strictEqual(asked.lock?.state, "held")
-    assert.deepStrictEqual(client.holders("b"), [asked.lock!.token])
+    assert.strictEqual(attempt.lock?.state, "held")
+    assert.deepStrictEqual(client.holders("b"), [attempt.lock!.token])
   })
 
   it("an acquire fails with Unavailable and holds nothing if confirming its maxHold times out", () => {
     const client = makeManualEngine()
     const first = client.acquire("a")
     client.settle()
-    const asked = client.acquire("a", { params: { maxHoldMs: 2000 }, waitMillis: 5000 })
+    const attempt = client.acquire("a", { params: { maxHoldMs: 2000 }, waitMillis: 5000 })
     client.settle()
     client.pass(4900)
     first.lock!.release(() => {})
@@ -58,7 +58,7 @@ describe("An acquire", () => {
       client.pass(50)
       client.dispatcher.tick()
     }
-    assert.strictEqual(asked.error, "Unavailable")
+    assert.strictEqual(attempt.error, "Unavailable")
     client.settle()
     assert.deepStrictEqual(client.holders("a"), [])
   })
@@ -67,13 +67,13 @@ describe("An acquire", () => {
     const client = makeManualEngine()
     const first = client.acquire("a")
     client.settle()
-    const asked = client.acquire("a", { params: { maxHoldMs: 2000 } })
+    const attempt = client.acquire("a", { params: { maxHoldMs: 2000 } })
     client.settle()
     client.pass(5000)
     first.lock!.release(() => {})
     client.take().forEach(client.perform)
     client.deliver()
-    asked.acquisition.cancel()
+    attempt.acquisition.cancel()
     client.settle()
     assert.deepStrictEqual(client.holders("a"), [])
   })
@@ -91,8 +91,8 @@ describe("A client at the limit of pending calls", () => {
     )
     assert.strictEqual(client.acquire("b").error, "Overloaded")
     assert.strictEqual(client.acquire("b", { waitMillis: null }).error, "Overloaded")
-    const looking = callWithoutSession(client.dispatcher, "b", (id) => ({ _tag: "Look", id, lock: "b" }), "Seen")
-    assert.strictEqual(Effect.runSync(Effect.flip(looking))._tag, "Overloaded")
+    const reading = callWithoutSession(client.dispatcher, "b", (id) => ({ _tag: "Look", id, lock: "b" }), "Seen")
+    assert.strictEqual(Effect.runSync(Effect.flip(reading))._tag, "Overloaded")
     calls.forEach((call) => client.dispatcher.drop(call))
     const again = client.acquire("b")
     client.settle()
@@ -117,10 +117,10 @@ describe("A lock with a maxHold", () => {
 describe("The expiry of a lock", () => {
   const observeLoss = (options: { readonly params?: { readonly maxHoldMs: number } }, millis: number) => {
     const client = makeManualEngine()
-    const asked = client.acquire("a", options)
+    const attempt = client.acquire("a", options)
     client.settle()
     const reasons: Array<string> = []
-    asked.lock!.onLost(({ reason }) => reasons.push(reason))
+    attempt.lock!.onLost(({ reason }) => reasons.push(reason))
     client.pass(millis)
     client.wake()
     return { client, reasons }
@@ -176,20 +176,20 @@ describe("Acquires with the same owner", () => {
   })
 
   it("canceling an acquire does not release the grant that the same owner already holds", () => {
-    for (const answer of ["lost", "late", "delivered"]) {
+    for (const delivery of ["lost", "late", "delivered"]) {
       const client = makeManualEngine()
       const first = client.acquire("a", { owner: "me" })
       client.settle()
       const second = client.acquire("a", { owner: "me" })
       client.take().forEach(client.perform)
-      if (answer === "lost") client.dropResponses()
-      if (answer === "delivered") {
+      if (delivery === "lost") client.dropResponses()
+      if (delivery === "delivered") {
         client.deliver()
         second.lock!.discard()
       } else second.acquisition.cancel()
       client.settle()
       assert.strictEqual(first.lock?.state, "held")
-      assert.deepStrictEqual(client.holders("a"), [first.lock!.token], answer)
+      assert.deepStrictEqual(client.holders("a"), [first.lock!.token], delivery)
     }
   })
 

@@ -37,12 +37,12 @@ const listen = (onConnection: (socket: Socket) => void) =>
     ({ close }) => Effect.sync(close)
   )
 
-const refusing = Effect.map(Effect.scoped(listen(() => {})), ({ port }) => port)
+const closedPort = Effect.map(Effect.scoped(listen(() => {})), ({ port }) => port)
 
 describe("AdminClient", { concurrent: true }, () => {
   it.live("AdminClient uses the first node that responds", () =>
     Effect.gen(function*() {
-      const dead = yield* refusing
+      const dead = yield* closedPort
       const port = yield* RpcTestServer.port
       const admin = yield* connect(dead, port)
       assert.strictEqual(admin.address, `127.0.0.1:${port}`)
@@ -52,7 +52,7 @@ describe("AdminClient", { concurrent: true }, () => {
 
   it.live("AdminClient reports the reason for each unreachable node", () =>
     Effect.gen(function*() {
-      const dead = yield* refusing
+      const dead = yield* closedPort
       const http = yield* HttpTestServer.port
       const { port: closing } = yield* listen((socket) => socket.end())
       const { port: newer } = yield* listen((socket) => socket.write(Uint8Array.of(...preamble.subarray(0, 7), 2)))
@@ -109,9 +109,9 @@ describe("AdminClient after a lost connection", { concurrent: true }, () => {
     Effect.gen(function*() {
       const { admin, hangUp } = yield* relayed
       const download = Effect.flip(Stream.runDrain(admin.downloadSnapshot))
-      const question = Effect.flip(admin.takeSnapshot)
+      const snapshot = Effect.flip(admin.takeSnapshot)
       const later = Effect.delay(hangUp, "200 millis")
-      const [lost, unanswered] = yield* Effect.all([download, question, later], { concurrency: 3 })
+      const [lost, unanswered] = yield* Effect.all([download, snapshot, later], { concurrency: 3 })
       assert.deepStrictEqual([lost._tag, unanswered._tag], ["NodeLost", "NodeLost"])
     }).pipe(Effect.provide(RpcTestServer.layer({
       admin: {

@@ -33,9 +33,9 @@ export interface Faults {
   /** Nodes that accept connections and batches but never respond. */
   readonly silent: Set<NodeId>
   /** Nodes that apply requests but whose responses are lost. */
-  readonly unheard: Set<NodeId>
+  readonly droppingResponses: Set<NodeId>
   /** Addresses of nodes that cannot be reached. */
-  readonly refusing: Set<NodeId>
+  readonly unreachable: Set<NodeId>
   /** The sessions that clients have used, in order of first use. */
   readonly sessions: Set<SessionId>
   connections: number
@@ -49,9 +49,9 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
     nodes: cluster.ids.map(addressOf),
     followsLeader: true,
     watch: () => Stream.die(new Error("nobody watches here")),
-    connect: Effect.fnUntraced(function*(address, hear) {
+    connect: Effect.fnUntraced(function*(address, onOutcomes) {
       const id = NodeId.make(`node${Number(address.split(":")[1]) - 7080}`)
-      if (!cluster.isUp(id) || faults.refusing.has(id)) {
+      if (!cluster.isUp(id) || faults.unreachable.has(id)) {
         return yield* new NoAnswer({ address, why: "connection refused" })
       }
       faults.connections += 1
@@ -70,14 +70,16 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
       const state = { id, end: Deferred.fail(ended, new NoAnswer({ address, why: "ended the connection" })) }
       faults.links.add(state)
       yield* Effect.addFinalizer(() => Effect.sync(() => faults.links.delete(state)))
-      const isHeard = () => !faults.silent.has(id) && !faults.unheard.has(id)
-      const told = yield* Queue.unbounded<Uint8Array, Cause.Done>()
+      const deliversResponses = () => !faults.silent.has(id) && !faults.droppingResponses.has(id)
+      const outbox = yield* Queue.unbounded<Uint8Array, Cause.Done>()
       const operate = yield* Context.get(context, ClientStreams).open({
-        send: (outcomes) => void Queue.offerUnsafe(told, outcomes.slice()),
-        ended: () => void Queue.endUnsafe(told)
+        send: (outcomes) => void Queue.offerUnsafe(outbox, outcomes.slice()),
+        ended: () => void Queue.endUnsafe(outbox)
       })
-      yield* Stream.fromQueue(told).pipe(
-        Stream.runForEach((bytes) => Effect.sync(() => isHeard() && hear(BatchCodec.outcomes.decode(bytes)))),
+      yield* Stream.fromQueue(outbox).pipe(
+        Stream.runForEach((bytes) =>
+          Effect.sync(() => deliversResponses() && onOutcomes(BatchCodec.outcomes.decode(bytes)))
+        ),
         Effect.andThen(state.end),
         Effect.forkScoped({ startImmediately: true })
       )
@@ -103,8 +105,8 @@ export const makeClientCluster = Effect.fnUntraced(function*(settings: Settings 
   const faults: Faults = {
     links: new Set(),
     silent: new Set(),
-    unheard: new Set(),
-    refusing: new Set(),
+    droppingResponses: new Set(),
+    unreachable: new Set(),
     sessions: new Set(),
     connections: 0,
     batches: 0,

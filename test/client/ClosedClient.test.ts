@@ -11,7 +11,7 @@ import { inCluster } from "../testing/inCluster.ts"
 const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effect, { startImmediately: true })
 
 /** Returns the effect's error, which must arrive without the clock advancing. */
-const refusalOf = <A>(fiber: Fiber.Fiber<A, { readonly _tag: string; readonly message: string }>) =>
+const errorOf = <A>(fiber: Fiber.Fiber<A, { readonly _tag: string; readonly message: string }>) =>
   Effect.map(Effect.flip(Fiber.join(fiber)), ({ _tag, message }) => [_tag, message])
 
 const closedError = ["Unavailable", "the client has been closed"]
@@ -38,7 +38,7 @@ describe("A closed client", () => {
     yield* TestClock.adjust(100)
     assert.strictEqual(terms, 1)
     yield* close
-    assert.deepStrictEqual(yield* refusalOf(leading), closedError)
+    assert.deepStrictEqual(yield* errorOf(leading), closedError)
     assert.strictEqual(terms, 1)
     assert.deepStrictEqual((yield* look("a")).holders, [])
   })
@@ -46,29 +46,29 @@ describe("A closed client", () => {
   inCluster("a closed client rejects all further calls", function*() {
     const { close, locks, look } = yield* makeClient
     yield* close
-    const asked = [
+    const calls = [
       yield* fork(Effect.scoped(locks.acquire("a"))),
       yield* fork(Effect.scoped(locks.tryAcquire("a", { owner: "me" }))),
       yield* fork(locks.get("a")),
       yield* fork(locks.check("a", 1))
     ]
-    const refusals = yield* Effect.forEach(asked, (fiber) => refusalOf(fiber as Fiber.Fiber<unknown, never>))
-    assert.deepStrictEqual(refusals, asked.map(() => closedError))
+    const errors = yield* Effect.forEach(calls, (fiber) => errorOf(fiber as Fiber.Fiber<unknown, never>))
+    assert.deepStrictEqual(errors, calls.map(() => closedError))
     assert.deepStrictEqual((yield* look("a")).holders, [])
   })
 
   inCluster("closing the client fails all pending calls with Unavailable", function*() {
     const { close, disconnect, locks } = yield* makeClient
     yield* disconnect
-    const asked = [
+    const calls = [
       yield* fork(Effect.scoped(locks.acquire("a"))),
       yield* fork(Effect.scoped(locks.tryAcquire("a"))),
       yield* fork(locks.get("a")),
       yield* fork(locks.check("a", 1))
     ]
     yield* close
-    const refusals = yield* Effect.forEach(asked, (fiber) => refusalOf(fiber as Fiber.Fiber<unknown, never>))
-    assert.deepStrictEqual(refusals, asked.map(() => closedError))
+    const errors = yield* Effect.forEach(calls, (fiber) => errorOf(fiber as Fiber.Fiber<unknown, never>))
+    assert.deepStrictEqual(errors, calls.map(() => closedError))
   })
 
   inCluster("closing the client does not hang on locks that are lost or still being released", function*() {

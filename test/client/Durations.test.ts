@@ -13,7 +13,7 @@ describe("parseMillis", () => {
   })
 
   it("parseMillis rejects strings with a missing number, an unknown unit or trailing text", () => {
-    const wrong = ["", "15", "s", "15x", "15S", "soon", "15s later"]
-    assert.deepStrictEqual(wrong.filter((text) => Option.isSome(parseMillis(text))), [])
+    const invalid = ["", "15", "s", "15x", "15S", "soon", "15s later"]
+    assert.deepStrictEqual(invalid.filter((text) => Option.isSome(parseMillis(text))), [])
   })
 })

@@ -22,7 +22,7 @@ const rejection = new Unauthenticated({ detail: "the cluster asks for a key" })
 
 const seen = { mode: null, permits: 1, holders: [], queueLength: 0, lockDelayLeftMs: 0, lastToken: null }
 
-type Hear = Parameters<ClientTransport["Service"]["connect"]>[1]
+type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
 
 const untrusted = {
   address: "https://127.0.0.1:8081",
@@ -33,11 +33,11 @@ const untrusted = {
 const cluster = (address: string, isOpen: boolean) => {
   const accepted = { key }
   const presented: Array<string | null> = []
-  const authenticate = Effect.map(Effect.flatten(CurrentCredentials), ([proof]) => {
-    presented.push(proof?.key ?? null)
-    return isOpen || (proof !== undefined && proof.key === accepted.key)
+  const authenticate = Effect.map(Effect.flatten(CurrentCredentials), ([credentials]) => {
+    presented.push(credentials?.key ?? null)
+    return isOpen || (credentials !== undefined && credentials.key === accepted.key)
   })
-  const answer = (isKnown: boolean, operation: Operation): Outcome =>
+  const respond = (isKnown: boolean, operation: Operation): Outcome =>
     !isKnown || operation._tag !== "Look"
       ? { _tag: "Failed", id: operation.id, problem: rejection }
       : { _tag: "Seen", id: operation.id, lock: { ...seen, name: operation.lock } }
@@ -46,7 +46,7 @@ const cluster = (address: string, isOpen: boolean) => {
   const transport = Layer.succeed(ClientTransport, {
     nodes: [address],
     followsLeader: false,
-    connect: Effect.fnUntraced(function*(_: string, hear: Hear): Effect.fn.Return<Link, NoAnswer> {
+    connect: Effect.fnUntraced(function*(_: string, onOutcomes: OnOutcomes): Effect.fn.Return<Link, NoAnswer> {
       const isKnown = yield* Effect.orDie(authenticate)
       const used = presented.at(-1)
       const isValid = () => isKnown && (isOpen || used === accepted.key)
@@ -54,7 +54,9 @@ const cluster = (address: string, isOpen: boolean) => {
       return {
         address,
         send: (groups) =>
-          Effect.sync(() => hear(groups.flatMap(({ operations }) => operations.map((one) => answer(isValid(), one))))),
+          Effect.sync(() =>
+            onOutcomes(groups.flatMap(({ operations }) => operations.map((one) => respond(isValid(), one))))
+          ),
         ended: Effect.never
       }
     }),
@@ -71,7 +73,7 @@ const cluster = (address: string, isOpen: boolean) => {
   }
 }
 
-const look: Effect.Effect<void, unknown, LockClient> = Effect.flatMap(
+const read: Effect.Effect<void, unknown, LockClient> = Effect.flatMap(
   LockClient,
   (client) => Effect.asVoid(client.get("a"))
 )
@@ -87,13 +89,13 @@ describe("A client without a `key` option", () => {
   it.effect("a client uses HOLDFAST_KEY for all requests once the cluster requires authentication", () =>
     Effect.gen(function*() {
       for (
-        const [address, asked] of [["127.0.0.1:7081", look], [untrusted.address, look], [
+        const [address, program] of [["127.0.0.1:7081", read], [untrusted.address, read], [
           untrusted.address,
           watch
         ]] as const
       ) {
         const { presented, client } = cluster(address, false)
-        yield* Effect.andThen(asked, watch).pipe(Effect.provide(client), Effect.provide(withKey))
+        yield* Effect.andThen(program, watch).pipe(Effect.provide(client), Effect.provide(withKey))
         assert.deepStrictEqual([presented[0], new Set(presented.slice(1))], [null, new Set([key])])
       }
     }))
@@ -101,16 +103,16 @@ describe("A client without a `key` option", () => {
   it.effect("a client never sends HOLDFAST_KEY to a cluster that has authentication disabled", () =>
     Effect.gen(function*() {
       const { presented, client } = cluster("127.0.0.1:7081", true)
-      yield* Effect.andThen(look, watch).pipe(Effect.provide(client), Effect.provide(withKey))
+      yield* Effect.andThen(read, watch).pipe(Effect.provide(client), Effect.provide(withKey))
       assert.deepStrictEqual(new Set(presented), new Set([null]))
     }))
 
   it.effect("requests fail with Unauthenticated if HOLDFAST_KEY is unset or the connection lacks TLS", () =>
     Effect.gen(function*() {
       for (const [address, variables] of [["127.0.0.1:7081", withNone], ["http://127.0.0.1:8081", withKey]] as const) {
-        for (const asked of [look, watch]) {
+        for (const program of [read, watch]) {
           const { presented, client } = cluster(address, false)
-          const error = yield* Effect.flip(asked.pipe(Effect.provide(client), Effect.provide(variables)))
+          const error = yield* Effect.flip(program.pipe(Effect.provide(client), Effect.provide(variables)))
           assert.strictEqual(error, rejection)
           assert.deepStrictEqual(new Set(presented), new Set([null]))
         }
@@ -138,21 +140,21 @@ describe("A client whose HOLDFAST_KEY_FILE is empty", () => {
     (contents) =>
       Effect.gen(function*() {
         const { path, run, warnings, write } = yield* start(contents)
-        for (const call of [look, watch, look]) assert.strictEqual(yield* Effect.flip(run(call)), rejection)
+        for (const call of [read, watch, read]) assert.strictEqual(yield* Effect.flip(run(call)), rejection)
         assert.lengthOf(warnings, 1)
         assert.include(String(warnings[0]), `${path} is empty`)
         yield* write(key)
-        yield* run(Effect.andThen(look, watch))
+        yield* run(Effect.andThen(read, watch))
       })
   )
 
   it.effect("a client keeps retrying if its key file is briefly empty during a key rotation", () =>
     Effect.gen(function*() {
       const { accepted, path, run, write } = yield* start(key)
-      yield* run(look)
+      yield* run(read)
       yield* write("")
       accepted.key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(8), null))
-      const pending = yield* Effect.forkChild(run(look))
+      const pending = yield* Effect.forkChild(run(read))
       // Each step also waits for file I/O, so that the client's reads of the key file keep up with the clock.
       const step = Effect.andThen(Effect.promise(() => readFile(path)), TestClock.adjust(10))
       yield* Effect.replicateEffect(step, 30, { discard: true })

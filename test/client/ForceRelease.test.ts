@@ -41,8 +41,8 @@ describe("A force-release of a free lock", () => {
     const unheld = "nobody holds \"report\"; nothing was released"
     assert.strictEqual((yield* Effect.flip(locks.free("report"))).message, unheld)
     yield* locks.acquire("report")
-    const refusal = yield* Effect.flip(locks.free("report", { token: 4711 }))
-    assert.deepInclude(refusal, { _tag: "NotHolder", message: unheld.replace(";", " with token 4711;") })
+    const rejection = yield* Effect.flip(locks.free("report", { token: 4711 }))
+    assert.deepInclude(rejection, { _tag: "NotHolder", message: unheld.replace(";", " with token 4711;") })
   })
 })
 
@@ -84,12 +84,12 @@ describe("An acquire with takeBack 0", () => {
     const { client } = yield* TestCluster
     const { locks: others } = yield* client({ label: "other" })
     const lock = yield* (yield* LockClient).acquire("report")
-    const refusal = yield* Effect.flip(
+    const rejection = yield* Effect.flip(
       others.acquire("report", { takeBack: 0, wait: "1 second" }).pipe(
         Effect.raceFirst(Effect.andThen(TestClock.adjust("2 seconds"), Effect.never))
       )
     )
-    assert.strictEqual(refusal._tag, "WaitTimeout")
+    assert.strictEqual(rejection._tag, "WaitTimeout")
     yield* lock.assertHeld
   })
 
@@ -135,21 +135,21 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A watcher
       Effect.flatMap(RealNode.RealNode, ({ http, rpc }) =>
         Effect.promise(async () => {
           await using client = await createClient({ nodes: [transport === "rpc" ? rpc : `http://${http}`] })
-          let isTold = false
+          let isNotified = false
           const watch = async (): Promise<void> => {
             for await (const { event } of client.watch(transport)) {
               // The lock may have been released meanwhile, in which case another grant follows.
               if (event === "granted") await client.free(transport, { within: "10 seconds" }).catch(() => {})
-              isTold = event === "notice"
-              if (isTold) return
+              isNotified = event === "notice"
+              if (isNotified) return
             }
           }
           const work = async (): Promise<void> => {
             await client.withLock(transport, () => pause(200))
-            if (!isTold) await work()
+            if (!isNotified) await work()
           }
           await Promise.all([watch(), work()])
-          assert.isTrue(isTold)
+          assert.isTrue(isNotified)
         }))
   )
 })

@@ -10,7 +10,7 @@ import { dial } from "../../src/client/transport/Dial.ts"
 import { until } from "../e2e/harness/Until.ts"
 
 const { certificate, pin, privateKey } = newKey([])
-const proof = { pin, key: null, own: { key: privateKey, cert: certificate } }
+const credentials = { pin, key: null, own: { key: privateKey, cert: certificate } }
 
 /** Accepts connections and never responds. */
 const silentNode = Effect.gen(function*() {
@@ -34,7 +34,7 @@ describe("A process that dials a hung node", () => {
     Effect.gen(function*() {
       const [one, other] = [yield* silentNode, yield* silentNode]
       for (const { host, port } of [one, other]) {
-        const dialing = Effect.provideService(dial({ host, port }), CurrentCredentials, Effect.succeed([proof]))
+        const dialing = Effect.provideService(dial({ host, port }), CurrentCredentials, Effect.succeed([credentials]))
         for (let client = 0; client < 40; client++) yield* Effect.forkScoped(Effect.ignore(dialing))
       }
       for (const { connections } of [one, other]) {

@@ -27,39 +27,39 @@ const silent = Effect.gen(function*() {
   return { port: (server.address() as AddressInfo).port, connections: () => connections }
 })
 
-const whyNot = (nodes: Layer.Layer<ClientTransport>, address: string) =>
+const connectionError = (nodes: Layer.Layer<ClientTransport>, address: string) =>
   Effect.flatMap(ClientTransport, ({ connect }) => Effect.flip(connect(address, () => {}))).pipe(
     Effect.map(({ why }) => why),
     Effect.scoped,
     Effect.provide(nodes)
   )
 
-const ways: Readonly<Record<string, (port: number) => Effect.Effect<string, unknown>>> = {
-  "client RPC": (port) => whyNot(RpcTransport.layer([]), `localhost:${port}`),
+const transports: Readonly<Record<string, (port: number) => Effect.Effect<string, unknown>>> = {
+  "client RPC": (port) => connectionError(RpcTransport.layer([]), `localhost:${port}`),
   "the connection of an operator": (port) =>
     Effect.map(Effect.flip(statusOf({ host: "localhost", port })), ({ why }) => why),
   "HTTP": (port) => {
     const url = `http://localhost:${port}`
-    return whyNot(HttpTransport.layer([Option.getOrThrow(parseNode(url))]), url)
+    return connectionError(HttpTransport.layer([Option.getOrThrow(parseNode(url))]), url)
   }
 }
 
-describe.each(Object.entries(ways))("Name resolution for %s", (_, whyNotAt) => {
+describe.each(Object.entries(transports))("Name resolution for %s", (_, connectionErrorAt) => {
   it.effect("the 3-second connection timeout starts only after the node's host name is resolved", () =>
     Effect.gen(function*() {
       const { connections, port } = yield* silent
-      const asked: Array<Parameters<Resolve>[1]> = []
-      const names = new HostNames((_, tell) => asked.push(tell))
-      const trying = yield* whyNotAt(port).pipe(
+      const lookups: Array<Parameters<Resolve>[1]> = []
+      const names = new HostNames((_, callback) => lookups.push(callback))
+      const trying = yield* connectionErrorAt(port).pipe(
         Effect.provideService(CurrentHostNames, names),
         Effect.forkChild({ startImmediately: true })
       )
-      yield* until(() => asked.length > 0)
+      yield* until(() => lookups.length > 0)
       yield* TestClock.adjust("14 seconds")
       assert.isUndefined(trying.pollUnsafe())
       yield* until(() => {
         // The client may resolve the name again when it connects.
-        while (asked.length > 0) asked.shift()!(null, ["127.0.0.1"])
+        while (lookups.length > 0) lookups.shift()!(null, ["127.0.0.1"])
         return connections() > 0
       })
       yield* TestClock.adjust("2900 millis")
@@ -75,7 +75,7 @@ const until = Effect.fnUntraced(function*(isSo: () => boolean) {
 })
 
 /** A server with this certificate that closes the connection on the first bytes. */
-const shows = ({ certificate, privateKey }: Pair) =>
+const serveTls = ({ certificate, privateKey }: Pair) =>
   Effect.acquireRelease(
     Effect.callback<Server>((resume) => {
       const server = createServer({ cert: certificate, key: privateKey }, (tls) => {
@@ -89,9 +89,9 @@ const shows = ({ certificate, privateKey }: Pair) =>
 
 it.live("a node's certificate is validated against the host name, even if the name has several addresses", () =>
   Effect.gen(function*() {
-    const proof: Credentials = { pin: null, key: null, own: null, ca: authority }
-    const whyNotBy = Effect.fnUntraced(function*(host: string, shown: Pair) {
-      const { port } = (yield* shows(shown)).address() as AddressInfo
+    const credentials: Credentials = { pin: null, key: null, own: null, ca: authority }
+    const connectionErrorFor = Effect.fnUntraced(function*(host: string, certificatePair: Pair) {
+      const { port } = (yield* serveTls(certificatePair)).address() as AddressInfo
       return yield* Effect.gen(function*() {
         const { connect, nodesNow } = yield* ClientTransport
         const [address = ""] = yield* nodesNow!
@@ -100,15 +100,18 @@ it.live("a node's certificate is validated against the host name, even if the na
       }).pipe(
         Effect.scoped,
         Effect.provide(RpcTransport.layer([{ host, port }])),
-        Effect.provideService(CurrentCredentials, Effect.succeed([proof])),
-        Effect.provideService(CurrentHostNames, new HostNames((_, tell) => tell(null, ["127.0.0.1", "127.0.0.2"])))
+        Effect.provideService(CurrentCredentials, Effect.succeed([credentials])),
+        Effect.provideService(
+          CurrentHostNames,
+          new HostNames((_, callback) => callback(null, ["127.0.0.1", "127.0.0.2"]))
+        )
       )
     })
-    assert.strictEqual(yield* whyNotBy("b.nodes.test", b), "ended the connection")
+    assert.strictEqual(yield* connectionErrorFor("b.nodes.test", b), "ended the connection")
     // Released clients validate the address, and a certificate may contain nothing else.
-    assert.strictEqual(yield* whyNotBy("c.nodes.test", a), "ended the connection")
+    assert.strictEqual(yield* connectionErrorFor("c.nodes.test", a), "ended the connection")
     assert.strictEqual(
-      yield* whyNotBy("c.nodes.test", b),
+      yield* connectionErrorFor("c.nodes.test", b),
       "presented a certificate that is not valid for c.nodes.test; it names DNS:b.nodes.test"
     )
   }))

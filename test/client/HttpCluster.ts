@@ -25,15 +25,15 @@ export interface HttpFaults {
   /** The node that each blocking acquire was sent to, in order. */
   readonly waits: Array<NodeId>
   /** How many blocking acquires the client has aborted. */
-  hungUp: number
+  aborted: number
 }
 
-type Answer = Effect.Effect<unknown, unknown>
+type Result = Effect.Effect<unknown, unknown>
 
 const sessionOf = (id: string) => Redacted.make(id) as SessionId
 
 /** Handles a request on one node. */
-const route = (locks: Locks, method: string, path: ReadonlyArray<string>, body: Record<string, unknown>): Answer => {
+const route = (locks: Locks, method: string, path: ReadonlyArray<string>, body: Record<string, unknown>): Result => {
   const [, area, name = "", verb] = path
   switch (`${method} ${area} ${verb ?? ""}`) {
     case "GET undefined ":
@@ -94,16 +94,16 @@ const makeFetch =
     const isWait = Number(body["waitMs"] ?? 0) > 0
     if (isWait) {
       faults.waits.push(id)
-      init?.signal?.addEventListener("abort", () => void (faults.hungUp += 1))
+      init?.signal?.addEventListener("abort", () => void (faults.aborted += 1))
     }
     const path = pathname.split("/").slice(1).map(decodeURIComponent)
     const method = init?.method ?? "GET"
     const isStatus = path[1] === "status"
     if (!isWait && !isStatus && faults.broken.has(id)) return Promise.reject(new TypeError("fetch failed"))
-    const answer = !isWait && !isStatus && faults.leaderless.has(id)
+    const result = !isWait && !isStatus && faults.leaderless.has(id)
       ? Effect.fail(new NoLeader({}))
       : route(cluster.at(id).locks, method, path, body)
-    const response = Effect.match(answer, {
+    const response = Effect.match(result, {
       onSuccess: (value) =>
         responseOf(value === undefined ? 204 : method === "POST" && path[2] === undefined ? 201 : 200, value),
       onFailure: (error) => responseOf((error as { readonly status: number }).status, { ...(error as object) })
@@ -113,7 +113,7 @@ const makeFetch =
 
 /** Creates HTTP clients for an existing cluster. */
 export const makeHttpClients = Effect.fnUntraced(function*(cluster: Cluster) {
-  const faults: HttpFaults = { leaderless: new Set(), broken: new Set(), waits: [], hungUp: 0 }
+  const faults: HttpFaults = { leaderless: new Set(), broken: new Set(), waits: [], aborted: 0 }
   const context = yield* Effect.context<never>()
   const fetch = makeFetch(cluster, faults, context)
   const transport = HttpTransport.layer(cluster.ids.map((id) => ({ url: `http://${id}`, headers: Effect.succeed({}) })))

@@ -14,7 +14,7 @@ describe("An operation over HTTP", () => {
   it.effect("an HTTP request does not record its session ID in any span", () =>
     Effect.gen(function*() {
       const sent: Array<string> = []
-      const answer: typeof fetch = (url) => {
+      const fakeFetch: typeof fetch = (url) => {
         sent.push(String(url))
         return Promise.resolve(new Response("{\"ttlMs\":1000,\"expiresInMs\":1000}", jsonHeaders))
       }
@@ -26,13 +26,13 @@ describe("An operation over HTTP", () => {
         yield* outcomeOf({ client, version: new NodeVersion() }, { session, operations: [renewal] }, renewal)
       }).pipe(
         Effect.withSpan("the program's own"),
-        Effect.provideService(FetchHttpClient.Fetch, answer),
+        Effect.provideService(FetchHttpClient.Fetch, fakeFetch),
         Effect.withTracer(tracer)
       )
       assert.deepStrictEqual(sent, ["http://127.0.0.1:8081/v1/sessions/a-session-to-be-kept-secret/renew"])
       assert.isNotEmpty(spans)
-      const told = spans.map(({ attributes, name }) => [name, ...attributes].join())
-      assert.notInclude(told.join(), "secret")
+      const recorded = spans.map(({ attributes, name }) => [name, ...attributes].join())
+      assert.notInclude(recorded.join(), "secret")
     }))
 })
 
@@ -45,14 +45,14 @@ describe("A session ID", () => {
   ) {
     it.effect(`the session ID ${version === 1 ? "is" : "is not"} in the URL for a node of version ${version}`, () =>
       Effect.gen(function*() {
-        const asked: Array<string> = []
+        const requests: Array<string> = []
         const headers = { "content-type": "application/json", ...(version === 2 && { "holdfast-api": "2" }) }
-        const answer = (url: unknown) => {
+        const fakeFetch = (url: unknown) => {
           const { pathname } = new URL(String(url))
-          asked.push(pathname)
+          requests.push(pathname)
           const body = pathname === "/healthz" ? { alive: true } : { ttlMs: 1000, expiresInMs: 1000 }
           return Promise.resolve(
-            asked.length === 3 ? new Response(null, { status: 204, headers }) : Response.json(body, { headers })
+            requests.length === 3 ? new Response(null, { status: 204, headers }) : Response.json(body, { headers })
           )
         }
         yield* Effect.gen(function*() {
@@ -61,8 +61,8 @@ describe("A session ID", () => {
             const operation = { _tag, id: 1 }
             yield* outcomeOf(node, { session, operations: [operation] }, operation)
           }
-        }).pipe(Effect.provideService(FetchHttpClient.Fetch, answer as typeof fetch))
-        assert.deepStrictEqual(asked, ["/healthz", ...urls])
+        }).pipe(Effect.provideService(FetchHttpClient.Fetch, fakeFetch as typeof fetch))
+        assert.deepStrictEqual(requests, ["/healthz", ...urls])
       }))
   }
 })
@@ -70,7 +70,7 @@ describe("A session ID", () => {
 describe("A renewal that changes the TTL over HTTP", () => {
   const renewWith = Effect.fnUntraced(function*(version: string) {
     const bodies: Array<unknown> = []
-    const answer: typeof fetch = (url, init) => {
+    const fakeFetch: typeof fetch = (url, init) => {
       const isRenewal = String(url).endsWith("/renew")
       if (isRenewal) bodies.push(JSON.parse(new TextDecoder().decode(init?.body as Uint8Array)))
       const body = isRenewal ? { ttlMs: 9000, expiresInMs: 9000 } : { alive: true }
@@ -80,7 +80,7 @@ describe("A renewal that changes the TTL over HTTP", () => {
     const outcome = yield* Effect.gen(function*() {
       const node = yield* probeVersion(yield* makeApiClient("http://127.0.0.1:8081"))
       return yield* Effect.exit(outcomeOf(node, { session, seqDone: 2, operations: [renewal] }, renewal))
-    }).pipe(Effect.provideService(FetchHttpClient.Fetch, answer))
+    }).pipe(Effect.provideService(FetchHttpClient.Fetch, fakeFetch))
     return { bodies, outcome }
   })
 
@@ -99,19 +99,19 @@ describe("A renewal that changes the TTL over HTTP", () => {
 })
 
 /** Nodes behind one address that return these responses in order and record the requests. */
-const makeBalancer = (answers: ReadonlyArray<readonly [version: 1 | 2, status: number, body: object]>) => {
-  const asked: Array<string> = []
-  const answer: typeof fetch = (url, init) => {
-    const [version, status, body] = answers[asked.length]!
+const makeBalancer = (responses: ReadonlyArray<readonly [version: 1 | 2, status: number, body: object]>) => {
+  const requests: Array<string> = []
+  const fakeFetch: typeof fetch = (url, init) => {
+    const [version, status, body] = responses[requests.length]!
     const sent = JSON.parse(new TextDecoder().decode(init?.body as Uint8Array)) as Record<string, unknown>
-    asked.push(`${new URL(String(url)).pathname} ${sent["name"]} ${sent["waitMs"]} ${sent["pollMs"]}`)
+    requests.push(`${new URL(String(url)).pathname} ${sent["name"]} ${sent["waitMs"]} ${sent["pollMs"]}`)
     const headers = {
       "content-type": status < 400 ? "application/json" : "application/problem+json",
       ...(version === 1 ? undefined : { "holdfast-api": "2" })
     }
     return Promise.resolve(new Response(JSON.stringify(body), { status, headers }))
   }
-  return { asked, answer }
+  return { requests, fakeFetch }
 }
 
 const session = Redacted.make("a-session") as SessionId
@@ -120,9 +120,9 @@ const waiting = { ...place, waiting: true, position: 1, expiresInMs: 9000 }
 const grant = { ...place, name: "a/b", mode: "exclusive", token: 7, ttlMs: 9000, expiresInMs: 9000 }
 const unknownPath = { type: "/problems/not-found", title: "Not found", status: 404, detail: "Nothing is here." }
 
-const acquireOver = (answers: Parameters<typeof makeBalancer>[0], waitMs: number, isWanted?: () => boolean) =>
+const acquireOver = (responses: Parameters<typeof makeBalancer>[0], waitMs: number, isWanted?: () => boolean) =>
   Effect.gen(function*() {
-    const { answer, asked } = makeBalancer([[2, 200, { alive: true }], ...answers])
+    const { fakeFetch, requests } = makeBalancer([[2, 200, { alive: true }], ...responses])
     const outcome = yield* Effect.gen(function*() {
       const client = yield* makeApiClient("http://127.0.0.1:8081")
       const version = new NodeVersion()
@@ -131,36 +131,36 @@ const acquireOver = (answers: Parameters<typeof makeBalancer>[0], waitMs: number
       )
       const acquire = { _tag: "Acquire", id: 1, seq: 1, lock: "a/b", owner: "me", waitMs } as const
       return yield* outcomeOf({ client, version }, { session, operations: [acquire] }, acquire, isWanted)
-    }).pipe(Effect.provideService(FetchHttpClient.Fetch, answer))
-    return { outcome, asked: asked.slice(1) }
+    }).pipe(Effect.provideService(FetchHttpClient.Fetch, fakeFetch))
+    return { outcome, requests: requests.slice(1) }
   })
 
-const inPiece = `/v1/locks/acquire a/b ${Number.MAX_SAFE_INTEGER} 45000`
+const longPoll = `/v1/locks/acquire a/b ${Number.MAX_SAFE_INTEGER} 45000`
 
 describe("A blocking acquire over HTTP", () => {
   it.effect("a long wait is split into 45-second long polls, and a short wait is a single request", () =>
     Effect.gen(function*() {
       const long = yield* acquireOver([[2, 202, waiting], [2, 202, waiting], [2, 200, grant]], 3_600_000)
-      assert.deepStrictEqual(long.asked, [inPiece, inPiece, inPiece])
+      assert.deepStrictEqual(long.requests, [longPoll, longPoll, longPoll])
       assert.strictEqual(long.outcome?._tag, "Granted")
       const short = yield* acquireOver([[2, 200, grant]], 45_000)
-      assert.deepStrictEqual(short.asked, ["/v1/locks/acquire a/b 45000 undefined"])
+      assert.deepStrictEqual(short.requests, ["/v1/locks/acquire a/b 45000 undefined"])
     }))
 
   it.effect("a blocking acquire stops polling when a newer attempt replaces it", () =>
     Effect.gen(function*() {
-      let pieces = 0
-      const { asked, outcome } = yield* acquireOver([[2, 202, waiting]], 3_600_000, () => pieces++ < 1)
-      assert.deepStrictEqual([asked, outcome], [[inPiece], null])
+      let polls = 0
+      const { requests, outcome } = yield* acquireOver([[2, 202, waiting]], 3_600_000, () => polls++ < 1)
+      assert.deepStrictEqual([requests, outcome], [[longPoll], null])
     }))
 
   it.effect("a blocking acquire falls back to the older route when it reaches an older node", () =>
     Effect.gen(function*() {
-      const { asked, outcome } = yield* acquireOver(
+      const { requests, outcome } = yield* acquireOver(
         [[2, 202, waiting], [1, 404, unknownPath], [1, 200, grant]],
         3_600_000
       )
-      assert.deepStrictEqual(asked, [inPiece, inPiece, "/v1/locks/a%2Fb/acquire undefined 3600000 undefined"])
+      assert.deepStrictEqual(requests, [longPoll, longPoll, "/v1/locks/a%2Fb/acquire undefined 3600000 undefined"])
       assert.strictEqual(outcome?._tag, "Granted")
     }))
 })
@@ -172,10 +172,10 @@ describe("An HTTP error that does not come from Holdfast", () => {
       const release = { _tag: "Release", id: 1, seq: 1, lock: "a", owner: "me", token: 1 } as const
       const problems: Array<string> = []
       for (const status of [400, 403, 404, 408, 425, 429, 500, 502, 503]) {
-        const answer = () =>
+        const fakeFetch = () =>
           Promise.resolve(new Response("<html>", { status, headers: { "content-type": "text/html" } }))
         const client = yield* makeApiClient("http://127.0.0.1:8081").pipe(
-          Effect.provideService(FetchHttpClient.Fetch, answer as typeof fetch)
+          Effect.provideService(FetchHttpClient.Fetch, fakeFetch as typeof fetch)
         )
         const error = yield* outcomeOf(
           { client, version: new NodeVersion() },
@@ -183,7 +183,7 @@ describe("An HTTP error that does not come from Holdfast", () => {
           release
         ).pipe(
           Effect.flip,
-          Effect.provideService(FetchHttpClient.Fetch, answer as typeof fetch)
+          Effect.provideService(FetchHttpClient.Fetch, fakeFetch as typeof fetch)
         )
         const problem = problemOf(error)
         problems.push(`${status} ${problem?._tag ?? "retryable"}`)

@@ -27,7 +27,7 @@ const leaving = Effect.fnUntraced(function*(disturb: (faults: HttpFaults) => voi
   disturb(faults)
   yield* pass(1500)
   assert.isAbove(new Set(faults.waits).size, 1)
-  assert.strictEqual(faults.hungUp, 0)
+  assert.strictEqual(faults.aborted, 0)
   return { lock, waiting, behind }
 })
 

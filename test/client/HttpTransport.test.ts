@@ -24,10 +24,10 @@ describe("The HTTP transport", () => {
         const { ended, send } = yield* connect("http://node", () => {})
         const end = yield* Effect.forkChild(Effect.flip(ended))
         const session = SessionId.make(Redacted.make("-".repeat(22)))
-        const ask = (id: number, lock: string) =>
+        const acquire = (id: number, lock: string) =>
           send([{ session, operations: [{ _tag: "Acquire", id, seq: 1, lock, owner: "me", waitMs: 1000 }] }])
-        yield* ask(1, "a")
-        yield* ask(2, "a")
+        yield* acquire(1, "a")
+        yield* acquire(2, "a")
         yield* turns
         breakWait[0]!()
         yield* turns

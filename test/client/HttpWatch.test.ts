@@ -12,15 +12,16 @@ import { statusOfNobody } from "./HttpCluster.ts"
 
 const encoder = new TextEncoder()
 
-type Say = ReadableStreamDefaultController<Uint8Array>
+type Controller = ReadableStreamDefaultController<Uint8Array>
 
-const at = (say: Say, id: string) => say.enqueue(encoder.encode(`id: ${id}\nevent: at\ndata: {}\n\n`))
+const at = (controller: Controller, id: string) =>
+  controller.enqueue(encoder.encode(`id: ${id}\nevent: at\ndata: {}\n\n`))
 
 interface Streamed {
   readonly host: string
   readonly after: string | null
   readonly words: string | null
-  readonly say: Say
+  readonly controller: Controller
 }
 
 /**
@@ -30,7 +31,7 @@ interface Streamed {
 const makeNodes = (hosts: ReadonlyArray<string>, version?: string) => {
   const down = new Set<string>()
   const streams: Array<Streamed> = []
-  const answer = (input: unknown, init?: RequestInit): Promise<Response> => {
+  const fakeFetch = (input: unknown, init?: RequestInit): Promise<Response> => {
     const { hostname: host, pathname, searchParams } = new URL(String(input))
     if (down.has(host)) return Promise.reject(new TypeError("fetch failed"))
     if (!pathname.includes("events")) {
@@ -39,14 +40,14 @@ const makeNodes = (hosts: ReadonlyArray<string>, version?: string) => {
     }
     const after = new Headers(init?.headers).get("last-event-id")
     const body = new ReadableStream<Uint8Array>({
-      start: (say) => void streams.push({ host, after, words: searchParams.get("words"), say })
+      start: (controller) => void streams.push({ host, after, words: searchParams.get("words"), controller })
     })
-    init?.signal?.addEventListener("abort", () => streams.at(-1)!.say.error(new TypeError("aborted")))
+    init?.signal?.addEventListener("abort", () => streams.at(-1)!.controller.error(new TypeError("aborted")))
     return Promise.resolve(new Response(body, { headers: { "content-type": "text/event-stream" } }))
   }
   const watch = Stream.unwrap(Effect.map(ClientTransport, (transport) => transport.watch(""))).pipe(
     Stream.provide(HttpTransport.layer(hosts.map((host) => ({ url: `http://${host}`, headers: Effect.succeed({}) })))),
-    Stream.provide(Layer.succeed(FetchHttpClient.Fetch, answer as typeof fetch))
+    Stream.provide(Layer.succeed(FetchHttpClient.Fetch, fakeFetch as typeof fetch))
   )
   return { down, streams, watch }
 }
@@ -61,20 +62,20 @@ describe("A watch over HTTP", () => {
   it.effect("a watch leaves an unresponsive node and resumes on another node after the last event", () =>
     Effect.gen(function*() {
       const { streams, watch } = makeNodes(["one", "two"])
-      const heard: Array<string> = []
-      const hear = Stream.runForEach(watch, ({ id }) => Effect.sync(() => void heard.push(id)))
-      const watching = yield* Effect.forkChild(hear, { startImmediately: true })
+      const received: Array<string> = []
+      const consume = Stream.runForEach(watch, ({ id }) => Effect.sync(() => void received.push(id)))
+      const watching = yield* Effect.forkChild(consume, { startImmediately: true })
       yield* pass(500)
-      at(streams[0]!.say, "1.0")
+      at(streams[0]!.controller, "1.0")
       yield* pass(15_000)
-      at(streams[0]!.say, "2.0")
+      at(streams[0]!.controller, "2.0")
       yield* pass(29_000)
       assert.lengthOf(streams, 1)
       yield* pass(2000)
       assert.deepStrictEqual(streams.map(({ after, host }) => [host, after]), [["one", null], ["two", "2.0"]])
-      at(streams[1]!.say, "3.0")
+      at(streams[1]!.controller, "3.0")
       yield* pass(500)
-      assert.deepStrictEqual(heard, ["1.0", "2.0", "3.0"])
+      assert.deepStrictEqual(received, ["1.0", "2.0", "3.0"])
       yield* Fiber.interrupt(watching)
     }))
 
@@ -92,18 +93,18 @@ describe("A watch over HTTP", () => {
   it.effect("a watch reports a gap if its stream ends before the first event", () =>
     Effect.gen(function*() {
       const { streams, watch } = makeNodes(["one"])
-      const heard: Array<unknown> = []
+      const received: Array<unknown> = []
       const watching = yield* Effect.forkChild(
-        Stream.runForEach(watch, (event) => Effect.sync(() => void heard.push(event))),
+        Stream.runForEach(watch, (event) => Effect.sync(() => void received.push(event))),
         { startImmediately: true }
       )
       yield* pass(500)
-      streams[0]!.say.close()
+      streams[0]!.controller.close()
       yield* pass(1000)
-      at(streams[1]!.say, "7.0")
-      at(streams[1]!.say, "8.0")
+      at(streams[1]!.controller, "7.0")
+      at(streams[1]!.controller, "8.0")
       yield* pass(500)
-      assert.deepStrictEqual(heard, [
+      assert.deepStrictEqual(received, [
         { id: "7.0", event: "gap", data: { after: "0.0", reason: "unknown" } },
         { id: "7.0", event: "at", data: {} },
         { id: "8.0", event: "at", data: {} }
@@ -114,20 +115,20 @@ describe("A watch over HTTP", () => {
   it.effect("a watch skips an undecodable event and reports a gap", () =>
     Effect.gen(function*() {
       const { streams, watch } = makeNodes(["one"])
-      const heard: Array<unknown> = []
+      const received: Array<unknown> = []
       const watching = yield* Effect.forkChild(
-        Stream.runForEach(watch, (event) => Effect.sync(() => void heard.push(event))),
+        Stream.runForEach(watch, (event) => Effect.sync(() => void received.push(event))),
         { startImmediately: true }
       )
       yield* pass(500)
-      at(streams[0]!.say, "7.0")
+      at(streams[0]!.controller, "7.0")
       yield* pass(500)
-      streams[0]!.say.enqueue(encoder.encode("id: 8.0\nevent: at\ndata: {oops\n\n"))
+      streams[0]!.controller.enqueue(encoder.encode("id: 8.0\nevent: at\ndata: {oops\n\n"))
       yield* pass(1000)
       assert.deepStrictEqual(streams.map(({ after }) => after), [null, null])
-      at(streams[1]!.say, "9.0")
+      at(streams[1]!.controller, "9.0")
       yield* pass(500)
-      assert.deepStrictEqual(heard, [
+      assert.deepStrictEqual(received, [
         { id: "7.0", event: "at", data: {} },
         { id: "7.0", event: "gap", data: { after: "7.0", reason: "unknown" } },
         { id: "9.0", event: "at", data: {} }
@@ -145,7 +146,7 @@ describe("A watch over HTTP", () => {
       const watching = yield* Effect.forkChild(Stream.runDrain(watch), { startImmediately: true })
       yield* pass(500)
       // The node has responded, but its stream has sent no event.
-      streams[0]!.say.close()
+      streams[0]!.controller.close()
       down.add("one").add("two")
       yield* pass(5000)
       assert.isUndefined(watching.pollUnsafe())

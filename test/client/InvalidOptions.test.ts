@@ -26,7 +26,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A client"
           await using client = await createClient({ nodes, ttl: "4 seconds" })
           const name = `wrong/${transport}`
           await using lock = await client.acquire(name)
-          const wrong: ReadonlyArray<readonly [field: string, asked: Promise<unknown>]> = [
+          const invalid: ReadonlyArray<readonly [field: string, call: Promise<unknown>]> = [
             ["token", client.check(name, NaN)],
             ["token", client.check(name, 1.5)],
             ["token", client.check(name, -1)],
@@ -45,9 +45,9 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A client"
             ["name", client.get(long)],
             ["name", client.check(long, 1)]
           ]
-          const errors = await Promise.all(wrong.map(([, asked]) => asked.catch((error: unknown) => error)))
+          const errors = await Promise.all(invalid.map(([, call]) => call.catch((error: unknown) => error)))
           const fields = errors.map((error) => error instanceof InvalidRequest ? error.field : error)
-          assert.deepStrictEqual(fields, wrong.map(([field]) => field))
+          assert.deepStrictEqual(fields, invalid.map(([field]) => field))
           await untilRenewed(client, name)
           lock.assertHeld()
           assert.isTrue(await client.check(name, lock.token))
@@ -68,8 +68,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A client"
   it.effect("a client cannot be created with an invalid label or an infinite TTL", () =>
     Effect.flatMap(RealNode.RealNode, ({ rpc }) =>
       Effect.promise(async () => {
-        const wrong: ReadonlyArray<object> = [{ label: 5 }, { label: "\ud800" }, { label: long }, { ttl: 1e300 }]
-        const made = wrong.map((options) => createClient({ nodes: [rpc], ...options }).catch((error: unknown) => error))
+        const invalid: ReadonlyArray<object> = [{ label: 5 }, { label: "\ud800" }, { label: long }, { ttl: 1e300 }]
+        const made = invalid.map((options) =>
+          createClient({ nodes: [rpc], ...options }).catch((error: unknown) => error)
+        )
         const fields = (await Promise.all(made)).map((error) => error instanceof InvalidRequest && error.field)
         assert.deepStrictEqual(fields, ["label", "label", "label", "ttl"])
       })))

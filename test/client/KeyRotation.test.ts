@@ -25,7 +25,7 @@ const [older, newer] = [1, 2].map((byte) =>
 /** A node that serves every request on a connection with the valid key, and rejects all others. */
 const makeNode = () => {
   const node = { valid: older, connections: 0, done: [] as Array<Operation["_tag"]> }
-  const answer = ({ _tag, id }: Operation, key: string | null | undefined): Outcome => {
+  const respond = ({ _tag, id }: Operation, key: string | null | undefined): Outcome => {
     if (key !== node.valid) return { _tag: "Failed", id, problem: new Unauthenticated({ detail: "revoked" }) }
     node.done.push(_tag)
     switch (_tag) {
@@ -45,14 +45,14 @@ const makeNode = () => {
     watch: () => Stream.never,
     connect: (address, onOutcomes) =>
       Effect.gen(function*() {
-        const [proof] = yield* Effect.orDie(yield* CurrentCredentials)
+        const [credentials] = yield* Effect.orDie(yield* CurrentCredentials)
         node.connections += 1
         return {
           address,
           ended: Effect.never,
           send: (groups) =>
             Effect.sync(() =>
-              onOutcomes(groups.flatMap(({ operations }) => operations.map((one) => answer(one, proof?.key))))
+              onOutcomes(groups.flatMap(({ operations }) => operations.map((one) => respond(one, credentials?.key))))
             )
         }
       })

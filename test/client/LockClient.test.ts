@@ -21,9 +21,9 @@ describe("A lock from LockClient", () => {
     const scope = yield* Scope.make()
     const lock = yield* during(one.acquire("a").pipe(Scope.provide(scope)))
     const token = yield* lock.token
-    const refused = yield* during(Effect.flip(Effect.scoped(two.tryAcquire("a"))))
-    assert.strictEqual(refused._tag, "LockHeld")
-    if (refused._tag === "LockHeld") assert.deepStrictEqual(refused.holders.map(({ label }) => label), ["one"])
+    const rejected = yield* during(Effect.flip(Effect.scoped(two.tryAcquire("a"))))
+    assert.strictEqual(rejected._tag, "LockHeld")
+    if (rejected._tag === "LockHeld") assert.deepStrictEqual(rejected.holders.map(({ label }) => label), ["one"])
     const waiting = yield* Effect.forkChild(two.withLock("a")(Effect.flatMap(CurrentLock, (held) => held.token)))
     yield* pass(1000)
     assert.isUndefined(waiting.pollUnsafe())

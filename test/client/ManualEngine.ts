@@ -84,7 +84,7 @@ const makeNode = (now: () => number, respond: (outcome: Outcome) => void) => {
           perform(
             operation,
             { session: hashOf(session!, null), seqDone },
-            (answer) => respond(outcomeOf(operation, answer))
+            (response) => respond(outcomeOf(operation, response))
           )
           return undefined
       }
@@ -109,16 +109,16 @@ const requestOf = (name: string, options: Partial<AcquireRequest>): AcquireReque
 })
 
 const startAcquire = (dispatcher: Dispatcher, sessions: SessionPool, request: AcquireRequest): AcquireState => {
-  const asked: { -readonly [Key in keyof AcquireState]: AcquireState[Key] } = {
+  const attempt: { -readonly [Key in keyof AcquireState]: AcquireState[Key] } = {
     acquisition: undefined as never,
     lock: null,
     error: null
   }
-  asked.acquisition = new Acquisition(dispatcher, sessions, request, {
-    granted: (lock) => void (asked.lock = lock),
-    rejected: ({ _tag }) => void (asked.error = _tag)
+  attempt.acquisition = new Acquisition(dispatcher, sessions, request, {
+    granted: (lock) => void (attempt.lock = lock),
+    rejected: ({ _tag }) => void (attempt.error = _tag)
   })
-  return asked
+  return attempt
 }
 
 /** A clock whose sleeps end only when the test wakes them, early or late. */

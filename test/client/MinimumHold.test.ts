@@ -144,13 +144,13 @@ describe("A lock with a minimum hold of one hour", () => {
 describe("A node of release 0.1", () => {
   it("an acquire with a minimum hold fails with NodeTooOld and is not sent to a 0.1 node", () => {
     const { acquire, dispatcher, deliver, perform, take } = makeManualEngine()
-    const asked = acquire("report", { atLeastMillis: hour })
+    const attempt = acquire("report", { atLeastMillis: hour })
     take().forEach(perform)
     deliver()
     const renewal = take()
     assert.deepStrictEqual(renewal.map(({ operation }) => operation._tag), ["RenewSession"])
     dispatcher.receive(renewal.map(({ operation: { id } }) => ({ _tag: "SessionRenewed", id })))
-    assert.strictEqual(asked.error, "NodeTooOld")
+    assert.strictEqual(attempt.error, "NodeTooOld")
     assert.deepStrictEqual(take().map(({ operation }) => operation._tag), ["EndSession"])
   })
 })
@@ -158,15 +158,15 @@ describe("A node of release 0.1", () => {
 describe("A minimum hold", () => {
   it("a minimum hold is not shortened by a delayed duplicate of an earlier renewal", () => {
     const { acquire, deliver, holders, pass, perform, settle, take } = makeManualEngine()
-    const asked = acquire("report", { atLeastMillis: hour })
+    const attempt = acquire("report", { atLeastMillis: hour })
     const renewals = []
-    while (asked.lock === null) {
+    while (attempt.lock === null) {
       const sent = take()
       renewals.push(...sent.filter(({ operation }) => operation._tag === "RenewSession"))
       sent.forEach(perform)
       deliver()
     }
-    asked.lock.finish(() => {})
+    attempt.lock.finish(() => {})
     settle()
     assert.isNotEmpty(renewals)
     renewals.forEach(perform)
@@ -178,8 +178,8 @@ describe("A minimum hold", () => {
 
   it("a minimum hold leaves the session's TTL unchanged until the work ends", () => {
     const { acquire, deliver, holders, pass, perform, take } = makeManualEngine()
-    const asked = acquire("report", { atLeastMillis: hour })
-    while (asked.lock === null) {
+    const attempt = acquire("report", { atLeastMillis: hour })
+    while (attempt.lock === null) {
       const sent = take()
       for (const { group, operation } of sent) {
         if (operation._tag === "OpenSession") assert.strictEqual(operation.ttlMs, 15_000)
@@ -195,15 +195,15 @@ describe("A minimum hold", () => {
 
   it("the client keeps a minimum hold in place if the cluster's confirmation is lost", () => {
     const { acquire, dispatcher, holders, live, dropResponses, pass, perform, settle, take } = makeManualEngine()
-    const asked = acquire("report", { atLeastMillis: hour })
+    const attempt = acquire("report", { atLeastMillis: hour })
     settle()
     let isDone = false
-    asked.lock!.finish(() => (isDone = true))
+    attempt.lock!.finish(() => (isDone = true))
     take().forEach(perform)
     dropResponses()
     dispatcher.disconnected()
     pass(14_000)
-    asked.lock!.checkExpiry()
+    attempt.lock!.checkExpiry()
     dispatcher.connected()
     live(1_000)
     assert.isTrue(isDone)

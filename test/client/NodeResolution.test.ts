@@ -17,8 +17,8 @@ const names: Readonly<Record<string, ReadonlyArray<string>>> = {
   "six.internal": ["fd00::1", "fd00::2"]
 }
 
-const resolve: Resolve = (host, tell) => {
-  if (host !== "silent") tell(host in names ? null : new Error("unknown"), names[host] ?? [])
+const resolve: Resolve = (host, callback) => {
+  if (host !== "silent") callback(host in names ? null : new Error("unknown"), names[host] ?? [])
 }
 
 const nodes = (...hosts: ReadonlyArray<string>) =>
@@ -72,8 +72,8 @@ layer(Node.layer, { excludeTestServices: true, timeout: 60_000 })("A client that
       const port = (yield* RealNode).rpc.split(":")[1]
       let lookups = 0
       // No node runs at the other addresses.
-      const moving: Resolve = (_, tell) =>
-        tell(null, ["127.0.0.2", "127.0.0.3", ++lookups > 2 ? "127.0.0.1" : "127.0.0.4"])
+      const moving: Resolve = (_, callback) =>
+        callback(null, ["127.0.0.2", "127.0.0.3", ++lookups > 2 ? "127.0.0.1" : "127.0.0.4"])
       const token = yield* Effect.flatMap(LockClient, ({ acquire }) => acquire("a")).pipe(
         Effect.flatMap((lock) => lock.token),
         Effect.scoped,

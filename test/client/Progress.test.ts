@@ -59,7 +59,7 @@ describe("Work with a progress timeout", () => {
   })
 
   inCluster("withLocks rejects the `progress` option, because a heartbeat would be ambiguous", function*() {
-    const refused = yield* Effect.flip((yield* LockClient).withLocks(["a", "b"], options)(Effect.void))
-    assert.strictEqual(refused._tag === "InvalidRequest" ? refused.field : refused._tag, "progress")
+    const rejected = yield* Effect.flip((yield* LockClient).withLocks(["a", "b"], options)(Effect.void))
+    assert.strictEqual(rejected._tag === "InvalidRequest" ? rejected.field : rejected._tag, "progress")
   })
 })

@@ -12,7 +12,7 @@ const names = ["a", "b"]
 
 interface Wanted {
   readonly name: string
-  readonly asked: AcquireState
+  readonly attempt: AcquireState
   isOver: boolean
 }
 
@@ -49,9 +49,9 @@ class Walk {
 
   /** The locks that the client reports as held but that the cluster does not. */
   get lies(): ReadonlyArray<string> {
-    return this.#held.filter(({ asked: { lock }, name }) =>
+    return this.#held.filter(({ attempt: { lock }, name }) =>
       lock!.state !== "lost" && !this.#client.holders(name).includes(lock!.grant.token)
-    ).map(({ asked, name }) => `${name} ${asked.lock!.grant.token}`)
+    ).map(({ attempt, name }) => `${name} ${attempt.lock!.grant.token}`)
   }
 
   /** Cancels all callers and restores the connection. */
@@ -72,11 +72,11 @@ class Walk {
   }
 
   get #undecided(): ReadonlyArray<Wanted> {
-    return this.#wanted.filter(({ asked, isOver }) => !isOver && asked.lock === null && asked.error === null)
+    return this.#wanted.filter(({ attempt, isOver }) => !isOver && attempt.lock === null && attempt.error === null)
   }
 
   get #held(): ReadonlyArray<Wanted> {
-    return this.#wanted.filter(({ asked, isOver }) => asked.lock !== null && !isOver)
+    return this.#wanted.filter(({ attempt, isOver }) => attempt.lock !== null && !isOver)
   }
 
   #acquire(): void {
@@ -90,12 +90,12 @@ class Walk {
         ...(this.#rng.chance(0.15) ? { maxHoldMs: this.#rng.pick([1000, 4000]) } : undefined)
       }
     }
-    this.#wanted.push({ name, asked: this.#client.acquire(name, params), isOver: false })
+    this.#wanted.push({ name, attempt: this.#client.acquire(name, params), isOver: false })
   }
 
   #giveUp(one: Wanted): void {
     one.isOver = true
-    one.asked.acquisition.cancel()
+    one.attempt.acquisition.cancel()
   }
 
   #cancel(): void {
@@ -104,8 +104,8 @@ class Walk {
 
   #letGo(one: Wanted, then: () => void = () => {}): void {
     one.isOver = true
-    if (this.#rng.chance(0.2)) one.asked.lock!.discard()
-    else one.asked.lock!.release(then)
+    if (this.#rng.chance(0.2)) one.attempt.lock!.discard()
+    else one.attempt.lock!.release(then)
   }
 
   /** The result of one call may cause another to be canceled. */
@@ -117,10 +117,10 @@ class Walk {
   #perform(): void {
     if (this.#rng.chance(0.3)) this.#underWay = this.#underWay.toSorted(() => this.#rng.next() - 0.5)
     for (const sent of this.#underWay.splice(0, this.#rng.between(0, this.#underWay.length))) {
-      const isRefused = this.#rng.chance(0.12)
+      const isRejected = this.#rng.chance(0.12)
       const problems = [new NoLeader({}), new OutcomeUnknown({}), new Overloaded({})]
-      if (isRefused) this.#client.reject(sent, this.#rng.pick(problems))
-      if (!isRefused || this.#rng.chance(0.3)) this.#client.perform(sent)
+      if (isRejected) this.#client.reject(sent, this.#rng.pick(problems))
+      if (!isRejected || this.#rng.chance(0.3)) this.#client.perform(sent)
     }
     if (this.#rng.chance(0.15) && this.#isLinked) this.#unlink()
     else if (this.#rng.chance(0.8)) this.#client.deliver()

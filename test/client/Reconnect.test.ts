@@ -55,12 +55,12 @@ describe("A session that cannot be opened", () => {
     const unknown = new OutcomeUnknown({})
     for (const problem of [new NoLeader({}), new Overloaded({ detail: "Too many sessions." }), unknown]) {
       const client = makeManualEngine()
-      const asked = client.acquire("a", { waitMillis: 2000 })
+      const attempt = client.acquire("a", { waitMillis: 2000 })
       client.reject(client.take()[0]!, problem)
       assert.strictEqual(client.dispatcher.problem, problem)
       client.pass(2050)
       client.dispatcher.tick()
-      assert.strictEqual(asked.error, problem === unknown ? "Unavailable" : problem._tag)
+      assert.strictEqual(attempt.error, problem === unknown ? "Unavailable" : problem._tag)
     }
   })
 })

@@ -11,7 +11,7 @@ it.effect.each(["::1:7081", "", "leader"])(
   (address) =>
     Effect.gen(function*() {
       const { connect } = yield* ClientTransport
-      const refused = yield* Effect.flip(connect(address, () => {}))
-      assert.deepInclude(refused, { _tag: "NoAnswer", address, why: "invalid address" })
+      const rejected = yield* Effect.flip(connect(address, () => {}))
+      assert.deepInclude(rejected, { _tag: "NoAnswer", address, why: "invalid address" })
     }).pipe(Effect.scoped, Effect.provide(RpcTransport.layer([])))
 )

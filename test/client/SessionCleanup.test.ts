@@ -21,16 +21,17 @@ const makeTwoNodes = () => {
     watch: () => Stream.never,
     connect: (address, onOutcomes) => {
       onOutcomes([{ _tag: "Leader", address: "leader" }])
-      const answer = (outcome: Outcome) => Effect.forkDetach(Effect.delay(Effect.sync(() => onOutcomes([outcome])), 20))
+      const respond = (outcome: Outcome) =>
+        Effect.forkDetach(Effect.delay(Effect.sync(() => onOutcomes([outcome])), 20))
       const link: Link = {
         address,
         ended: Effect.never,
         send: Effect.fnUntraced(function*(groups) {
           for (const { id, _tag } of groups.flatMap(({ operations }) => operations)) {
-            if (_tag === "EndSession") yield* answer({ _tag: "SessionEnded", id })
+            if (_tag === "EndSession") yield* respond({ _tag: "SessionEnded", id })
             if (_tag !== "OpenSession") continue
             opened.push(address)
-            yield* answer({ _tag: "SessionOpened", id, session: SessionId.make(Redacted.make("-".repeat(22))) })
+            yield* respond({ _tag: "SessionOpened", id, session: SessionId.make(Redacted.make("-".repeat(22))) })
           }
         })
       }
@@ -48,8 +49,8 @@ describe("A closing client", () => {
         Layer.provide([Layer.succeed(ClientTransport, transport), LeaseClock.layer]),
         Layer.provide(Layer.succeed(MachineUptime, () => 0))
       )
-      const asking = Effect.flatMap(LockClient, ({ acquire }) => acquire("a", { wait: "1 second" }))
-      const fiber = yield* Effect.forkChild(Effect.exit(Effect.provide(Effect.scoped(asking), client)))
+      const acquiring = Effect.flatMap(LockClient, ({ acquire }) => acquire("a", { wait: "1 second" }))
+      const fiber = yield* Effect.forkChild(Effect.exit(Effect.provide(Effect.scoped(acquiring), client)))
       yield* TestClock.adjust(500)
       const first = [...opened]
       yield* TestClock.adjust(5000)
@@ -59,7 +60,7 @@ describe("A closing client", () => {
 
   it("a closing client ends a session whose OpenSession was in flight", () => {
     const client = makeManualEngine()
-    const asked = client.acquire("a")
+    const attempt = client.acquire("a")
     const [opening] = client.take()
     assert.strictEqual(opening!.operation._tag, "OpenSession")
     let isClosed = false
@@ -70,7 +71,7 @@ describe("A closing client", () => {
     assert.deepStrictEqual([ending?.operation._tag, isClosed], ["EndSession", false])
     client.perform(ending!)
     client.deliver()
-    assert.deepStrictEqual([isClosed, asked.error], [true, "Unavailable"])
+    assert.deepStrictEqual([isClosed, attempt.error], [true, "Unavailable"])
   })
 
   it("a client closes immediately if it has sent no OpenSession", () => {

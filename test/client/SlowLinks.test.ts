@@ -8,15 +8,15 @@ import { makeManualEngine } from "./ManualEngine.ts"
 describe("A connection on which every response takes 80 ms", () => {
   it("a lock granted over a slow connection has less maxHold left than the cluster reported", () => {
     const client = makeManualEngine()
-    const asked = client.acquire("a", { params: { maxHoldMs: 1000 } })
-    for (let trips = 0; trips < 5 && asked.lock === null; trips++) {
+    const attempt = client.acquire("a", { params: { maxHoldMs: 1000 } })
+    for (let trips = 0; trips < 5 && attempt.lock === null; trips++) {
       const sent = client.take()
       client.pass(40)
       sent.forEach(client.perform)
       client.pass(40)
       client.deliver()
     }
-    assert.strictEqual(asked.lock?.state, "held")
-    assert.isBelow(asked.lock?.leftMillis ?? Infinity, 900)
+    assert.strictEqual(attempt.lock?.state, "held")
+    assert.isBelow(attempt.lock?.leftMillis ?? Infinity, 900)
   })
 })

@@ -15,9 +15,9 @@ const { certificate: authority } = newKey([])
 const pinned: Credentials = { pin: "ab", key: "hfk_", own: null }
 const unpinned: Credentials = { ...pinned, pin: null }
 
-const withFile = (proof: Credentials, file: string, ca?: string) =>
+const withFile = (credentials: Credentials, file: string, ca?: string) =>
   Effect.provideService(
-    withTrustRoots(proof, ca),
+    withTrustRoots(credentials, ca),
     ConfigProvider.ConfigProvider,
     ConfigProvider.fromUnknown({ HOLDFAST_CA_FILE: file })
   )

@@ -28,12 +28,12 @@ const later = [
 const watched = Effect.flatMap(ClientTransport, ({ watch }) => Stream.runCollect(Stream.take(watch(""), later.length)))
 
 /** A node that reports an unknown state and gives this response to a watch. */
-const overHttp = (answer: () => Response) => {
+const overHttp = (respond: () => Response) => {
   const status = JSON.stringify({ ...statusOfNobody, state: "WITNESS" })
   const fetch = (url: unknown) =>
     Promise.resolve(
       String(url).includes("events")
-        ? answer()
+        ? respond()
         : new Response(status, { headers: { "content-type": "application/json" } })
     )
   return Effect.provide(watched, HttpTransport.layer([{ url: "http://node", headers: Effect.succeed({}) }])).pipe(
@@ -82,8 +82,8 @@ describe("A watch on a node of a later release", () => {
 
   it.live("an HTTP watch fails if the node rejects it with an unknown problem type", () =>
     Effect.gen(function*() {
-      const refusal = () => new Response("{\"type\":\"/problems/no-key\"}", { status: 401 })
-      const error = yield* Effect.flip(overHttp(refusal))
+      const rejection = () => new Response("{\"type\":\"/problems/no-key\"}", { status: 401 })
+      const error = yield* Effect.flip(overHttp(rejection))
       assert.match(error.message, /^no node is reachable at http:\/\/node \(returned 401/)
     }))
 

@@ -255,22 +255,22 @@ for (const transport of ["rpc", "http"] as const) {
     })
 
     test("an invalid name or option fails with an InvalidRequest that names the field", async (one, _, name) => {
-      const wrong = async (promise: Promise<unknown>) => {
+      const invalid = async (promise: Promise<unknown>) => {
         const error = await rejection(promise)
         assert.instanceOf(error, InvalidRequest)
         return error.field
       }
       const names = ["", ".", "..", "a\0b", "\ud800", "n".repeat(513)]
-      const fields = await Promise.all(names.map((no) => wrong(one.acquire(no))))
+      const fields = await Promise.all(names.map((no) => invalid(one.acquire(no))))
       assert.deepStrictEqual(fields, names.map(() => "name"))
-      assert.strictEqual(await wrong(one.get("..")), "name")
-      assert.strictEqual(await wrong(one.acquire(name, { ttl: "soon" as never })), "ttl")
-      assert.strictEqual(await wrong(one.acquire(name, { ttl: -1 })), "ttl")
-      assert.strictEqual(await wrong(one.acquire(name, { ttl: 10 })), "ttl")
-      assert.strictEqual(await wrong(one.acquire(name, { wait: NaN })), "wait")
-      assert.strictEqual(await wrong(one.acquire(name, { mode: "shared", permits: 2 })), "permits")
-      assert.strictEqual(await wrong(one.acquire(name, { owner: "x".repeat(200) })), "owner")
-      assert.strictEqual(await wrong(one.acquire(name, { value: "é".repeat(2049) })), "value")
+      assert.strictEqual(await invalid(one.get("..")), "name")
+      assert.strictEqual(await invalid(one.acquire(name, { ttl: "soon" as never })), "ttl")
+      assert.strictEqual(await invalid(one.acquire(name, { ttl: -1 })), "ttl")
+      assert.strictEqual(await invalid(one.acquire(name, { ttl: 10 })), "ttl")
+      assert.strictEqual(await invalid(one.acquire(name, { wait: NaN })), "wait")
+      assert.strictEqual(await invalid(one.acquire(name, { mode: "shared", permits: 2 })), "permits")
+      assert.strictEqual(await invalid(one.acquire(name, { owner: "x".repeat(200) })), "owner")
+      assert.strictEqual(await invalid(one.acquire(name, { value: "é".repeat(2049) })), "value")
     })
 
     test("closing the client releases all locks and fails pending acquires", async (one, two, name) => {
@@ -288,11 +288,11 @@ for (const transport of ["rpc", "http"] as const) {
 
 describe("createClient", () => {
   it("createClient rejects invalid `nodes`", async () => {
-    const wrong = [[], ["127.0.0.1"], ["127.0.0.1:7081", "http://127.0.0.1:8081"], ["http://"], undefined]
-    const errors = await Promise.all(wrong.map((nodes) => rejection(createClient({ nodes: nodes as never }))))
+    const invalid = [[], ["127.0.0.1"], ["127.0.0.1:7081", "http://127.0.0.1:8081"], ["http://"], undefined]
+    const errors = await Promise.all(invalid.map((nodes) => rejection(createClient({ nodes: nodes as never }))))
     assert.deepStrictEqual(
       errors.map((error) => error instanceof InvalidRequest && error.field),
-      wrong.map(() => "nodes")
+      invalid.map(() => "nodes")
     )
   })
 })

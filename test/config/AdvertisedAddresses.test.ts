@@ -6,7 +6,7 @@ import { ownAddresses } from "../../src/config/AdvertisedAddresses.ts"
 import { isWildcard } from "../../src/config/PeerList.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 
-const told = (host: string, reached: string) =>
+const advertised = (host: string, reached: string) =>
   ownAddresses({
     host,
     httpPort: 8081,
@@ -20,16 +20,16 @@ const told = (host: string, reached: string) =>
 
 describe("Advertised addresses", () => {
   it("a node advertises its listen address, with brackets around an IPv6 address", () => {
-    assert.deepStrictEqual(told("10.0.0.1", "a.example"), { http: "10.0.0.1:8081", rpc: "10.0.0.1:7081" })
-    assert.deepStrictEqual(told("::1", "a.example"), { http: "[::1]:8081", rpc: "[::1]:7081" })
+    assert.deepStrictEqual(advertised("10.0.0.1", "a.example"), { http: "10.0.0.1:8081", rpc: "10.0.0.1:7081" })
+    assert.deepStrictEqual(advertised("::1", "a.example"), { http: "[::1]:8081", rpc: "[::1]:7081" })
   })
 
   it.each(["0.0.0.0", "::", "0", "::0", "0:0:0:0:0:0:0:0"])(
     "a node that listens on the wildcard %s advertises its host from `peers`",
     (host) => {
       assert.isTrue(isWildcard(host))
-      assert.deepStrictEqual(told(host, "a.example"), { http: "a.example:8081", rpc: "a.example:7081" })
-      assert.deepStrictEqual(told(host, "fd00::2"), { http: "[fd00::2]:8081", rpc: "[fd00::2]:7081" })
+      assert.deepStrictEqual(advertised(host, "a.example"), { http: "a.example:8081", rpc: "a.example:7081" })
+      assert.deepStrictEqual(advertised(host, "fd00::2"), { http: "[fd00::2]:8081", rpc: "[fd00::2]:7081" })
     }
   )
 

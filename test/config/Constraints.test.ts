@@ -11,55 +11,63 @@ type Values = Readonly<Record<string, number>>
 const variables = (values: Values) =>
   Object.fromEntries(Object.entries(values).map(([key, value]) => [variableName(key), String(value)]))
 
-const pairs: ReadonlyArray<{ readonly right: Values; readonly wrong: Values; readonly words: string }> = [
+const pairs: ReadonlyArray<{ readonly valid: Values; readonly invalid: Values; readonly message: string }> = [
   {
-    right: { heartbeatMillis: 149 },
-    wrong: { heartbeatMillis: 150 },
-    words: "must be less than half of electionMillisMin"
+    valid: { heartbeatMillis: 149 },
+    invalid: { heartbeatMillis: 150 },
+    message: "must be less than half of electionMillisMin"
   },
   {
-    right: { electionMillisMin: 599 },
-    wrong: { electionMillisMin: 600 },
-    words: "must be less than electionMillisMax"
+    valid: { electionMillisMin: 599 },
+    invalid: { electionMillisMin: 600 },
+    message: "must be less than electionMillisMax"
   },
   {
-    right: { lostLeaderMillisMin: 39 },
-    wrong: { lostLeaderMillisMin: 40 },
-    words: "must be less than lostLeaderMillisMax"
+    valid: { lostLeaderMillisMin: 39 },
+    invalid: { lostLeaderMillisMin: 40 },
+    message: "must be less than lostLeaderMillisMax"
   },
   {
-    right: { lostLeaderMillisMax: 299 },
-    wrong: { lostLeaderMillisMax: 300 },
-    words: "must be less than electionMillisMin"
+    valid: { lostLeaderMillisMax: 299 },
+    invalid: { lostLeaderMillisMax: 300 },
+    message: "must be less than electionMillisMin"
   },
-  { right: { clockStepMillisMax: 60 }, wrong: { clockStepMillisMax: 59 }, words: "must be at least heartbeatMillis" },
   {
-    right: { clockStepMillisMax: 300 },
-    wrong: { clockStepMillisMax: 301 },
-    words: "must be at most electionMillisMin"
+    valid: { clockStepMillisMax: 60 },
+    invalid: { clockStepMillisMax: 59 },
+    message: "must be at least heartbeatMillis"
   },
-  { right: { ttlMillisMax: 1_000 }, wrong: { ttlMillisMax: 999 }, words: "must be at most ttlMillisMax" },
-  { right: { maxHoldMillisMax: 1_000 }, wrong: { maxHoldMillisMax: 999 }, words: "must be at most maxHoldMillisMax" },
-  { right: { bodyBytesMax: 4_097 }, wrong: { bodyBytesMax: 4_096 }, words: "must be less than bodyBytesMax" },
-  { right: { pageLengthMax: 100 }, wrong: { pageLengthMax: 99 }, words: "must be at most pageLengthMax" },
+  {
+    valid: { clockStepMillisMax: 300 },
+    invalid: { clockStepMillisMax: 301 },
+    message: "must be at most electionMillisMin"
+  },
+  { valid: { ttlMillisMax: 1_000 }, invalid: { ttlMillisMax: 999 }, message: "must be at most ttlMillisMax" },
+  {
+    valid: { maxHoldMillisMax: 1_000 },
+    invalid: { maxHoldMillisMax: 999 },
+    message: "must be at most maxHoldMillisMax"
+  },
+  { valid: { bodyBytesMax: 4_097 }, invalid: { bodyBytesMax: 4_096 }, message: "must be less than bodyBytesMax" },
+  { valid: { pageLengthMax: 100 }, invalid: { pageLengthMax: 99 }, message: "must be at most pageLengthMax" },
   // `raftPort` is unset, so it defaults to 9081 from `peers`.
   {
-    right: { httpPort: 9080 },
-    wrong: { httpPort: 9081 },
-    words: "must be different from raftPort, which is 9081 (by default)"
+    valid: { httpPort: 9080 },
+    invalid: { httpPort: 9081 },
+    message: "must be different from raftPort, which is 9081 (by default)"
   },
-  { right: { rpcPort: 9080 }, wrong: { rpcPort: 9081 }, words: "must be different from raftPort" },
-  { right: { rpcPort: 8080 }, wrong: { rpcPort: 8081 }, words: "must be different from httpPort" }
+  { valid: { rpcPort: 9080 }, invalid: { rpcPort: 9081 }, message: "must be different from raftPort" },
+  { valid: { rpcPort: 8080 }, invalid: { rpcPort: 8081 }, message: "must be different from httpPort" }
 ]
 
 describe("Constraints between settings", () => {
-  for (const { right, words, wrong } of pairs) {
-    it.effect(`${Object.keys(wrong).join()} ${words}`, () =>
+  for (const { valid, message, invalid } of pairs) {
+    it.effect(`${Object.keys(invalid).join()} ${message}`, () =>
       Effect.gen(function*() {
-        yield* loadNode1(variables(right))
-        const errors = yield* errorsOf(variables(wrong))
+        yield* loadNode1(variables(valid))
+        const errors = yield* errorsOf(variables(invalid))
         assert.lengthOf(errors, 1)
-        assert.include(errors[0], `, but ${words}`)
+        assert.include(errors[0], `, but ${message}`)
       }))
   }
 

@@ -24,9 +24,9 @@ it.effect.skipIf(!isRoot)(
   "running the suggested `chown` command lets the service read its key file",
   () =>
     Effect.gen(function*() {
-      const place = yield* directory
-      chmodSync(place, 0o755)
-      const file = join(place, "cluster.pem")
+      const folder = yield* directory
+      chmodSync(folder, 0o755)
+      const file = join(folder, "cluster.pem")
       writeFileSync(file, "a key", { mode: 0o600 })
       const module = join(import.meta.dirname, "../../src/config/KeyFileErrors.ts")
       const program = `

@@ -59,8 +59,8 @@ describe("An HTTP port that browsers and fetch block", () => {
         "and JavaScript clients cannot reach it. Choose another, such as 8081"
       ])
       // Node's fetch uses the same list, and sends nothing.
-      const refused = yield* Effect.promise(() => fetch("http://127.0.0.1:10080").catch(({ cause }) => String(cause)))
-      assert.strictEqual(refused, "Error: bad port")
+      const rejected = yield* Effect.promise(() => fetch("http://127.0.0.1:10080").catch(({ cause }) => String(cause)))
+      assert.strictEqual(rejected, "Error: bad port")
       assert.deepStrictEqual((yield* loadNode1({ HOLDFAST_RPC_PORT: "10080" })).warnings, [])
     }))
 })
@@ -109,11 +109,11 @@ describe("Every setting", () => {
     "%s is read from its variable and validated",
     (key) =>
       Effect.gen(function*() {
-        for (const wrong of ["-1", "1.5", "1e999", "NaN", "0x10", "99999999999999999999", "ten"]) {
-          const [errorText] = yield* errorsOf({ [variableName(key)]: wrong })
+        for (const invalid of ["-1", "1.5", "1e999", "NaN", "0x10", "99999999999999999999", "ten"]) {
+          const [errorText] = yield* errorsOf({ [variableName(key)]: invalid })
           assert.match(
             errorText ?? "",
-            new RegExp(`^${key} is "${wrong}" \\(from ${variableName(key)}\\), but must be `)
+            new RegExp(`^${key} is "${invalid}" \\(from ${variableName(key)}\\), but must be `)
           )
         }
       })

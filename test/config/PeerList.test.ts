@@ -9,7 +9,7 @@ import { formatAddress, parsePeers } from "../../src/config/PeerList.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import { errorsOf, loadNode1, type Variables } from "./reading.ts"
 
-const wrongOf = (...peers: ReadonlyArray<string>) => Result.getOrThrow(Result.flip(parsePeers(peers)))
+const errorsFor = (...peers: ReadonlyArray<string>) => Result.getOrThrow(Result.flip(parsePeers(peers)))
 
 describe("The peers setting", () => {
   it("`peers` accepts host names and IPv4 or IPv6 addresses, each with a port", () => {
@@ -42,17 +42,17 @@ describe("The peers setting", () => {
     "http://a@h:1",
     "-a@h:1"
   ])("`peers` rejects %s", (peer) => {
-    assert.deepStrictEqual(wrongOf(peer), [`${JSON.stringify(peer)} is not node@host:port`])
+    assert.deepStrictEqual(errorsFor(peer), [`${JSON.stringify(peer)} is not node@host:port`])
   })
 
   it("`peers` rejects duplicate names and addresses", () => {
-    assert.deepStrictEqual(wrongOf("a@h:1", "a@h:2", "b@h:1"), ["a is listed twice", "h:1 is listed twice"])
+    assert.deepStrictEqual(errorsFor("a@h:1", "a@h:2", "b@h:1"), ["a is listed twice", "h:1 is listed twice"])
   })
 
   it("`peers` rejects more than nine nodes", () => {
     const peers = (count: number) => Array.from({ length: count }, (_, i) => `n${i}@h:${i + 1}`)
     assert.isTrue(Result.isSuccess(parsePeers(peers(9))))
-    assert.deepStrictEqual(wrongOf(...peers(10)), ["10 nodes exceed the maximum of 9"])
+    assert.deepStrictEqual(errorsFor(...peers(10)), ["10 nodes exceed the maximum of 9"])
   })
 
   it.effect("`peers` must include the node itself", () =>

@@ -86,7 +86,7 @@ describe("Traces", () => {
   })
 
   it("an unusable endpoint disables tracing, with a warning that reveals no secret", () => {
-    const wrong: ReadonlyArray<readonly [Readonly<Record<string, string>>, string]> = [
+    const invalid: ReadonlyArray<readonly [Readonly<Record<string, string>>, string]> = [
       [
         { OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4318" },
         "OTEL_EXPORTER_OTLP_ENDPOINT is \"collector:4318\", which is not an http:// or https:// URL: " +
@@ -103,7 +103,7 @@ describe("Traces", () => {
         "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf and OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
       ]
     ]
-    for (const [variables, warning] of wrong) {
+    for (const [variables, warning] of invalid) {
       assert.deepStrictEqual(read(variables), { settings: null, warnings: [warning] })
     }
   })

@@ -166,7 +166,7 @@ const owners = (on: On, makeFixture: Effect.Effect<Fixture, never, Scope.Scope>)
 
 const failures = (on: On) => {
   const before = { hardState: term1, entries: entriesOf(1, 3) }
-  const refused = { hardState: hardStateOf(2, n1), entries: [entryAt(2, { term: 2 }), entryAt(3, { term: 2 })] }
+  const failedWrite = { hardState: hardStateOf(2, n1), entries: [entryAt(2, { term: 2 }), entryAt(3, { term: 2 })] }
 
   it.effect(
     "a log store discards a write when the disk is full, and accepts it once there is space",
@@ -176,21 +176,21 @@ const failures = (on: On) => {
           Effect.gen(function*() {
             yield* store.write(before)
             yield* fixture.fail("full")
-            for (const _ of [1, 2]) assert.strictEqual((yield* Effect.flip(store.write(refused))).reason, "full")
+            for (const _ of [1, 2]) assert.strictEqual((yield* Effect.flip(store.write(failedWrite))).reason, "full")
             yield* fixture.fail(null)
           }))
         assert.deepStrictEqual(yield* reopened(fixture), { ...emptyModel, ...before })
         yield* use(fixture, (store) =>
           Effect.gen(function*() {
             yield* fixture.fail("full")
-            yield* Effect.flip(store.write(refused))
+            yield* Effect.flip(store.write(failedWrite))
             yield* fixture.fail(null)
-            yield* store.write(refused)
+            yield* store.write(failedWrite)
           }))
         assert.deepStrictEqual(yield* reopened(fixture), {
           ...emptyModel,
-          ...refused,
-          entries: [entryAt(1), ...refused.entries]
+          ...failedWrite,
+          entries: [entryAt(1), ...failedWrite.entries]
         })
       })
     )
@@ -204,9 +204,9 @@ const failures = (on: On) => {
           Effect.gen(function*() {
             yield* store.write(before)
             yield* fixture.fail("io")
-            assert.strictEqual((yield* Effect.flip(store.write(refused))).reason, "io")
+            assert.strictEqual((yield* Effect.flip(store.write(failedWrite))).reason, "io")
             yield* fixture.fail(null)
-            const error = yield* Effect.flip(store.write(refused))
+            const error = yield* Effect.flip(store.write(failedWrite))
             assert.strictEqual(error.reason, "io")
             assert.include(error.message, "an earlier write failed")
           }))
@@ -268,8 +268,8 @@ const impossibleWrites = (on: On) => {
 const play = Effect.fnUntraced(function*(store: LogStore["Service"], before: Model, script: Script) {
   assert.deepStrictEqual(modelOf(store.recovered), before)
   let model = before
-  for (const wish of script) {
-    const next = writeOf(model, wish)
+  for (const step of script) {
+    const next = writeOf(model, step)
     yield* store.write(next)
     model = nextModel(model, next)
   }

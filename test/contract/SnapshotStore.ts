@@ -12,7 +12,7 @@ export const snapshotStoreContract = (name: string, makeFixture: Effect.Effect<F
   const on: On = (run) => () => Effect.flatMap(makeFixture, run)
   describe(`${name}: writes`, () => writes(on))
   describe(`${name}: readers`, () => readers(on))
-  describe(`${name}: corruption`, () => damage(on))
+  describe(`${name}: corruption`, () => corruption(on))
   describe(`${name}: failures`, () => failures(on))
   describe(`${name}: transfers`, () => transfers(on, makeFixture))
 }
@@ -72,11 +72,11 @@ const writes = (on: On) => {
     "a snapshot store accepts blocks that reuse one buffer",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
-      const lent = new Uint8Array(6)
+      const buffer = new Uint8Array(6)
       const blocks = Stream.unfold(
         1,
         (count) =>
-          Effect.sync(() => count > 5 ? undefined : [lent.subarray(0, count + 1).fill(count), count + 1] as const)
+          Effect.sync(() => count > 5 ? undefined : [buffer.subarray(0, count + 1).fill(count), count + 1] as const)
       )
       const written = yield* store.write(snapshotAt(4), blocks)
       const expected = [1, 2, 3, 4, 5].map((count) => new Uint8Array(count + 1).fill(count))
@@ -130,7 +130,7 @@ const readers = (on: On) => {
   )
 }
 
-const damage = (on: On) => {
+const corruption = (on: On) => {
   it.effect(
     "a snapshot store fails to load a snapshot with any bit flipped, with the remedy in the message",
     on(Effect.fnUntraced(function*(fixture) {

@@ -73,8 +73,8 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       const client = yield* Effect.promise(() => createClient({ nodes, ttl: "60 seconds" }))
       const lock = yield* Effect.promise(() => client.acquire("held"))
       yield* Effect.forEach(cluster.nodes, (node) => node.kill("SIGKILL"), { concurrency: "unbounded" })
-      const refused = client.acquire("other", { wait: "1 second" }).catch((error: unknown) => error)
-      assert.instanceOf(yield* Effect.promise(() => refused), Unavailable)
+      const rejected = client.acquire("other", { wait: "1 second" }).catch((error: unknown) => error)
+      assert.instanceOf(yield* Effect.promise(() => rejected), Unavailable)
       yield* cluster.healed
       const other = yield* Effect.promise(() => client.acquire("other", { wait: "30 seconds" }))
       lock.assertHeld()

@@ -6,7 +6,7 @@ import { assert, layer } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { connect } from "node:net"
 import { acquire, release, renew, show, tokensOf } from "./harness/Locks.ts"
-import { cuttable, inEachLanguage, startClient, whyNot } from "./harness/OtherLanguages.ts"
+import { inEachLanguage, makePartitionProxy, startClient, whyNot } from "./harness/OtherLanguages.ts"
 import { TestCluster } from "./harness/TestCluster.ts"
 import type { TestNode } from "./harness/TestNode.ts"
 import { until } from "./harness/Until.ts"
@@ -28,7 +28,7 @@ const holdAndRenew = Effect.fnUntraced(
   }
 )
 
-layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })(
+layer(TestCluster.layerWithLongTimeouts(3), { excludeTestServices: true, timeout: 90_000 })(
   "A cluster of three processes",
   (it) => {
     it.effect("three nodes elect one leader with two followers, and list each other as members", () =>
@@ -62,9 +62,9 @@ layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })(
         for (const node of cluster.nodes) {
           assert.deepStrictEqual(tokensOf(yield* show(node, "a/b é")), [granted.body["token"]])
         }
-        const refused = yield* acquire(other, "a/b é", { ttlMs: 1_000 })
-        assert.strictEqual(refused.status, 409)
-        assert.deepInclude(refused.body, { type: "/problems/lock-held" })
+        const rejected = yield* acquire(other, "a/b é", { ttlMs: 1_000 })
+        assert.strictEqual(rejected.status, 409)
+        assert.deepInclude(rejected.body, { type: "/problems/lock-held" })
         const { session, token } = granted.body
         assert.strictEqual((yield* release(other, "a/b é", { session, token })).status, 200)
         assert.deepStrictEqual(tokensOf(yield* show(follower, "a/b é")), [])
@@ -111,16 +111,16 @@ layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })(
           const { leader } = yield* (yield* TestCluster).healed
           yield* inEachLanguage(Effect.fnUntraced(function*(program, language) {
             const brief = yield* startClient(program, leader.httpPort, language, 1)
-            yield* brief.saying("is done")
+            yield* brief.untilPrints("is done")
             assert.strictEqual(yield* brief.code, 0)
             assert.deepStrictEqual(tokensOf(yield* show(leader, language)), [])
 
-            const node = yield* cuttable(leader.httpPort)
+            const node = yield* makePartitionProxy(leader.httpPort)
             const long = yield* startClient(program, node.port, language, 10_000)
-            yield* long.saying("has the lock, with token")
+            yield* long.untilPrints("has the lock, with token")
             yield* node.renewed
             yield* node.cut
-            yield* long.saying("has lost the lock, and stops")
+            yield* long.untilPrints("has lost the lock, and stops")
             assert.strictEqual(yield* long.code, 1)
             // The cluster still grants the lock to the next client.
             assert.strictEqual((yield* acquire(leader, language, { ttlMs: 1_000, waitMs: 20_000 })).status, 200)
@@ -140,7 +140,7 @@ layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })(
           Buffer.from("holdfast"),
           Buffer.from([0])
         ]
-        for (const node of cluster.nodes) for (const bytes of garbage) yield* say(node.raftPort, bytes)
+        for (const node of cluster.nodes) for (const bytes of garbage) yield* sendBytes(node.raftPort, bytes)
         assert.strictEqual((yield* acquire(before.leader, "garbage", { ttlMs: 1_000 })).status, 200)
         const after = yield* cluster.settled()
         assert.strictEqual(after.term, before.term)
@@ -150,7 +150,7 @@ layer(TestCluster.layerCalm(3), { excludeTestServices: true, timeout: 90_000 })(
 )
 
 /** Sends data to a port, and returns when it is received or the connection closes. */
-const say = (port: number, bytes: Buffer): Effect.Effect<void> =>
+const sendBytes = (port: number, bytes: Buffer): Effect.Effect<void> =>
   Effect.callback((resume) => {
     const socket = connect(port, "127.0.0.1", () => socket.end(bytes))
     socket.on("error", () => {})

@@ -6,7 +6,7 @@ import { Effect, Fiber } from "effect"
 import { exec } from "node:child_process"
 import { promisify } from "node:util"
 import type { Page } from "playwright-core"
-import { complaintsOfAxe } from "./harness/Axe.ts"
+import { axeViolations } from "./harness/Axe.ts"
 import * as Browser from "./harness/Browser.ts"
 import { makePlace, startDev } from "./harness/DevCluster.ts"
 import { request } from "./harness/Http.ts"
@@ -49,7 +49,7 @@ const checkFirstVisit = Effect.fnUntraced(function*({ page }: Browser.Opened, ht
   yield* request("POST", `http://${http}/v1/locks/example/release`, { session, token })
 })
 
-const checkNavigation = Effect.fnUntraced(function*({ hears: subscribed, page }: Browser.Opened, http: string) {
+const checkNavigation = Effect.fnUntraced(function*({ subscribed, page }: Browser.Opened, http: string) {
   yield* waitForText(page, ".band", /All 3 nodes are healthy\s*Led by node\d/)
   assert.strictEqual(yield* Effect.promise(() => page.locator("#nodes tbody tr").count()), 3)
   yield* waitForText(page, ".node.leader", /leader since/)
@@ -115,7 +115,7 @@ const checkAccessibility = Effect.fnUntraced(function*({ page }: Browser.Opened,
     yield* waitForText(page, selector, text)
     const widths = yield* Effect.promise(() => page.evaluate<ReadonlyArray<number>>(overflow))
     assert.deepStrictEqual(widths, widths.map(() => 0), path)
-    assert.deepStrictEqual(yield* complaintsOfAxe(page), [], path)
+    assert.deepStrictEqual(yield* axeViolations(page), [], path)
   }
   yield* Effect.promise(() => page.setViewportSize({ width: 1280, height: 900 }))
   yield* Effect.promise(() => page.goto(`http://${http}/`))
@@ -136,8 +136,8 @@ const clickAndConfirm = Effect.fnUntraced(function*(page: Page, verb: string, wh
 const nodeIds = ["node1", "node2", "node3"]
 
 /** Cuts and heals a link, then kills and freezes the leader. `shown` is the node that serves the page. */
-const checkFaultInjection = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Environment, shown: string) {
-  const leader = yield* leaderOf(httpOf(place, shown))
+const checkFaultInjection = Effect.fnUntraced(function*({ page }: Browser.Opened, setup: Environment, shown: string) {
+  const leader = yield* leaderOf(httpOf(setup, shown))
   // A stall of the machine may have made `shown` the leader.
   const follower = leader === shown ? nodeIds.find((node) => node !== leader)! : shown
   const pair = [leader, follower].toSorted().join(" – ")
@@ -152,7 +152,7 @@ const checkFaultInjection = Effect.fnUntraced(function*({ page }: Browser.Opened
   yield* click(page, `Heal ${pair}`)
   yield* waitForText(page, ".band.good", /All 3 nodes are healthy/)
 
-  const now = yield* leaderOf(httpOf(place, shown))
+  const now = yield* leaderOf(httpOf(setup, shown))
   const victim = now === shown ? nodeIds.find((node) => node !== shown)! : now
   if (victim !== leader) yield* selectNode(page, victim)
   yield* clickAndConfirm(page, "Kill", victim)
@@ -176,8 +176,8 @@ const checkFaultInjection = Effect.fnUntraced(function*({ page }: Browser.Opened
 })
 
 const checkAcquireAndRelease = Effect.fnUntraced(
-  function*({ page }: Browser.Opened, place: Environment, shown: string) {
-    yield* Effect.promise(() => page.goto(`http://${httpOf(place, shown)}/#/locks/mine`))
+  function*({ page }: Browser.Opened, setup: Environment, shown: string) {
+    yield* Effect.promise(() => page.goto(`http://${httpOf(setup, shown)}/#/locks/mine`))
     yield* click(page, "Acquire")
     yield* waitForText(page, "form [role=status]", /Acquired with token \d+/)
     yield* waitForText(page, "#holders", /this page/)
@@ -188,8 +188,8 @@ const checkAcquireAndRelease = Effect.fnUntraced(
 )
 
 /** The dialog shows how long the holder may keep the lock, and which other locks end with it. */
-const checkForceRelease = Effect.fnUntraced(function*({ page }: Browser.Opened, place: Environment, shown: string) {
-  const http = httpOf(place, shown)
+const checkForceRelease = Effect.fnUntraced(function*({ page }: Browser.Opened, setup: Environment, shown: string) {
+  const http = httpOf(setup, shown)
   const opened = yield* request("POST", `http://${http}/v1/sessions`, { ttlMs: 600_000, label: "old" })
   const { session } = Object(opened.body)
   yield* acquire(http, "stuck", { session })
@@ -216,8 +216,8 @@ const checkForceRelease = Effect.fnUntraced(function*({ page }: Browser.Opened, 
  * restart the stopped one.
  */
 const checkStoppingServingNode = Effect.fnUntraced(
-  function*({ page }: Browser.Opened, place: Environment, shown: string) {
-    yield* Effect.promise(() => page.goto(`http://${httpOf(place, shown)}/`))
+  function*({ page }: Browser.Opened, setup: Environment, shown: string) {
+    yield* Effect.promise(() => page.goto(`http://${httpOf(setup, shown)}/`))
     yield* selectNode(page, shown)
     const stop = page.getByRole("button", { name: `Stop ${shown}`, exact: true })
     const enabled = page.locator("button:not([aria-disabled])", { hasText: `Stop ${shown}` })
@@ -241,19 +241,19 @@ describe.skipIf(Browser.isMissing)(`The dashboard of a dev cluster${Browser.whyN
     "the dashboard shows live cluster state, fits a phone, and injects node and link faults",
     () =>
       Effect.gen(function*() {
-        const place = yield* makePlace(3)
-        yield* startDev(place)
-        const shown = (yield* leaderOf(httpOf(place, "node1"))) === "node1" ? "node2" : "node1"
-        const opened = yield* Browser.open(`http://${httpOf(place, shown)}/`)
-        yield* checkFirstVisit(opened, httpOf(place, shown))
-        yield* checkNavigation(opened, httpOf(place, shown))
-        yield* checkHistory(httpOf(place, shown))
-        yield* checkAccessibility(opened, httpOf(place, shown))
-        assert.deepStrictEqual(opened.complaints, [])
-        yield* checkFaultInjection(opened, place, shown)
-        yield* checkAcquireAndRelease(opened, place, shown)
-        yield* checkForceRelease(opened, place, shown)
-        yield* checkStoppingServingNode(opened, place, shown)
+        const setup = yield* makePlace(3)
+        yield* startDev(setup)
+        const shown = (yield* leaderOf(httpOf(setup, "node1"))) === "node1" ? "node2" : "node1"
+        const opened = yield* Browser.open(`http://${httpOf(setup, shown)}/`)
+        yield* checkFirstVisit(opened, httpOf(setup, shown))
+        yield* checkNavigation(opened, httpOf(setup, shown))
+        yield* checkHistory(httpOf(setup, shown))
+        yield* checkAccessibility(opened, httpOf(setup, shown))
+        assert.deepStrictEqual(opened.errors, [])
+        yield* checkFaultInjection(opened, setup, shown)
+        yield* checkAcquireAndRelease(opened, setup, shown)
+        yield* checkForceRelease(opened, setup, shown)
+        yield* checkStoppingServingNode(opened, setup, shown)
       }),
     360_000
   )

@@ -11,7 +11,7 @@ import * as ClusterLocks from "../../src/server/locks/ClusterLocks.ts"
 import * as MemoryNode from "../../src/testing/MemoryNode.ts"
 import { acquire, end, open, queue, release } from "../lock/support/commands.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
-import { complaintsOfAxe } from "./harness/Axe.ts"
+import { axeViolations } from "./harness/Axe.ts"
 import * as Browser from "./harness/Browser.ts"
 
 const waitForText = (page: Page, selector: string, pattern: RegExp) =>
@@ -134,12 +134,12 @@ describe.skipIf(Browser.isMissing)(`The dashboard during an incident${Browser.wh
   it.live("the dashboard finds and force-releases a stuck lock among 5,000, and stays responsive under load", () =>
     Effect.gen(function*() {
       const { node, url } = yield* serve(true)
-      const { complaints, page } = yield* Browser.open(url)
+      const { errors, page } = yield* Browser.open(url)
       yield* checkForceRelease(node, page)
-      assert.deepStrictEqual(yield* complaintsOfAxe(page), [])
+      assert.deepStrictEqual(yield* axeViolations(page), [])
       yield* checkLockList(page)
       yield* checkUnderLoad(node, page)
-      assert.deepStrictEqual(complaints, [])
+      assert.deepStrictEqual(errors, [])
     }).pipe(Effect.scoped))
 
   it.live("the dashboard shows the age of the data on a partitioned node", () =>
@@ -152,6 +152,6 @@ describe.skipIf(Browser.isMissing)(`The dashboard during an incident${Browser.wh
         /node1 has had no leader for 4\d s\. This data is from \d\d:\d\d:\d\d/
       )
       yield* waitForText(page, ".old", /ci-runner-7/)
-      assert.deepStrictEqual(yield* complaintsOfAxe(page), [])
+      assert.deepStrictEqual(yield* axeViolations(page), [])
     }).pipe(Effect.scoped))
 })

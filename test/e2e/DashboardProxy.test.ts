@@ -49,7 +49,7 @@ describe.skipIf(isAbsent)(`The dashboard behind nginx${Browser.whyNot}${Nginx.wh
       const node = yield* makeNode
       yield* node.start
       const nginx = yield* Nginx.start({ upstreams: [node.address], location: "/holdfast/" })
-      const { complaints, page } = yield* Browser.open(`http://${nginx}/holdfast/`)
+      const { errors, page } = yield* Browser.open(`http://${nginx}/holdfast/`)
       yield* waitForText(page, "#nodes", /node1/)
       yield* Effect.promise(() => page.getByRole("link", { name: "Locks", exact: true }).click())
       yield* waitForText(page, "main", /any part|Name/)
@@ -66,7 +66,7 @@ describe.skipIf(isAbsent)(`The dashboard behind nginx${Browser.whyNot}${Nginx.wh
       yield* waitForText(page, "#nodes", /node1/)
       yield* Effect.promise(() => page.goto(`http://${nginx}/holdfast/problems/lock-held`))
       yield* waitForText(page, "body", /waitMs/)
-      assert.deepStrictEqual(complaints, [])
+      assert.deepStrictEqual(errors, [])
     }).pipe(Effect.scoped))
 
   it.live("the dashboard resumes its event stream after the proxy has returned 502", () =>
@@ -75,7 +75,7 @@ describe.skipIf(isAbsent)(`The dashboard behind nginx${Browser.whyNot}${Nginx.wh
       const stop = yield* node.start
       const more = "proxy_buffering off;"
       const nginx = yield* Nginx.start({ upstreams: [node.address], location: "/holdfast/", more })
-      const { hears: subscribed, page } = yield* Browser.open(`http://${nginx}/holdfast/`)
+      const { subscribed, page } = yield* Browser.open(`http://${nginx}/holdfast/`)
       yield* subscribed
       node.grant(10, "before")
       yield* waitForText(page, "#feed", /granted before/)

@@ -10,7 +10,7 @@ import { runToEnd } from "./harness/Holdfast.ts"
 import { acquire, show, tokensOf } from "./harness/Locks.ts"
 import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
 import { argsOf, make } from "./harness/TestNode.ts"
-import { canMount, fill, makeRoom, tmpfs } from "./harness/Tmpfs.ts"
+import { canMount, fill, freeSpace, tmpfs } from "./harness/Tmpfs.ts"
 import { until } from "./harness/Until.ts"
 
 describe("a data directory", { concurrent: true }, () => {
@@ -76,7 +76,7 @@ describe("a full disk", { concurrent: true }, () => {
         const value = "v".repeat(4_000)
         const write = (name: string) => acquire(node, name, { ttlMs: 600_000, value })
         const acknowledged: Array<string> = []
-        const refused = yield* until(
+        const rejected = yield* until(
           "a write is refused",
           Effect.suspend(() => {
             const name = `lock ${acknowledged.length}`
@@ -88,7 +88,7 @@ describe("a full disk", { concurrent: true }, () => {
           })
         )
         assert.isAbove(acknowledged.length, 3)
-        assert.include([503, 504], refused)
+        assert.include([503, 504], rejected)
         assert.include(node.said(), "the disk is full; writes are suspended")
         const unready = yield* node.request("GET", "/readyz")
         assert.strictEqual(unready.status, 503)
@@ -96,7 +96,7 @@ describe("a full disk", { concurrent: true }, () => {
         assert.match((yield* node.status).waitsFor ?? "", /^This node's disk is full/)
         assert.include([503, 504], (yield* write("while it is full")).status)
 
-        yield* makeRoom(disk)
+        yield* freeSpace(disk)
         yield* until(
           "it is ready",
           Effect.map(node.request("GET", "/readyz"), ({ status }) => status === 200 ? true : null)

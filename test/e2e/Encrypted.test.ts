@@ -29,7 +29,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 const request = "GET /healthz HTTP/1.1\r\nhost: holdfast\r\nconnection: close\r\n\r\n"
 
-interface Stranger {
+interface ThirdPartyClient {
   readonly program: string
   readonly argsFor: (port: number) => ReadonlyArray<string>
   readonly input?: string
@@ -38,19 +38,19 @@ interface Stranger {
 const trusted = ["--cacert", certificateFile, "--pinnedpubkey", curlPin(key.pin)]
 
 /** Each program requests `/healthz` and trusts the certificate that `cluster-key show` prints. */
-const strangers: ReadonlyArray<Stranger> = [
+const thirdPartyClients: ReadonlyArray<ThirdPartyClient> = [
   {
     program: "curl",
     argsFor: (port) => {
-      const place = ["--connect-to", `holdfast:${port}:127.0.0.1:${port}`]
-      return ["--silent", ...trusted, ...place, `https://holdfast:${port}/healthz`]
+      const target = ["--connect-to", `holdfast:${port}:127.0.0.1:${port}`]
+      return ["--silent", ...trusted, ...target, `https://holdfast:${port}/healthz`]
     }
   },
   {
     program: "openssl",
     argsFor: (port) => {
-      const place = ["-connect", `127.0.0.1:${port}`]
-      return ["s_client", "-quiet", "-verify_return_error", "-CAfile", certificateFile, ...place]
+      const target = ["-connect", `127.0.0.1:${port}`]
+      return ["s_client", "-quiet", "-verify_return_error", "-CAfile", certificateFile, ...target]
     },
     input: request
   }
@@ -65,11 +65,11 @@ const nodes = TestCluster.layerWith(2, [`--cluster-key-file=${keyFile}`], within
 const trusts = (port: number, ca: string): Effect.Effect<boolean> =>
   Effect.callback((resume) => {
     const tls = connect({ host: "127.0.0.1", port, ca, servername: "holdfast" })
-    const tell = (isTrusted: boolean) => () => {
+    const finish = (isTrusted: boolean) => () => {
       tls.destroy()
       resume(Effect.succeed(isTrusted))
     }
-    tls.once("secureConnect", tell(true)).once("error", tell(false))
+    tls.once("secureConnect", finish(true)).once("error", finish(false))
   })
 
 layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
@@ -98,7 +98,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
         assert.deepInclude(acquired, { code: 0, stderr: "" })
       }))
 
-    for (const { argsFor, input, program } of strangers) {
+    for (const { argsFor, input, program } of thirdPartyClients) {
       const path = find(program)
       it.effect.skipIf(path === null)(
         `${program} can connect over TLS by trusting the cluster's certificate`,
@@ -128,7 +128,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
         yield* inEachLanguage(Effect.fnUntraced(function*(program, language) {
           languages += 1
           const client = yield* startClient(program, leader.httpPort, `jobs/${language}`, 60, secure, 15)
-          yield* client.saying("is done")
+          yield* client.untilPrints("is done")
         }))
         assert.isAtLeast((yield* renewals) - before, languages)
         if (find("curl") === null) return

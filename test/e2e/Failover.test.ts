@@ -91,7 +91,7 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       assert.isAbove(Number(fresh.body["token"]), Number(stale.body["token"]))
       yield* Effect.sleep(Math.max(0, 2 * ttlMs - ((yield* nowMillis) - frozen)))
       // These requests are pending when it resumes, before it can learn of its successor.
-      const asked = yield* Effect.forkChild(askTheStale(leader, String(stale.body["session"])))
+      const asked = yield* Effect.forkChild(queryOldLeader(leader, String(stale.body["session"])))
       yield* Effect.sleep(200)
       yield* leader.kill("SIGCONT")
       const [shown, renewed, acquired] = yield* Fiber.join(asked)
@@ -127,14 +127,14 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       const session = yield* openSession(leader, 60_000, "a label")
       yield* acquire(leader, "logged", { session })
       yield* renew(leader, session)
-      const said = cluster.nodes.map((node) => node.said()).join("")
-      assert.include(said, `"node":"${leader.nodeId}"`)
-      assert.notInclude(said, session)
+      const output = cluster.nodes.map((node) => node.said()).join("")
+      assert.include(output, `"node":"${leader.nodeId}"`)
+      assert.notInclude(output, session)
     }))
 })
 
 /** Concurrent requests to the old leader: read the holder, renew the session, and acquire the lock. */
-const askTheStale = (leader: TestNode, session: string) =>
+const queryOldLeader = (leader: TestNode, session: string) =>
   Effect.all(
     [show(leader, "frozen"), renew(leader, session), acquire(leader, "frozen", { ttlMs: 1_000 })],
     { concurrency: "unbounded" }

@@ -7,7 +7,7 @@ import type { Page } from "playwright-core"
 import { chapters } from "../../src/learn/Chapters.ts"
 import { noActions } from "../../src/learn/chapters/Chapter.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
-import { complaintsOfAxe } from "./harness/Axe.ts"
+import { axeViolations } from "./harness/Axe.ts"
 import * as Browser from "./harness/Browser.ts"
 
 const served = Effect.map(HttpTestServer.port, (port) => `http://127.0.0.1:${port}/learn`)
@@ -56,7 +56,7 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
   it.live("the tutorial can be completed with the keyboard alone, across chapters", () =>
     Effect.gen(function*() {
       const last = chapters.slice(-2)
-      const { complaints, page } = yield* Browser.open(`${yield* served}#${last[0]!.id}`)
+      const { errors, page } = yield* Browser.open(`${yield* served}#${last[0]!.id}`)
       yield* Effect.promise(() => page.getByLabel("Speed").selectOption("16"))
       yield* Effect.promise(() => page.getByRole("heading", { level: 1 }).focus())
       for (const [at, { steps, title }] of last.entries()) {
@@ -73,7 +73,7 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
         yield* press(page, "Enter")
       }
       yield* Effect.promise(() => page.getByRole("heading", { name: "That was the last chapter" }).waitFor())
-      assert.deepStrictEqual(complaints, [])
+      assert.deepStrictEqual(errors, [])
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
   it.live("the tutorial pauses while an action panel is open, and continues after a manual action", () =>
@@ -113,7 +113,7 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
       yield* Effect.promise(() => page.locator("footer").getByRole("button", { name: "Pause" }).click())
       for (const [width, height] of screens) {
         yield* Effect.promise(() => page.setViewportSize({ width, height }))
-        assert.deepStrictEqual(yield* complaintsOfAxe(page), [], String(width))
+        assert.deepStrictEqual(yield* axeViolations(page), [], String(width))
         assert.strictEqual(yield* Effect.promise(() => page.evaluate<number>(overflow)), 0, String(width))
       }
       assert.strictEqual(yield* Effect.promise(() => page.evaluate<number>(navOverflow)), 0)

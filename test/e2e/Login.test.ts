@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Page } from "playwright-core"
 import { holdfastWith } from "../cli/support/running.ts"
-import { complaintsOfAxe } from "./harness/Axe.ts"
+import { axeViolations } from "./harness/Axe.ts"
 import * as Browser from "./harness/Browser.ts"
 import { makePlace, startDev } from "./harness/DevCluster.ts"
 
@@ -31,20 +31,20 @@ describe.skipIf(Browser.isMissing)(`The dashboard of a cluster that requires aut
     "the dashboard prompts for a key, and applies the key's permissions until it is revoked",
     () =>
       Effect.gen(function*() {
-        const place = yield* makePlace(3)
-        yield* startDev({ ...place, args: [...place.args, "--secure"] })
-        const keyFile = join(place.dataDir, "admin.key")
-        const env = { HOLDFAST_KEY_FILE: keyFile, HOLDFAST_NODES: `127.0.0.1:${place.firstPorts.rpc}` }
+        const setup = yield* makePlace(3)
+        yield* startDev({ ...setup, args: [...setup.args, "--secure"] })
+        const keyFile = join(setup.dataDir, "admin.key")
+        const env = { HOLDFAST_KEY_FILE: keyFile, HOLDFAST_NODES: `127.0.0.1:${setup.firstPorts.rpc}` }
         const command = (...args: ReadonlyArray<string>) => holdfastWith(env, ...args)
         yield* command("access", "close")
         const taken = yield* command("acquire", "jobs/a", "--ttl=10m", "--label=worker-1")
         assert.strictEqual(taken.code, 0, taken.stderr)
         const worker = yield* command("key", "new", "worker", "--may=see", "--may=look:*")
 
-        const url = `http://127.0.0.1:${place.firstPorts.http}/`
+        const url = `http://127.0.0.1:${setup.firstPorts.http}/`
         const { page } = yield* Browser.open(`${url}#/locks/jobs%2Fa`, 390)
         yield* waitForText(page, "main", /requires authentication/)
-        assert.deepStrictEqual(yield* complaintsOfAxe(page), [])
+        assert.deepStrictEqual(yield* axeViolations(page), [])
         yield* logIn(page, "hfk_no")
         yield* waitForText(page, "[role=alert]", /Invalid access key: expected hfk_ followed by 48 characters/)
         yield* logIn(page, readFileSync(keyFile, "utf8").trim())
@@ -64,7 +64,7 @@ describe.skipIf(Browser.isMissing)(`The dashboard of a cluster that requires aut
         yield* Effect.promise(() => page.locator("button[data-node=node2]").click())
         yield* waitForText(page, ".node-details", /node2/)
         assert.strictEqual(yield* countOf(page, /^(Make leader|Stop|Cut)/), 0)
-        assert.deepStrictEqual(yield* complaintsOfAxe(page), [])
+        assert.deepStrictEqual(yield* axeViolations(page), [])
 
         yield* command("key", "revoke", "worker")
         yield* Effect.promise(() => page.getByLabel("Access key").waitFor())
@@ -85,7 +85,7 @@ describe.skipIf(Browser.isMissing)(`The dashboard of a cluster that requires aut
         yield* Effect.promise(() => page.getByLabel("Access key").fill(readFileSync(keyFile, "utf8")))
         yield* Effect.promise(() => page.getByRole("button", { name: "Send" }).click())
         yield* waitForText(page, "output", /"may": \[\s*"admin"/)
-        assert.deepStrictEqual(yield* complaintsOfAxe(page), [])
+        assert.deepStrictEqual(yield* axeViolations(page), [])
       }),
     240_000
   )

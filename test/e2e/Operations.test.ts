@@ -22,28 +22,28 @@ const threeAndOne = Effect.fnUntraced(function*(flags: ReadonlyArray<string>) {
 })
 
 /** A cluster that the tests share and modify in sequence. */
-class Ground extends Context.Service<Ground, {
+class Fixture extends Context.Service<Fixture, {
   /** The current members. */
   members: ReadonlyArray<TestNode>
   readonly joiner: TestNode
 }>()("test/e2e/Ground") {
-  static readonly layer = Layer.effect(Ground, Effect.suspend(() => threeAndOne([...calm, ...shortLog])))
+  static readonly layer = Layer.effect(Fixture, Effect.suspend(() => threeAndOne([...calm, ...shortLog])))
 }
 
-const isVoter = (asked: TestNode, { nodeId }: TestNode) =>
+const isVoter = (observer: TestNode, { nodeId }: TestNode) =>
   Effect.map(
-    asked.status,
+    observer.status,
     ({ members }) => members.some((member) => member.nodeId === nodeId && member.voter) ? true : null
   )
 
-const isGone = (asked: TestNode, { nodeId }: TestNode) =>
-  Effect.map(asked.status, ({ members }) => members.every((member) => member.nodeId !== nodeId) ? true : null)
+const isGone = (observer: TestNode, { nodeId }: TestNode) =>
+  Effect.map(observer.status, ({ members }) => members.every((member) => member.nodeId !== nodeId) ? true : null)
 
 /** A node that is down for a while needs a snapshot. */
 const shortLog = ["--snapshot-entries=50", "--snapshot-retained-entries=10"]
 
 /** What a node logs when it loses contact with its leader. */
-const asks = "starting a pre-vote"
+const preVoteMessage = "starting a pre-vote"
 
 /** Appends at least this many entries to the log. */
 const work = Effect.fnUntraced(function*(node: TestNode, cycles: number) {
@@ -54,10 +54,10 @@ const work = Effect.fnUntraced(function*(node: TestNode, cycles: number) {
   }
 })
 
-layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster", (it) => {
+layer(Fixture.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster", (it) => {
   it.effect("the leader transfers leadership to the named node, and the cluster keeps accepting writes", () =>
     Effect.gen(function*() {
-      const { members } = yield* Ground
+      const { members } = yield* Fixture
       const { followers: [target], leader, term } = yield* settled(members)
       assert.isDefined(target)
       const moved = yield* leader.request("POST", "/cluster/leader/transfer", { to: target.nodeId })
@@ -69,12 +69,12 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
 
   it.effect("a leader that is stopped transfers leadership without waiting for an election timeout", () =>
     Effect.gen(function*() {
-      const { members } = yield* Ground
+      const { members } = yield* Fixture
       const { followers, leader } = yield* settled(members)
       const [follower] = followers
       assert.isDefined(follower)
       const held = yield* acquire(follower, "handed over", { ttlMs: 60_000 })
-      const elections = Effect.sync(() => followers.map((node) => node.said().split(asks).length))
+      const elections = Effect.sync(() => followers.map((node) => node.said().split(preVoteMessage).length))
       const before = yield* elections
       assert.isAbove(Math.max(...before), 1, "the first leader was elected so")
       const stopping = yield* Effect.forkChild(leader.kill("SIGTERM"))
@@ -91,8 +91,8 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
 
   it.effect("an empty node started with --join becomes a voter, and a removed node stops", () =>
     Effect.gen(function*() {
-      const ground = yield* Ground
-      const { joiner, members } = ground
+      const fixture = yield* Fixture
+      const { joiner, members } = fixture
       const { followers: [follower], leader } = yield* settled(members)
       assert.isDefined(follower)
       const held = yield* acquire(leader, "kept", { ttlMs: 60_000 })
@@ -104,14 +104,14 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
       assert.strictEqual(removed.status, 200, JSON.stringify(removed.body))
       yield* until("it is gone", isGone(leader, follower))
       yield* until("it has stopped", Effect.sync(() => follower.isRunning() ? null : true))
-      ground.members = [...members.filter((node) => node !== follower), joiner]
-      yield* settled(ground.members)
+      fixture.members = [...members.filter((node) => node !== follower), joiner]
+      yield* settled(fixture.members)
       assert.strictEqual((yield* acquire(joiner, "another", { ttlMs: 1_000 })).status, 200)
     }))
 
   it.effect("the leader sends a snapshot to a node that needs compacted entries", () =>
     Effect.gen(function*() {
-      const { members } = yield* Ground
+      const { members } = yield* Fixture
       const { followers: [away], leader } = yield* settled(members)
       assert.isDefined(away)
       const held = yield* acquire(leader, "kept by a snapshot", { ttlMs: 600_000 })
@@ -133,7 +133,7 @@ layer(Ground.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster",
 
   it.effect("the cluster keeps serving after its leader is removed", () =>
     Effect.gen(function*() {
-      const { followers, leader } = yield* settled((yield* Ground).members)
+      const { followers, leader } = yield* settled((yield* Fixture).members)
       const held = yield* acquire(leader, "led", { ttlMs: 60_000 })
       const removed = yield* leader.request("DELETE", `/cluster/members/${leader.nodeId}`)
       assert.strictEqual(removed.status, 200, JSON.stringify(removed.body))

@@ -57,11 +57,11 @@ layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
 
     it.effect("the package includes the licenses of its bundled dependencies", () =>
       Effect.gen(function*() {
-        const licences = readFileSync(
+        const licenses = readFileSync(
           join((yield* Project).directory, "node_modules/holdfast/dist/LICENSES.txt"),
           "utf8"
         )
-        const names = [...licences.matchAll(/^(\S+)(?: [\d.]+)? \((?:MIT|Apache-2.0)\)$/gm)].map(([, name]) => name)
+        const names = [...licenses.matchAll(/^(\S+)(?: [\d.]+)? \((?:MIT|Apache-2.0)\)$/gm)].map(([, name]) => name)
         assert.includeMembers(names, ["effect", "@effect/platform-node", "ws", "preact", "htm", "uplot"])
       }))
 

@@ -13,24 +13,24 @@ import { TestCluster } from "./harness/TestCluster.ts"
 import { until } from "./harness/Until.ts"
 
 /** In seconds. Far below nginx's default of 60, so that a test can outlast it, but longer than a machine stall. */
-const patience = 4
+const proxyTimeoutSeconds = 4
 
-interface Answer {
+interface Reply {
   readonly status: number
   readonly body: Readonly<Record<string, unknown>>
 }
 
 /** A proxy may send its own response, which is not JSON. */
-const call = (method: string, url: string, body?: object): Effect.Effect<Answer> =>
+const call = (method: string, url: string, body?: object): Effect.Effect<Reply> =>
   Effect.promise(async (signal) => {
     const headers = { "content-type": "application/json" }
-    const answer = await fetch(url, { method, headers, signal, ...(body && { body: JSON.stringify(body) }) })
-    const isJson = answer.headers.get("content-type")?.includes("json") === true
-    return { status: answer.status, body: isJson ? Object(await answer.json()) : {} }
+    const response = await fetch(url, { method, headers, signal, ...(body && { body: JSON.stringify(body) }) })
+    const isJson = response.headers.get("content-type")?.includes("json") === true
+    return { status: response.status, body: isJson ? Object(await response.json()) : {} }
   })
 
 /** The one node, directly and through nginx. */
-const places = Effect.fnUntraced(function*(location = "/", more = "") {
+const startProxy = Effect.fnUntraced(function*(location = "/", more = "") {
   const { nodes: [node], settled } = yield* TestCluster
   yield* settled()
   const address = `127.0.0.1:${node!.httpPort}`
@@ -40,11 +40,11 @@ const places = Effect.fnUntraced(function*(location = "/", more = "") {
 const waiting = { ttlMs: 30_000, waitMs: 60_000 }
 
 /** Repeats the request until the response is no longer "still waiting". */
-const acquireInPieces = Effect.fnUntraced(function*(url: string, wanted: object) {
-  for (let pieces = 1, asked: object = { ...wanted, pollMs: 1000 };; pieces++) {
-    const answer = yield* call("POST", `${url}/v1/locks/acquire`, asked)
-    if (answer.status !== 202) return { answer, pieces }
-    asked = { ...asked, session: answer.body["session"], owner: answer.body["owner"] }
+const acquireWithPolling = Effect.fnUntraced(function*(url: string, wanted: object) {
+  for (let polls = 1, asked: object = { ...wanted, pollMs: 1000 };; polls++) {
+    const response = yield* call("POST", `${url}/v1/locks/acquire`, asked)
+    if (response.status !== 202) return { response, polls }
+    asked = { ...asked, session: response.body["session"], owner: response.body["owner"] }
   }
 })
 
@@ -63,10 +63,10 @@ describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
   layer(TestCluster.layerWith(1, []), options)((it) => {
     it.effect("a long-polling waiter keeps its queue position beyond the proxy's response timeout", () =>
       Effect.gen(function*() {
-        const { nginx, node } = yield* places("/", `proxy_read_timeout ${patience}s;`)
+        const { nginx, node } = yield* startProxy("/", `proxy_read_timeout ${proxyTimeoutSeconds}s;`)
         const name = "jobs/busy"
         const held = yield* call("POST", `${nginx}/v1/locks/acquire`, { name, ttlMs: 600_000 })
-        const first = yield* Effect.forkChild(acquireInPieces(nginx, { ...waiting, name }))
+        const first = yield* Effect.forkChild(acquireWithPolling(nginx, { ...waiting, name }))
         yield* queued(node, name, 1)
         const second = yield* Effect.forkChild(call("POST", `${node}v1/locks/acquire`, { ...waiting, name }))
         yield* queued(node, name, 2)
@@ -75,35 +75,36 @@ describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
         assert.strictEqual(ended.status, 504)
         yield* queued(node, name, 2)
         yield* call("POST", `${nginx}/v1/locks/release`, { name, ...credentials(held) })
-        const { answer, pieces } = yield* Fiber.join(first)
-        assert.strictEqual(answer.status, 200)
-        assert.isAbove(pieces, 1)
+        const { response, polls } = yield* Fiber.join(first)
+        assert.strictEqual(response.status, 200)
+        assert.isAbove(polls, 1)
         assert.isUndefined(second.pollUnsafe())
-        yield* call("POST", `${nginx}/v1/locks/release`, { name, ...credentials(answer) })
+        yield* call("POST", `${nginx}/v1/locks/release`, { name, ...credentials(response) })
         assert.strictEqual((yield* Fiber.join(second)).status, 200)
       }))
 
     it.effect("events pass through nginx without being buffered", () =>
       Effect.gen(function*() {
-        const { nginx, node } = yield* places()
+        const { nginx, node } = yield* startProxy()
         const stream = yield* Effect.promise((signal) => fetch(`${nginx}/v1/events?prefix=seen`, { signal }))
         const reader = stream.body!.pipeThrough(new TextDecoderStream()).getReader()
-        let heard = ""
-        const hear = Effect.map(Effect.promise(() => reader.read()), ({ value = "" }) => heard += value)
-        const hears = (event: string) => Effect.repeat(hear, { until: () => heard.includes(`event: ${event}`) })
-        yield* hears("at")
+        let received = ""
+        const readChunk = Effect.map(Effect.promise(() => reader.read()), ({ value = "" }) => received += value)
+        const subscribed = (event: string) =>
+          Effect.repeat(readChunk, { until: () => received.includes(`event: ${event}`) })
+        yield* subscribed("at")
         yield* call("POST", `${node}v1/locks/acquire`, { name: "seen", ttlMs: 1000 })
-        yield* hears("granted")
-        assert.match(heard, /event: at.*event: granted/s)
+        yield* subscribed("granted")
+        assert.match(received, /event: at.*event: granted/s)
         yield* Effect.promise(() => reader.cancel())
       }))
 
     it.effect("a lock name with a slash works in the body or query, although nginx decodes it in paths", () =>
       Effect.gen(function*() {
-        const nginx = `${(yield* places("/locks/")).nginx}/locks`
-        const cut = yield* call("POST", `${nginx}/v1/locks/a%2Fb/acquire`, { ttlMs: 5000 })
-        assert.strictEqual(cut.status, 404)
-        assert.include(cut.body["detail"], "a proxy in front of the node may have decoded it")
+        const nginx = `${(yield* startProxy("/locks/")).nginx}/locks`
+        const decoded = yield* call("POST", `${nginx}/v1/locks/a%2Fb/acquire`, { ttlMs: 5000 })
+        assert.strictEqual(decoded.status, 404)
+        assert.include(decoded.body["detail"], "a proxy in front of the node may have decoded it")
         const granted = yield* call("POST", `${nginx}/v1/locks/acquire`, { name: "a//b", ttlMs: 5000 })
         assert.strictEqual(granted.body["name"], "a//b")
         const seen = yield* call("GET", `${nginx}/v1/lock?name=a%2F%2Fb`)
@@ -123,12 +124,12 @@ describe.skipIf(isAbsent)(`the API reference page behind nginx${Nginx.whyNot}${B
       const node = HttpTestServer.layer({ port }).pipe(Layer.provide(Layer.succeed(OwnOrigins, new Set([url]))))
       yield* Layer.build(node)
       const { page } = yield* Browser.open(`${url}/docs#locks.acquire`)
-      const answered = page.waitForResponse((answer) => answer.url().endsWith("/acquire"))
+      const answered = page.waitForResponse((response) => response.url().endsWith("/acquire"))
       yield* Effect.promise(() => page.getByRole("button", { name: "Send" }).click())
-      const answer = yield* Effect.promise(() => answered)
-      assert.strictEqual(answer.url(), `${url}/v1/locks/nightly-report/acquire`)
-      assert.strictEqual(answer.status(), 200, yield* Effect.promise(() => answer.text()))
+      const response = yield* Effect.promise(() => answered)
+      assert.strictEqual(response.url(), `${url}/v1/locks/nightly-report/acquire`)
+      assert.strictEqual(response.status(), 200, yield* Effect.promise(() => response.text()))
     }).pipe(Effect.scoped))
 })
 
-const credentials = ({ body: { session, token } }: Answer) => ({ session, token })
+const credentials = ({ body: { session, token } }: Reply) => ({ session, token })

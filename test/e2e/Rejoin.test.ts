@@ -40,9 +40,9 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         )
 
         writeFileSync(join(damaged.dataDir, "log.sqlite"), "no log at all")
-        const refused = yield* runToEnd(argsOf(damaged))
-        assert.strictEqual(refused.code, 1)
-        assert.match(refused.stderr, /is corrupt[^]*--rejoin/)
+        const rejected = yield* runToEnd(argsOf(damaged))
+        assert.strictEqual(rejected.code, 1)
+        assert.match(rejected.stderr, /is corrupt[^]*--rejoin/)
 
         const rejoining = yield* make({ ...damaged, flags: ["--rejoin"] })
         yield* rejoining.start
@@ -85,15 +85,15 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         const ended = nodes.find((node) => !node.isRunning())
         assert.isDefined(ended)
         const [place] = yield* makeNodes(1)
-        const stranger = yield* make({
+        const foreignNode = yield* make({
           ...place,
           nodeId: ended.nodeId,
           peers: place.peers.replace(place.nodeId, ended.nodeId)
         })
-        yield* stranger.start
-        yield* settled([stranger])
-        yield* stranger.kill("SIGKILL")
-        const { code, stderr } = yield* runToEnd(argsOf({ ...ended, dataDir: stranger.dataDir }))
+        yield* foreignNode.start
+        yield* settled([foreignNode])
+        yield* foreignNode.kill("SIGKILL")
+        const { code, stderr } = yield* runToEnd(argsOf({ ...ended, dataDir: foreignNode.dataDir }))
         assert.strictEqual(code, 1)
         assert.match(
           stderr,

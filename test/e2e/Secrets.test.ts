@@ -15,7 +15,7 @@ import { format } from "../../src/net/ClusterKey.ts"
 import { createClient } from "../../src/promise.ts"
 import { hashOf } from "../../src/server/locks/SessionIds.ts"
 import { makeCollector } from "../tracing/Collector.ts"
-import { run, runToEnd, untilSays } from "./harness/Holdfast.ts"
+import { run, runToEnd, untilPrints } from "./harness/Holdfast.ts"
 import { request } from "./harness/Http.ts"
 import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
 import { make } from "./harness/TestNode.ts"
@@ -56,7 +56,7 @@ const filesBelow = (folder: string) =>
 type Env = Readonly<Record<string, string>>
 
 /** Two nodes with maximum logging and tracing, and their operator's commands. */
-const makeGround = Effect.gen(function*() {
+const makeFixture = Effect.gen(function*() {
   const folder = yield* tempDir
   const clusterKey = newKey([])
   const keyFile = join(folder, "cluster.pem")
@@ -78,10 +78,10 @@ const makeGround = Effect.gen(function*() {
   return { folder, clusterKey, spans, nodes, addresses, env, call, operate }
 })
 
-type Ground = Effect.Success<typeof makeGround>
+type Fixture = Effect.Success<typeof makeFixture>
 
 /** A script acquires and releases a lock. Its session ID is known. */
-const useByScript = Effect.fnUntraced(function*({ call, clusterKey, nodes }: Ground, worker: Env) {
+const useByScript = Effect.fnUntraced(function*({ call, clusterKey, nodes }: Fixture, worker: Env) {
   const { session, token } = JSON.parse(yield* call(worker, "acquire", "by-script", "--ttl=1m", "--json"))
   const inSession = { ...worker, HOLDFAST_SESSION: session, HOLDFAST_TOKEN: `${token}` }
   yield* call(inSession, "renew")
@@ -93,7 +93,7 @@ const useByScript = Effect.fnUntraced(function*({ call, clusterKey, nodes }: Gro
 })
 
 /** A browser logs in to each node, and reads locks with the cookie that it receives. */
-const useByBrowser = Effect.fnUntraced(function*({ nodes }: Ground, key: string) {
+const useByBrowser = Effect.fnUntraced(function*({ nodes }: Fixture, key: string) {
   const cookies = nodes.map(async ({ httpPort }) => {
     const url = `http://127.0.0.1:${httpPort}`
     const login = await fetch(`${url}/access/login`, { method: "POST", headers: { authorization: `Bearer ${key}` } })
@@ -105,7 +105,7 @@ const useByBrowser = Effect.fnUntraced(function*({ nodes }: Ground, key: string)
 })
 
 /** A program with the library and `holdfast run` hold locks while a backup is made. */
-const backUp = Effect.fnUntraced(function*({ addresses, env, folder, operate }: Ground, worker: Env, key: string) {
+const backUp = Effect.fnUntraced(function*({ addresses, env, folder, operate }: Fixture, worker: Env, key: string) {
   const client = yield* Effect.acquireRelease(
     Effect.promise(() => createClient({ nodes: addresses, key })),
     (client) => Effect.promise(() => client.close())
@@ -113,7 +113,7 @@ const backUp = Effect.fnUntraced(function*({ addresses, env, folder, operate }: 
   const lock = yield* Effect.promise(() => client.acquire("by-library"))
   const command = ["--", "sh", "-c", "ps -eww -o args; echo seen; cat"]
   const running = yield* run(["run", "by-run", ...command], { env: { ...env, ...worker } })
-  yield* untilSays(running, /^seen$/m)
+  yield* untilPrints(running, /^seen$/m)
   const file = join(folder, "backup")
   yield* operate("snapshot", "save", file)
   yield* running.closeStdin
@@ -123,7 +123,7 @@ const backUp = Effect.fnUntraced(function*({ addresses, env, folder, operate }: 
 })
 
 /** Stops the nodes and returns their metrics, logs and stored data. */
-const leftBy = Effect.fnUntraced(function*({ nodes, spans }: Ground) {
+const leftBy = Effect.fnUntraced(function*({ nodes, spans }: Fixture) {
   const left: Record<string, string> = {}
   for (const { httpPort, nodeId } of nodes) {
     const metrics = yield* Effect.promise(() => fetch(`http://127.0.0.1:${httpPort}/metrics`))
@@ -139,23 +139,23 @@ const leftBy = Effect.fnUntraced(function*({ nodes, spans }: Ground) {
 describe("The output and stored data of a cluster", () => {
   it.live("no log, trace, metric or stored file contains a key or a session ID", () =>
     Effect.gen(function*() {
-      const ground = yield* makeGround
-      const { call, clusterKey, env, operate } = ground
+      const fixture = yield* makeFixture
+      const { call, clusterKey, env, operate } = fixture
       const key = yield* operate("key", "new", "worker", "--may=acquire:*")
       const revoked = yield* operate("key", "new", "leaver", "--may=acquire:*")
       yield* operate("key", "may", "anonymous", "see")
       const worker = { HOLDFAST_KEY: key }
       const watcher = yield* run(["watch"], { env: { ...env, ...worker } })
       yield* until("it watches", Effect.sync(() => watcher.stderr().includes("watching") ? true : null))
-      const { release, session } = yield* useByScript(ground, worker)
-      const logins = yield* useByBrowser(ground, key)
-      const seen = yield* backUp(ground, worker, key)
+      const { release, session } = yield* useByScript(fixture, worker)
+      const logins = yield* useByBrowser(fixture, key)
+      const seen = yield* backUp(fixture, worker, key)
       yield* release
       yield* operate("key", "revoke", "leaver")
-      const refused = yield* Effect.flip(Effect.sandbox(call({ HOLDFAST_KEY: revoked }, "locks")))
-      assert.include(Cause.pretty(refused), "was revoked")
-      yield* untilSays(watcher, /by-script.*released|released.*by-script/)
-      const left: Env = { ...yield* leftBy(ground), ...seen, events: watcher.stdout() }
+      const rejected = yield* Effect.flip(Effect.sandbox(call({ HOLDFAST_KEY: revoked }, "locks")))
+      assert.include(Cause.pretty(rejected), "was revoked")
+      yield* untilPrints(watcher, /by-script.*released|released.*by-script/)
+      const left: Env = { ...yield* leftBy(fixture), ...seen, events: watcher.stdout() }
 
       const secrets = {
         "the cluster key": secretsIn(clusterKey.privateKey),

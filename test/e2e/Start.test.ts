@@ -27,13 +27,13 @@ describe("a running node", { concurrent: true }, () => {
             `node1 listens: http 127.0.0.1:${node.httpPort}, raft 127.0.0.1:${node.raftPort}, ` +
               `rpc 127.0.0.1:${node.rpcPort}, data ${node.dataDir}\n`
           )
-          const asked = performance.now()
+          const signaledAt = performance.now()
           yield* holdfast.kill(signal)
           // npm forwards a Ctrl-C that the terminal has already sent. The duplicate has no effect.
           yield* holdfast.kill(signal)
           assert.deepStrictEqual(yield* holdfast.ended, { code, signal: null })
           // After this time the node would have been terminated forcibly.
-          assert.isBelow(performance.now() - asked, 10_000)
+          assert.isBelow(performance.now() - signaledAt, 10_000)
         }),
       { concurrency: "unbounded", discard: true }
     ))
@@ -57,7 +57,7 @@ describe("a running node", { concurrent: true }, () => {
       yield* settled([node])
       yield* holdfast.closeOutput
       // The node logs a connection that sends an invalid handshake.
-      for (let knocks = 0; knocks < 3; knocks++) yield* knock(node.raftPort)
+      for (let attempt = 0; attempt < 3; attempt++) yield* sendInvalidHandshake(node.raftPort)
       assert.strictEqual((yield* acquire(node, "a", { ttlMs: 1_000 })).status, 200)
       assert.isTrue(node.isRunning())
     }))
@@ -151,7 +151,7 @@ describe("a usage error", { concurrent: true }, () => {
 })
 
 /** Sends data that is not a valid peer handshake. */
-const knock = (port: number): Effect.Effect<void> =>
+const sendInvalidHandshake = (port: number): Effect.Effect<void> =>
   Effect.callback((resume) => {
     const socket = connect(port, "127.0.0.1", () => socket.end("knock"))
     socket.on("error", () => {})

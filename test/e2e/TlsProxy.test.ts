@@ -55,22 +55,22 @@ describe.skipIf(Nginx.isMissing)(`a client with a key behind nginx with TLS${Ngi
         const proxy = yield* Nginx.start({
           upstreams: [`127.0.0.1:${yield* HttpTestServer.port}`],
           more: `if ($http_authorization != "Basic ${btoa("ann:secret")}") { return 403; }`,
-          shows: ofProxy
+          tls: ofProxy
         })
         const nodes = [`https://ann:secret@${proxy}`]
         const seen = yield* withClient({ nodes, key, ca: ofProxy.certificate }, (client) => client.get("a"))
         assert.strictEqual(seen.name, "a")
-        const refusal = (ca: string | undefined) =>
+        const rejection = (ca: string | undefined) =>
           Effect.flip(
             withClient({ nodes, key, ca }, (client) => Effect.scoped(client.acquire("a", { wait: "2 seconds" })))
           )
         // A busy machine may need several attempts to get this far.
-        const isTold = (ca: string | undefined) =>
+        const mentionsCa = (ca: string | undefined) =>
           Effect.map(
-            refusal(ca),
+            rejection(ca),
             (error) => String(error).includes("specify the CA in `ca` or HOLDFAST_CA_FILE") || null
           )
-        for (const ca of [undefined, ofNode.certificate]) yield* until("it says whom it does not trust", isTold(ca))
+        for (const ca of [undefined, ofNode.certificate]) yield* until("it says whom it does not trust", mentionsCa(ca))
       }).pipe(Effect.provide(node)),
     240_000
   )

@@ -48,9 +48,9 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
           ),
           { concurrency: 2 }
         )
-        const tokens = ends.map((said) => {
-          assert.strictEqual(said.code, 0, said.stderr)
-          return /^deploying (a|b), with token (\d+)\ndeployed \1\n$/.exec(said.stdout)?.[2]
+        const tokens = ends.map((result) => {
+          assert.strictEqual(result.code, 0, result.stderr)
+          return /^deploying (a|b), with token (\d+)\ndeployed \1\n$/.exec(result.stdout)?.[2]
         })
         assert.isDefined(tokens[0])
         assert.notStrictEqual(tokens[0], tokens[1])
@@ -65,13 +65,13 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
     "terraform.sh admits one user, names the holder to the next user, and can be force-released",
     () =>
       Effect.gen(function*() {
-        const place = yield* directory
+        const folder = yield* directory
         const script = "#!/bin/sh\ntrap 'echo ends in order; exit 1' TERM\necho \"$@\"\nwhile :; do sleep 0.1; done\n"
-        writeFileSync(join(place, "terraform"), script, { mode: 0o755 })
-        const surroundings = { ...yield* env, PATH: [place, process.env["PATH"]].join(delimiter) }
-        const first = yield* startExample("terraform.sh", surroundings, ["apply", "-auto-approve"])
+        writeFileSync(join(folder, "terraform"), script, { mode: 0o755 })
+        const spawnOptions = { ...yield* env, PATH: [folder, process.env["PATH"]].join(delimiter) }
+        const first = yield* startExample("terraform.sh", spawnOptions, ["apply", "-auto-approve"])
         yield* until("it applies", Effect.sync(() => first.stdout().includes("apply -auto-approve") ? true : null))
-        const second = yield* runExample("terraform.sh", surroundings, ["apply"])
+        const second = yield* runExample("terraform.sh", spawnOptions, ["apply"])
         assert.deepInclude(second, { code: 75, stdout: "" })
         assert.match(second.stderr, /"tfstate\/prod" is held by/)
         yield* runToEnd(["free", "tfstate/prod"], { env: yield* env })

@@ -17,8 +17,8 @@ describe.skipIf(python === null || curl === null)("The sample clients", () => {
   layer(RealNode.layer, { excludeTestServices: true, timeout: slow })((it) => {
     const run = Effect.fnUntraced(function*(program: string, ...args: ReadonlyArray<string>) {
       const { http } = yield* RealNode.RealNode
-      const { HOLDFAST_CERTIFICATE: _, HOLDFAST_KEY: __, ...surroundings } = process.env
-      return yield* runProgram(program, args, "", { env: { ...surroundings, HOLDFAST_HTTP: `http://${http}` } })
+      const { HOLDFAST_CERTIFICATE: _, HOLDFAST_KEY: __, ...spawnOptions } = process.env
+      return yield* runProgram(program, args, "", { env: { ...spawnOptions, HOLDFAST_HTTP: `http://${http}` } })
     })
 
     it.effect("the shell client acquires a lock without a key", () =>

@@ -15,17 +15,17 @@ const fromSource = join(import.meta.dirname, "fromSource.ts")
 type Variables = Readonly<Record<string, string>>
 
 const prepare = Effect.fnUntraced(function*(file: string, env: Variables, args: ReadonlyArray<string>) {
-  const place = yield* directory
-  const holdfast = join(place, "holdfast")
+  const folder = yield* directory
+  const holdfast = join(folder, "holdfast")
   writeFileSync(holdfast, `#!/bin/sh\nexec '${process.execPath}' '${launcher}' "$@"\n`)
   chmodSync(holdfast, 0o755)
-  const PATH = [place, join(process.execPath, ".."), env["PATH"] ?? process.env["PATH"]].join(delimiter)
+  const PATH = [folder, join(process.execPath, ".."), env["PATH"] ?? process.env["PATH"]].join(delimiter)
   const example = join(project, "examples", file)
   const [program, before] = file.endsWith(".ts") ? [process.execPath, ["--import", fromSource]] : ["/bin/sh", []]
   return {
     program,
     args: [...before, example, ...args],
-    surroundings: { cwd: place, env: { HOME: place, NODE_COMPILE_CACHE: compileCache, ...env, PATH } }
+    spawnOptions: { cwd: folder, env: { HOME: folder, NODE_COMPILE_CACHE: compileCache, ...env, PATH } }
   }
 })
 
@@ -34,21 +34,21 @@ export const runExample = (file: string, env: Variables, args: ReadonlyArray<str
   Effect.scoped(
     Effect.flatMap(
       prepare(file, env, args),
-      ({ args, program, surroundings }) => runProgram(program, args, "", surroundings)
+      ({ args, program, spawnOptions }) => runProgram(program, args, "", spawnOptions)
     )
   )
 
 /** Runs an example until it is killed or the scope closes. */
 export const startExample = Effect.fnUntraced(function*(file: string, env: Variables, args: ReadonlyArray<string>) {
-  const { args: all, program, surroundings } = yield* prepare(file, env, args)
-  let said = ""
+  const { args: all, program, spawnOptions } = yield* prepare(file, env, args)
+  let output = ""
   const child = yield* Effect.acquireRelease(
-    Effect.sync(() => spawn(program, all, { ...surroundings, stdio: ["ignore", "pipe", "inherit"] })),
+    Effect.sync(() => spawn(program, all, { ...spawnOptions, stdio: ["ignore", "pipe", "inherit"] })),
     (child) => Effect.sync(() => child.kill("SIGKILL"))
   )
-  child.stdout.setEncoding("utf8").on("data", (text: string) => said += text)
+  child.stdout.setEncoding("utf8").on("data", (text: string) => output += text)
   return {
-    stdout: () => said,
+    stdout: () => output,
     code: () => child.exitCode,
     kill: (signal: NodeJS.Signals) => Effect.sync(() => void child.kill(signal))
   }

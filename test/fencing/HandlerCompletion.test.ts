@@ -23,27 +23,27 @@ type Serve = (work: Work) => Effect.Effect<Send, never, Scope.Scope>
 
 const lock = () => "report"
 
-const answers = (work: Work) => async (request: IncomingMessage, response: ServerResponse) => {
+const handlerFor = (work: Work) => async (request: IncomingMessage, response: ServerResponse) => {
   await work(request.url ?? "", once(response, "close"))
   response.end("done")
 }
 
 const inFrontOf = (express: typeof express5): Serve => (work) =>
-  listen(express().put("/:name", requireLockToken<express5.Request>({ lock }), answers(work)))
+  listen(express().put("/:name", requireLockToken<express5.Request>({ lock }), handlerFor(work)))
 
 const around = (express: typeof express5): Serve => (work) =>
-  listen(express().put("/:name", requireLockToken<express5.Request>({ lock })(answers(work))))
+  listen(express().put("/:name", requireLockToken<express5.Request>({ lock })(handlerFor(work))))
 
 const effectHttp: Serve = (work) =>
   Effect.gen(function*() {
     const aborted = new Map<string, Promise<unknown>>()
     const needsToken = HttpRouter.middleware(requireLockTokenEffect({ lock })).layer
-    const answer = HttpServerResponse.text("done")
+    const reply = HttpServerResponse.text("done")
     const routes = HttpRouter.add(
       "PUT",
       "/:name",
       // The worst case: the promise keeps running when the fiber that awaits it is interrupted.
-      ({ url }) => Effect.as(Effect.promise(() => work(url, aborted.get(url)!)), answer)
+      ({ url }) => Effect.as(Effect.promise(() => work(url, aborted.get(url)!)), reply)
     )
     const { dispose, handler } = HttpRouter.toWebHandler(Layer.provide(routes, needsToken), { disableLogger: true })
     yield* Effect.addFinalizer(() => Effect.promise(dispose))
@@ -57,14 +57,14 @@ const effectHttp: Serve = (work) =>
   })
 
 const all: ReadonlyArray<readonly [string, Serve]> = [
-  ["node:http, around a handler", (work) => listen(requireLockToken({ lock })(answers(work)))],
+  ["node:http, around a handler", (work) => listen(requireLockToken({ lock })(handlerFor(work)))],
   ["node:http, before a handler that returns its promise", (work) => {
     const needsToken = requireLockToken({ lock })
-    return listen((request, response) => needsToken(request, response, () => answers(work)(request, response)))
+    return listen((request, response) => needsToken(request, response, () => handlerFor(work)(request, response)))
   }],
   ["node:http, before a handler that returns nothing", (work) => {
     const needsToken = requireLockToken({ lock })
-    return listen((request, response) => needsToken(request, response, () => void answers(work)(request, response)))
+    return listen((request, response) => needsToken(request, response, () => void handlerFor(work)(request, response)))
   }],
   ["Express 4, in front of a handler", inFrontOf(express4)],
   ["Express 4, around a handler", around(express4)],
@@ -230,10 +230,10 @@ describe("An Effect handler", () => {
     Effect.gen(function*() {
       const needsToken = HttpRouter.middleware(requireLockTokenEffect({ lock, waitMillisMax: 300 })).layer
       const routes = Layer.provide(HttpRouter.add("PUT", "/", handler), needsToken)
-      const { dispose, handler: answer } = HttpRouter.toWebHandler(routes, { disableLogger: true })
+      const { dispose, handler: reply } = HttpRouter.toWebHandler(routes, { disableLogger: true })
       yield* Effect.addFinalizer(() => Effect.promise(dispose))
       return (token: string) =>
-        Effect.promise(() => answer(new Request("http://localhost/", { method: "PUT", headers: headersOf(token) })))
+        Effect.promise(() => reply(new Request("http://localhost/", { method: "PUT", headers: headersOf(token) })))
     })
 
   it.live("an Effect handler can be interrupted by its own timeout", () =>

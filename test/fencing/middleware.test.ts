@@ -9,7 +9,7 @@ import { requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
 import type { CheckEffect } from "../../src/fencing/TokenAdmission.ts"
 import { headersOf, listen, replyOf, type Send } from "./support/HttpServer.ts"
 
-interface Behaviour {
+interface Behavior {
   readonly check?: CheckEffect
   readonly mode?: "shared"
   /** What the handler behind the middleware does before it responds. */
@@ -17,19 +17,19 @@ interface Behaviour {
   readonly lock?: (path: string) => string
 }
 
-type Serve = (behaviour?: Behaviour) => Effect.Effect<Send, never, Scope.Scope>
+type Serve = (behaviour?: Behavior) => Effect.Effect<Send, never, Scope.Scope>
 
 const theSame = (path: string) => path
 
 const nodeHttp: Serve = ({ check, lock = theSame, mode, work = () => Effect.void } = {}) =>
   Effect.gen(function*() {
     const common = { lock: ({ url = "" }) => lock(url) }
-    const ask = check && ((name: string, token: number) => Effect.runPromise(check(name, token)))
-    const options = ask === undefined
+    const checkToken = check && ((name: string, token: number) => Effect.runPromise(check(name, token)))
+    const options = checkToken === undefined
       ? common
       : mode === undefined
-      ? { ...common, check: ask }
-      : { ...common, check: ask, mode }
+      ? { ...common, check: checkToken }
+      : { ...common, check: checkToken, mode }
     const middleware = requireLockToken(options)
     return yield* listen((request, response) =>
       middleware(request, response, () => {
@@ -143,21 +143,21 @@ describe.each(both)("The middleware for %s", (_, serve) => {
   it.live("the middleware checks a token again after it has waited for a previous holder", () =>
     Effect.gen(function*() {
       const begun = yield* Deferred.make<void>()
-      const asked = yield* Deferred.make<void>()
+      const requested = yield* Deferred.make<void>()
       const finish = yield* Deferred.make<void>()
-      let present = 1
+      let current = 1
       const work = (path: string) =>
         path === "/old" ? Effect.andThen(Deferred.succeed(begun, undefined), Deferred.await(finish)) : Effect.void
       const check: CheckEffect = (_, token) =>
-        Effect.as(token === 2 ? Deferred.succeed(asked, undefined) : Effect.void, token === present)
+        Effect.as(token === 2 ? Deferred.succeed(requested, undefined) : Effect.void, token === current)
       const send = yield* serve({ work, check, lock: () => "one" })
       const old = yield* Effect.forkChild(send("PUT", "/old", "1"))
       yield* Deferred.await(begun)
-      present = 2
+      current = 2
       const late = yield* Effect.forkChild(send("PUT", "/late", "2"))
-      yield* Deferred.await(asked)
+      yield* Deferred.await(requested)
       yield* Effect.sleep("150 millis")
-      present = 3
+      current = 3
       yield* Deferred.succeed(finish, undefined)
       assert.deepInclude(yield* Fiber.join(old), done)
       assert.deepInclude(yield* Fiber.join(late), { status: 412 })
@@ -176,20 +176,20 @@ describe("The middleware for node:http", () => {
 
   it.live("a request whose client has already disconnected does not block the next holder", () =>
     Effect.gen(function*() {
-      const asked = yield* Deferred.make<void>()
+      const requested = yield* Deferred.make<void>()
       const gone = yield* Deferred.make<void>()
       const middleware = requireLockToken({ lock: () => "one", waitMillisMax: 500 })
       const send = yield* listen((request, response) => {
         const enter = () => middleware(request, response, () => response.end("done"))
         if (request.url !== "/slow") return enter()
-        Effect.runFork(Deferred.succeed(asked, undefined))
+        Effect.runFork(Deferred.succeed(requested, undefined))
         response.once("close", () => {
           enter()
           Effect.runFork(Deferred.succeed(gone, undefined))
         })
       })
       const slow = yield* Effect.forkChild(send("PUT", "/slow", "5"))
-      yield* Deferred.await(asked)
+      yield* Deferred.await(requested)
       slow.interruptUnsafe()
       yield* Deferred.await(gone)
       assert.deepInclude(yield* send("PUT", "/a", "6"), done)

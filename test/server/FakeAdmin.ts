@@ -17,7 +17,7 @@ export const makeAdminRecorder = (): AdminRecorder => ({
   snapshot: { pieces: [Buffer.from("a snap"), Buffer.from("shot")] }
 })
 
-const refused = (reason: Problems.RefusalReason) =>
+const rejection = (reason: Problems.RefusalReason) =>
   new Problems.ChangeRefused({ reason, detail: `Refused: ${reason}.` })
 
 /** The error for a change to the node with each name. */
@@ -26,11 +26,11 @@ export const adminOutcomes = {
   "no-leader": new Problems.NoLeader(),
   "overloaded": new Problems.Overloaded(),
   "outcome-unknown": new Problems.OutcomeUnknown(),
-  "last-voter": refused("last-voter"),
-  "already-member": refused("already-member"),
-  "address-in-use": refused("address-in-use"),
-  "not-a-voter": refused("not-a-voter"),
-  "unreachable": refused("unreachable")
+  "last-voter": rejection("last-voter"),
+  "already-member": rejection("already-member"),
+  "address-in-use": rejection("address-in-use"),
+  "not-a-voter": rejection("not-a-voter"),
+  "unreachable": rejection("unreachable")
 }
 
 const outcomeOf = (name: string): Effect.Effect<void, never> =>
@@ -38,7 +38,7 @@ const outcomeOf = (name: string): Effect.Effect<void, never> =>
     ? Effect.fail(adminOutcomes[name as keyof typeof adminOutcomes]) as Effect.Effect<never>
     : Effect.void
 
-const founder = (n: number) => ({
+const initialMember = (n: number) => ({
   nodeId: `node${n}`,
   raft: `127.0.0.1:908${n}`,
   http: `127.0.0.1:808${n}`,
@@ -48,7 +48,7 @@ const founder = (n: number) => ({
 })
 
 export const makeAdmin = (recorder: AdminRecorder): ClusterAdmin["Service"] => {
-  const members = new Map([1, 2, 3].map((n) => [`node${n}`, founder(n)]))
+  const members = new Map([1, 2, 3].map((n) => [`node${n}`, initialMember(n)]))
   const record = (...change: AdminRecorder["changes"][number]) => Effect.sync(() => void recorder.changes.push(change))
   const leadership = { leaderId: "node2", term: 4 }
   const requireMember = (name: string) =>
@@ -67,7 +67,7 @@ export const makeAdmin = (recorder: AdminRecorder): ClusterAdmin["Service"] => {
         Effect.andThen(outcomeOf(nodeId)),
         Effect.andThen(
           Effect.sync(() => {
-            members.set(nodeId, { ...founder(1), nodeId, raft, http: "", rpc: null, voter: false, self: false })
+            members.set(nodeId, { ...initialMember(1), nodeId, raft, http: "", rpc: null, voter: false, self: false })
           })
         )
       ),

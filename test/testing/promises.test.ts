@@ -46,8 +46,8 @@ describe("The promise test cluster", () => {
       throw new Error("a wrong condition")
     }
     assert.match(String(await cluster.until("a", condition).catch(String)), /a wrong condition/)
-    const wrong = await cluster.createClient({ ttl: "soon" as never }).catch((error: unknown) => error)
-    assert.match(String(wrong), /ttl/)
+    const invalid = await cluster.createClient({ ttl: "soon" as never }).catch((error: unknown) => error)
+    assert.match(String(invalid), /ttl/)
   })
 })
 

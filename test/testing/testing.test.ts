@@ -20,8 +20,8 @@ describe("TestCluster", () => {
     const locks = yield* LockClient
     const { locks: others } = yield* cluster.client({ label: "other" })
     const lock = yield* locks.acquire("a")
-    const refused = yield* Effect.flip(Effect.scoped(others.tryAcquire("a")))
-    assert.strictEqual(refused._tag, "LockHeld")
+    const rejected = yield* Effect.flip(Effect.scoped(others.tryAcquire("a")))
+    assert.strictEqual(rejected._tag, "LockHeld")
     const waiting = yield* Effect.forkChild(others.withLock("a")(Effect.flatMap(CurrentLock, ({ token }) => token)))
     while ((yield* cluster.look("a")).queueLength === 0) yield* Effect.yieldNow
     const token = yield* lock.token
@@ -83,13 +83,13 @@ describe("TestCluster", () => {
 
   inCluster("TestCluster delivers lock events to watchers", function*() {
     const locks = yield* LockClient
-    const told = yield* Effect.forkChild(
+    const events = yield* Effect.forkChild(
       Stream.runCollect(Stream.take(locks.watch("a"), 2)),
       { startImmediately: true }
     )
     yield* Effect.yieldNow
     yield* locks.withLock("a")(Effect.void)
-    assert.deepStrictEqual((yield* Fiber.join(told)).map(({ event }) => event), ["granted", "released"])
+    assert.deepStrictEqual((yield* Fiber.join(events)).map(({ event }) => event), ["granted", "released"])
   })
 })
 

@@ -42,11 +42,11 @@ const spansOf = ({ resourceSpans }: Posted): ReadonlyArray<Span> =>
 export const makeCollector = Effect.gen(function*() {
   const spans: Array<Span> = []
   const requests: Array<{ readonly url: string; readonly headers: IncomingHttpHeaders; status: number }> = []
-  const answers: Array<number> = []
+  const statusCodes: Array<number> = []
   const server = createServer((request, response) => {
     let body = ""
     request.setEncoding("utf8").on("data", (text: string) => (body += text)).on("end", () => {
-      const status = answers.shift() ?? 200
+      const status = statusCodes.shift() ?? 200
       requests.push({ url: request.url ?? "", headers: request.headers, status })
       if (request.headers["content-type"] === "application/json") spans.push(...spansOf(JSON.parse(body) as Posted))
       response.writeHead(status, { "content-type": "application/json" }).end("{}")
@@ -60,12 +60,12 @@ export const makeCollector = Effect.gen(function*() {
   /** Waits, in real time, until the expected spans have arrived. */
   const until = (isThere: () => boolean) =>
     Effect.callback<void>((resume) => {
-      const look = setInterval(() => {
+      const timer = setInterval(() => {
         if (!isThere()) return
-        clearInterval(look)
+        clearInterval(timer)
         resume(Effect.void)
       }, 5)
-      return Effect.sync(() => clearInterval(look))
+      return Effect.sync(() => clearInterval(timer))
     })
   const settings: TraceSettings = {
     url: `${endpoint}/v1/traces`,
@@ -79,7 +79,7 @@ export const makeCollector = Effect.gen(function*() {
     followsParent: true,
     ratio: 1
   }
-  return { endpoint, settings, spans, requests, answers, until }
+  return { endpoint, settings, spans, requests, statusCodes, until }
 })
 
 /** Renders a trace as an indented tree, with the process of each span and children sorted by name. */

@@ -30,7 +30,7 @@ describe("The OTLP exporter", () => {
     const logger = Logger.map(Logger.formatJson, (line) => void logged.push(line))
     return Effect.gen(function*() {
       const collector = yield* makeCollector
-      collector.answers.push(400)
+      collector.statusCodes.push(400)
       const tracing = yield* tracingTo({ ...collector.settings, delayMillis: 5 })
       tracing?.end(tracing.begin("lost", { parent: null })!)
       yield* collector.until(() => logged.length === 1)

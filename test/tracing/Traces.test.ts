@@ -35,7 +35,7 @@ const makeTraced = Effect.fnUntraced(function*(silent: Set<NodeId> = new Set()) 
     inProgram: Effect.provideService(Tracer.Tracer, program),
     /** A client connected to a follower. */
     clientOfFollower: Effect.suspend(() => {
-      made.faults.refusing.add(leader)
+      made.faults.unreachable.add(leader)
       return made.client()
     }),
     /** Waits for the given number of spans in the trace that contains this span name. Each node exports its own. */
@@ -94,17 +94,17 @@ describe("A trace of an acquire", () => {
       "        raft.propose b (leader) Granted",
       ...indented(10, ofLeader)
     ])
-    const told = JSON.stringify(spans)
-    for (const session of faults.sessions) assert.notInclude(told, Redacted.value(session))
-    assert.notInclude(told, "an owner")
+    const exported = JSON.stringify(spans)
+    for (const session of faults.sessions) assert.notInclude(exported, Redacted.value(session))
+    assert.notInclude(exported, "an owner")
   })
 
   clusterTest("a trace shows the wait in the queue, and the reason for a rejection", function*() {
     const { client, inProgram, leader, spansOf } = yield* makeTraced()
     const one = yield* client()
     const held = yield* during(one.acquire("a"))
-    const refused = yield* during(Effect.exit(one.tryAcquire("a")).pipe(Effect.withSpan("refused"), inProgram))
-    assert.isTrue(Exit.isFailure(refused))
+    const rejected = yield* during(Effect.exit(one.tryAcquire("a")).pipe(Effect.withSpan("refused"), inProgram))
+    assert.isTrue(Exit.isFailure(rejected))
     const waiting = yield* Effect.forkChild(
       Effect.scoped(one.acquire("a")).pipe(Effect.withSpan("waiting"), inProgram)
     )
@@ -164,7 +164,7 @@ describe("A trace of an acquire", () => {
     assert.strictEqual(yield* cluster.elect, leader)
     const one = yield* clientOfFollower
     yield* during(Effect.scoped(one.acquire("a")).pipe(Effect.withSpan("nightly"), inProgram))
-    faults.refusing.delete(leader)
+    faults.unreachable.delete(leader)
     const other = yield* client()
     yield* during(Effect.scoped(other.acquire("b")))
     // The leader exports in order, so any spans of the first acquire have arrived with those of the second.

@@ -14,8 +14,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
 
   it.effect("bench prints its results as JSON over RPC and HTTP, and releases all locks", () =>
     Effect.gen(function*() {
-      for (const way of [[], ["--http", "--hot"]]) {
-        const { code, stderr, stdout } = yield* call("bench", "--seconds=1", "--workers=4", "--json", ...way)
+      for (const mode of [[], ["--http", "--hot"]]) {
+        const { code, stderr, stdout } = yield* call("bench", "--seconds=1", "--workers=4", "--json", ...mode)
         assert.deepStrictEqual([code, stderr], [0, ""])
         const { cyclesPerSecond, p50Ms, p99Ms, p999Ms, ...rest } = JSON.parse(stdout)
         assert.deepStrictEqual(rest, { workers: 4, connections: 1, seconds: 1, errors: 0 })
@@ -53,7 +53,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   it.effect("bench rejects invalid --workers, --connections and --seconds", () =>
     Effect.gen(function*() {
       for (
-        const wrong of [
+        const invalid of [
           "--workers=0",
           "--workers=x",
           "--connections=0",
@@ -62,7 +62,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
           "--seconds=1.5"
         ]
       ) {
-        assert.strictEqual((yield* call("bench", wrong)).code, 64, wrong)
+        assert.strictEqual((yield* call("bench", invalid)).code, 64, invalid)
       }
     }))
 })

@@ -70,18 +70,18 @@ describe("The plan of a local cluster", () => {
 
   it.effect("planning fails on an invalid setting or a port conflict", () =>
     Effect.gen(function*() {
-      const refused = (options: Partial<typeof defaults>, variables: Record<string, string> = {}) =>
+      const errorFor = (options: Partial<typeof defaults>, variables: Record<string, string> = {}) =>
         Effect.map(Effect.flip(plan({ ...defaults, ...options }, variables)), ({ message }) => message)
       assert.strictEqual(
-        yield* refused({}, { HOLDFAST_TTL_MILLIS_MIN: "no" }),
+        yield* errorFor({}, { HOLDFAST_TTL_MILLIS_MIN: "no" }),
         `ttlMillisMin is "no" (from HOLDFAST_TTL_MILLIS_MIN), but must be whole milliseconds, from 1 to 2147483647`
       )
       assert.strictEqual(
-        yield* refused({ httpPort: 65_534 }),
+        yield* errorFor({ httpPort: 65_534 }),
         "httpPort is 65536 (from holdfast dev), but must be a port, from 1 to 65535"
       )
       assert.strictEqual(
-        yield* refused({ raftPort: 8083 }),
+        yield* errorFor({ raftPort: 8083 }),
         "port 8083 would be both Raft of node1 and HTTP of node3; ports are numbered from --raft-port and --http-port"
       )
     }))

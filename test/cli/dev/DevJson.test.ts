@@ -59,8 +59,8 @@ describe("dev.json", () => {
         (pid) => devJson.setPids([["node1", pid]]),
         { concurrency: 4, discard: true }
       )
-      const looks = Effect.forever(Effect.map(read(dataDir), ({ nodes }) => assert.lengthOf(nodes, 3)))
-      yield* Effect.raceFirst(writes, looks)
+      const reads = Effect.forever(Effect.map(read(dataDir), ({ nodes }) => assert.lengthOf(nodes, 3)))
+      yield* Effect.raceFirst(writes, reads)
       assert.strictEqual((yield* read(dataDir)).nodes[0].pid, 199)
     }).pipe(Effect.scoped, Effect.provide(NodeServices.layer)))
 

@@ -17,7 +17,7 @@ it.effect("an access key file may be UTF-8 or UTF-16, with or without a byte ord
     const bySomePowerShells = Buffer.from(`\ufeff${key}\r\n`, "utf16le")
     for (const content of [`${key}\n`, `\ufeff${key}\r\n`, bySomePowerShells]) {
       writeFileSync(file, content)
-      const [proof] = yield* credentialsFromEnv({ HOLDFAST_KEY_FILE: file })
-      assert.strictEqual(proof?.key, key)
+      const [credentials] = yield* credentialsFromEnv({ HOLDFAST_KEY_FILE: file })
+      assert.strictEqual(credentials?.key, key)
     }
   }))

@@ -10,7 +10,7 @@ import { request } from "../../e2e/harness/Http.ts"
 import { launcher } from "../../e2e/harness/Program.ts"
 import { until } from "../../e2e/harness/Until.ts"
 import { directory } from "../support/Directory.ts"
-import { canLook, marked, newMark, untilMarked } from "../support/Processes.ts"
+import { hasProcFs, marked, newMark, untilMarked } from "../support/Processes.ts"
 import * as RealNode from "../support/RealNode.ts"
 
 /** A generous timeout, for processes on a busy machine. */
@@ -73,8 +73,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         assert.strictEqual(mistaken.code, 127)
         assert.match(mistaken.stderr, /^holdfast: several\/b: not found. .* name each lock with --lock\n$/)
         yield* hold(node, "several/b")
-        const refused = yield* ended(["-l", "several/a", "-l", "several/b", "--wait=0"], print)
-        assert.deepInclude(refused, { code: 75, stdout: "" })
+        const rejected = yield* ended(["-l", "several/a", "-l", "several/b", "--wait=0"], print)
+        assert.deepInclude(rejected, { code: 75, stdout: "" })
         assert.deepInclude(yield* viewOf(node, "several%2Fa"), { holders: [] })
         const nothing = yield* ended(["several/a"], [])
         assert.deepInclude(nothing, {
@@ -159,12 +159,12 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     () =>
       Effect.gen(function*() {
         const beats = `for i in 1 2 3 4 5 6 7 8; do sleep 0.5; touch "$HOLDFAST_BEAT"; done`
-        const [goesOn, hangs] = yield* Effect.all([
+        const [healthy, hangs] = yield* Effect.all([
           ended(["beats", "--progress=3s"], ["sh", "-c", beats]),
           // The lock is no longer renewed, so the command is stopped when the lease expires.
           ended(["hangs", "--progress=3s", "--ttl=5s"], ["sleep", "30"])
         ], { concurrency: "unbounded" })
-        assert.deepInclude(goesOn, { code: 0, stderr: "" })
+        assert.deepInclude(healthy, { code: 0, stderr: "" })
         assert.strictEqual(hangs.code, 74)
         assert.match(hangs.stderr, /did not touch \$HOLDFAST_BEAT in time/)
       }),
@@ -281,7 +281,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     return yield* codeOf(runs)
   }, Effect.scoped)
 
-  it.effect.runIf(canLook)(
+  it.effect.runIf(hasProcFs)(
     "if run is killed or frozen, its command has ended before the lock is granted again",
     () =>
       Effect.gen(function*() {
@@ -293,7 +293,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   )
 })
 
-describe.runIf(canLook)("holdfast run without a cluster", () => {
+describe.runIf(hasProcFs)("holdfast run without a cluster", () => {
   it.live("run exits with 69 without running the command if no node is reachable", () =>
     Effect.gen(function*() {
       const result = yield* runToEnd(["run", "--nodes=127.0.0.1:9", "lock", "--", "echo", "ran"])

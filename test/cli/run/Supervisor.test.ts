@@ -13,7 +13,7 @@ import type { Signals } from "../../../src/cli/run/Signals.ts"
 import * as Supervisor from "../../../src/cli/run/Supervisor.ts"
 import { until } from "../../e2e/harness/Until.ts"
 import { directory } from "../support/Directory.ts"
-import { canLook, marked, newMark, untilMarked } from "../support/Processes.ts"
+import { hasProcFs, marked, newMark, untilMarked } from "../support/Processes.ts"
 
 const { CannotRun, Ended, SupervisorLost } = Supervisor.Outcome
 
@@ -70,7 +70,7 @@ describe("The reported outcome", { concurrent: true }, () => {
     }))
 })
 
-describe.runIf(canLook)("The supervisor's deadline", { concurrent: true }, () => {
+describe.runIf(hasProcFs)("The supervisor's deadline", { concurrent: true }, () => {
   it.live("the supervisor kills the whole process group at the deadline, and no earlier", () =>
     Effect.gen(function*() {
       const mark = newMark()
@@ -123,8 +123,8 @@ describe.runIf(canLook)("The supervisor's deadline", { concurrent: true }, () =>
     Effect.gen(function*() {
       const mark = newMark()
       const renewed = join(yield* directory, "renewed")
-      const goesOn = `until [ -e '${renewed}' ]; do sleep 0.05; done; exit 3`
-      const { outcome, setDeadline } = yield* started(shell(`trap 'echo' TERM; sleep ${mark} & wait; ${goesOn}`))
+      const keepRunning = `until [ -e '${renewed}' ]; do sleep 0.05; done; exit 3`
+      const { outcome, setDeadline } = yield* started(shell(`trap 'echo' TERM; sleep ${mark} & wait; ${keepRunning}`))
       yield* untilMarked(mark, 2)
       setDeadline(deadlineAt(now(), 10_000, aMinute))
       // SIGTERM has ended the sleep, but not the shell.
@@ -144,7 +144,7 @@ describe.runIf(canLook)("The supervisor's deadline", { concurrent: true }, () =>
     }))
 })
 
-describe.runIf(canLook)("A process that outlives the command", { concurrent: true }, () => {
+describe.runIf(hasProcFs)("A process that outlives the command", { concurrent: true }, () => {
   it.live("a background process that outlives the command gets time to exit by itself", () =>
     Effect.gen(function*() {
       const mark = "0.300" + newMark().replace(".", "")
@@ -164,7 +164,7 @@ describe.runIf(canLook)("A process that outlives the command", { concurrent: tru
     }))
 })
 
-describe.runIf(canLook)("The supervisor", { concurrent: true }, () => {
+describe.runIf(hasProcFs)("The supervisor", { concurrent: true }, () => {
   it.live("the supervisor forwards signals to the whole process group", () =>
     Effect.gen(function*() {
       const mark = newMark()
@@ -208,7 +208,7 @@ describe.runIf(canLook)("The supervisor", { concurrent: true }, () => {
     }))
 })
 
-describe.runIf(canLook)("A command", () => {
+describe.runIf(hasProcFs)("A command", () => {
   it.live("the command is not started if a termination signal arrives while the supervisor starts", () =>
     Effect.gen(function*() {
       const mark = newMark()
@@ -221,12 +221,12 @@ describe.runIf(canLook)("A command", () => {
         why: Effect.succeed("lost" as const)
       }
       let hasPassedOn = false
-      const asked: Signals = {
+      const signals: Signals = {
         termination: Effect.never,
         isTerminating: () => true,
         forwardTo: () => (hasPassedOn = true)
       }
-      const running = yield* Effect.forkChild(runUnderLease(lease, ["sleep", mark], asked))
+      const running = yield* Effect.forkChild(runUnderLease(lease, ["sleep", mark], signals))
       // The supervisor takes about 50 ms to start, and would then start the command immediately.
       yield* Effect.sleep("500 millis")
       assert.deepStrictEqual([marked(mark), hasPassedOn], [[], false])
@@ -243,7 +243,7 @@ const commandLine = (millis: number, script: string) =>
     (child) => Effect.sync(() => child.kill("SIGKILL"))
   )
 
-describe.runIf(canLook)("A CLI process that was blocked", () => {
+describe.runIf(hasProcFs)("A CLI process that was blocked", () => {
   it.live("a blocked CLI process still gets the outcome if it writes to the supervisor before reading", () =>
     Effect.gen(function*() {
       const mark = newMark()
@@ -261,7 +261,7 @@ describe.runIf(canLook)("A CLI process that was blocked", () => {
     }))
 })
 
-describe.runIf(canLook)("The command's process group", { concurrent: true }, () => {
+describe.runIf(hasProcFs)("The command's process group", { concurrent: true }, () => {
   it.live("the command's process group is killed immediately if the CLI process is killed", () =>
     Effect.gen(function*() {
       const mark = newMark()

@@ -50,7 +50,7 @@ const flipped = (at: number): Buffer => {
 const newer = (): Buffer => backupBytes([Buffer.from("what a newer release wrote")])
 
 /** Files that every command must reject, with the expected error. */
-export const wrongFiles: ReadonlyArray<readonly [what: string, bytes: () => Uint8Array, expected: RegExp]> = [
+export const invalidBackups: ReadonlyArray<readonly [what: string, bytes: () => Uint8Array, expected: RegExp]> = [
   ["is empty", () => new Uint8Array(), /is corrupt: it is truncated at byte 0/],
   ["is not a snapshot", () => Buffer.alloc(1000, "Lorem ipsum "), /is corrupt: it is not a Holdfast snapshot/],
   ["has a flipped bit in its header", () => flipped(30), /is corrupt: its header has a wrong checksum/],

@@ -31,7 +31,7 @@ const processes = (): ReadonlyArray<Process> =>
     }
   })
 
-export const canLook = existsSync("/proc/self/stat")
+export const hasProcFs = existsSync("/proc/self/stat")
 
 /** The processes whose command line contains `mark`. */
 export const marked = (mark: string): ReadonlyArray<Process> =>

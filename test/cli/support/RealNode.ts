@@ -23,8 +23,8 @@ export class RealNode extends Context.Service<RealNode, {
 export const start = Effect.fnUntraced(function*(dataDir: string, more: Readonly<Record<string, string>> = {}) {
   const [http = 0, raft = 0, rpc = 0, redis = 0, etcd = 0] = yield* freePorts(5)
   const peers = `solo@127.0.0.1:${raft}`
-  const doors = { redisPort: `${redis}`, etcdPort: `${etcd}` }
-  const ports = { httpPort: `${http}`, raftPort: `${raft}`, rpcPort: `${rpc}`, ...doors }
+  const compatPorts = { redisPort: `${redis}`, etcdPort: `${etcd}` }
+  const ports = { httpPort: `${http}`, raftPort: `${raft}`, rpcPort: `${rpc}`, ...compatPorts }
   const { config } = yield* NodeConfig.load([flags({ nodeId: "solo", dataDir, peers, ...ports, ...more })])
   const node = yield* Layer.build(ProductionNode.layer).pipe(Effect.provideService(NodeConfig, config))
   const { status } = Context.get(node, RaftNode)

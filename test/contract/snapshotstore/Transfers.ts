@@ -106,11 +106,11 @@ export const transfers = (on: On, makeFixture: MakeFixture): void => {
       const store = yield* fixture.open
       const receiving = yield* store.receive(stored)
       yield* send(from, stored, receiving, 100)
-      const wrong = Uint8Array.from(
+      const invalid = Uint8Array.from(
         yield* from.read(stored, 100, stored.bytes),
         (byte, at) => at === 9 ? byte ^ 1 : byte
       )
-      yield* receiving.append(100, wrong)
+      yield* receiving.append(100, invalid)
       const error = yield* Effect.flip(receiving.adopt)
       assert.strictEqual(error.reason, "corrupt")
       assert.include(error.message, "It is discarded and requested again")

@@ -13,8 +13,8 @@ export const refusals = (test: Vitest.Tester<Scope.Scope>, on: On): void => {
       const b = yield* harness.open(n2)
       b.admit = ({ nodeId }) => nodeId === n1 ? unknownNode : null
       const a = yield* harness.open(n1)
-      const refused = yield* expectNext(harness, a, "Refused")
-      assert.deepStrictEqual([refused.peer, refused.refusal], [n2, unknownNode])
+      const rejected = yield* expectNext(harness, a, "Refused")
+      assert.deepStrictEqual([rejected.peer, rejected.refusal], [n2, unknownNode])
       yield* a.offer(n2, [numbered(1)])
       yield* expectSilence(harness, b, "300 millis")
       b.admit = () => null

@@ -3,7 +3,7 @@ import axe from "axe-core"
 import { Effect } from "effect"
 import type { Page } from "playwright-core"
 
-const complaints = (page: Page) =>
+const errors = (page: Page) =>
   Effect.promise(() =>
     page.evaluate<ReadonlyArray<string>>(
       `${axe.source}; axe.run().then(({ violations }) =>
@@ -14,11 +14,11 @@ const complaints = (page: Page) =>
 const schemes = ["light", "dark"] as const
 
 /** Checks both color schemes. */
-export const complaintsOfAxe = Effect.fnUntraced(function*(page: Page) {
+export const axeViolations = Effect.fnUntraced(function*(page: Page) {
   const found: Array<string> = []
   for (const colorScheme of schemes) {
     yield* Effect.promise(() => page.emulateMedia({ colorScheme }))
-    found.push(...(yield* complaints(page)).map((complaint) => `${colorScheme}: ${complaint}`))
+    found.push(...(yield* errors(page)).map((complaint) => `${colorScheme}: ${complaint}`))
   }
   return found
 })

@@ -15,9 +15,9 @@ export const whyNot = isMissing ? " (left out: there is no chromium on this mach
 export interface Opened {
   readonly page: Page
   /** The page's errors, as the browser console would show them. */
-  readonly complaints: ReadonlyArray<string>
+  readonly errors: ReadonlyArray<string>
   /** Completes when the page has subscribed to events. The page does not show earlier events. */
-  readonly hears: Effect.Effect<unknown>
+  readonly subscribed: Effect.Effect<unknown>
 }
 
 let running: Promise<Browser> | undefined
@@ -33,23 +33,23 @@ export const open = Effect.fnUntraced(function*(url: string, width = 1280) {
     (page) => Effect.promise(() => page.close())
   )
   page.setDefaultTimeout(60_000)
-  const complaints: Array<string> = []
-  page.on("pageerror", (error) => complaints.push(error.message))
+  const errors: Array<string> = []
+  page.on("pageerror", (error) => errors.push(error.message))
   page.on("console", (message) => {
-    if (message.type() === "error") complaints.push(message.text())
+    if (message.type() === "error") errors.push(message.text())
   })
-  const hears = nextStream(page)
+  const subscribed = nextStream(page)
   yield* Effect.promise(() => page.goto(url))
-  return { page, complaints, hears } satisfies Opened as Opened
+  return { page, errors, subscribed } satisfies Opened as Opened
 })
 
 /** Completes when the page next subscribes to the events of locks with this prefix. */
 export const nextStream = (page: Page, prefix = ""): Effect.Effect<unknown> => {
-  const answer = page.waitForResponse((answer) => {
-    const { pathname, searchParams } = new URL(answer.url())
+  const response = page.waitForResponse((response) => {
+    const { pathname, searchParams } = new URL(response.url())
     return pathname.endsWith("/v1/events") && searchParams.get("prefix") === prefix
   })
   // Not every page subscribes.
-  answer.catch(() => {})
-  return Effect.promise(() => answer)
+  response.catch(() => {})
+  return Effect.promise(() => response)
 }

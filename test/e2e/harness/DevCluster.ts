@@ -5,7 +5,7 @@ import { Effect, Schema } from "effect"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { freePorts } from "./FreePorts.ts"
-import { type Holdfast, isAlive, type Options, run, untilSays } from "./Holdfast.ts"
+import { type Holdfast, isAlive, type Options, run, untilPrints } from "./Holdfast.ts"
 import { tempDir } from "./TestCluster.ts"
 
 const Address = Schema.String.check(Schema.isPattern(/^127\.0\.0\.1:\d+$/))
@@ -26,7 +26,7 @@ const DevJson = Schema.Struct({
 })
 export type DevJson = typeof DevJson.Type
 
-export interface DevPlace {
+export interface DevSetup {
   readonly dataDir: string
   readonly firstPorts: { readonly http: number; readonly raft: number; readonly rpc: number }
   readonly args: ReadonlyArray<string>
@@ -45,14 +45,14 @@ export const makePlace = Effect.fnUntraced(function*(nodes: number) {
     `--rpc-port=${firstPorts.rpc}`,
     `--data-dir=${dataDir}`
   ]
-  return { dataDir, firstPorts, args } satisfies DevPlace
+  return { dataDir, firstPorts, args } satisfies DevSetup
 })
 
 /** Starts the cluster and waits until all nodes are serving. */
-export const startDev = Effect.fnUntraced(function*(place: DevPlace, options?: Options) {
-  const dev = yield* run(place.args, options)
-  yield* untilSays(dev, /HTTP/)
-  const { nodes } = yield* readDevJson(place)
+export const startDev = Effect.fnUntraced(function*(setup: DevSetup, options?: Options) {
+  const dev = yield* run(setup.args, options)
+  yield* untilPrints(dev, /HTTP/)
+  const { nodes } = yield* readDevJson(setup)
   // No node is left running, even if the test fails.
   yield* Effect.addFinalizer(() => Effect.sync(() => nodes.forEach(({ pid }) => pid !== null && end(pid))))
   return dev
@@ -62,7 +62,7 @@ const end = (pid: number): void => {
   if (isAlive(pid)) process.kill(pid, "SIGKILL")
 }
 
-export const readDevJson = ({ dataDir }: DevPlace): Effect.Effect<DevJson> =>
+export const readDevJson = ({ dataDir }: DevSetup): Effect.Effect<DevJson> =>
   Effect.orDie(Effect.suspend(() =>
     Schema.decodeUnknownEffect(DevJson, { onExcessProperty: "error" })(
       JSON.parse(readFileSync(join(dataDir, "dev.json"), "utf8"))
@@ -70,11 +70,11 @@ export const readDevJson = ({ dataDir }: DevPlace): Effect.Effect<DevJson> =>
   ))
 
 /** The lines that `dev` itself logged at a level. A node's lines carry the node's name. */
-const saidBy = (dev: Holdfast, wanted: string): ReadonlyArray<string> =>
+const messagesOf = (dev: Holdfast, wanted: string): ReadonlyArray<string> =>
   dev.stderr().split("\n").filter((line) => line.startsWith("{")).map((line) => JSON.parse(line))
     .filter(({ annotations, level }) => level === wanted && !Object.hasOwn(Object(annotations), "node"))
     .map(({ message }) => String(message))
 
-export const warningsOf = (dev: Holdfast): ReadonlyArray<string> => saidBy(dev, "WARN")
+export const warningsOf = (dev: Holdfast): ReadonlyArray<string> => messagesOf(dev, "WARN")
 
-export const newsOf = (dev: Holdfast): ReadonlyArray<string> => saidBy(dev, "INFO")
+export const infoMessagesOf = (dev: Holdfast): ReadonlyArray<string> => messagesOf(dev, "INFO")

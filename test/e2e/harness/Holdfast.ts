@@ -54,14 +54,14 @@ export const run = (
       const [command = "", ...rest] = [...within, ...program, ...args]
       const child = spawn(command, rest, { cwd, env: { ...environment(), ...env } })
       const ended = Deferred.makeUnsafe<Ended>()
-      const said = { stdout: "", stderr: "" }
-      child.stdout.setEncoding("utf8").on("data", (text: string) => said.stdout += text)
-      child.stderr.setEncoding("utf8").on("data", (text: string) => said.stderr += text)
+      const output = { stdout: "", stderr: "" }
+      child.stdout.setEncoding("utf8").on("data", (text: string) => output.stdout += text)
+      child.stderr.setEncoding("utf8").on("data", (text: string) => output.stderr += text)
       child.on("close", (code, signal) => Deferred.doneUnsafe(ended, Effect.succeed({ code, signal })))
       return {
         pid: child.pid ?? 0,
-        stdout: () => said.stdout,
-        stderr: () => said.stderr,
+        stdout: () => output.stdout,
+        stderr: () => output.stderr,
         ended: Deferred.await(ended),
         kill: (signal) => Effect.sync(() => void child.kill(signal)),
         closeStdin: Effect.sync(() => void child.stdin.end()),
@@ -82,7 +82,7 @@ export const runToEnd = Effect.fnUntraced(function*(args: ReadonlyArray<string>,
 }, Effect.scoped)
 
 /** Waits for a line of stdout, but only while the process is running. */
-export const untilSays = (holdfast: Holdfast, words: RegExp) =>
+export const untilPrints = (holdfast: Holdfast, words: RegExp) =>
   until(`stdout says ${words}`, Effect.sync(() => words.exec(holdfast.stdout()))).pipe(
     Effect.raceFirst(
       Effect.flatMap(

@@ -25,20 +25,20 @@ export const request = (
   Effect.callback((resume) => {
     const fail = (error: Error) => resume(Effect.fail(new NoAnswer({ message: `${method} ${url}: ${error.message}` })))
     const headers = body === undefined ? {} : { "content-type": "application/json" }
-    const hear = (response: IncomingMessage) => {
+    const onResponse = (response: IncomingMessage) => {
       collect(response, (text) => resume(Effect.succeed({ status: response.statusCode ?? 0, body: parse(text) })))
       response.on("error", fail)
     }
     const options = { method, headers, agent: false as const }
     const outgoing = key === undefined
-      ? send(url, options, hear)
-      : sendEncrypted(url.replace("http:", "https:"), { ...options, ...provenBy(key) }, hear)
+      ? send(url, options, onResponse)
+      : sendEncrypted(url.replace("http:", "https:"), { ...options, ...tlsOptionsOf(key) }, onResponse)
     outgoing.on("error", fail)
     outgoing.end(body === undefined ? undefined : JSON.stringify(body))
     return Effect.sync(() => outgoing.destroy())
   })
 
-const provenBy = ({ certificate, pin, privateKey }: ClusterKey) => ({
+const tlsOptionsOf = ({ certificate, pin, privateKey }: ClusterKey) => ({
   cert: certificate,
   key: privateKey,
   servername: pin.slice(0, 32),

@@ -24,10 +24,10 @@ export interface Options {
   /** More directives for that location. */
   readonly more?: string
   /** Uses TLS with clients, presenting this certificate, and with nodes. */
-  readonly shows?: { readonly certificate: string; readonly privateKey: string }
+  readonly tls?: { readonly certificate: string; readonly privateKey: string }
 }
 
-const configuration = (directory: string, port: number, { location = "/", more = "", shows, upstreams }: Options) =>
+const configuration = (directory: string, port: number, { location = "/", more = "", tls, upstreams }: Options) =>
   `daemon off;
 pid ${directory}/pid;
 error_log ${directory}/error.log;
@@ -47,9 +47,9 @@ http {
   scgi_temp_path ${directory}/scgi;
   upstream nodes { ${upstreams.map((upstream) => `server ${upstream};`).join(" ")} }
   server {
-    listen 127.0.0.1:${port}${shows ? " ssl" : ""};
-    ${shows ? `ssl_certificate ${directory}/tls.pem; ssl_certificate_key ${directory}/tls.pem;` : ""}
-    location ${location} { proxy_pass ${shows ? "https" : "http"}://nodes${location === "/" ? "" : "/"}; ${more} }
+    listen 127.0.0.1:${port}${tls ? " ssl" : ""};
+    ${tls ? `ssl_certificate ${directory}/tls.pem; ssl_certificate_key ${directory}/tls.pem;` : ""}
+    location ${location} { proxy_pass ${tls ? "https" : "http"}://nodes${location === "/" ? "" : "/"}; ${more} }
   }
 }
 `
@@ -57,7 +57,7 @@ http {
 const isListening = (port: number) =>
   Effect.map(
     Effect.tryPromise(() => fetch(`http://127.0.0.1:${port}/there-is-nothing-here`)),
-    (answer) => answer.headers.get("server")
+    (response) => response.headers.get("server")
   )
 
 /** Runs nginx until the scope closes. Returns its address as `host:port`. */
@@ -67,7 +67,7 @@ export const start = Effect.fnUntraced(function*(options: Options) {
   mkdirSync(directory)
   const file = join(directory, "nginx.conf")
   writeFileSync(file, configuration(directory, port, options))
-  const { certificate = "", privateKey = "" } = options.shows ?? {}
+  const { certificate = "", privateKey = "" } = options.tls ?? {}
   writeFileSync(join(directory, "tls.pem"), certificate + privateKey)
   yield* Effect.acquireRelease(
     Effect.sync(() => spawn(program!, ["-c", file, "-e", join(directory, "error.log")], { stdio: "inherit" })),

@@ -63,7 +63,7 @@ export const startClient = Effect.fnUntraced(function*(
   secure?: { readonly HOLDFAST_KEY: string; readonly HOLDFAST_CERTIFICATE: string },
   ttl = 6
 ) {
-  let said = ""
+  let output = ""
   const child = yield* Effect.acquireRelease(
     Effect.sync(() => {
       const env = {
@@ -73,19 +73,19 @@ export const startClient = Effect.fnUntraced(function*(
         HOLDFAST_HTTP: `${secure === undefined ? "http" : "https"}://127.0.0.1:${http}`
       }
       const child = spawn(program, [...args, lock, `${ttl}`, `${steps}`], { env })
-      for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => said += String(text))
+      for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => output += String(text))
       return child
     }),
     (child) => Effect.sync(() => child.kill("SIGKILL"))
   )
   return {
-    saying: (words: string) => until(words, Effect.sync(() => said.includes(words) ? said : null), slow),
+    untilPrints: (words: string) => until(words, Effect.sync(() => output.includes(words) ? output : null), slow),
     code: until("its end", Effect.sync(() => child.exitCode), slow)
   }
 })
 
 /** A proxy port for a node. When it is cut, it forwards no bytes but keeps the connections open. */
-export const cuttable = Effect.fnUntraced(function*(port: number) {
+export const makePartitionProxy = Effect.fnUntraced(function*(port: number) {
   const sockets = new Set<Socket>()
   const renewal = Promise.withResolvers<void>()
   let isCut = false

@@ -30,7 +30,7 @@ export class TestCluster extends Context.Service<TestCluster, {
   static readonly layerWith = (size: number, flags: ReadonlyArray<string>, within?: Within) =>
     Layer.effect(TestCluster, make(size, flags, within))
 
-  static readonly layerCalm = (size: number) => Layer.effect(TestCluster, make(size, calm))
+  static readonly layerWithLongTimeouts = (size: number) => Layer.effect(TestCluster, make(size, calm))
 }
 
 /**

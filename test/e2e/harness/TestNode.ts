@@ -5,7 +5,7 @@ import { Effect, Result, Schema, Scope } from "effect"
 import { readFileSync } from "node:fs"
 import { type Status, Status as StatusSchema } from "../../../src/api/Cluster.ts"
 import { type ClusterKey, parse } from "../../../src/net/ClusterKey.ts"
-import { type Holdfast, isAlive, run, untilSays } from "./Holdfast.ts"
+import { type Holdfast, isAlive, run, untilPrints } from "./Holdfast.ts"
 import { NoAnswer, type Reply, request } from "./Http.ts"
 
 /** The name of a node and its addresses. */
@@ -70,7 +70,7 @@ export const make = Effect.fnUntraced(function*(place: Place) {
   const startWith = Effect.fnUntraced(function*(flags: ReadonlyArray<string>) {
     const holdfast = yield* Scope.provide(run([...argsOf(place), ...flags], { within: place.within ?? [] }), scope)
     started.push(holdfast)
-    yield* Effect.orDie(untilSays(holdfast, / listens: /))
+    yield* Effect.orDie(untilPrints(holdfast, / listens: /))
     return holdfast
   })
   return {

@@ -19,11 +19,11 @@ export const tmpfs = Effect.fnUntraced(function*(kilobytes: number) {
   return path
 })
 
-/** Fills the disk except for the given amount. `makeRoom` frees the space again. */
+/** Fills the disk except for the given amount. `freeSpace` frees the space again. */
 export const fill = (path: string, kilobytesLeft: number) =>
   Effect.sync(() => {
     const { bavail, bsize } = statfsSync(path)
     writeFileSync(join(path, "ballast"), Buffer.alloc(bavail * bsize - kilobytesLeft * 1_024))
   })
 
-export const makeRoom = (path: string) => Effect.sync(() => rmSync(join(path, "ballast")))
+export const freeSpace = (path: string) => Effect.sync(() => rmSync(join(path, "ballast")))

@@ -9,17 +9,17 @@ export class NotInTime extends Data.TaggedError("NotInTime")<{ readonly message:
 const pollMillis = 20
 
 /** Far longer than any successful wait, even on a busy machine. */
-const patienceMillis = 60_000
+const defaultTimeoutMillis = 60_000
 
 /** Returns the first non-null value. A failed poll counts as null. */
 export const until = <A, E, R>(
   what: string,
-  look: Effect.Effect<A | null, E, R>,
-  millisMax = patienceMillis
+  poll: Effect.Effect<A | null, E, R>,
+  millisMax = defaultTimeoutMillis
 ): Effect.Effect<A, NotInTime, R> =>
   Effect.suspend(() => {
     let failure = ""
-    const attempt = look.pipe(Effect.catch((error) =>
+    const attempt = poll.pipe(Effect.catch((error) =>
       Effect.sync(() => {
         failure = `; the last look failed with ${String(error)}`
         return null

@@ -6,12 +6,12 @@ import { Context, Effect, Layer } from "effect"
 import { chmodSync, chownSync } from "node:fs"
 import { join } from "node:path"
 import { directory } from "../../cli/support/Directory.ts"
-import { type As, find, postgresqlPlaces, runProgram, type Said, serve } from "./Server.ts"
+import { type As, find, postgresqlDirectories, type ProgramResult, runProgram, serve } from "./Server.ts"
 
 const programs = {
-  initdb: find("initdb", postgresqlPlaces) ?? "",
-  postgres: find("postgres", postgresqlPlaces) ?? "",
-  psql: find("psql", postgresqlPlaces) ?? ""
+  initdb: find("initdb", postgresqlDirectories) ?? "",
+  postgres: find("postgres", postgresqlDirectories) ?? "",
+  psql: find("psql", postgresqlDirectories) ?? ""
 }
 
 export const isInstalled = Object.values(programs).every((path) => path !== "")
@@ -23,7 +23,7 @@ export class PostgreSqlServer extends Context.Service<PostgreSqlServer, {
   /** The host for psql. */
   readonly host: string
   /** Runs statements until the first one fails. Errors include their SQLSTATE. */
-  readonly sql: (statements: string) => Effect.Effect<Said>
+  readonly sql: (statements: string) => Effect.Effect<ProgramResult>
 }>()("test/fencing/PostgreSqlServer") {
   static readonly layer = Layer.effect(
     PostgreSqlServer,

@@ -8,7 +8,7 @@ import { accessSync, constants, globSync } from "node:fs"
 import { delimiter, join } from "node:path"
 import { until } from "../../e2e/harness/Until.ts"
 
-export interface Said {
+export interface ProgramResult {
   readonly code: number
   readonly stdout: string
   readonly stderr: string
@@ -16,12 +16,12 @@ export interface Said {
 
 /** Finds a program on the PATH or in the given directories. */
 export const find = (program: string, elsewhere: ReadonlyArray<string> = []): string | null => {
-  const places = [...(process.env["PATH"] ?? "").split(delimiter), ...elsewhere]
-  return places.map((place) => join(place, program)).findLast(isProgram) ?? null
+  const directories = [...(process.env["PATH"] ?? "").split(delimiter), ...elsewhere]
+  return directories.map((folder) => join(folder, program)).findLast(isProgram) ?? null
 }
 
 /** The directories of Debian's PostgreSQL versions, which are not on the PATH. */
-export const postgresqlPlaces = globSync("/usr/lib/postgresql/*/bin")
+export const postgresqlDirectories = globSync("/usr/lib/postgresql/*/bin")
 
 const isProgram = (path: string): boolean => {
   try {
@@ -38,7 +38,7 @@ export interface As {
   readonly gid?: number
 }
 
-export interface Surroundings extends As {
+export interface SpawnOptions extends As {
   readonly cwd?: string
   readonly env?: Readonly<Record<string, string>>
 }
@@ -48,10 +48,10 @@ export const runProgram = (
   path: string,
   args: ReadonlyArray<string>,
   input = "",
-  surroundings: Surroundings = {}
-): Effect.Effect<Said> =>
+  spawnOptions: SpawnOptions = {}
+): Effect.Effect<ProgramResult> =>
   Effect.callback((resume) => {
-    const child = execFile(path, args, { cwd: "/", ...surroundings, maxBuffer: 2 ** 24 }, (error, stdout, stderr) => {
+    const child = execFile(path, args, { cwd: "/", ...spawnOptions, maxBuffer: 2 ** 24 }, (error, stdout, stderr) => {
       const code = error === null ? 0 : typeof error.code === "number" ? error.code : 1
       resume(Effect.succeed({ code, stdout, stderr }))
     })
@@ -62,11 +62,11 @@ export const runProgram = (
 /** Runs a server until the scope closes, and waits until it responds. */
 export const serve = (path: string, args: ReadonlyArray<string>, isUp: Effect.Effect<boolean>, as: As = {}) =>
   Effect.gen(function*() {
-    let said = ""
+    let output = ""
     yield* Effect.acquireRelease(
       Effect.sync(() => {
         const server = spawn(path, args, { ...as, cwd: "/" })
-        for (const stream of [server.stdout, server.stderr]) stream.on("data", (text) => said += String(text))
+        for (const stream of [server.stdout, server.stderr]) stream.on("data", (text) => output += String(text))
         return server
       }),
       (server) =>
@@ -77,7 +77,7 @@ export const serve = (path: string, args: ReadonlyArray<string>, isUp: Effect.Ef
         })
     )
     yield* until(`${path} answers`, Effect.map(isUp, (up) => up ? true : null)).pipe(
-      Effect.mapError((late) => new Error(`${late.message}: ${said}`)),
+      Effect.mapError((late) => new Error(`${late.message}: ${output}`)),
       Effect.orDie
     )
   })

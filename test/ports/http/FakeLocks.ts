@@ -61,7 +61,7 @@ const outcomeOf = (name: string): Effect.Effect<void, never> => {
 
 type Done = Exclude<SessionOperation, { readonly _tag: "Acquire" }>
 
-const answerOf = (operation: Done, session: SessionHash): LockReply | Problem => {
+const replyOf = (operation: Done, session: SessionHash): LockReply | Problem => {
   if ("lock" in operation && operation.lock === "defect") throw new Error("the fake is broken")
   if ("lock" in operation && Object.hasOwn(outcomes, operation.lock)) return outcomes[operation.lock as Outcome]
   switch (operation._tag) {
@@ -185,7 +185,7 @@ const makePerform = (recorder: Recorder, wait: (settle: Settle) => Unsubscribe):
     // The service renews the implicit session of a waiter on its own schedule, which no test should depend on.
     if (operation._tag === "RenewSession" && session === newSessionHash) return () => {}
     recorder.calls.push(callOf(operation, seqDone))
-    settle(answerOf(operation, session))
+    settle(replyOf(operation, session))
     return () => {}
   }
 }

@@ -20,7 +20,7 @@ export interface Answer {
 export const send = (port: number, request: Request): Effect.Effect<Answer> =>
   Effect.map(exchange(port, encode({ ...request, headers: { connection: "close", ...request.headers } })), parse)
 
-export const json = (answer: Answer): Record<string, unknown> => JSON.parse(answer.body)
+export const json = (response: Answer): Record<string, unknown> => JSON.parse(response.body)
 
 /** A request with a JSON content type; `body` may be invalid JSON. */
 export const post = (target: string, body: unknown, headers: Request["headers"] = {}): Request => ({

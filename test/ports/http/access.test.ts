@@ -28,7 +28,7 @@ const node = Layer.effectDiscard(
 
 const server = HttpTestServer.layer({ guard: Guard.layer, node })
 
-const ask = (request: Request, key?: unknown) =>
+const call = (request: Request, key?: unknown) =>
   Effect.flatMap(HttpTestServer.port, (port) =>
     send(port, {
       ...request,
@@ -47,7 +47,7 @@ it.live.each([["loopback", 200, 1], ["proxied", 200, 0], ["strict", 401, 0]] as 
         // A large body is authenticated before it is read, and again by its handler.
         const large = { ...post("/v1/locks/a/acquire", `{"ttlMs":5000}`.padEnd(20_000)), headers }
         for (const request of [{ target: "/access/accounts", headers }, large]) {
-          assert.strictEqual((yield* ask(request, format(admin))).status, expected)
+          assert.strictEqual((yield* call(request, format(admin))).status, expected)
         }
       }
       assert.lengthOf(logged.filter((line) => /^A proxy .* --plain-http/.test(line)), warnings)
@@ -59,30 +59,30 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
   it.effect("a key issued by an administrator has its permissions until it is revoked", () =>
     Effect.gen(function*() {
       const makeKey = post("/access/keys", { account: "worker", may: ["acquire:jobs/*"] })
-      assert.strictEqual((yield* ask(makeKey)).status, 401)
-      const made = yield* ask(makeKey, format(admin))
+      assert.strictEqual((yield* call(makeKey)).status, 401)
+      const made = yield* call(makeKey, format(admin))
       const { id, key } = json(made)
       assert.deepStrictEqual([made.status, json(made)["account"]], [201, "worker"])
       assert.match(String(key), /^hfk_[\w-]{48}$/)
 
-      const who = json(yield* ask({ target: "/access/whoami" }, key))
+      const who = json(yield* call({ target: "/access/whoami" }, key))
       assert.deepStrictEqual(who, { account: "worker", may: ["acquire:jobs/*"], id, endsAt: null })
-      assert.strictEqual((yield* ask(post("/v1/locks/jobs%2Fa/acquire", { ttlMs: 5_000 }), key)).status, 200)
-      const refused = yield* ask(post("/v1/locks/deploy/acquire", { ttlMs: 5_000 }), key)
-      assert.deepStrictEqual([refused.status, json(refused)["type"]], [403, "/problems/forbidden"])
-      assert.strictEqual((yield* ask({ target: "/access/accounts" }, key)).status, 403)
+      assert.strictEqual((yield* call(post("/v1/locks/jobs%2Fa/acquire", { ttlMs: 5_000 }), key)).status, 200)
+      const rejected = yield* call(post("/v1/locks/deploy/acquire", { ttlMs: 5_000 }), key)
+      assert.deepStrictEqual([rejected.status, json(rejected)["type"]], [403, "/problems/forbidden"])
+      assert.strictEqual((yield* call({ target: "/access/accounts" }, key)).status, 403)
 
       assert.strictEqual(
-        (yield* ask(put("/access/accounts/worker/rights", { may: ["look:*"] }), format(admin))).status,
+        (yield* call(put("/access/accounts/worker/rights", { may: ["look:*"] }), format(admin))).status,
         200
       )
-      assert.strictEqual((yield* ask(post("/v1/locks/jobs%2Fa/acquire", { ttlMs: 5_000 }), key)).status, 403)
-      assert.strictEqual((yield* ask({ target: "/v1/locks/deploy" }, key)).status, 200)
+      assert.strictEqual((yield* call(post("/v1/locks/jobs%2Fa/acquire", { ttlMs: 5_000 }), key)).status, 403)
+      assert.strictEqual((yield* call({ target: "/v1/locks/deploy" }, key)).status, 200)
 
       const revoke = { method: "DELETE", target: `/access/accounts/worker/keys/${String(id)}` }
-      assert.strictEqual((yield* ask(revoke, format(admin))).status, 200)
-      assert.strictEqual((yield* ask(revoke, format(admin))).status, 404)
-      const late = yield* ask({ target: "/v1/locks/deploy" }, key)
+      assert.strictEqual((yield* call(revoke, format(admin))).status, 200)
+      assert.strictEqual((yield* call(revoke, format(admin))).status, 404)
+      const late = yield* call({ target: "/v1/locks/deploy" }, key)
       assert.strictEqual(late.status, 401)
       assert.match(String(json(late)["detail"]), /^this key of worker was revoked on [-\d]{10} by ann$/)
     }))
@@ -91,13 +91,13 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
     Effect.gen(function*() {
       const accounts = { target: "/access/accounts" }
       const challenge = (request: Request, key?: string) =>
-        Effect.map(ask(request, key), ({ headers, status }) => [status, headers["www-authenticate"]])
+        Effect.map(call(request, key), ({ headers, status }) => [status, headers["www-authenticate"]])
       assert.deepStrictEqual(yield* challenge(accounts), [401, `Bearer realm="holdfast"`])
-      const wrong = format(make(new Uint8Array(16).fill(1), null))
-      const refused = [401, `Bearer realm="holdfast", error="invalid_token"`]
-      assert.deepStrictEqual(yield* challenge(accounts, wrong), refused)
+      const invalid = format(make(new Uint8Array(16).fill(1), null))
+      const rejected = [401, `Bearer realm="holdfast", error="invalid_token"`]
+      assert.deepStrictEqual(yield* challenge(accounts, invalid), rejected)
       assert.deepStrictEqual(yield* challenge(accounts, format(admin)), [200, undefined])
-      const { detail } = json(yield* ask(accounts))
+      const { detail } = json(yield* call(accounts))
       assert.match(String(detail), /^only an administrator .* in the header `Authorization: Bearer KEY`$/)
     }))
 
@@ -106,7 +106,10 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
       const target = "/access/accounts"
       const key = format(admin)
       const detailOf = (authorization: string) =>
-        Effect.map(ask({ target, headers: { authorization } }), (answer) => [answer.status, json(answer)["detail"]])
+        Effect.map(
+          call({ target, headers: { authorization } }),
+          (response) => [response.status, json(response)["detail"]]
+        )
       const shape = "the access key of this request is not an access key: expected hfk_ followed by 48 characters"
       const slip = "the access key of this request has an invalid checksum: copy the access key again"
       assert.deepStrictEqual(yield* detailOf(`Bearer ${key.slice(0, -1)}`), [401, shape])
@@ -123,7 +126,7 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
   it.effect("the server rejects a key that a local proxy received in plaintext", () =>
     Effect.gen(function*() {
       const statusWith = (headers: Record<string, string>) =>
-        Effect.map(ask({ target: "/access/accounts", headers }, format(admin)), ({ status }) => status)
+        Effect.map(call({ target: "/access/accounts", headers }, format(admin)), ({ status }) => status)
       const clear = [
         { forwarded: "for=10.0.0.7;proto=http" },
         { "x-forwarded-for": "10.0.0.7", "x-forwarded-proto": "http" },
@@ -141,43 +144,43 @@ layer(server, { excludeTestServices: true })("Access over HTTP", (it) => {
   it.effect("callers with no key or a third-party token are admitted while authentication is disabled", () =>
     Effect.gen(function*() {
       const acquire = post("/v1/locks/a/acquire", { ttlMs: 5_000 })
-      assert.strictEqual((yield* ask(acquire)).status, 200)
-      assert.strictEqual((yield* ask(acquire, "eyJhbGciOi")).status, 200)
-      assert.strictEqual((yield* ask(acquire, format(make(new Uint8Array(16).fill(1), null)))).status, 401)
+      assert.strictEqual((yield* call(acquire)).status, 200)
+      assert.strictEqual((yield* call(acquire, "eyJhbGciOi")).status, 200)
+      assert.strictEqual((yield* call(acquire, format(make(new Uint8Array(16).fill(1), null)))).status, 401)
     }))
 
   it.effect("a browser stays logged in until it logs out or its key is revoked", () =>
     Effect.gen(function*() {
       const { id, key } = json(
-        yield* ask(post("/access/keys", { account: "eve", may: ["look:jobs/*"] }), format(admin))
+        yield* call(post("/access/keys", { account: "eve", may: ["look:jobs/*"] }), format(admin))
       )
-      const login = yield* ask(post("/access/login", {}), key)
+      const login = yield* call(post("/access/login", {}), key)
       assert.deepStrictEqual([login.status, json(login)["account"]], [200, "eve"])
       const [, cookie = "", flags] = /^(__Host-holdfast=[^;]+); (.*)$/.exec(login.headers["set-cookie"] ?? "") ?? []
       assert.strictEqual(flags, "Max-Age=43200; Path=/; HttpOnly; Secure; SameSite=Strict")
       const byCookie = (cookie: string) =>
-        Effect.map(ask({ target: "/v1/locks/deploy", headers: { cookie } }), ({ status }) => status)
+        Effect.map(call({ target: "/v1/locks/deploy", headers: { cookie } }), ({ status }) => status)
       // Authentication is disabled, so a request without a valid login is admitted as anonymous.
       assert.strictEqual(yield* byCookie(cookie), 403)
       const [account, , until] = cookie.split(".")
       const forged = [`${cookie}a`, cookie.replace(`.${until}.`, `.${Number(until) + 1}.`), `${account}.${id}`, "a=b"]
       for (const other of forged) assert.strictEqual(yield* byCookie(other), 200, other)
 
-      const logout = yield* ask({ ...post("/access/logout", {}), headers: { cookie } })
+      const logout = yield* call({ ...post("/access/logout", {}), headers: { cookie } })
       assert.match(logout.headers["set-cookie"] ?? "", /^__Host-holdfast=; Max-Age=0; Path=\/; HttpOnly; Secure;/)
-      yield* ask({ method: "DELETE", target: "/access/accounts/eve" }, format(admin))
+      yield* call({ method: "DELETE", target: "/access/accounts/eve" }, format(admin))
       assert.strictEqual(yield* byCookie(cookie), 200)
       for (const none of [undefined, "eyJhbGciOi", key]) {
-        const refused = yield* ask(post("/access/login", {}), none)
-        assert.deepStrictEqual([refused.status, refused.headers["set-cookie"]], [401, undefined])
+        const rejected = yield* call(post("/access/login", {}), none)
+        assert.deepStrictEqual([rejected.status, rejected.headers["set-cookie"]], [401, undefined])
       }
     }))
 
   it.effect("creating a key fails for invalid permissions, or for a new account without permissions", () =>
     Effect.gen(function*() {
-      const wrong = yield* ask(post("/access/keys", { account: "b", may: ["read:*"] }), format(admin))
-      assert.deepStrictEqual([wrong.status, json(wrong)["field"]], [400, "may"])
-      const bare = yield* ask(post("/access/keys", { account: "b" }), format(admin))
+      const invalid = yield* call(post("/access/keys", { account: "b", may: ["read:*"] }), format(admin))
+      assert.deepStrictEqual([invalid.status, json(invalid)["field"]], [400, "may"])
+      const bare = yield* call(post("/access/keys", { account: "b" }), format(admin))
       assert.deepStrictEqual([bare.status, json(bare)["reason"]], [409, "no-rights"])
     }))
 })

@@ -45,9 +45,9 @@ layer(server, live)("A body in another encoding", (it) => {
     "a body is rejected with a message that names its encoding error: %s",
     ([, body, fault]) =>
       Effect.gen(function*() {
-        const answer = yield* send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
-        assert.strictEqual(answer.status, 400)
-        assert.strictEqual(json(answer)["detail"], `\`body\` ${fault}, and must be a JSON object, in UTF-8.`)
+        const response = yield* send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
+        assert.strictEqual(response.status, 400)
+        assert.strictEqual(json(response)["detail"], `\`body\` ${fault}, and must be a JSON object, in UTF-8.`)
       })
   )
 
@@ -55,9 +55,9 @@ layer(server, live)("A body in another encoding", (it) => {
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const headers = { "content-encoding": "gzip" }
-      const refused = yield* send(port, post("/v1/locks/a/acquire", gzipSync(`{"ttlMs":5000}`), headers))
-      assert.deepStrictEqual([refused.status, refused.headers["accept-encoding"]], [415, "identity"])
-      assert.include(json(refused)["detail"], "compressed")
+      const rejected = yield* send(port, post("/v1/locks/a/acquire", gzipSync(`{"ttlMs":5000}`), headers))
+      assert.deepStrictEqual([rejected.status, rejected.headers["accept-encoding"]], [415, "identity"])
+      assert.include(json(rejected)["detail"], "compressed")
       const plain = post("/v1/locks/a/acquire", { ttlMs: 5000 }, { "content-encoding": "identity" })
       assert.strictEqual((yield* send(port, plain)).status, 200)
     }))
@@ -66,7 +66,7 @@ layer(server, live)("A body in another encoding", (it) => {
 layer(server, live)("A number in quotes", (it) => {
   it.effect("a number in quotes is rejected with a hint to omit the quotes", () =>
     Effect.gen(function*() {
-      const answer = yield* send(yield* HttpTestServer.port, post("/v1/sessions", { ttlMs: "5000" }))
-      assert.match(String(json(answer)["detail"]), /^`ttlMs` is not a number \(omit the quotes\), and must be an int/)
+      const response = yield* send(yield* HttpTestServer.port, post("/v1/sessions", { ttlMs: "5000" }))
+      assert.match(String(json(response)["detail"]), /^`ttlMs` is not a number \(omit the quotes\), and must be an int/)
     }))
 })

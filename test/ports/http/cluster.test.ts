@@ -64,7 +64,7 @@ layer(HttpTestServer.layer(), live)("An operator", (it) => {
 type Problem = readonly [what: string, request: Request, slug: keyof typeof problems, fields: object]
 
 const changes = ["change-in-progress", "no-leader", "overloaded", "outcome-unknown"] as const
-const refusals = {
+const rejectionReasons = {
   add: ["already-member", "address-in-use"],
   remove: ["last-voter"],
   transfer: ["not-a-voter", "unreachable"]
@@ -73,7 +73,7 @@ const requests = { add, remove, transfer }
 
 const failures: ReadonlyArray<Problem> = (["add", "remove", "transfer"] as const).flatMap((name) => [
   ...changes.map((slug): Problem => [`${name}: ${slug}`, requests[name](slug), slug, {}]),
-  ...refusals[name].map((reason): Problem => [
+  ...rejectionReasons[name].map((reason): Problem => [
     `${name}: ${reason}`,
     requests[name](reason),
     "change-refused",
@@ -91,10 +91,10 @@ layer(server, live)("A failed cluster change", (it) => {
     "a failed cluster change returns a problem with the reason: %s",
     ([, request, slug, fields]) =>
       Effect.gen(function*() {
-        const answer = yield* send(yield* HttpTestServer.port, request)
-        assert.strictEqual(answer.headers["content-type"], "application/problem+json", answer.body)
-        assert.strictEqual(answer.status, problems[slug].status)
-        assert.deepInclude(json(answer), { type: `/problems/${slug}`, ...fields })
+        const response = yield* send(yield* HttpTestServer.port, request)
+        assert.strictEqual(response.headers["content-type"], "application/problem+json", response.body)
+        assert.strictEqual(response.status, problems[slug].status)
+        assert.deepInclude(json(response), { type: `/problems/${slug}`, ...fields })
       })
   )
 
@@ -137,10 +137,10 @@ layer(server, live)("An invalid cluster change", (it) => {
     ([, request, field]) =>
       Effect.gen(function*() {
         adminRecorder.changes.length = 0
-        const answer = yield* send(yield* HttpTestServer.port, request)
-        assert.strictEqual(answer.status, 400, answer.body)
-        assert.deepInclude(json(answer), { type: "/problems/invalid-request", field })
-        assert.include(json(answer)["detail"] as string, `\`${field}\``)
+        const response = yield* send(yield* HttpTestServer.port, request)
+        assert.strictEqual(response.status, 400, response.body)
+        assert.deepInclude(json(response), { type: "/problems/invalid-request", field })
+        assert.include(json(response)["detail"] as string, `\`${field}\``)
         assert.deepStrictEqual(adminRecorder.changes, [])
       })
   )
@@ -190,8 +190,8 @@ describe("A snapshot", () => {
         troubled.snapshot = null
         const port = yield* HttpTestServer.port
         for (const method of ["POST", "GET"]) {
-          const answer = yield* send(port, { method, target: "/cluster/snapshot" })
-          assert.deepInclude(json(answer), { type: "/problems/snapshot-failed", detail: "The disk is full." })
+          const response = yield* send(port, { method, target: "/cluster/snapshot" })
+          assert.deepInclude(json(response), { type: "/problems/snapshot-failed", detail: "The disk is full." })
         }
       }))
 

@@ -43,8 +43,8 @@ interface Description {
 }
 
 const readDescription = Effect.gen(function*() {
-  const answer = yield* send(yield* HttpTestServer.port, { target: "/openapi.json" })
-  return json(answer) as unknown as Description
+  const response = yield* send(yield* HttpTestServer.port, { target: "/openapi.json" })
+  return json(response) as unknown as Description
 })
 
 const server = HttpTestServer.layer()
@@ -143,24 +143,28 @@ layer(server, live)("The OpenAPI description", (it) => {
         )
       )
       assert.isAbove(Math.min(fields.length, parameters.length), 10)
-      const isSaid = (description = "") => /^[A-Z`].{10,}\.$/.test(description) && !description.includes("undefined")
-      const unsaid = [...fields, ...parameters].filter(([, description]) => !isSaid(description)).map(([where]) =>
-        where
-      )
-      assert.deepStrictEqual(unsaid, [])
+      const isSentence = (description = "") =>
+        /^[A-Z`].{10,}\.$/.test(description) && !description.includes("undefined")
+      const undescribed = [...fields, ...parameters].filter(([, description]) => !isSentence(description)).map((
+        [where]
+      ) => where)
+      assert.deepStrictEqual(undescribed, [])
     }))
 
   it.effect("the OpenAPI description states a field's constraint in the same words as the field's error", () =>
     Effect.gen(function*() {
       const { components: { schemas } } = yield* readDescription
-      const refused = json(yield* send(yield* HttpTestServer.port, post("/v1/sessions", { ttlMs: 1 })))
-      const words = (schema: string, field: string) => schemas[schema]?.properties?.[field]?.description ?? ""
-      const [mustBe = "?"] = /must be .*/.exec(String(refused["detail"])) ?? []
-      assert.include(words("OpenSession", "ttlMs"), mustBe)
-      assert.include(words("AcquireInSession", "session"), "must be a session ID, as a string.")
+      const rejected = json(yield* send(yield* HttpTestServer.port, post("/v1/sessions", { ttlMs: 1 })))
+      const descriptionOf = (schema: string, field: string) => schemas[schema]?.properties?.[field]?.description ?? ""
+      const [mustBe = "?"] = /must be .*/.exec(String(rejected["detail"])) ?? []
+      assert.include(descriptionOf("OpenSession", "ttlMs"), mustBe)
+      assert.include(descriptionOf("AcquireInSession", "session"), "must be a session ID, as a string.")
       const free = [["AcquireInSession", "ttlMs"], ["AcquireAlone", "session"], ["Grant", "ttlMs"]] as const
-      for (const [schema, field] of free) assert.notInclude(words(schema, field), "must be")
-      assert.include(words("Lock", "lastToken"), "Null if the lock was never used, or was idle and has been evicted")
+      for (const [schema, field] of free) assert.notInclude(descriptionOf(schema, field), "must be")
+      assert.include(
+        descriptionOf("Lock", "lastToken"),
+        "Null if the lock was never used, or was idle and has been evicted"
+      )
     }))
 
   it.effect("the OpenAPI description lists every problem type, and each type links to a page", () =>
@@ -169,8 +173,8 @@ layer(server, live)("The OpenAPI description", (it) => {
       const port = yield* HttpTestServer.port
       const types = Object.values(schemas).flatMap(({ properties }) => properties?.["type"]?.enum ?? [])
       // The root middleware returns this problem for unsupported methods.
-      const atTheGate = ["/problems/method-not-allowed"]
-      assert.sameMembers([...types, ...atTheGate], Object.keys(problems).map((slug) => `/problems/${slug}`))
+      const fromMiddleware = ["/problems/method-not-allowed"]
+      assert.sameMembers([...types, ...fromMiddleware], Object.keys(problems).map((slug) => `/problems/${slug}`))
       for (const type of types) assert.strictEqual((yield* send(port, { target: String(type) })).status, 200)
       assert.includeMembers(Object.keys(schemas["LockHeld"]?.properties ?? {}), ["holders", "queueLength"])
     }))
@@ -270,8 +274,8 @@ layer(server, live)("A client derived from the definition", (it) => {
       const held = yield* Effect.flip(client.locks.acquire({ params: { name: "lock-held" }, payload: alone }))
       assert.instanceOf(held, LockHeld)
       assert.deepStrictEqual((held as LockHeld).holders, [holder])
-      const inPieces = { ...alone, waitMs: 5000, pollMs: 1000 }
-      const waiting = yield* Effect.flip(client.locks.acquire({ params: { name: "a" }, payload: inPieces }))
+      const longPolling = { ...alone, waitMs: 5000, pollMs: 1000 }
+      const waiting = yield* Effect.flip(client.locks.acquire({ params: { name: "a" }, payload: longPolling }))
       assert.deepInclude(waiting, { _tag: "Waiting", position: 3, expiresInMs: 5000 })
     }))
 

@@ -12,7 +12,7 @@ import { encode, exchange, open, post, send, until } from "./RawHttp.ts"
 const waiting = post("/v1/locks/a/acquire", { ttlMs: 5000, waitMs: 3_600_000 })
 const granted = post("/v1/locks/a/acquire", { ttlMs: 5000 })
 
-const ways: ReadonlyArray<readonly [way: string, hangUp: (socket: Socket) => unknown]> = [
+const disconnects: ReadonlyArray<readonly [way: string, hangUp: (socket: Socket) => unknown]> = [
   ["by closing", (socket) => socket.destroy()],
   ["by a reset", (socket) => socket.resetAndDestroy()],
   ["by half-closing", (socket) => socket.end()]
@@ -23,17 +23,20 @@ const server = HttpTestServer.layer({ recorder })
 const live = { excludeTestServices: true }
 
 layer(server, live)("A waiting client that disconnects", (it) => {
-  it.effect.each(ways)("a waiting client that disconnects %s leaves the queue", ([, hangUp]) =>
-    Effect.gen(function*() {
-      const before = recorder.withdrawn
-      const socket = yield* open(yield* HttpTestServer.port)
-      socket.write(encode(waiting))
-      yield* until(() => recorder.waiting === 1)
-      assert.strictEqual(recorder.withdrawn, before)
-      hangUp(socket)
-      yield* until(() => recorder.waiting === 0)
-      assert.strictEqual(recorder.withdrawn, before + 1)
-    }))
+  it.effect.each(disconnects)(
+    "a waiting client that disconnects %s leaves the queue",
+    ([, hangUp]) =>
+      Effect.gen(function*() {
+        const before = recorder.withdrawn
+        const socket = yield* open(yield* HttpTestServer.port)
+        socket.write(encode(waiting))
+        yield* until(() => recorder.waiting === 1)
+        assert.strictEqual(recorder.withdrawn, before)
+        hangUp(socket)
+        yield* until(() => recorder.waiting === 0)
+        assert.strictEqual(recorder.withdrawn, before + 1)
+      })
+  )
 
   // Java's HTTP client offers HTTP/2 with its first request on a connection, and continues in HTTP/1.1.
   it.effect.each(["h2c", "websocket"])(
@@ -120,11 +123,11 @@ layer(server, live)("A client that does not wait", (it) => {
       socket.setEncoding("utf8").on("data", (chunk) => {
         received += chunk
       })
-      const answered = () => received.split("HTTP/1.1 200 OK").length - 1
+      const responseCount = () => received.split("HTTP/1.1 200 OK").length - 1
       socket.write(encode({ ...granted, headers: { ...granted.headers, connection: "Upgrade", upgrade: "h2c" } }))
-      yield* until(() => answered() === 1)
+      yield* until(() => responseCount() === 1)
       socket.write(encode({ target: "/healthz", headers: { connection: "close" } }))
       yield* until(() => socket.closed)
-      assert.strictEqual(answered(), 2)
+      assert.strictEqual(responseCount(), 2)
     }))
 })

@@ -97,10 +97,10 @@ describe("GET /v1/events", () => {
     add(11)
     add(12, granted("c", 3))
     return Effect.gen(function*() {
-      const ways = [["", { "last-event-id": "10.1" }], ["?lastEventId=10.1", {}], ["?lastEventId=10.0", {
+      const variants = [["", { "last-event-id": "10.1" }], ["?lastEventId=10.1", {}], ["?lastEventId=10.0", {
         "last-event-id": "10.1"
       }]] as const
-      for (const [query, headers] of ways) {
+      for (const [query, headers] of variants) {
         const watched = yield* watch(`/v1/events${query}`, headers)
         yield* watched.until(3)
         assert.deepStrictEqual(watched.events().map(([id, event]) => `${id} ${event}`), [
@@ -200,12 +200,12 @@ describe("A stream of events", () => {
   it.live("a malformed Last-Event-ID is rejected with 400", () =>
     Effect.gen(function*() {
       for (const id of ["x", "1", "1.", "-1.0", "1.2.3", "01.0"]) {
-        const answer = yield* send(yield* HttpTestServer.port, {
+        const response = yield* send(yield* HttpTestServer.port, {
           target: "/v1/events",
           headers: { "last-event-id": id }
         })
-        assert.strictEqual(answer.status, 400, id)
-        assert.strictEqual(json(answer)["field"], "last-event-id")
+        assert.strictEqual(response.status, 400, id)
+        assert.strictEqual(json(response)["field"], "last-event-id")
       }
     }).pipe(Effect.provide(served().layer)))
 })

@@ -23,13 +23,13 @@ const bytes = Arbitrary.map(
 )
 
 /** Path fragments, biased toward characters that trip up routers and decoders. */
-const piece = Schema.Union([
+const segment = Schema.Union([
   Schema.String,
   oneOf("v1", "locks", "sessions", "acquire", "renew", "problems", "cluster", "%", "%2", "%ff", "%00", "..", ";", "#")
 ])
 const target = Arbitrary.map(
-  Arbitrary.array(Arbitrary.schema(piece), { maxLength: 6 }),
-  (pieces) => `/${pieces.join("/")}`.replace(/[^\x21-\x7e]/g, (char) => `%${char.charCodeAt(0).toString(16)}`)
+  Arbitrary.array(Arbitrary.schema(segment), { maxLength: 6 }),
+  (segments) => `/${segments.join("/")}`.replace(/[^\x21-\x7e]/g, (char) => `%${char.charCodeAt(0).toString(16)}`)
 )
 
 const nasty = Schema.Union([
@@ -65,8 +65,8 @@ const toJson = (value: unknown) => (value === Infinity ? "1e999" : JSON.stringif
 const many = { timeout: 120_000, arbitrary: { runs: 150 } }
 
 const assertAlive = Effect.gen(function*() {
-  const answer = yield* send(yield* HttpTestServer.port, { target: "/healthz" })
-  assert.strictEqual(answer.status, 200)
+  const reply = yield* send(yield* HttpTestServer.port, { target: "/healthz" })
+  assert.strictEqual(reply.status, 200)
 })
 
 layer(server, live)("Fuzzing the HTTP server", (it) => {
@@ -89,9 +89,9 @@ layer(server, live)("Fuzzing the HTTP server", (it) => {
     ({ method, target }) =>
       Effect.gen(function*() {
         const port = yield* HttpTestServer.port
-        const answer = yield* send(port, { method, target })
-        assert.isBelow(answer.status, 500)
-        if (answer.status >= 400) assert.isString(json(answer)["type"])
+        const reply = yield* send(port, { method, target })
+        assert.isBelow(reply.status, 500)
+        if (reply.status >= 400) assert.isString(json(reply)["type"])
       }),
     many
   )
@@ -102,12 +102,12 @@ layer(server, live)("Fuzzing the HTTP server", (it) => {
     ({ body }) =>
       Effect.gen(function*() {
         recorder.calls.length = 0
-        const answered = send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
-        const answer = yield* Effect.raceFirst(answered, Effect.as(until(() => recorder.waiting > 0), undefined))
+        const sent = send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
+        const reply = yield* Effect.raceFirst(sent, Effect.as(until(() => recorder.waiting > 0), undefined))
         // Occasionally the body is a valid acquire that waits.
-        if (answer === undefined) yield* until(() => recorder.waiting === 0)
-        assert.isBelow(answer?.status ?? 0, 500)
-        if (answer?.status === 400) assert.isNotEmpty(json(answer)["field"])
+        if (reply === undefined) yield* until(() => recorder.waiting === 0)
+        assert.isBelow(reply?.status ?? 0, 500)
+        if (reply?.status === 400) assert.isNotEmpty(json(reply)["field"])
         for (const [, , request] of recorder.calls) assertWithinLimits(request as Acquire)
       }),
     many
@@ -120,8 +120,8 @@ layer(server, live)("Fuzzing the HTTP server", (it) => {
     { body: Schema.String },
     ({ body }) =>
       Effect.gen(function*() {
-        const answer = yield* send(yield* HttpTestServer.port, post("/v1/sessions", `x${body}`))
-        assert.deepInclude(json(answer), { type: "/problems/invalid-request", field: "body" })
+        const reply = yield* send(yield* HttpTestServer.port, post("/v1/sessions", `x${body}`))
+        assert.deepInclude(json(reply), { type: "/problems/invalid-request", field: "body" })
       })
   )
 
@@ -130,8 +130,8 @@ layer(server, live)("Fuzzing the HTTP server", (it) => {
     { bytes },
     ({ bytes }) =>
       Effect.gen(function*() {
-        const answer = parse(yield* exchange(yield* HttpTestServer.port, Buffer.from(`\x01${bytes}`, "latin1")))
-        assert.strictEqual(answer.status, 400)
+        const reply = parse(yield* exchange(yield* HttpTestServer.port, Buffer.from(`\x01${bytes}`, "latin1")))
+        assert.strictEqual(reply.status, 400)
         yield* assertAlive
       })
   )
@@ -144,8 +144,8 @@ layer(server, live)("Fuzzing the HTTP server", (it) => {
         const legal = name.isWellFormed() && Buffer.byteLength(name) <= limits.nameBytesMax &&
           !["", ".", ".."].includes(name) && !name.includes("\0")
         if (!legal) return
-        const looked = yield* send(yield* HttpTestServer.port, { target: `/v1/locks/${encodeURIComponent(name)}` })
-        assert.strictEqual(json(looked)["name"], name)
+        const response = yield* send(yield* HttpTestServer.port, { target: `/v1/locks/${encodeURIComponent(name)}` })
+        assert.strictEqual(json(response)["name"], name)
       }),
     many
   )

@@ -55,17 +55,17 @@ describe("A node that stops", () => {
       const waiter = yield* Effect.forkChild(exchange(port, encode(waiting)))
       yield* until(() => recorder.waiting === 1)
       const [took] = yield* Effect.timed(Scope.close(scope, Exit.void))
-      return { answer: parse(yield* Fiber.join(waiter)), port, recorder, tookMillis: Duration.toMillis(took) }
+      return { response: parse(yield* Fiber.join(waiter)), port, recorder, tookMillis: Duration.toMillis(took) }
     })
 
   it.live("a stopping server responds to all waiting requests immediately", () =>
     Effect.gen(function*() {
-      const { answer, port, recorder, tookMillis } = yield* stop({ drainMillisMax })
-      assert.strictEqual(answer.status, 504)
-      assert.strictEqual(json(answer)["type"], "/problems/outcome-unknown")
+      const { response, port, recorder, tookMillis } = yield* stop({ drainMillisMax })
+      assert.strictEqual(response.status, 504)
+      assert.strictEqual(json(response)["type"], "/problems/outcome-unknown")
       assert.isBelow(tookMillis, drainMillisMax)
       assert.strictEqual(recorder.waiting, 0)
-      assert.strictEqual(yield* refusal(port), "ECONNREFUSED")
+      assert.strictEqual(yield* rejection(port), "ECONNREFUSED")
     }))
 
   it.live("a stopping server lets a request in flight finish, and then closes its connection", () =>
@@ -83,9 +83,9 @@ describe("A node that stops", () => {
 
   it.live("a stopping server interrupts a stuck request after the timeout, and still responds to it", () =>
     Effect.gen(function*() {
-      const { answer, recorder, tookMillis } = yield* stop({ stubborn: true, drainMillisMax: 200 })
-      assert.strictEqual(answer.status, 504)
-      assert.include(json(answer)["detail"], "stopping")
+      const { response, recorder, tookMillis } = yield* stop({ stubborn: true, drainMillisMax: 200 })
+      assert.strictEqual(response.status, 504)
+      assert.include(json(response)["detail"], "stopping")
       // Node's timers round to whole milliseconds.
       assert.isAtLeast(tookMillis, 199)
       assert.strictEqual(recorder.withdrawn, 1)
@@ -125,11 +125,11 @@ describe("A node that starts", () => {
       yield* until(() => first.bytesRead > 0)
       assert.strictEqual(yield* exchange(port, encode({ target: "/healthz" })), "")
       first.destroy()
-      const answer = yield* Effect.repeat(send(port, { target: "/healthz" }), {
+      const response = yield* Effect.repeat(send(port, { target: "/healthz" }), {
         until: ({ status }) => status === 200,
         schedule: Schedule.spaced("2 millis")
       })
-      assert.strictEqual(answer.status, 200)
+      assert.strictEqual(response.status, 200)
     }).pipe(Effect.provide(HttpTestServer.layer({ connectionsMax: 1 }))))
 
   it.live("the server closes idle connections only at the connection limit", () =>
@@ -150,7 +150,7 @@ describe("A node that starts", () => {
     }).pipe(Effect.scoped, Effect.provide(HttpTestServer.layer({ connectionsMax: 10 }))))
 })
 
-const refusal = (port: number) =>
+const rejection = (port: number) =>
   Effect.callback<string | undefined>((resume) => {
     connect({ port, host: "127.0.0.1" }, () => resume(Effect.succeed("connected")))
       .on("error", (error: NodeJS.ErrnoException) => resume(Effect.succeed(error.code)))

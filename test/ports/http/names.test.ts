@@ -41,12 +41,12 @@ layer(server, live)("Lock names", (it) => {
       Effect.gen(function*() {
         recorder.calls.length = 0
         const port = yield* HttpTestServer.port
-        const looked = yield* send(port, { target: `/v1/locks/${encoded}` })
-        assert.strictEqual(looked.status, 200, looked.body)
-        assert.strictEqual(json(looked)["name"], name)
+        const response = yield* send(port, { target: `/v1/locks/${encoded}` })
+        assert.strictEqual(response.status, 200, response.body)
+        assert.strictEqual(json(response)["name"], name)
         const granted = yield* send(port, post(`/v1/locks/${encoded}/acquire`, { ttlMs: 5000 }))
         assert.strictEqual(granted.status, 200, granted.body)
-        assert.deepStrictEqual(recorder.calls.map(([operation, asked]) => [operation, asked]), [
+        assert.deepStrictEqual(recorder.calls.map(([operation, argument]) => [operation, argument]), [
           ["get", name],
           ["acquire", name]
         ])
@@ -60,7 +60,7 @@ layer(server, live)("Lock names", (it) => {
         recorder.calls.length = 0
         const port = yield* HttpTestServer.port
         const query = `?name=${encodeURIComponent(name)}`
-        for (const look of ["", "/explain", "/history"]) yield* send(port, { target: `/v1/lock${look}${query}` })
+        for (const suffix of ["", "/explain", "/history"]) yield* send(port, { target: `/v1/lock${suffix}${query}` })
         yield* send(port, post("/v1/locks/acquire", { name, ttlMs: 5000 }))
         yield* send(port, post("/v1/locks/acquire", { name, session }))
         yield* send(port, post("/v1/locks/release", { name, session, token: 7 }))
@@ -68,7 +68,7 @@ layer(server, live)("Lock names", (it) => {
         assert.deepStrictEqual(json(checked), { valid: true })
         const operations = ["get", "explain", "history", "acquire", "acquire", "Release", "check"]
         assert.deepStrictEqual(
-          recorder.calls.map(([operation, asked]) => [operation, asked]),
+          recorder.calls.map(([operation, argument]) => [operation, argument]),
           operations.map((operation) => [operation, name])
         )
       })

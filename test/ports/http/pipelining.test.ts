@@ -33,18 +33,18 @@ const countingTurns = Effect.acquireRelease(
 const channel = "http.server.request.start"
 
 /** Sends all requests at once, and counts the responses by status until the server closes the connection. */
-const answersTo = Effect.fnUntraced(function*(count: number, request: Parameters<typeof encode>[0]) {
+const countSuccesses = Effect.fnUntraced(function*(count: number, request: Parameters<typeof encode>[0]) {
   const last = encode({ ...request, headers: { ...request.headers, connection: "close" } })
   const all = Buffer.concat([...Array.from({ length: count - 1 }, () => encode(request)), last])
-  const heard = yield* exchange(yield* HttpTestServer.port, all)
-  return heard.match(/HTTP\/1\.1 \d+/g)?.filter((status) => status.endsWith("200") || status.endsWith("201")).length
+  const received = yield* exchange(yield* HttpTestServer.port, all)
+  return received.match(/HTTP\/1\.1 \d+/g)?.filter((status) => status.endsWith("200") || status.endsWith("201")).length
 })
 
 describe("Pipelined requests", () => {
   it.live("1,000 pipelined requests all get a response, and the event loop runs in between", () =>
     Effect.gen(function*() {
       const count = yield* countingTurns
-      assert.strictEqual(yield* answersTo(1_000, { target: "/healthz" }), 1_000)
+      assert.strictEqual(yield* countSuccesses(1_000, { target: "/healthz" }), 1_000)
       assert.isAbove(count.turns, 1_000 / 20)
       assert.isAtMost(count.inOneTurn, 20)
     }).pipe(Effect.scoped, Effect.provide(HttpTestServer.layer())))
@@ -52,7 +52,7 @@ describe("Pipelined requests", () => {
   it.live("pipelined requests may have bodies that span several reads", () =>
     Effect.gen(function*() {
       const open = post("/v1/sessions", { ttlMs: 10_000, label: "x".repeat(60) })
-      assert.strictEqual(yield* answersTo(500, open), 500)
+      assert.strictEqual(yield* countSuccesses(500, open), 500)
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
   it.live("the server stops reading pipelined requests while many on the connection are pending", () => {

@@ -10,11 +10,11 @@ const session = knownSession
 const acquire = (name: string) => post(`/v1/locks/${name}/acquire`, { session })
 const release = (name: string) => post(`/v1/locks/${name}/release`, { session, token: 7 })
 
-const assertProblem = (answer: Answer, slug: Slug) => {
-  assert.strictEqual(answer.headers["content-type"], "application/problem+json", answer.body)
-  const { detail, status, title, type } = json(answer)
+const assertProblem = (response: Answer, slug: Slug) => {
+  assert.strictEqual(response.headers["content-type"], "application/problem+json", response.body)
+  const { detail, status, title, type } = json(response)
   assert.deepStrictEqual({ type, status, title }, { type: `/problems/${slug}`, ...problems[slug] })
-  assert.strictEqual(answer.status, problems[slug].status)
+  assert.strictEqual(response.status, problems[slug].status)
   assert.isNotEmpty(detail)
 }
 
@@ -43,10 +43,10 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
       "the %s problem has its type-specific fields",
       ([slug, request, fields]) =>
         Effect.gen(function*() {
-          const answer = yield* send(yield* HttpTestServer.port, request)
-          assertProblem(answer, slug)
-          const { detail: _, ...said } = json(answer)
-          assert.deepStrictEqual(said, { type: `/problems/${slug}`, ...problems[slug], ...fields })
+          const response = yield* send(yield* HttpTestServer.port, request)
+          assertProblem(response, slug)
+          const { detail: _, ...rest } = json(response)
+          assert.deepStrictEqual(rest, { type: `/problems/${slug}`, ...problems[slug], ...fields })
         })
     )
   })
@@ -62,9 +62,9 @@ layer(quietServer, { excludeTestServices: true })("Problems", (it) => {
   it.effect("an `internal-error` problem reveals no details of the defect", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      const answer = yield* send(port, acquire("defect"))
-      assertProblem(answer, "internal-error")
-      assert.notInclude(answer.body, "fake")
+      const response = yield* send(port, acquire("defect"))
+      assertProblem(response, "internal-error")
+      assert.notInclude(response.body, "fake")
       assertProblem(yield* send(port, acquire("half")), "internal-error")
     }))
 

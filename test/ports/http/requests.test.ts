@@ -17,9 +17,9 @@ const acquire = (body: unknown, name = "a") => post(`/v1/locks/${name}/acquire`,
 const alone = (fields: object) => acquire({ ttlMs: 5000, ...fields })
 const raw = (text: string) => acquire(text)
 
-type Refusal = readonly [what: string, request: Request, field: string]
+type InvalidCase = readonly [what: string, request: Request, field: string]
 
-const names: ReadonlyArray<Refusal> = [
+const names: ReadonlyArray<InvalidCase> = [
   ["the empty name", acquire({ ttlMs: 5000 }, ""), "name"],
   ["the empty name in a read", { target: "/v1/locks/" }, "name"],
   ["a dot", acquire({ ttlMs: 5000 }, "."), "name"],
@@ -41,7 +41,7 @@ const names: ReadonlyArray<Refusal> = [
   ["a byte in the query that is not UTF-8", { target: "/v1/lock?name=%ff" }, "name"]
 ]
 
-const numbers: ReadonlyArray<Refusal> = [
+const numbers: ReadonlyArray<InvalidCase> = [
   ["ttlMs too small", acquire({ ttlMs: 999 }), "ttlMs"],
   ["ttlMs too large", acquire({ ttlMs: 86_400_001 }), "ttlMs"],
   ["ttlMs 0", acquire({ ttlMs: 0 }), "ttlMs"],
@@ -77,7 +77,7 @@ const numbers: ReadonlyArray<Refusal> = [
   ["token as a string", post("/v1/locks/a/check", { token: "7" }), "token"]
 ]
 
-const texts: ReadonlyArray<Refusal> = [
+const texts: ReadonlyArray<InvalidCase> = [
   ["an unknown mode", alone({ mode: "EXCLUSIVE" }), "mode"],
   ["label too long", alone({ label: "x".repeat(129) }), "label"],
   ["label too long in bytes", alone({ label: "é".repeat(65) }), "label"],
@@ -95,7 +95,7 @@ const texts: ReadonlyArray<Refusal> = [
   ["constructor", alone({ constructor: 1 }), "constructor"]
 ]
 
-const bodies: ReadonlyArray<Refusal> = [
+const bodies: ReadonlyArray<InvalidCase> = [
   ["no body", raw(""), "body"],
   ["not JSON", raw("ttlMs=5000"), "body"],
   ["truncated JSON", raw(`{"ttlMs":50`), "body"],
@@ -107,7 +107,7 @@ const bodies: ReadonlyArray<Refusal> = [
   ["UTF-16", acquire(Buffer.from(`{"ttlMs":5000}`, "utf16le")), "body"]
 ]
 
-const queries: ReadonlyArray<Refusal> = [
+const queries: ReadonlyArray<InvalidCase> = [
   ["a negative limit", { target: "/v1/locks?limit=-1" }, "limit"],
   ["a limit too large", { target: "/v1/locks?limit=1001" }, "limit"],
   ["a non-numeric limit", { target: "/v1/sessions?limit=ten" }, "limit"],
@@ -135,11 +135,11 @@ layer(server, live)("An invalid request", (it) => {
     ([, request, field]) =>
       Effect.gen(function*() {
         recorder.calls.length = 0
-        const answer = yield* send(yield* HttpTestServer.port, request)
-        assert.strictEqual(answer.status, 400, answer.body)
-        assert.strictEqual(answer.headers["content-type"], "application/problem+json")
-        assert.include(json(answer), { type: "/problems/invalid-request", status: 400, field })
-        assert.include(json(answer)["detail"] as string, `\`${field}\``)
+        const response = yield* send(yield* HttpTestServer.port, request)
+        assert.strictEqual(response.status, 400, response.body)
+        assert.strictEqual(response.headers["content-type"], "application/problem+json")
+        assert.include(json(response), { type: "/problems/invalid-request", status: 400, field })
+        assert.include(json(response)["detail"] as string, `\`${field}\``)
         assert.deepStrictEqual(recorder.calls, [])
       })
   )
@@ -175,7 +175,7 @@ layer(server, live)("A valid request", (it) => {
     Effect.gen(function*() {
       recorder.calls.length = 0
       const port = yield* HttpTestServer.port
-      const said = {
+      const given = {
         owner: "o",
         mode: "exclusive",
         permits: 10_000,
@@ -186,14 +186,14 @@ layer(server, live)("A valid request", (it) => {
         seq: Number.MAX_SAFE_INTEGER,
         seqDone: 0
       }
-      yield* send(port, acquire({ ttlMs: 86_400_000, label: "x".repeat(128), ...said }))
+      yield* send(port, acquire({ ttlMs: 86_400_000, label: "x".repeat(128), ...given }))
       yield* send(port, { target: "/v1/locks?prefix=a%2F+b&limit=1000&cursor=w6kvYg&consistency=stale" })
       yield* send(port, post("/v1/locks/a/release", { session, owner: "o", token: 7, seq: 2, seqDone: 1 }))
       yield* send(port, { target: "/v1/locks?contains=prod&holder=ci+runner&order=waited&limit=5" })
       const [acquired, listed, released, searched] = recorder.calls
       const search = { contains: "prod", holder: "ci runner", order: "waited", limit: 5, consistency: "linearizable" }
       assert.deepStrictEqual(searched, ["search", search])
-      assert.deepStrictEqual(acquired, ["acquire", "a", { ttlMs: 86_400_000, label: "x".repeat(128), ...said }])
+      assert.deepStrictEqual(acquired, ["acquire", "a", { ttlMs: 86_400_000, label: "x".repeat(128), ...given }])
       assert.deepStrictEqual(listed, ["list", { prefix: "a/ b", limit: 1000, cursor: "é/b", consistency: "stale" }])
       const release = { _tag: "Release", lock: "a", owner: "o", token: 7, seq: 2 }
       assert.deepEqual(released, ["Release", "a", release, 1])
@@ -217,32 +217,32 @@ layer(server, live)("Accepted variations", (it) => {
   it.effect("a body may start with a byte order mark and use CRLF line endings", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      const answer = yield* send(port, raw(`\ufeff{\r\n"ttlMs": 5000,\r\n"label": null\r\n}\r\n`))
-      assert.strictEqual(answer.status, 200, answer.body)
+      const response = yield* send(port, raw(`\ufeff{\r\n"ttlMs": 5000,\r\n"label": null\r\n}\r\n`))
+      assert.strictEqual(response.status, 200, response.body)
     }))
 
   it.effect("waitMs may exceed the wait limit if the acquire uses long polling", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      const answer = yield* send(port, alone({ waitMs: Number.MAX_SAFE_INTEGER, pollMs: 1_000 }))
-      assert.strictEqual(answer.status, 202, answer.body)
-      const told = { waiting: true, session, owner: "", position: 3, expiresInMs: 5000 }
-      assert.deepStrictEqual(json(answer), told)
-      assert.strictEqual(answer.headers["content-type"], "application/json")
+      const response = yield* send(port, alone({ waitMs: Number.MAX_SAFE_INTEGER, pollMs: 1_000 }))
+      assert.strictEqual(response.status, 202, response.body)
+      const expected = { waiting: true, session, owner: "", position: 3, expiresInMs: 5000 }
+      assert.deepStrictEqual(json(response), expected)
+      assert.strictEqual(response.headers["content-type"], "application/json")
     }))
 
   it.effect("an acquire in an existing session ignores ttlMs and label, even if they are invalid", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      const answer = yield* send(port, acquire({ session, ttlMs: -1, label: { not: "text" } }))
-      assert.strictEqual(answer.status, 200, answer.body)
+      const response = yield* send(port, acquire({ session, ttlMs: -1, label: { not: "text" } }))
+      assert.strictEqual(response.status, 200, response.body)
     }))
 
   it.effect("the last value applies if a body repeats a field", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      const answer = yield* send(port, raw(`{"ttlMs":5000,"owner":"one","owner":"two"}`))
-      assert.strictEqual(json(answer)["owner"], "two")
+      const response = yield* send(port, raw(`{"ttlMs":5000,"owner":"one","owner":"two"}`))
+      assert.strictEqual(json(response)["owner"], "two")
     }))
 
   it.effect("a malformed session ID is treated as an unknown session", () =>

@@ -13,7 +13,7 @@ const good = { ttlMs: 5000 }
 /** A body of exactly this many bytes, valid except possibly for its length. */
 const padded = (bytes: number) => JSON.stringify(good).padEnd(bytes, " ")
 
-type Row = readonly [what: string, request: Request, answer: Slug | number]
+type Row = readonly [what: string, request: Request, response: Slug | number]
 
 const paths: ReadonlyArray<Row> = [
   ["the root", { target: "/" }, 200],
@@ -81,17 +81,17 @@ const bodies: ReadonlyArray<Row> = [
 const server = HttpTestServer.layer()
 const live = { excludeTestServices: true }
 
-const assertAnswer = ([, request, expected]: Row) =>
+const assertResponse = ([, request, expected]: Row) =>
   Effect.gen(function*() {
-    const answer = yield* send(yield* HttpTestServer.port, request)
+    const response = yield* send(yield* HttpTestServer.port, request)
     const status = typeof expected === "number" ? expected : problems[expected].status
-    assert.strictEqual(answer.status, status, answer.body)
-    if (typeof expected === "string") assert.strictEqual(json(answer)["type"], `/problems/${expected}`)
-    assert.strictEqual(answer.headers["x-content-type-options"], "nosniff")
+    assert.strictEqual(response.status, status, response.body)
+    if (typeof expected === "string") assert.strictEqual(json(response)["type"], `/problems/${expected}`)
+    assert.strictEqual(response.headers["x-content-type-options"], "nosniff")
     const isPage = request.target === "/"
-    assert.strictEqual(answer.headers["cache-control"], isPage ? "no-cache" : "no-store")
-    assert.strictEqual(answer.headers["holdfast-api"], "3")
-    if (request.method === "HEAD") assert.strictEqual(answer.body, "")
+    assert.strictEqual(response.headers["cache-control"], isPage ? "no-cache" : "no-store")
+    assert.strictEqual(response.headers["holdfast-api"], "3")
+    if (request.method === "HEAD") assert.strictEqual(response.body, "")
   })
 
 layer(server, live)("A node without a leader", (it) => {
@@ -106,20 +106,20 @@ layer(server, live)("A node without a leader", (it) => {
 })
 
 layer(server, live)("Paths", (it) => {
-  it.effect.each(paths)("routing returns the expected status for %s", assertAnswer)
+  it.effect.each(paths)("routing returns the expected status for %s", assertResponse)
 })
 
 layer(server, live)("Methods", (it) => {
-  it.effect.each(methods)("the method check returns the expected status for %s", assertAnswer)
+  it.effect.each(methods)("the method check returns the expected status for %s", assertResponse)
 
   it.effect("the error for a wrong path or method suggests the correct request", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
-      const detailOf = (request: Request) => Effect.map(send(port, request), (answer) => json(answer)["detail"])
+      const detailOf = (request: Request) => Effect.map(send(port, request), (response) => json(response)["detail"])
       for (const target of ["/v1", "/problems"]) assert.include(yield* detailOf({ target }), "`/openapi.json`")
-      const cut = yield* detailOf(post("/v1/locks/jobs/a/acquire", good))
-      assert.include(cut, "a proxy in front of the node may have decoded it")
-      assert.include(cut, "`POST /v1/locks/acquire`")
+      const decoded = yield* detailOf(post("/v1/locks/jobs/a/acquire", good))
+      assert.include(decoded, "a proxy in front of the node may have decoded it")
+      assert.include(decoded, "`POST /v1/locks/acquire`")
       const freed = yield* detailOf({ method: "DELETE", target: "/v1/locks/a?token=1" })
       assert.include(freed, "GET, HEAD, OPTIONS. Acquire a lock with a POST to its `/acquire`")
       const elsewhere = yield* detailOf({ method: "DELETE", target: "/v1/locks/a/release" })
@@ -137,17 +137,17 @@ layer(server, live)("Methods", (it) => {
         ["/openapi.json", "GET, HEAD, OPTIONS"]
       ] as const
       for (const [target, allow] of allowed) {
-        const refused = yield* send(port, { method: "PATCH", target })
-        assert.strictEqual(refused.headers["allow"], allow)
-        const asked = yield* send(port, { method: "OPTIONS", target })
-        assert.deepStrictEqual([asked.status, asked.headers["allow"], asked.body], [204, allow, ""])
-        assert.notProperty(asked.headers, "access-control-allow-origin")
+        const rejected = yield* send(port, { method: "PATCH", target })
+        assert.strictEqual(rejected.headers["allow"], allow)
+        const options = yield* send(port, { method: "OPTIONS", target })
+        assert.deepStrictEqual([options.status, options.headers["allow"], options.body], [204, allow, ""])
+        assert.notProperty(options.headers, "access-control-allow-origin")
       }
     }))
 })
 
 layer(server, live)("Origins", (it) => {
-  it.effect.each(origins)("writes are accepted only from the node's own origin: %s", assertAnswer)
+  it.effect.each(origins)("writes are accepted only from the node's own origin: %s", assertResponse)
 })
 
 const named = HttpTestServer.layer().pipe(Layer.provide(Layer.succeed(OwnOrigins, new Set(["https://locks.example"]))))
@@ -156,11 +156,11 @@ layer(named, live)("The `ownOrigins` setting", (it) => {
   it.effect.each<Row>([
     ["a listed origin", post(acquireAt, good, { origin: "https://locks.example" }), 200],
     ["a listed host on another port", post(acquireAt, good, { origin: "https://locks.example:81" }), "forbidden-origin"]
-  ])("writes are accepted only from an exact match in `ownOrigins`: %s", assertAnswer)
+  ])("writes are accepted only from an exact match in `ownOrigins`: %s", assertResponse)
 })
 
 layer(server, live)("Body types and sizes", (it) => {
-  it.effect.each(bodies)("only JSON bodies within the size limit are accepted: %s", assertAnswer)
+  it.effect.each(bodies)("only JSON bodies within the size limit are accepted: %s", assertResponse)
 })
 
 layer(server, live)("The server", (it) => {
@@ -194,11 +194,11 @@ layer(server, live)("The server", (it) => {
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const garbage of ["hello\r\n\r\n", "GET /v1/locks/\xe9 HTTP/1.1\r\nhost: x\r\n\r\n", "\0\0\0\0\0\0"]) {
-        const answer = parse(yield* exchange(port, Buffer.from(garbage, "latin1")))
-        assert.strictEqual(answer.status, 400)
-        assert.strictEqual(answer.headers["content-length"], String(answer.body.length))
-        assert.include(json(answer), { type: "/problems/invalid-request", field: "request" })
-        assert.strictEqual(answer.headers["holdfast-api"], "3")
+        const response = parse(yield* exchange(port, Buffer.from(garbage, "latin1")))
+        assert.strictEqual(response.status, 400)
+        assert.strictEqual(response.headers["content-length"], String(response.body.length))
+        assert.include(json(response), { type: "/problems/invalid-request", field: "request" })
+        assert.strictEqual(response.headers["holdfast-api"], "3")
       }
       const endless = yield* exchange(port, Buffer.from(`GET /${"x".repeat(20_000)} HTTP/1.1\r\n`))
       assert.strictEqual(parse(endless).status, 431)

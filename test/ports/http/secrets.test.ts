@@ -59,8 +59,8 @@ it.live("no log line, span, event or problem contains a session ID", () => {
   return Effect.gen(function*() {
     const port = yield* HttpTestServer.port
     for (const request of requests) {
-      const answer = yield* send(port, request)
-      if (answer.status >= 400) assert.notInclude(answer.body, session)
+      const response = yield* send(port, request)
+      if (response.status >= 400) assert.notInclude(response.body, session)
     }
     // The defects were logged with their route, which shows that the collector works.
     assert.lengthOf(written.filter((text) => text.includes("Internal error in POST /v1/locks/:name/acquire")), 2)

@@ -10,7 +10,7 @@ import * as HttpTestServer from "./HttpTestServer.ts"
 import { encode, json, open, parse, post, type Request, send } from "./RawHttp.ts"
 
 /** Passed through: the zero value is valid for these fields, and harmless if it was not intended. */
-const handedOn = [
+const passedThrough = [
   "contains",
   "cursor",
   "dryRun",
@@ -28,7 +28,7 @@ const handedOn = [
 ]
 
 /** Rejected, because omitting these fields would change what the request does. */
-const refused = [
+const rejection = [
   "DELETE /access/accounts/{account} now",
   "DELETE /access/accounts/{account}/keys/{key} now",
   "POST /access/keys expiresInMs",
@@ -115,8 +115,8 @@ const fieldsOfBody = (
 const targetOf = (path: string) => path.replaceAll(/\{(\w+)\}/g, (_, name) => name === "key" ? "0123abcd" : "a")
 
 const allFields = Effect.gen(function*() {
-  const answer = yield* send(yield* HttpTestServer.port, { target: "/openapi.json" })
-  const { components: { schemas }, paths } = json(answer) as unknown as Description
+  const reply = yield* send(yield* HttpTestServer.port, { target: "/openapi.json" })
+  const { components: { schemas }, paths } = json(reply) as unknown as Description
   return Object.entries(paths).flatMap(([path, operations]) =>
     Object.entries(operations).flatMap(([verb, operation]) => [
       ...fieldsOfQuery(verb.toUpperCase(), path, operation),
@@ -137,7 +137,7 @@ const done = Effect.fnUntraced(function*(request: Request) {
     socket.once("data", (chunk) => resume(Effect.succeed(chunk.toString("latin1"))))
     socket.write(encode(request))
   })
-  return { status: parse(head).status, asked: [...recorder.calls], changes: [...adminRecorder.changes] }
+  return { status: parse(head).status, calls: [...recorder.calls], changes: [...adminRecorder.changes] }
 }, Effect.scoped)
 
 const server = HttpTestServer.layer({ recorder, adminRecorder })
@@ -145,18 +145,18 @@ const server = HttpTestServer.layer({ recorder, adminRecorder })
 layer(server, { excludeTestServices: true })("An unset field", (it) => {
   it.effect("an optional field with its zero value counts as omitted, unless that value is valid", () =>
     Effect.gen(function*() {
-      const seen = { same: 0, handedOn: new Set<string>(), refused: new Array<string>() }
+      const seen = { same: 0, passedThrough: new Set<string>(), refused: new Array<string>() }
       for (const { name, unset, where, without } of yield* allFields) {
         const expected = yield* done(without)
         // The field is required.
         if (expected.status === 400) continue
-        const answer = yield* done(unset)
-        if (answer.status === 400) seen.refused.push(where)
-        else if (JSON.stringify(answer) === JSON.stringify(expected)) seen.same += 1
-        else seen.handedOn.add(name)
+        const reply = yield* done(unset)
+        if (reply.status === 400) seen.refused.push(where)
+        else if (JSON.stringify(reply) === JSON.stringify(expected)) seen.same += 1
+        else seen.passedThrough.add(name)
       }
-      assert.deepStrictEqual(seen.refused.toSorted(), refused)
-      assert.deepStrictEqual([...seen.handedOn].toSorted(), handedOn)
+      assert.deepStrictEqual(seen.refused.toSorted(), rejection)
+      assert.deepStrictEqual([...seen.passedThrough].toSorted(), passedThrough)
       assert.isAtLeast(seen.same, 40)
     }))
 
@@ -170,9 +170,9 @@ layer(server, { excludeTestServices: true })("An unset field", (it) => {
         optional += 1
         const response = yield* done(withNull)
         if (response.status === 400) rejected.push(where)
-        assert.deepStrictEqual(response, response.status === 400 ? { status: 400, asked: [], changes: [] } : expected)
+        assert.deepStrictEqual(response, response.status === 400 ? { status: 400, calls: [], changes: [] } : expected)
       }
-      assert.deepStrictEqual(rejected.toSorted(), refused.filter((where) => where.startsWith("POST")))
+      assert.deepStrictEqual(rejected.toSorted(), rejection.filter((where) => where.startsWith("POST")))
       assert.isAtLeast(optional, 40)
     }))
 

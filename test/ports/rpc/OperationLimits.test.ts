@@ -33,16 +33,16 @@ const acquire = { _tag: "Acquire", id: 1, seq: 1, lock: "lock", owner: "own", wa
 
 describe("The operation limits", () => {
   it.each(texts)("the RPC limits agree with the API's Schema on the lock name %j", (lock) => {
-    const wrong = Schema.is(fields.name)(lock) ? undefined : "name"
-    assert.strictEqual(check({ ...acquire, lock })?.field, wrong)
-    assert.strictEqual(check({ ...release, lock })?.field, wrong)
-    assert.strictEqual(check({ _tag: "Look", id: 1, lock })?.field, wrong)
+    const invalid = Schema.is(fields.name)(lock) ? undefined : "name"
+    assert.strictEqual(check({ ...acquire, lock })?.field, invalid)
+    assert.strictEqual(check({ ...release, lock })?.field, invalid)
+    assert.strictEqual(check({ _tag: "Look", id: 1, lock })?.field, invalid)
   })
 
   it.each(texts)("the RPC limits agree with the API's Schema on the owner %j", (owner) => {
-    const wrong = Schema.is(fields.owner)(owner) ? undefined : "owner"
-    assert.strictEqual(check({ ...acquire, owner })?.field, wrong)
-    assert.strictEqual(check({ ...release, owner })?.field, wrong)
+    const invalid = Schema.is(fields.owner)(owner) ? undefined : "owner"
+    assert.strictEqual(check({ ...acquire, owner })?.field, invalid)
+    assert.strictEqual(check({ ...release, owner })?.field, invalid)
   })
 
   it.each(texts)("the RPC limits agree with the API's Schema on the value %j", (value) => {

@@ -77,8 +77,8 @@ layer(served, live)("AdminClient over RPC", (it) => {
     Effect.gen(function*() {
       const admin = yield* AdminClient
       assert.deepStrictEqual(yield* admin.takeSnapshot, { index: 10, bytes: 10 })
-      const piece = Buffer.alloc(256 * 1024, "abcdefg")
-      recorder.snapshot = { pieces: Array.from({ length: 40 }, () => piece) }
+      const chunk = Buffer.alloc(256 * 1024, "abcdefg")
+      recorder.snapshot = { pieces: Array.from({ length: 40 }, () => chunk) }
       const got = Buffer.concat([...(yield* Stream.runCollect(admin.downloadSnapshot))])
       assert.isTrue(got.equals(Buffer.concat(recorder.snapshot.pieces)))
     }))

@@ -59,8 +59,8 @@ describe("shutdown of the RPC port", () => {
 
   it.live("shutdown does not wait for a client that does not read its responses", () =>
     Effect.gen(function*() {
-      const piece = new Uint8Array(256 * 1024)
-      const downloadSnapshot = Effect.succeed(Stream.forever(Stream.make(piece)))
+      const chunk = new Uint8Array(256 * 1024)
+      const downloadSnapshot = Effect.succeed(Stream.forever(Stream.make(chunk)))
       const { port, stop } = yield* start({ drainMillisMax: 200, admin: { downloadSnapshot } })
       const stalled = yield* openAsClient(port)
       stalled.socket.pause()

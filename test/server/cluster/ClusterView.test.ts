@@ -6,8 +6,8 @@ import { sample } from "../../../src/server/cluster/ClusterView.ts"
 
 it.effect("`sample` takes a value every 5 seconds, and drops those older than 15 minutes", () =>
   Effect.gen(function*() {
-    let looks = 0
-    const samples = yield* sample(Effect.sync(() => ({ look: ++looks })))
+    let count = 0
+    const samples = yield* sample(Effect.sync(() => ({ look: ++count })))
     yield* TestClock.adjust("4999 millis")
     assert.deepStrictEqual(yield* samples, [])
     yield* TestClock.adjust("1 milli")

@@ -19,30 +19,36 @@ const nodeWith = ({ certificate, privateKey }: Pair): ReadonlyArray<ClusterKey> 
 const inClosed = Layer.succeed(RaftNode, { access: () => ({ isClosed: true }) } as never)
 
 /** The response status, or null if the request fails. */
-const ask = Effect.fnUntraced(function*(asking: ReadonlyArray<ClusterKey>, asked: ReadonlyArray<ClusterKey>) {
-  const keysAre = (keys: ReadonlyArray<ClusterKey>) => Layer.succeed(ClusterKeys, Effect.succeed(keys))
-  const port = yield* Effect.provide(
-    HttpTestServer.port,
-    yield* Layer.build(Layer.provide(HttpTestServer.layer(), keysAre(asked)))
-  )
-  const answer = Effect.flatMap(PeerHttp, ({ send }) => send(`127.0.0.1:${port}`, HttpClientRequest.get("/healthz")))
-  return yield* answer.pipe(
-    Effect.match({ onFailure: () => null, onSuccess: ({ status }) => status }),
-    Effect.provide(Layer.provide(PeerHttp.layer, [inClosed, keysAre(asking)]))
-  )
-}, Effect.scoped)
+const statusOf = Effect.fnUntraced(
+  function*(senderKeys: ReadonlyArray<ClusterKey>, receiverKeys: ReadonlyArray<ClusterKey>) {
+    const keysAre = (keys: ReadonlyArray<ClusterKey>) => Layer.succeed(ClusterKeys, Effect.succeed(keys))
+    const port = yield* Effect.provide(
+      HttpTestServer.port,
+      yield* Layer.build(Layer.provide(HttpTestServer.layer(), keysAre(receiverKeys)))
+    )
+    const response = Effect.flatMap(
+      PeerHttp,
+      ({ send }) => send(`127.0.0.1:${port}`, HttpClientRequest.get("/healthz"))
+    )
+    return yield* response.pipe(
+      Effect.match({ onFailure: () => null, onSuccess: ({ status }) => status }),
+      Effect.provide(Layer.provide(PeerHttp.layer, [inClosed, keysAre(senderKeys)]))
+    )
+  },
+  Effect.scoped
+)
 
 describe("With authentication enabled, a node", () => {
   it.live("with authentication enabled, a node sends requests only to peers that share a cluster key", () =>
     Effect.gen(function*() {
       const [present, older, foreign] = [newKey([]), newKey([]), newKey([])]
-      assert.strictEqual(yield* ask([present, older], [older]), 200)
-      assert.isNull(yield* ask([present, older], [foreign]))
+      assert.strictEqual(yield* statusOf([present, older], [older]), 200)
+      assert.isNull(yield* statusOf([present, older], [foreign]))
     }))
 
   it.live("a node sends requests only to peers with a node certificate, not any from the same CA", () =>
     Effect.gen(function*() {
-      assert.strictEqual(yield* ask(nodeWith(a), nodeWith(b)), 200)
-      assert.isNull(yield* ask(nodeWith(a), nodeWith(web)))
+      assert.strictEqual(yield* statusOf(nodeWith(a), nodeWith(b)), 200)
+      assert.isNull(yield* statusOf(nodeWith(a), nodeWith(web)))
     }))
 })

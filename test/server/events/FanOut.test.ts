@@ -25,17 +25,17 @@ const watching = Effect.fnUntraced(function*(after?: string) {
   const log = new EventLog(100, 9)
   const events = yield* makeEvents(log)
   /** The subsequent batches, one string each, with event IDs. */
-  const told: Array<string> = []
+  const batches: Array<string> = []
   const stream = yield* events.watch({ prefix: "mine/", ...(after !== undefined && { after }) })
-  const hear = Stream.runForEach(
+  const consume = Stream.runForEach(
     stream,
-    (batch) => Effect.sync(() => void told.push(batch.events.map(({ event, id }) => `${id} ${event}`).join(", ")))
+    (batch) => Effect.sync(() => void batches.push(batch.events.map(({ event, id }) => `${id} ${event}`).join(", ")))
   )
-  const fiber = yield* Effect.forkChild(hear, { startImmediately: true })
+  const fiber = yield* Effect.forkChild(consume, { startImmediately: true })
   yield* TestClock.adjust(0)
-  assert.deepStrictEqual(told.splice(0), [`${after ?? "10.0"} at`])
+  assert.deepStrictEqual(batches.splice(0), [`${after ?? "10.0"} at`])
   return {
-    told,
+    batches,
     fiber,
     events,
     apply: (index: number, ...events: ReadonlyArray<LockEvent>) => {
@@ -49,7 +49,7 @@ const watching = Effect.fnUntraced(function*(after?: string) {
 describe("An idle watcher", () => {
   it.effect("an idle watcher gets its position every 15 seconds, even while other locks change", () =>
     Effect.gen(function*() {
-      const { apply, fiber, told } = yield* watching()
+      const { apply, fiber, batches } = yield* watching()
       let index = 9
       const quarters = Effect.fnUntraced(function*(count: number, ...events: ReadonlyArray<LockEvent>) {
         for (let at = 0; at < count; at++) {
@@ -59,38 +59,38 @@ describe("An idle watcher", () => {
       })
       yield* quarters(59)
       yield* TestClock.adjust(249)
-      assert.deepStrictEqual(told, [])
+      assert.deepStrictEqual(batches, [])
       yield* TestClock.adjust(1)
-      assert.deepStrictEqual(told.splice(0), ["69.0 at"])
+      assert.deepStrictEqual(batches.splice(0), ["69.0 at"])
       // Neither events of other locks nor value changes are delivered.
       yield* quarters(59, queued("other"), { ...queued("mine/a"), kind: "changed" })
       yield* TestClock.adjust(249)
-      assert.deepStrictEqual(told, [])
+      assert.deepStrictEqual(batches, [])
       yield* TestClock.adjust(1)
-      assert.deepStrictEqual(told.splice(0), ["128.0 at"])
+      assert.deepStrictEqual(batches.splice(0), ["128.0 at"])
       yield* Fiber.interrupt(fiber)
     }))
 
   it.effect("an idle watcher gets a matching event immediately, which restarts the idle timer", () =>
     Effect.gen(function*() {
-      const { apply, fiber, told } = yield* watching()
+      const { apply, fiber, batches } = yield* watching()
       yield* TestClock.adjust(10_000)
       apply(10, queued("other"), queued("mine/a"))
       yield* TestClock.adjust(14_999)
-      assert.deepStrictEqual(told.splice(0), ["10.2 queued"])
+      assert.deepStrictEqual(batches.splice(0), ["10.2 queued"])
       yield* TestClock.adjust(1)
-      assert.deepStrictEqual(told.splice(0), ["11.0 at"])
+      assert.deepStrictEqual(batches.splice(0), ["11.0 at"])
       yield* Fiber.interrupt(fiber)
     }))
 
   it.effect("an idle watcher gets a final `cut-off` event when the node stops", () =>
     Effect.gen(function*() {
-      const { apply, fiber, stop, told } = yield* watching()
+      const { apply, fiber, stop, batches } = yield* watching()
       apply(10, queued("other"))
       yield* TestClock.adjust(1)
       yield* stop
       yield* TestClock.adjust(0)
-      assert.deepStrictEqual(told, ["11.0 cut-off"])
+      assert.deepStrictEqual(batches, ["11.0 cut-off"])
       yield* Fiber.join(fiber)
     }))
 })
@@ -98,33 +98,33 @@ describe("An idle watcher", () => {
 describe("A busy watcher", () => {
   it.effect("a watcher gets the first event immediately, and the events of the next 50 ms in one batch", () =>
     Effect.gen(function*() {
-      const { apply, told } = yield* watching()
+      const { apply, batches } = yield* watching()
       yield* TestClock.adjust(1000)
       apply(10, queued("mine/a"))
       yield* TestClock.adjust(0)
-      assert.deepStrictEqual(told.splice(0), ["10.1 queued"])
+      assert.deepStrictEqual(batches.splice(0), ["10.1 queued"])
       apply(11, queued("mine/b"))
       yield* TestClock.adjust(20)
       apply(12, queued("mine/c"))
       yield* TestClock.adjust(29)
-      assert.deepStrictEqual(told, [])
+      assert.deepStrictEqual(batches, [])
       yield* TestClock.adjust(1)
-      assert.deepStrictEqual(told, ["11.1 queued, 12.1 queued"])
+      assert.deepStrictEqual(batches, ["11.1 queued, 12.1 queued"])
     }))
 
   it.effect("a watcher is not delayed by another watcher that is catching up", () =>
     Effect.gen(function*() {
-      const { apply, events, told } = yield* watching()
+      const { apply, events, batches } = yield* watching()
       yield* TestClock.adjust(1000)
       apply(10, queued("mine/a"))
       yield* TestClock.adjust(0)
-      assert.deepStrictEqual(told.splice(0), ["10.1 queued"])
+      assert.deepStrictEqual(batches.splice(0), ["10.1 queued"])
       apply(11, queued("mine/b"))
       yield* Effect.forkChild(Stream.runDrain(yield* events.watch({ prefix: "", after: "10.0" })))
       yield* TestClock.adjust(49)
-      assert.deepStrictEqual(told, [])
+      assert.deepStrictEqual(batches, [])
       yield* TestClock.adjust(1)
-      assert.deepStrictEqual(told, ["11.1 queued"])
+      assert.deepStrictEqual(batches, ["11.1 queued"])
     }))
 
   it.effect("a watcher catches up on a backlog without any delay between batches", () =>
@@ -134,9 +134,9 @@ describe("A busy watcher", () => {
       const events = yield* makeEvents(log)
       const stream = yield* events.watch({ prefix: "", after: "0.0" })
       const ids: Array<string> = []
-      const hear = Stream.runForEach(eventsIn(stream), ({ event, id }) =>
+      const consume = Stream.runForEach(eventsIn(stream), ({ event, id }) =>
         Effect.sync(() => void (event === "queued" && ids.push(id))))
-      yield* Effect.forkChild(hear, { startImmediately: true })
+      yield* Effect.forkChild(consume, { startImmediately: true })
       // The clock does not advance here.
       for (let turn = 0; turn < 50; turn++) {
         yield* Effect.yieldNow
@@ -149,14 +149,14 @@ describe("A busy watcher", () => {
 describe("A watcher that is ahead of this node", () => {
   it.effect("a watcher that is ahead of the node gets a gap event after 5 seconds", () =>
     Effect.gen(function*() {
-      const { apply, told } = yield* watching("20.1")
+      const { apply, batches } = yield* watching("20.1")
       apply(10, queued("mine/a"))
       yield* TestClock.adjust(4999)
-      assert.deepStrictEqual(told, [])
+      assert.deepStrictEqual(batches, [])
       yield* TestClock.adjust(1)
-      assert.deepStrictEqual(told.splice(0), ["11.0 gap"])
+      assert.deepStrictEqual(batches.splice(0), ["11.0 gap"])
       apply(11, queued("mine/a"))
       yield* TestClock.adjust(50)
-      assert.deepStrictEqual(told, ["11.1 queued"])
+      assert.deepStrictEqual(batches, ["11.1 queued"])
     }))
 })

@@ -26,8 +26,8 @@ describe("`SessionExpired` for a live session", () => {
       const { token } = yield* locks.acquire("a", { ...noWait, session })
       yield* locks.free("a", { label: "", withinMs: 1_000, scope: "session" })
       yield* TestClock.adjust("2 seconds")
-      for (const refused of [SessionApi.renew(locks, session), locks.acquire("b", { ...noWait, session })]) {
-        assert.match(String(yield* detailOf(refused)), /^This session has been revoked/)
+      for (const rejected of [SessionApi.renew(locks, session), locks.acquire("b", { ...noWait, session })]) {
+        assert.match(String(yield* detailOf(rejected)), /^This session has been revoked/)
       }
       assert.isTrue(yield* locks.check("a", token))
       yield* TestClock.adjust("60 seconds")
@@ -38,8 +38,8 @@ describe("`SessionExpired` for a live session", () => {
 describe("Force-releasing a lock without a holder", () => {
   it.effect("force-releasing a free lock fails with a NotHolder that does not mention a session", () =>
     Effect.gen(function*() {
-      const refusal = yield* Effect.flip((yield* guarded).free("a", { label: "", withinMs: 1_000, scope: "lock" }))
-      assert.deepInclude(refusal, {
+      const rejection = yield* Effect.flip((yield* guarded).free("a", { label: "", withinMs: 1_000, scope: "lock" }))
+      assert.deepInclude(rejection, {
         _tag: "NotHolder",
         detail: "The lock has no holder, or none with this token. Nothing was released."
       })

@@ -58,8 +58,13 @@ describe("A waiter's implicit session", () => {
       const place = { position: 1, waitedMs: 5000, ttlMs: 3000, expiresInMs: 2000, isMinted: true }
       const now = Effect.clockWith((clock) => clock.currentTimeMillis)
       const behind = { ...primitives, queuePosition: () => Effect.map(now, (millis) => millis < 500 ? null : place) }
-      const asked = { ...wanted, session: Redacted.make("A".repeat(22)) as SessionId, waitMs: 60_000, pollMs: 30_000 }
-      const waiter = yield* Effect.forkChild(makeAcquire({ ...behind, perform })("door", asked))
+      const longPoll = {
+        ...wanted,
+        session: Redacted.make("A".repeat(22)) as SessionId,
+        waitMs: 60_000,
+        pollMs: 30_000
+      }
+      const waiter = yield* Effect.forkChild(makeAcquire({ ...behind, perform })("door", longPoll))
       yield* TestClock.adjust("2500 millis")
       assert.deepStrictEqual(renewedAt, [500, 1500, 2500])
       yield* Fiber.interrupt(waiter)
@@ -89,9 +94,13 @@ describe("A completed operation", () => {
     (when) =>
       Effect.gen(function*() {
         const draining = new Draining()
-        const told: Array<string> = []
+        const settled: Array<string> = []
         const { node, settleAll } = nodeThat(when)
-        makePerform(node, draining, () => {})(release, { session, seqDone: undefined }, ({ _tag }) => told.push(_tag))
+        makePerform(node, draining, () => {})(
+          release,
+          { session, seqDone: undefined },
+          ({ _tag }) => settled.push(_tag)
+        )
         const command = (request: RequestId) =>
           ({ _tag: "Release", request, lock: "door" as never, session, token: FencingToken.make(1) }) as const
         const changed = yield* Effect.forkChild(
@@ -101,7 +110,7 @@ describe("A completed operation", () => {
         settleAll()
         yield* Fiber.join(changed)
         yield* draining.drain
-        assert.deepStrictEqual(told, ["Released"])
+        assert.deepStrictEqual(settled, ["Released"])
       })
   )
 })
