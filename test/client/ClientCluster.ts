@@ -48,7 +48,7 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
   ClientTransport.of({
     nodes: cluster.ids.map(addressOf),
     followsLeader: true,
-    watch: () => Stream.die(new Error("nobody watches here")),
+    watch: () => Stream.die(new Error("this transport does not support watch")),
     connect: Effect.fnUntraced(function*(address, onOutcomes) {
       const id = NodeId.make(`node${Number(address.split(":")[1]) - 7080}`)
       if (!cluster.isUp(id) || faults.unreachable.has(id)) {

@@ -45,7 +45,7 @@ const checkManualStart = Effect.fnUntraced(function*({ dataDir, firstPorts }: De
     /^node1 is running in another terminal, outside this holdfast dev: stop it there/
   )
   const devFlags = yield* until(
-    "node1 hears from all",
+    "node1 has the state of all nodes",
     Effect.map(byHand.request("GET", "/cluster/overview"), ({ body }) => {
       const nodes = Object.values(Object(body["nodes"])).map((node) => [Object(node).nodeId, Object(node).view?.dev])
       return nodes.some(([, dev]) => dev === undefined) ? null : nodes
@@ -61,7 +61,7 @@ const checkManualStart = Effect.fnUntraced(function*({ dataDir, firstPorts }: De
       assert.match(String(body["detail"]), /^node1 exited with code 1: Cannot serve HTTP on .* is in use/)
     })
   ))
-  yield* until("the failure is told", Effect.sync(() => warningsOf(dev).length === 2 ? true : null))
+  yield* until("dev logs the failed start", Effect.sync(() => warningsOf(dev).length === 2 ? true : null))
 })
 
 describe("holdfast dev", { concurrent: true }, () => {
@@ -93,8 +93,11 @@ describe("holdfast dev", { concurrent: true }, () => {
 
       const [victim, ...others] = yield* pidsOf(setup)
       process.kill(victim ?? 0, "SIGKILL")
-      yield* until("dev.json shows it", Effect.map(pidsOf(setup), ({ length }) => length === 2 ? true : null))
-      yield* until("it is told", Effect.sync(() => warningsOf(dev).length > 0 ? true : null))
+      yield* until(
+        "dev.json omits the dead node",
+        Effect.map(pidsOf(setup), ({ length }) => length === 2 ? true : null)
+      )
+      yield* until("dev logs a warning", Effect.sync(() => warningsOf(dev).length > 0 ? true : null))
       yield* Effect.sleep(300)
       assert.deepStrictEqual(warningsOf(dev), ["node1 was killed by SIGKILL; it will not be restarted"])
       assert.deepStrictEqual(yield* pidsOf(setup), others)
@@ -131,7 +134,7 @@ describe("holdfast dev", { concurrent: true }, () => {
       assert.match(dev.stdout(), /^node1 +\d+ +http:/m)
       const { body } = yield* request("GET", `http://${node1?.http}/cluster/status`)
       assert.isString(body["leaderId"])
-      yield* until("it is told", Effect.sync(() => warningsOf(dev).length > 0 ? true : null))
+      yield* until("dev logs a warning", Effect.sync(() => warningsOf(dev).length > 0 ? true : null))
       assert.match(
         warningsOf(dev)[0] ?? "",
         /^node2 exited with code 1: disk replaced: .*; it will not be restarted$/

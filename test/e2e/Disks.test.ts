@@ -77,7 +77,7 @@ describe("a full disk", { concurrent: true }, () => {
         const write = (name: string) => acquire(node, name, { ttlMs: 600_000, value })
         const acknowledged: Array<string> = []
         const rejected = yield* until(
-          "a write is refused",
+          "a write is rejected",
           Effect.suspend(() => {
             const name = `lock ${acknowledged.length}`
             return Effect.map(write(name), ({ status }) => {
@@ -98,7 +98,7 @@ describe("a full disk", { concurrent: true }, () => {
 
         yield* freeSpace(disk)
         yield* until(
-          "it is ready",
+          "the node is ready",
           Effect.map(node.request("GET", "/readyz"), ({ status }) => status === 200 ? true : null)
         )
         assert.strictEqual((yield* write("after all")).status, 200)

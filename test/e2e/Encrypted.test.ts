@@ -181,7 +181,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
           assert.include(keyless.said(), "this cluster requires authentication, but the node has no cluster key")
           yield* follower.start
           const opened = yield* until(
-            "the cluster is open",
+            "authentication is disabled",
             Effect.map(operate("access", "open"), ({ code }) => code === 0 ? true : null)
           )
           assert.isTrue(opened)
@@ -201,7 +201,10 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
         const show = Effect.map(runToEnd(["cluster-key", "show", keyFile]), ({ stdout }) => stdout)
         const trusted = (ca: string) => Effect.forEach(nodes, ({ httpPort }) => trusts(httpPort, ca))
         const untilTrusted = (ca: string) =>
-          until("they show the new key", Effect.map(trusted(ca), (all) => all.every((one) => one) ? true : null))
+          until(
+            "the nodes present the new key",
+            Effect.map(trusted(ca), (all) => all.every((one) => one) ? true : null)
+          )
 
         yield* change("rotate")
         const both = yield* show

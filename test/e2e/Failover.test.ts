@@ -67,7 +67,10 @@ layer(TestCluster.layerWith(3, flags), { excludeTestServices: true, timeout: 90_
       const waits = ({ body: { lastToken, queueLength } }: Reply) =>
         queueLength === 1 || lastToken !== held.body["token"]
       // If the machine stalled, the TTL may have expired by then.
-      yield* until("it waits", Effect.map(show(follower, "waited for"), (shown) => waits(shown) ? true : null))
+      yield* until(
+        "the waiter is queued",
+        Effect.map(show(follower, "waited for"), (shown) => waits(shown) ? true : null)
+      )
       yield* leader.kill("SIGKILL")
       const granted = yield* Fiber.join(waiting)
       const elapsed = (yield* nowMillis) - sent

@@ -13,7 +13,7 @@ import { until } from "./harness/Until.ts"
 const threeAndOne = Effect.fnUntraced(function*(flags: ReadonlyArray<string>) {
   const nodes = yield* makeNodes(4, flags)
   const [first, second, third, fourth] = nodes
-  if (!first || !second || !third || !fourth) throw new Error("four nodes were asked for")
+  if (!first || !second || !third || !fourth) throw new Error("expected four nodes")
   const peers = fourth.peers.split(",").slice(0, 3).join(",")
   const members = yield* Effect.forEach([first, second, third], (node) => make({ ...node, peers }))
   yield* Effect.forEach(members, ({ start }) => start, { concurrency: "unbounded", discard: true })
@@ -76,7 +76,7 @@ layer(Fixture.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster"
       const held = yield* acquire(follower, "handed over", { ttlMs: 60_000 })
       const elections = Effect.sync(() => followers.map((node) => node.said().split(preVoteMessage).length))
       const before = yield* elections
-      assert.isAbove(Math.max(...before), 1, "the first leader was elected so")
+      assert.isAbove(Math.max(...before), 1, "the first election logged a pre-vote")
       const stopping = yield* Effect.forkChild(leader.kill("SIGTERM"))
       const next = yield* acquire(follower, "next", { ttlMs: 60_000 })
       yield* Fiber.join(stopping)
@@ -97,13 +97,13 @@ layer(Fixture.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster"
       assert.isDefined(follower)
       const held = yield* acquire(leader, "kept", { ttlMs: 60_000 })
       yield* joiner.start
-      yield* until("it is a voter", isVoter(follower, joiner))
+      yield* until("the new node is a voter", isVoter(follower, joiner))
       yield* settled([...members, joiner])
       assert.deepStrictEqual(tokensOf(yield* show(joiner, "kept")), [held.body["token"]])
       const removed = yield* joiner.request("DELETE", `/cluster/members/${follower.nodeId}`)
       assert.strictEqual(removed.status, 200, JSON.stringify(removed.body))
-      yield* until("it is gone", isGone(leader, follower))
-      yield* until("it has stopped", Effect.sync(() => follower.isRunning() ? null : true))
+      yield* until("the node is no longer a member", isGone(leader, follower))
+      yield* until("the removed node has stopped", Effect.sync(() => follower.isRunning() ? null : true))
       fixture.members = [...members.filter((node) => node !== follower), joiner]
       yield* settled(fixture.members)
       assert.strictEqual((yield* acquire(joiner, "another", { ttlMs: 1_000 })).status, 200)
@@ -120,7 +120,7 @@ layer(Fixture.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster"
       yield* away.start
       const { commitIndex } = yield* leader.status
       yield* until(
-        "it has caught up",
+        "the node has caught up",
         Effect.map(away.status, ({ lastApplied }) => lastApplied >= commitIndex ? true : null)
       )
       assert.include(away.said(), "fetching a snapshot from")
@@ -139,6 +139,6 @@ layer(Fixture.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster"
       assert.strictEqual(removed.status, 200, JSON.stringify(removed.body))
       const { leader: next } = yield* settled(followers)
       assert.deepStrictEqual(tokensOf(yield* show(next, "led")), [held.body["token"]])
-      yield* until("it has stopped", Effect.sync(() => leader.isRunning() ? null : true))
+      yield* until("the removed node has stopped", Effect.sync(() => leader.isRunning() ? null : true))
     }))
 })

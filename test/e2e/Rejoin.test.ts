@@ -28,7 +28,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         yield* acquire(leader, "more", { ttlMs: 600_000 })
         const { commitIndex } = yield* leader.status
         const hasMore = Effect.map(damaged.status, (status) => status.commitIndex >= commitIndex ? true : null)
-        yield* until("it has acknowledged more than the copy has", hasMore)
+        yield* until("the node is ahead of the copy", hasMore)
         yield* damaged.kill("SIGKILL")
         rmSync(damaged.dataDir, { recursive: true })
         cpSync(copy, damaged.dataDir, { recursive: true })
@@ -52,7 +52,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
           rejoining.status,
           ({ leaderId, members }) => leaderId !== null && members.some(({ self, voter }) => self && voter) ? true : null
         )
-        yield* until("it is a voter again", isVoter)
+        yield* until("the node is a voter again", isVoter)
         assert.deepStrictEqual(tokensOf(yield* show(rejoining, "kept")), [held.body["token"]])
         yield* rejoining.kill("SIGTERM")
       }))

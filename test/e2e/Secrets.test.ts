@@ -146,7 +146,7 @@ describe("The output and stored data of a cluster", () => {
       yield* operate("key", "may", "anonymous", "see")
       const worker = { HOLDFAST_KEY: key }
       const watcher = yield* run(["watch"], { env: { ...env, ...worker } })
-      yield* until("it watches", Effect.sync(() => watcher.stderr().includes("watching") ? true : null))
+      yield* until("the watch has started", Effect.sync(() => watcher.stderr().includes("watching") ? true : null))
       const { release, session } = yield* useByScript(fixture, worker)
       const logins = yield* useByBrowser(fixture, key)
       const seen = yield* backUp(fixture, worker, key)

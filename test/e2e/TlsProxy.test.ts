@@ -70,7 +70,7 @@ describe.skipIf(Nginx.isMissing)(`a client with a key behind nginx with TLS${Ngi
             rejection(ca),
             (error) => String(error).includes("specify the CA in `ca` or HOLDFAST_CA_FILE") || null
           )
-        for (const ca of [undefined, ofNode.certificate]) yield* until("it says whom it does not trust", mentionsCa(ca))
+        for (const ca of [undefined, ofNode.certificate]) yield* until("the error asks for the CA", mentionsCa(ca))
       }).pipe(Effect.provide(node)),
     240_000
   )

@@ -70,12 +70,15 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
         writeFileSync(join(folder, "terraform"), script, { mode: 0o755 })
         const spawnOptions = { ...yield* env, PATH: [folder, process.env["PATH"]].join(delimiter) }
         const first = yield* startExample("terraform.sh", spawnOptions, ["apply", "-auto-approve"])
-        yield* until("it applies", Effect.sync(() => first.stdout().includes("apply -auto-approve") ? true : null))
+        yield* until(
+          "terraform has started",
+          Effect.sync(() => first.stdout().includes("apply -auto-approve") ? true : null)
+        )
         const second = yield* runExample("terraform.sh", spawnOptions, ["apply"])
         assert.deepInclude(second, { code: 75, stdout: "" })
         assert.match(second.stderr, /"tfstate\/prod" is held by/)
         yield* runToEnd(["free", "tfstate/prod"], { env: yield* env })
-        yield* until("it ends", Effect.sync(first.code))
+        yield* until("terraform has exited", Effect.sync(first.code))
         assert.include(first.stdout(), "ends in order")
       }),
     slow
@@ -105,10 +108,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
         })
         yield* until("the others stand by", isWaitedFor)
         yield* standby.kill("SIGTERM")
-        yield* until("one that stood by ends when it is told to", Effect.sync(standby.code))
+        yield* until("a standby exits on SIGTERM", Effect.sync(standby.code))
         assert.deepStrictEqual([standby.code(), standby.stdout()], [0, ""])
         yield* first.kill("SIGTERM")
-        yield* until("it resigns", Effect.sync(() => first.stdout().includes("resigns") ? true : null))
+        yield* until("the leader resigns", Effect.sync(() => first.stdout().includes("resigns") ? true : null))
         const second = yield* another([first])
         yield* second.kill("SIGKILL")
         yield* another([first, second])

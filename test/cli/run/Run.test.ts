@@ -92,7 +92,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         const node = yield* RealNode.RealNode
         const script = `trap 'echo ends; exit 3' TERM; echo works; sleep 60 & wait`
         const old = yield* started(["deploy", "--label=old"], ["sh", "-c", script])
-        yield* until("the old one works", Effect.sync(() => old.stdout().includes("works") ? true : null))
+        yield* until("the first command has started", Effect.sync(() => old.stdout().includes("works") ? true : null))
         const next = yield* started(["deploy", "--label=new", "--take-back=60s"], ["sleep", "2"])
         assert.strictEqual(yield* codeOf(old), 3)
         const back = yield* ended(["deploy", "--label=old"], ["echo", "back"])
@@ -212,7 +212,10 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         const { rpc } = yield* RealNode.RealNode
         const running = yield* Effect.forkChild(ended(["taken"], ["sh", "-c", "trap 'exit 0' TERM; sleep 60 & wait"]))
         const client = Context.get(yield* Layer.build(LockClient.layerRpc({ nodes: [rpc], label: "ops" })), LockClient)
-        yield* until("it holds", Effect.map(client.get("taken"), ({ holders }) => holders.length > 0 ? true : null))
+        yield* until(
+          "run holds the lock",
+          Effect.map(client.get("taken"), ({ holders }) => holders.length > 0 ? true : null)
+        )
         yield* client.free("taken", { within: 0, reason: "stuck" })
         const stderr = "holdfast: ops force-released \"taken\": stuck\n" +
           "holdfast: the lock was force-released without a grace period, and the command was stopped: " +
@@ -230,7 +233,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       const quiet = yield* waits("--quiet")
       yield* untilQueued(node, "waited", 1)
       const verbose = yield* waits()
-      yield* until("it says that it waits", Effect.sync(() => verbose.stderr().includes("\n") ? true : null))
+      yield* until("run reports that it is waiting", Effect.sync(() => verbose.stderr().includes("\n") ? true : null))
       assert.strictEqual(
         verbose.stderr(),
         `holdfast: waiting: "waited" is held by the test (token ${yield* token}), with 1 waiter\n`

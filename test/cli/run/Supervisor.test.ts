@@ -93,7 +93,7 @@ describe.runIf(hasProcFs)("The supervisor's deadline", { concurrent: true }, () 
       const bash = { command: "bash", args: ["--norc", "-c", `set -m; sleep ${mark} & wait`], env }
       const { outcome, setDeadline } = yield* started(bash)
       const groups = Effect.sync(() => new Set(marked(mark).map(({ group }) => group)))
-      yield* until("it is in two groups", Effect.map(groups, ({ size }) => size === 2 ? size : null))
+      yield* until("the command has two process groups", Effect.map(groups, ({ size }) => size === 2 ? size : null))
       setDeadline(deadlineAt(now(), 0, 0))
       yield* outcome
       assert.deepStrictEqual(marked(mark), [])
@@ -138,7 +138,7 @@ describe.runIf(hasProcFs)("The supervisor's deadline", { concurrent: true }, () 
     Effect.gen(function*() {
       const mark = newMark()
       const { outcome, setDeadline } = yield* started(shell(`trap 'exit 5' TERM; kill -STOP $$; sleep ${mark}`))
-      yield* until("it is stopped", Effect.sync(() => marked(mark)[0]?.isStopped === true ? true : null))
+      yield* until("the command is stopped", Effect.sync(() => marked(mark)[0]?.isStopped === true ? true : null))
       setDeadline(deadlineAt(now(), 12_000, aMinute))
       assert.include(yield* outcome, { code: 5, cause: "deadline" })
     }))

@@ -10,7 +10,7 @@ const executablePath = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/
 export const isMissing = executablePath === undefined
 
 /** The reason appended to the title of a skipped test. */
-export const whyNot = isMissing ? " (left out: there is no chromium on this machine)" : ""
+export const whyNot = isMissing ? " (skipped: chromium is not installed)" : ""
 
 export interface Opened {
   readonly page: Page

@@ -14,7 +14,7 @@ const program = ["/usr/sbin/nginx", "/usr/bin/nginx", "/usr/local/sbin/nginx"].f
 export const isMissing = program === undefined
 
 /** The reason appended to the title of a skipped test. */
-export const whyNot = isMissing ? " (left out: there is no nginx on this machine)" : ""
+export const whyNot = isMissing ? " (skipped: nginx is not installed)" : ""
 
 export interface Options {
   /** Each as `host:port`. */

@@ -43,7 +43,7 @@ export const inEachLanguage = <E, R>(use: (program: Ready, language: string) => 
 const missing = Object.entries({ ...languages, curl: find("curl") }).flatMap(([name, there]) => there ? [] : [name])
 
 /** The title suffix that lists the skipped languages. */
-export const whyNot = missing.length === 0 ? "" : ` (left out: there is no ${missing.join(", no ")} on this machine)`
+export const whyNot = missing.length === 0 ? "" : ` (skipped, not installed: ${missing.join(", ")})`
 
 /** This client acquires a lock, renews its session and releases the lock. */
 export const withCurl = join(examples, "holdfast.sh")

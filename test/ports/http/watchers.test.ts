@@ -56,7 +56,7 @@ describe("100 watchers of the same events", () => {
       for (let index = 10; index < 40; index++) {
         eventLog.add(index, [event])
         eventLog.wake()
-        assert.strictEqual(made, 0, "an event is made in the turn that applies it")
+        assert.strictEqual(made, 0, "an event was encoded while its entry was applied")
       }
       yield* until(() => texts.every((text) => text().includes("id: 39.1\n")))
       assert.strictEqual(made, 30)
