@@ -67,7 +67,7 @@ const outcomes: ReadonlyArray<Outcome> = [
 const open = (all: ReadonlyArray<Group | Outcome>) =>
   all.map((one) => "session" in one && one.session ? { ...one, session: Redacted.value(one.session) } : one)
 
-describe("the batch codec", () => {
+describe("The batch codec", () => {
   it("the batch codec decodes what it encoded", () => {
     assert.deepStrictEqual(open(BatchCodec.batch.decode(BatchCodec.batch.encode(groups))), open(groups))
     assert.deepStrictEqual(open(BatchCodec.outcomes.decode(BatchCodec.outcomes.encode(outcomes))), open(outcomes))

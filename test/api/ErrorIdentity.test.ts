@@ -16,7 +16,7 @@ const copy = () => {
 const one = copy()
 const other = copy()
 
-describe("an error", () => {
+describe("An error class", () => {
   it("an error is an instance of its class in every copy of the library", () => {
     const error = new one.Held({ by: "a" })
     assert.isTrue(error instanceof one.Held)

@@ -8,7 +8,7 @@ import { decodeKey, encodeKey, keyPreambleFormat, preamble, streamPreamble } fro
 
 const key = "hfk_AAECAwQFBgcICQoLDA0ODxSyzNzj7xfPHlOrFWaLydmkW4Km"
 
-describe("the key preamble", () => {
+describe("The key preamble", () => {
   it("the key preamble has the same bytes in all releases", () => {
     assert.strictEqual(Buffer.from(encodeKey("hfk_")).toString("latin1"), "hold-au\u0001\u0000\u0004hfk_")
   })

@@ -11,7 +11,7 @@ const seconds = 12
 /** A busy machine is slow to restart nodes. */
 const timeoutMillis = 240_000
 
-describe("a cluster under fault injection", () => {
+describe("A cluster under fault injection", () => {
   it.live(
     `the cluster's history is linearizable over ${seconds} seconds of injected faults`,
     () =>

@@ -13,7 +13,7 @@ import { argsOf, make } from "./harness/TestNode.ts"
 import { canMount, fill, freeSpace, tmpfs } from "./harness/Tmpfs.ts"
 import { until } from "./harness/Until.ts"
 
-describe("a data directory", { concurrent: true }, () => {
+describe("A data directory", { concurrent: true }, () => {
   it.live("a node fails to start if its data directory cannot be created or written", () =>
     Effect.gen(function*() {
       const directory = yield* tempDir
@@ -61,7 +61,7 @@ describe("a data directory", { concurrent: true }, () => {
     }))
 })
 
-describe("a full disk", { concurrent: true }, () => {
+describe("A full disk", { concurrent: true }, () => {
   it.live.runIf(canMount)(
     "a full disk suspends writes until space is freed, and no acknowledged write is lost",
     () =>

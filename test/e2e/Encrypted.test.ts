@@ -73,7 +73,7 @@ const trusts = (port: number, ca: string): Effect.Effect<boolean> =>
   })
 
 layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
-  "nodes with a cluster key",
+  "Nodes with a cluster key",
   (it) => {
     it.effect("nodes with a cluster key encrypt peer traffic, and serve health probes without TLS", () =>
       Effect.gen(function*() {

@@ -54,7 +54,7 @@ const work = Effect.fnUntraced(function*(node: TestNode, cycles: number) {
   }
 })
 
-layer(Fixture.layer, { excludeTestServices: true, timeout: 90_000 })("a cluster", (it) => {
+layer(Fixture.layer, { excludeTestServices: true, timeout: 90_000 })("A running cluster", (it) => {
   it.effect("the leader transfers leadership to the named node, and the cluster keeps accepting writes", () =>
     Effect.gen(function*() {
       const { members } = yield* Fixture

@@ -59,7 +59,7 @@ const queued = (node: string, name: string, count: number) =>
 
 const options = { excludeTestServices: true, timeout: 60_000 }
 
-describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
+describe.skipIf(Nginx.isMissing)(`A node behind nginx${Nginx.whyNot}`, () => {
   layer(TestCluster.layerWith(1, []), options)((it) => {
     it.effect("a long-polling waiter keeps its queue position beyond the proxy's response timeout", () =>
       Effect.gen(function*() {
@@ -115,7 +115,7 @@ describe.skipIf(Nginx.isMissing)(`a node behind nginx${Nginx.whyNot}`, () => {
 
 const isAbsent = Nginx.isMissing || Browser.isMissing
 
-describe.skipIf(isAbsent)(`the API reference page behind nginx${Nginx.whyNot}${Browser.whyNot}`, () => {
+describe.skipIf(isAbsent)(`The API reference page behind nginx${Nginx.whyNot}${Browser.whyNot}`, () => {
   it.live("the API reference page acquires a lock through nginx under a host name in `ownOrigins`", () =>
     Effect.gen(function*() {
       const [port = 0] = yield* freePorts(1)

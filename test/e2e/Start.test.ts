@@ -14,7 +14,7 @@ import { acquire } from "./harness/Locks.ts"
 import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
 import { argsOf, make } from "./harness/TestNode.ts"
 
-describe("a running node", { concurrent: true }, () => {
+describe("A running node", { concurrent: true }, () => {
   it.live("a node prints its addresses, and exits with 0 on SIGTERM and SIGINT and with 129 on SIGHUP", () =>
     Effect.forEach(
       [["SIGTERM", 0], ["SIGINT", 0], ["SIGHUP", 129]] as const,
@@ -85,7 +85,7 @@ describe("a running node", { concurrent: true }, () => {
     }))
 })
 
-describe("a node that cannot start", { concurrent: true }, () => {
+describe("A node that cannot start", { concurrent: true }, () => {
   it.live("a node that cannot listen reports which port is in use", () =>
     Effect.gen(function*() {
       const [node] = yield* makeNodes(1)
@@ -132,7 +132,7 @@ describe("a node that cannot start", { concurrent: true }, () => {
     }))
 })
 
-describe("a usage error", { concurrent: true }, () => {
+describe("A usage error", { concurrent: true }, () => {
   it.live("a usage error prints one or two lines on stderr, and exits with code 64", () =>
     Effect.gen(function*() {
       const calls = [

@@ -47,7 +47,7 @@ const node = HttpTestServer.layer({ guard: Guard.layer, node: worker }).pipe(
 const withClient = <A, E>(options: ClientOptions, use: (client: LockClient["Service"]) => Effect.Effect<A, E>) =>
   Effect.provide(Effect.flatMap(LockClient, use), Layer.fresh(LockClient.layerHttp(options)))
 
-describe.skipIf(Nginx.isMissing)(`a client with a key behind nginx with TLS${Nginx.whyNot}`, () => {
+describe.skipIf(Nginx.isMissing)(`A client with a key behind nginx with TLS${Nginx.whyNot}`, () => {
   it.live(
     "a client sends its key to a TLS-terminating proxy only if it trusts the proxy's CA",
     () =>

@@ -116,7 +116,7 @@ describe("A handler wrapped in the fence", () => {
       return [first.status, (yield* send("PUT", "/second", "2")).status]
     })
 
-  it.live("the next holder waits if the handler keeps working after it has responded", () =>
+  it.live("the next holder waits if a wrapped handler keeps working after it has responded", () =>
     Effect.gen(function*() {
       const order: Array<string> = []
       const statuses = yield* next(async ({ path }, response) => {

@@ -8,7 +8,7 @@ const rejection = (promise: Promise<unknown>) =>
   promise.then(() => assert.fail("it resolved"), (error: unknown) => error)
 
 describe("withFence", () => {
-  it("runs a new holder's work after the old holder's running work, and then rejects the old holder", async () => {
+  it("withFence runs a new holder's work only after the old holder's work, and rejects the old token", async () => {
     const fence = makeFence()
     const finish = Promise.withResolvers<void>()
     const order: Array<string> = []
@@ -23,14 +23,14 @@ describe("withFence", () => {
     assert.deepStrictEqual([await old, await later, order], [1, 2, ["old", "new"]])
   })
 
-  it("propagates a failure of the work, and admits the next holder", async () => {
+  it("withFence propagates a failure of the work, and admits the next holder", async () => {
     const fence = makeFence()
     const full = new Error("full")
     assert.strictEqual(await rejection(withFence(fence, "a", 1, () => Promise.reject(full))), full)
     assert.strictEqual(await withFence(fence, "a", 2, () => "done"), "done")
   })
 
-  it("stops waiting when its signal aborts, without running the work", async () => {
+  it("withFence stops waiting when its signal aborts, without running the work", async () => {
     const fence = makeFence()
     const finish = Promise.withResolvers<void>()
     const old = withFence(fence, "a", 1, () => finish.promise)

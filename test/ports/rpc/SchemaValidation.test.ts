@@ -44,7 +44,7 @@ const assertOnlyValidCall = ({ calls }: Recorder): void => {
   assert.include(JSON.stringify(calls), "\"valid\"")
 }
 
-describe("a node", () => {
+describe("A node", () => {
   it.effect.each(overLimit)(
     "a node rejects an operation with an invalid %s, and executes the rest of the batch",
     ([field, operation]) => {
@@ -77,7 +77,7 @@ describe("a node", () => {
   })
 })
 
-describe("a client", () => {
+describe("A client", () => {
   it.effect("a client closes the connection at a malformed outcome, and delivers nothing from then on", () =>
     Effect.gen(function*() {
       const frameOf = (...ids: ReadonlyArray<number>) =>

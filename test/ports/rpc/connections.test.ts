@@ -36,7 +36,7 @@ const violations: ReadonlyArray<readonly [what: string, bytes: Uint8Array]> = [
   ["random bytes", Uint8Array.from({ length: 4096 }, (_, i) => (i * 7919) % 251)]
 ]
 
-layer(RpcTestServer.layer(), live)("the RPC port", (it) => {
+layer(RpcTestServer.layer(), live)("The RPC port", (it) => {
   it.effect.each(violations)(
     "the RPC port closes only the connection that sends %s",
     ([, bytes]) =>

@@ -22,7 +22,7 @@ const start = Effect.fnUntraced(function*(options: RpcTestServer.Options) {
   return { port, stop, admin: Context.get(client, AdminClient) }
 })
 
-describe("shutdown of the RPC port", () => {
+describe("Shutdown of the RPC port", () => {
   it.live("shutdown does not wait if no request is in flight", () =>
     Effect.gen(function*() {
       const { admin, port, stop } = yield* start({ drainMillisMax })
@@ -71,7 +71,7 @@ describe("shutdown of the RPC port", () => {
     }))
 })
 
-describe("startup of the RPC port", () => {
+describe("Startup of the RPC port", () => {
   it.live("startup fails with an explanation if the RPC port is in use", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
