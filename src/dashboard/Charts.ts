@@ -6,7 +6,7 @@ import { h } from "preact"
 import { useEffect, useMemo, useRef, useState } from "preact/hooks"
 import uPlot from "uplot"
 import { count, duration, timeOfDay } from "./Format.ts"
-import { downsample, type Sample } from "./History.ts"
+import { downsample, type Sample } from "./ClusterHistory.ts"
 
 type Unit = "" | "/s" | "ms"
 

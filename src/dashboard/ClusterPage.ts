@@ -15,13 +15,13 @@ import { clientName, count, plural, shortDuration } from "./Format.ts"
 import { FirstLock, SampleTraffic } from "./GettingStarted.ts"
 import { describeAbsence, lagOf, leaderOf, type Member, type Members, type View, viewsOf } from "./Health.ts"
 import { HealthBanner } from "./HealthBanner.ts"
-import type { Rates } from "./History.ts"
+import type { Rates } from "./ClusterHistory.ts"
 import { LockTable } from "./LockTable.ts"
 import { NodeList } from "./NodeList.ts"
 import { usePolling } from "./Polling.ts"
 import { nodeLink, Staleness } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
-import { describeRole, Timeline } from "./Timeline.ts"
+import { describeRole, Timeline } from "./LeaderTimeline.ts"
 
 export const ClusterPage = ({ isLoggedIn, overview, samples }: ClusterState & { readonly isLoggedIn: boolean }) => {
   const nodes = overview.data

@@ -10,7 +10,7 @@ import type { Command, Limits, LockView, Revoked, SessionView, Settled } from ".
 import { expireOverdue, sessionsAndClaims } from "./Expiry.ts"
 import { free } from "./ForceRelease.ts"
 import { grantAfterRestore, locksAwaitingGrant, wake } from "./Grants.ts"
-import { keyTxn } from "./Keys.ts"
+import { keyTxn } from "./EtcdTransactions.ts"
 import { abandon, release, setValue } from "./Release.ts"
 import { end, open, renew } from "./Sessions.ts"
 import type { State } from "./State.ts"

@@ -2,7 +2,7 @@
  * Playback: advances, pauses and rewinds the timeline.
  */
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks"
-import { rateOf } from "../Pacing.ts"
+import { rateOf } from "../PlaybackSpeed.ts"
 import type { Scenario } from "../Permalink.ts"
 import { Timeline } from "../Timeline.ts"
 import type { UserAction } from "../UserActions.ts"

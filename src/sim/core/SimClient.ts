@@ -7,7 +7,7 @@ import { type AcquireParams as Asked, acquireParamsOf } from "../../lock/Acquire
 import { FencingToken, LockName, type SessionHash } from "../../lock/Identifiers.ts"
 import type { Free } from "../../lock/LockCommand.ts"
 import type { Deadlock, Granted, LockReply, Notice } from "../../lock/LockReply.ts"
-import type { Holding, Holdings } from "../Holdings.ts"
+import type { Holding, Holdings } from "../MutualExclusionChecker.ts"
 import type { Rng } from "../Rng.ts"
 import { drawRate, type Scenario } from "../Scenario.ts"
 import type { SimRecorder } from "../SimRecorder.ts"

@@ -4,7 +4,7 @@
  */
 import { Clock, Effect } from "effect"
 import { permitsMax } from "../../../src/sim/core/Workload.ts"
-import { Holdings } from "../../../src/sim/Holdings.ts"
+import { Holdings } from "../../../src/sim/MutualExclusionChecker.ts"
 import { checkerOf } from "../../../src/sim/invariants/all.ts"
 import * as ReplicatedClock from "../../../src/sim/invariants/ReplicatedClock.ts"
 import { Rng } from "../../../src/sim/Rng.ts"

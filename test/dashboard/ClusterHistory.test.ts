@@ -1,7 +1,7 @@
 /** The dashboard's history, merged from samples that nodes record at different moments. */
 import { assert, describe, it } from "@effect/vitest"
 import type { NodeView } from "../../src/api/ClusterOverview.ts"
-import { append, downsample, fromRecorded, type Sample, termChanges } from "../../src/dashboard/History.ts"
+import { append, downsample, fromRecorded, type Sample, termChanges } from "../../src/dashboard/ClusterHistory.ts"
 
 const counts = { releases: 0, expiries: 0, waitSeconds: 0, commits: 0, commitSeconds: 0, appends: 0, appendSeconds: 0 }
 

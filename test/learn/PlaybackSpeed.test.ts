@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { chapters } from "../../src/learn/Chapters.ts"
 import type { Chapter } from "../../src/learn/chapters/Chapter.ts"
-import { blockedReason, rateOf, waitReason } from "../../src/learn/Pacing.ts"
+import { blockedReason, rateOf, waitReason } from "../../src/learn/PlaybackSpeed.ts"
 import { Timeline } from "../../src/learn/Timeline.ts"
 import { holds, isRunning, leaderOf, leadersOf, lockOf } from "../../src/learn/WorldQueries.ts"
 import { Rng } from "../../src/sim/Rng.ts"

@@ -5,7 +5,7 @@ import { html } from "htm/preact"
 import { useEffect, useRef, useState } from "preact/hooks"
 import { plural, timeOfDay } from "./Format.ts"
 import type { Members } from "./Health.ts"
-import { type Role, type Sample, termChanges } from "./History.ts"
+import { type Role, type Sample, termChanges } from "./ClusterHistory.ts"
 
 type Samples = ReadonlyArray<Sample>
 
