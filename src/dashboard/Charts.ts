@@ -5,8 +5,8 @@ import { html } from "htm/preact"
 import { h } from "preact"
 import { useEffect, useMemo, useRef, useState } from "preact/hooks"
 import uPlot from "uplot"
-import { count, duration, timeOfDay } from "./Format.ts"
 import { downsample, type Sample } from "./ClusterHistory.ts"
+import { count, duration, timeOfDay } from "./Format.ts"
 
 type Unit = "" | "/s" | "ms"
 

@@ -4,8 +4,8 @@
 import { createContext } from "preact"
 import { useEffect, useMemo, useRef, useState } from "preact/hooks"
 import { queries } from "./Api.ts"
-import { type Members, withStartTimes } from "./Health.ts"
 import { append, fromRecorded, type Sample } from "./ClusterHistory.ts"
+import { type Members, withStartTimes } from "./Health.ts"
 import { type Polled, usePolling } from "./Polling.ts"
 
 export interface ClusterState {

@@ -3,9 +3,9 @@
  */
 import { html } from "htm/preact"
 import { useEffect, useRef, useState } from "preact/hooks"
+import { type Role, type Sample, termChanges } from "./ClusterHistory.ts"
 import { plural, timeOfDay } from "./Format.ts"
 import type { Members } from "./Health.ts"
-import { type Role, type Sample, termChanges } from "./ClusterHistory.ts"
 
 type Samples = ReadonlyArray<Sample>
 

@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKey.ts"
 import { request } from "../e2e/harness/Http.ts"
-import { calm, makeNodes, settled, tempDir } from "../e2e/harness/TestCluster.ts"
+import { longTimeouts, makeNodes, settled, tempDir } from "../e2e/harness/TestCluster.ts"
 import type { TestNode } from "../e2e/harness/TestNode.ts"
 import { until } from "../e2e/harness/Until.ts"
 
@@ -27,7 +27,7 @@ export const make = Effect.gen(function*() {
   const [clusterKey, proxyKey] = [newKey([]), newKey(["127.0.0.1"])]
   writeFileSync(keyFile, format([clusterKey]), { mode: 0o600 })
   writeFileSync(caFile, proxyKey.certificate)
-  const nodes = yield* makeNodes(3, [...calm, `--cluster-key-file=${keyFile}`])
+  const nodes = yield* makeNodes(3, [...longTimeouts, `--cluster-key-file=${keyFile}`])
   yield* Effect.forEach(nodes, ({ start }) => start, { concurrency: "unbounded", discard: true })
   let roles = yield* settled(nodes)
   /** The leader first, as of the last `refreshRoles`. */

@@ -5,7 +5,7 @@
 import { assert, layer } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
 import { acquire, openSession, release, show, tokensOf } from "./harness/Locks.ts"
-import { calm, makeNodes, settled } from "./harness/TestCluster.ts"
+import { longTimeouts, makeNodes, settled } from "./harness/TestCluster.ts"
 import { make, type TestNode } from "./harness/TestNode.ts"
 import { until } from "./harness/Until.ts"
 
@@ -27,7 +27,7 @@ class Fixture extends Context.Service<Fixture, {
   members: ReadonlyArray<TestNode>
   readonly joiner: TestNode
 }>()("test/e2e/Ground") {
-  static readonly layer = Layer.effect(Fixture, Effect.suspend(() => threeAndOne([...calm, ...shortLog])))
+  static readonly layer = Layer.effect(Fixture, Effect.suspend(() => threeAndOne([...longTimeouts, ...shortLog])))
 }
 
 const isVoter = (observer: TestNode, { nodeId }: TestNode) =>

@@ -2,7 +2,7 @@
  * The node's side of the peer handshake: describes this node to its peers, and admits or rejects connecting peers. This
  * module collects the facts and formats the rejection messages; `AdmissionRules.ts` makes the decisions.
  */
-import { mayBeVain } from "../../older/node/AbandonedBootstrap.ts"
+import { mayBeAbandonedBootstrap } from "../../older/node/AbandonedBootstrap.ts"
 import { LogIndex } from "../../raft/Entry.ts"
 import type { ClusterId, Member } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
@@ -114,7 +114,8 @@ const committedMember = (state: RaftState, { nodeId }: Hello): Member | undefine
  * that may have been abandoned.
  */
 const confirmedClusterId = (state: RaftState): ClusterId | null =>
-  state.commitIndex === 0 && state.log.lastIndex === 1 && mayBeVain(RaftLog.slice(state.log, firstIndex, firstIndex))
+  state.commitIndex === 0 && state.log.lastIndex === 1 &&
+    mayBeAbandonedBootstrap(RaftLog.slice(state.log, firstIndex, firstIndex))
     ? null
     : clusterIdOf(state)
 

@@ -2,7 +2,7 @@
  * Reports which members are known to require the cluster key from their peers. Authentication can be enabled only if
  * all members do; otherwise an unauthenticated peer could still connect to the cluster.
  */
-import { oldestThatReads } from "../../older/node/OldMembers.ts"
+import { accessProtocolVersionMin } from "../../older/node/OldMembers.ts"
 import { LogIndex } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { membersOf, type RaftState } from "../../raft/RaftState.ts"
@@ -32,7 +32,7 @@ export const list = (
     return {
       nodeId,
       isLinked: isSelf || isConnected,
-      isOld: !isSelf && version < oldestThatReads,
+      isOld: !isSelf && version < accessProtocolVersionMin,
       hasKey: isSelf || isEncrypted,
       matchIndex: staleStores.markOf(storeId)?.matchIndex ?? LogIndex.make(0)
     }

@@ -3,7 +3,7 @@
  * until a leader is reachable. This module implements both ends of forwarding, including retries and timeouts.
  */
 import { Effect, Queue } from "effect"
-import { answerFor, readable } from "../../older/node/OldMembers.ts"
+import { readable, responseForOldLeader } from "../../older/node/OldMembers.ts"
 import type { Term } from "../../raft/Entry.ts"
 import * as Leadership from "../../raft/Leadership.ts"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -151,7 +151,7 @@ export class Router {
     const { peers, requests } = this.#deps
     const { operation, request } = pending
     if ("query" in operation) {
-      const answer = leader === state.self ? null : answerFor(this.#cluster, leader, operation.query)
+      const answer = leader === state.self ? null : responseForOldLeader(this.#cluster, leader, operation.query)
       if (answer !== null) requests.settle(request, answer)
       return answer === null
     }

@@ -3,7 +3,7 @@
  * different positions. Recovery completes an interrupted installation, and fails on any other inconsistency.
  */
 import { Effect, Stream } from "effect"
-import { mayBeVain } from "../../older/node/AbandonedBootstrap.ts"
+import { mayBeAbandonedBootstrap } from "../../older/node/AbandonedBootstrap.ts"
 import type { HardState } from "../../raft/Action.ts"
 import type { Entry, Position } from "../../raft/Entry.ts"
 import type { ClusterId } from "../../raft/Membership.ts"
@@ -28,7 +28,7 @@ export const restore = Effect.gen(function*() {
   if (start.index > (snapshot?.index ?? 0)) return yield* missing(start)
   if (snapshot === null) return { hardState, snapshot, start, entries } satisfies Restored
   const [logCluster, snapshotCluster] = [clusterIdIn(entries), snapshot.membership.clusterId]
-  if (logCluster !== undefined && logCluster !== snapshotCluster && !mayBeVain(entries)) {
+  if (logCluster !== undefined && logCluster !== snapshotCluster && !mayBeAbandonedBootstrap(entries)) {
     return yield* clusterMismatch(logCluster, snapshotCluster)
   }
   yield* load(yield* LockStore, store)

@@ -4,5 +4,5 @@
  */
 export const latestWords = { words: "2" } as const
 
-export const wordsOf = ({ headers }: { readonly headers: Readonly<Record<string, string>> }): 2 | undefined =>
+export const enumVersionOf = ({ headers }: { readonly headers: Readonly<Record<string, string>> }): 2 | undefined =>
   headers["words"] === latestWords.words ? 2 : undefined

@@ -5,6 +5,6 @@
  */
 import type { Entry } from "../../raft/Entry.ts"
 
-export const mayBeVain = ([first, second]: ReadonlyArray<Entry>): boolean =>
+export const mayBeAbandonedBootstrap = ([first, second]: ReadonlyArray<Entry>): boolean =>
   first?.index === 1 && second === undefined && first.payload._tag === "Config" &&
   first.payload.membership.members.length > 1

@@ -17,20 +17,20 @@ interface Cluster {
 }
 
 /** The first peer protocol version that supports accounts, which need entry format 4 and lock snapshot format 3. */
-export const oldestThatReads = 3
+export const accessProtocolVersionMin = 3
 
 /** The first protocol version that supports the permission to download a backup. */
 const oldestWithBackup = 4
 
 /** The first protocol version that can read each lock snapshot format, and the entries introduced with it. */
-const oldestByFormat = { 2: 0, 3: oldestThatReads, 4: 4, 5: 5 } as const satisfies Readonly<
+const oldestByFormat = { 2: 0, 3: accessProtocolVersionMin, 4: 4, 5: 5 } as const satisfies Readonly<
   Record<FormatVersion, number>
 >
 
 /** Returns the oldest protocol version that supports the command, or 0 if every version does. */
 const oldestFor = (command: Command): number => {
   if (!isAccess(command)) return oldestByFormat[formatFor(command)]
-  return "may" in command && command.may?.includes("backup") ? oldestWithBackup : oldestThatReads
+  return "may" in command && command.may?.includes("backup") ? oldestWithBackup : accessProtocolVersionMin
 }
 
 /** The minimum protocol version for each query type that was added after the first release. */
@@ -47,13 +47,17 @@ const oldestByQuery: Partial<Record<Query["_tag"], number>> = {
  * Returns a local response to a query that the leader is too old to answer, or null if the leader supports the query.
  * If the leader predates accounts, the number of account changes is 0.
  */
-export const answerFor = (
+export const responseForOldLeader = (
   { versions }: Cluster,
   leader: NodeId,
   query: Query
 ): Answer | NodeTooOld | null => {
   const version = versions.get(leader) ?? 0
-  if (query._tag === "AccessChanges") return version < oldestThatReads ? { _tag: "AccessChanges", changes: 0 } : null
+  if (query._tag === "AccessChanges") {
+    return version < accessProtocolVersionMin
+      ? { _tag: "AccessChanges", changes: 0 }
+      : null
+  }
   return version < (oldestByQuery[query._tag] ?? 0) ? { _tag: "NodeTooOld", node: leader } : null
 }
 
@@ -65,7 +69,7 @@ type NodeTooOld = Extract<Reply, { readonly _tag: "NodeTooOld" }>
  * The leader checks all members. It assumes that a member that has not connected yet is too old, unless the log already
  * contains such a command. A follower checks only the leader, which would misread the forwarded command.
  */
-export const unableToRead = (
+export const findTooOldNode = (
   { lockStore, versions }: Cluster,
   state: RaftState,
   command: Command,
@@ -73,7 +77,7 @@ export const unableToRead = (
 ): NodeId | null => {
   const oldest = oldestFor(command)
   if (!isLeading(state)) return (versions.get(leader) ?? 0) < oldest ? leader : null
-  const isInLog = oldestByFormat[lockStore.format()] >= (isAccess(command) ? oldestThatReads : oldest)
+  const isInLog = oldestByFormat[lockStore.format()] >= (isAccess(command) ? accessProtocolVersionMin : oldest)
   const unknown = isInLog ? oldest : 0
   const isOld = ({ nodeId }: { readonly nodeId: NodeId }): boolean =>
     nodeId !== state.self && (versions.get(nodeId) ?? unknown) < oldest
@@ -89,10 +93,10 @@ export const readable = (
   command: Command,
   leader: NodeId
 ): Readable => {
-  const tooOld = unableToRead(cluster, state, command, leader)
+  const tooOld = findTooOldNode(cluster, state, command, leader)
   if (tooOld === null) return { command }
   const simplified = withoutHint(command)
-  return simplified === null || unableToRead(cluster, state, simplified, leader) !== null
+  return simplified === null || findTooOldNode(cluster, state, simplified, leader) !== null
     ? { tooOld }
     : { command: simplified }
 }

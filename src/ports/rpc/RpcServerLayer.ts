@@ -9,7 +9,7 @@ import { RpcServer } from "effect/rpc"
 import { Limits } from "../../api/Limits.ts"
 import { AdminRpcs, NodeRpcs, ReadRpcs, RpcAuthentication, WatchRpcs } from "../../api/rpc/NodeRpcs.ts"
 import { layerSerialization } from "../../api/rpc/Wire.ts"
-import { wordsOf } from "../../older/api/EnumOptIn.ts"
+import { enumVersionOf } from "../../older/api/EnumOptIn.ts"
 import { toLegacyHistory } from "../../older/server/LegacyEvents.ts"
 import { makeLegacyRejection } from "../../older/server/LegacyRejection.ts"
 import { CurrentCaller } from "../../server/access/Caller.ts"
@@ -51,7 +51,7 @@ const authentication = Layer.effect(
     return (handler, { client: { id }, headers, rpc: { _tag: operation } }) => {
       const caller = callerOf(id)
       const handled = Effect.provideService(handler, CurrentCaller, caller)
-      return wordsOf({ headers }) === undefined
+      return enumVersionOf({ headers }) === undefined
         ? forLegacyClient(handled, { operation, from: caller.from, end: disconnect(id) })
         : handled
     }
@@ -80,7 +80,7 @@ const readHandlers = ReadRpcs.toLayer(Effect.gen(function*() {
     explainLock: ({ consistency, name }) => locks.explain(name, consistency),
     lockHistory: ({ consistency, name }, request) => {
       const history = locks.history(name, consistency)
-      return wordsOf(request) === 2 ? history : Effect.map(history, toLegacyHistory)
+      return enumVersionOf(request) === 2 ? history : Effect.map(history, toLegacyHistory)
     },
     listLocks: ({ limit, ...options }) => locks.list({ ...options, limit: Math.min(limit, pageLengthMax) }),
     listSessions: ({ limit, ...options }) => locks.sessions({ ...options, limit: Math.min(limit, pageLengthMax) })
@@ -92,6 +92,6 @@ const watchHandlers = WatchRpcs.toLayer(
   Effect.map(Events, (events) =>
     WatchRpcs.of({
       watch: (options, request) =>
-        Stream.unwrap(Effect.map(events.watch({ ...options, words: wordsOf(request) }), eventsIn))
+        Stream.unwrap(Effect.map(events.watch({ ...options, words: enumVersionOf(request) }), eventsIn))
     }))
 )

@@ -30,14 +30,14 @@ export class TestCluster extends Context.Service<TestCluster, {
   static readonly layerWith = (size: number, flags: ReadonlyArray<string>, within?: Within) =>
     Layer.effect(TestCluster, make(size, flags, within))
 
-  static readonly layerWithLongTimeouts = (size: number) => Layer.effect(TestCluster, make(size, calm))
+  static readonly layerWithLongTimeouts = (size: number) => Layer.effect(TestCluster, make(size, longTimeouts))
 }
 
 /**
  * Timeouts long enough that a stall of two or three seconds causes no election, and that requests outlast an election
  * if one occurs.
  */
-export const calm = ["--election-millis-min=3000", "--election-millis-max=4000", "--leader-wait-millis=60000"]
+export const longTimeouts = ["--election-millis-min=3000", "--election-millis-max=4000", "--leader-wait-millis=60000"]
 
 /** A directory that is removed when the scope closes. */
 export const tempDir = Effect.acquireRelease(

@@ -11,7 +11,7 @@ import type { FormatVersion } from "../../../src/lock/snapshot/Format.ts"
 import type { Command } from "../../../src/node/Command.ts"
 import type { LockStore } from "../../../src/node/LockStore.ts"
 import { makePending, type Outcome } from "../../../src/node/requests/Requests.ts"
-import { readable, unableToRead } from "../../../src/older/node/OldMembers.ts"
+import { findTooOldNode, readable } from "../../../src/older/node/OldMembers.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
 import { acquire, open, renew } from "../../lock/support/commands.ts"
@@ -52,8 +52,8 @@ const replicaOf = (versions: Readonly<Record<string, number>>, format: FormatVer
 })
 
 const from =
-  (state: Parameters<typeof unableToRead>[1], versions: Readonly<Record<string, number>>, format?: FormatVersion) =>
-  (command: Command): string | null => unableToRead(replicaOf(versions, format), state, command, two)
+  (state: Parameters<typeof findTooOldNode>[1], versions: Readonly<Record<string, number>>, format?: FormatVersion) =>
+  (command: Command): string | null => findTooOldNode(replicaOf(versions, format), state, command, two)
 
 describe("A command that came after release 0.1.0", () => {
   it("is done by a leader when all members can read it", () => {

@@ -4,9 +4,9 @@
  */
 import { Clock, Effect } from "effect"
 import { permitsMax } from "../../../src/sim/core/Workload.ts"
-import { Holdings } from "../../../src/sim/MutualExclusionChecker.ts"
 import { checkerOf } from "../../../src/sim/invariants/all.ts"
 import * as ReplicatedClock from "../../../src/sim/invariants/ReplicatedClock.ts"
+import { Holdings } from "../../../src/sim/MutualExclusionChecker.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import { drawRate, isReliable, type Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
