@@ -55,6 +55,8 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   readonly etcdPort: number | null
   /** The origins that may send state-changing requests from a browser. */
   readonly ownOrigins: ReadonlyArray<string>
+  /** The lock name prefixes that label the lock metrics. */
+  readonly metricsPrefixes: ReadonlyArray<string>
   /** How long an HTTP connection may be idle. */
   readonly keepAliveMillis: number
   readonly dataDir: string
@@ -125,6 +127,7 @@ const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boole
   redisPort: values.redisPort,
   etcdPort: values.etcdPort,
   ownOrigins: values.ownOrigins ?? [],
+  metricsPrefixes: values.metricsPrefixes ?? [],
   keepAliveMillis: values.keepAliveMillis,
   dataDir: values.dataDir ?? `.holdfast/${nodeId}`,
   clusterKeyFile: values.clusterKeyFile,

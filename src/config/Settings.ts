@@ -115,6 +115,12 @@ const http = {
       "allowed; by default none",
     Origin
   ),
+  metricsPrefixes: list(
+    "metricsPrefixes",
+    "a comma-separated list of lock name prefixes such as billing/, without a trailing *",
+    "Prefixes by which the lock metrics are grouped; by default none",
+    Schema.NonEmptyString.check(Schema.isPattern(/[^*]$/))
+  ),
   keepAliveMillis: millis(
     "keepAliveMillis",
     620_000,

@@ -24,6 +24,7 @@ import type { Settled } from "./LockReply.ts"
 import * as LockSearch from "./LockSearch.ts"
 import type { SearchQuery, SearchResult } from "./LockSearch.ts"
 import { LockState } from "./LockState.ts"
+import { type LockSummary, summaries } from "./LockSummary.ts"
 import type {
   HolderWithSession,
   LockKeys,
@@ -95,6 +96,8 @@ export interface LockTable {
   readonly locks: (options: LockPageOptions, now: number) => LockPage
   /** Scans one chunk of locks for a search, and returns its top matches in the requested order (see `LockSearch`). */
   readonly search: (query: SearchQuery, now: number) => SearchResult
+  /** Returns the next chunk of locks for the metrics (see `LockSummary`). */
+  readonly summaries: (after: LockName | undefined, now: number) => ReadonlyArray<LockSummary>
   /** Returns a page of sessions, in creation order. */
   readonly sessions: (options: SessionPageOptions, now: number) => SessionPage
   /** The lock with its queue and wait estimates. */
@@ -220,6 +223,7 @@ const readsOf = (state: () => LockState) =>
     lock: (name, now) => LockReader.lock(state(), name, now),
     locks: (options, now) => LockReader.locks(state(), options, now),
     search: (query, now) => LockSearch.search(state(), query, now),
+    summaries: (after, now) => summaries(state(), after, now),
     sessions: (options, now) => LockReader.sessions(state(), options, now),
     explain: (name, now) => LockDetails.explain(state(), name, now),
     history: (name, now) => LockDetails.history(state(), name, now),

@@ -58,6 +58,7 @@ export class LockStore extends Context.Service<LockStore, {
   /** The oldest snapshot format that can represent this state. Format 2 means that every release can read the data. */
   readonly format: () => FormatVersion
   readonly totals: () => Totals
+  readonly summaries: LockTable["summaries"]
   /** The approximate memory usage of the lock state. */
   readonly bytes: () => number
   /** Checks whether a command would exceed the memory limit. */
@@ -76,13 +77,6 @@ export class LockStore extends Context.Service<LockStore, {
     table.limit(limitsOf)
     // A leader applies the entries that it has just encoded, so it need not decode them.
     const encoded = new WeakMap<Uint8Array, Codec.Batch>()
-    const decoded = (bytes: Uint8Array) => {
-      const batch = encoded.get(bytes)
-      if (batch === undefined) return Codec.batch.decode(bytes)
-      // Delete explicitly: the log retains `bytes`, which would keep the decoded commands alive.
-      encoded.delete(bytes)
-      return batch
-    }
     return {
       encode: (commands, note) => {
         const access = commands.filter(isAccess)
@@ -101,7 +95,7 @@ export class LockStore extends Context.Service<LockStore, {
         if (payload._tag === "Config" && isSecureBootstrap(entry)) {
           accessTable = new AccessTable(initialWithAuthentication)
         }
-        const { access, commands, note } = payload._tag === "Command" ? decoded(payload.bytes) : emptyBatch
+        const { access, commands, note } = payload._tag === "Command" ? decode(payload.bytes, encoded) : emptyBatch
         // If this entry revokes an account's keys, the entry's other commands grant that account nothing.
         const changed = access && accessTable.applyAll(access, note?.wallMillis ?? 0)
         const settled = table.apply(time, commands, note, changed?.revoked)
@@ -116,6 +110,7 @@ export class LockStore extends Context.Service<LockStore, {
       heldBackMillis: () => table.heldBackMillis,
       format: () => table.format === 2 && accessTable.isKept ? 3 : table.format,
       totals: () => table.totals(),
+      summaries: (after, now) => table.summaries(after, now),
       bytes: () => table.bytes(),
       checkQuota: (command, reservedBytes, bytesMax) => table.checkQuota(command, reservedBytes, bytesMax),
       access: () => accessTable,
@@ -131,6 +126,14 @@ export class LockStore extends Context.Service<LockStore, {
       }
     }
   })
+}
+
+const decode = (bytes: Uint8Array, encoded: WeakMap<Uint8Array, Codec.Batch>): Codec.Batch => {
+  const batch = encoded.get(bytes)
+  if (batch === undefined) return Codec.batch.decode(bytes)
+  // Delete explicitly: the log retains `bytes`, which would keep the decoded commands alive.
+  encoded.delete(bytes)
+  return batch
 }
 
 const notificationsOf = (table: LockTable) => ({

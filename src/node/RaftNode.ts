@@ -18,6 +18,7 @@ import type { LockName, Owner, RequestId, SessionHash } from "../lock/Identifier
 import type { LockCommand } from "../lock/LockCommand.ts"
 import type { LockQuery, LockQueryResult } from "../lock/LockQuery.ts"
 import type { LockReply } from "../lock/LockReply.ts"
+import type { LockSummary } from "../lock/LockSummary.ts"
 import type { Place } from "../lock/LockView.ts"
 import type { Member } from "../raft/Membership.ts"
 import { defaultSettings, initial, isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
@@ -108,6 +109,8 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly status: Effect.Effect<NodeStatus>
   /** The current values of this node's metrics. */
   readonly readings: Effect.Effect<Readings>
+  /** The next chunk of locks after this name, in this node's applied state. Empty at the end. */
+  readonly lockSummaries: (after: LockName | undefined) => ReadonlyArray<LockSummary>
   /** Lock and leader events, as this node applies them. */
   readonly events: Pick<EventLog, "read" | "end" | "listen">
   /** A snapshot that contains everything this node had applied at the time of the call. */
@@ -185,6 +188,7 @@ const makeOperations = (
     accessChanges: Effect.map(read<AccessAnswer>({ _tag: "AccessChanges" }), ({ changes }) => changes),
     status: Effect.sync(() => statusOf(replica)),
     readings: Effect.sync(() => readingsOf(replica)),
+    lockSummaries: (after) => lockStore.summaries(after, applier.time),
     events: applier.events,
     takeSnapshot: replica.snapshotter.take(),
     readSnapshot: (stored) => readSnapshot(replica.snapshotStore, stored),

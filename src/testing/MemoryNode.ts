@@ -68,6 +68,7 @@ const make = Effect.gen(function*() {
     place: (lock, session, owner) => Effect.sync(() => table.place(lock, session, owner, now())),
     hasSession: (session) => table.hasSession(session),
     heldBackMillis: () => table.heldBackMillis,
+    lockSummaries: (after) => table.summaries(after, now()),
     compatPorts: () => [],
     ...accessOf(clock, access, table, (revoked) => apply([], revoked)),
     events,

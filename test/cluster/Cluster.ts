@@ -171,6 +171,7 @@ const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], { joins
     ...ports,
     rpcPort: 7080 + Number(nodeId.replace(/\D/g, "")),
     ownOrigins: [],
+    metricsPrefixes: [],
     clusterKeyFile: null,
     tls: noTls,
     keepAliveMillis: 1,

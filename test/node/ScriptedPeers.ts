@@ -208,6 +208,7 @@ const config = (timings: Timings) =>
     redisPort: null,
     etcdPort: null,
     ownOrigins: [],
+    metricsPrefixes: [],
     clusterKeyFile: null,
     tls: noTls,
     keepAliveMillis: 1,

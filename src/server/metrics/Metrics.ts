@@ -2,11 +2,14 @@
  * The node's metrics in the Prometheus text format. Process metrics are included when the CLI runs the node.
  */
 import { Clock, Context, Effect, Layer } from "effect"
+import { ownAddresses } from "../../config/AdvertisedAddresses.ts"
+import { NodeConfig } from "../../config/NodeConfig.ts"
 import { version } from "../../config/Version.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { FileStates } from "../../transport/keys/WatchedKeyFiles.ts"
 import { expiriesOf } from "../access/ExpiryWarnings.ts"
 import { Exposition } from "./Exposition.ts"
+import { collectLockGroups, groupLocks } from "./LockGroups.ts"
 import { collectLocks, collectNode, collectRaft } from "./NodeCollectors.ts"
 import { collectFiles, collectRuntime, collectTraffic } from "./PortCollectors.ts"
 import { RuntimeProbe } from "./RuntimeProbe.ts"
@@ -20,17 +23,23 @@ export class Metrics extends Context.Service<Metrics, {
 }
 
 const make = Effect.gen(function*() {
-  const { access, readings } = yield* RaftNode
+  const { access, lockSummaries, readings } = yield* RaftNode
+  const config = yield* NodeConfig
   const files = yield* FileStates
   const clock = yield* Clock.Clock
   const traffic = yield* Traffic
   const probe = yield* RuntimeProbe
+  const url = dashboardUrl(config)
   return Metrics.of({
-    scrape: Effect.map(readings, (read) => {
+    scrape: Effect.gen(function*() {
+      const groups = yield* groupLocks(lockSummaries, config.metricsPrefixes)
+      const read = yield* readings
       const exposition = new Exposition()
       const { nodeId } = read.status
       exposition.gauge("build_info", "Always 1, labeled with the node and its version.", 1, { node: nodeId, version })
+      exposition.gauge("dashboard_info", "Always 1, labeled with the dashboard's URL, for links in alerts.", 1, { url })
       for (const collect of [collectRaft, collectNode, collectLocks]) collect(exposition, read)
+      collectLockGroups(exposition, groups)
       collectTraffic(exposition, traffic)
       collectFiles(exposition, files, expiriesOf(files, access().state, clock.currentTimeMillisUnsafe()))
       const runtime = probe()
@@ -39,3 +48,10 @@ const make = Effect.gen(function*() {
     })
   })
 })
+
+/** The first configured origin, or else this node's address. A browser can log in to another machine only over TLS. */
+const dashboardUrl = (config: NodeConfig["Service"]): string => {
+  const { clusterKeyFile, ownOrigins, tls: { authority, certificate } } = config
+  const hasTls = clusterKeyFile !== null || authority !== null || certificate !== null
+  return ownOrigins[0] ?? `${hasTls ? "https" : "http"}://${ownAddresses(config).http}`
+}

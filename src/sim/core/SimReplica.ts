@@ -85,6 +85,7 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   hasSession: unsupported,
   access: unsupported,
   totals: unsupported,
+  summaries: unsupported,
   bytes: unsupported,
   checkQuota: unsupported,
   snapshot: unsupported,

@@ -204,6 +204,7 @@ export class NodeHost implements ObservedNode {
       redisPort: null,
       etcdPort: null,
       ownOrigins: [],
+      metricsPrefixes: [],
       clusterKeyFile: null,
       tls: noTls,
       keepAliveMillis: 1,
