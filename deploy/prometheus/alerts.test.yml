@@ -5,7 +5,7 @@ rule_files:
 evaluation_interval: 15s
 
 tests:
-  - name: a cluster that is well alerts nobody
+  - name: a healthy cluster fires no alert
     interval: 15s
     input_series:
       - series: 'up{job="holdfast",instance="n1"}'
@@ -20,19 +20,10 @@ tests:
         values: "200x80"
       - series: 'holdfast_lock_expiries_total{job="holdfast",instance="n1",reason="session-expired"}'
         values: "5x80"
-    alert_rule_test:
-      - eval_time: 20m
-        alertname: HoldfastNoLeader
-      - eval_time: 20m
-        alertname: HoldfastLeaderChangesOften
-      - eval_time: 20m
-        alertname: HoldfastFollowerLags
-      - eval_time: 20m
-        alertname: HoldfastQueueGrows
-      - eval_time: 20m
-        alertname: HoldfastLocksLost
+    promql_expr_test:
+      - { expr: ALERTS, eval_time: 20m, exp_samples: [] }
 
-  - name: no node knows of a leader
+  - name: HoldfastNoLeader fires 15 s after the last node loses the leader
     interval: 15s
     input_series:
       - series: 'holdfast_raft_has_leader{job="holdfast",instance="n1"}'
@@ -49,8 +40,9 @@ tests:
             exp_annotations:
               summary: "The cluster has no leader"
               description: "No lock can be granted, renewed or released. Too few nodes are running, or they cannot reach each other: check `holdfast status` and holdfast_raft_peer_linked."
+              runbook: docs/runbook.md#holdfastnoleader
 
-  - name: a follower lags for long
+  - name: HoldfastFollowerLags fires after 30 s
     interval: 15s
     input_series:
       - series: 'holdfast_raft_follower_lag_entries{job="holdfast",instance="n1",peer="n2"}'
@@ -65,8 +57,9 @@ tests:
             exp_annotations:
               summary: "n2 is 1500 entries behind the leader"
               description: "If the leader fails now, this node cannot take over until it catches up. Check whether it is down, or its disk or network is slow."
+              runbook: docs/runbook.md#holdfastfollowerlags
 
-  - name: a disk syncs slowly
+  - name: HoldfastSlowFsync fires when syncs take more than 100 ms
     interval: 15s
     input_series:
       - series: 'holdfast_log_append_duration_seconds_bucket{job="holdfast",instance="n1",le="0.1"}'
@@ -83,8 +76,9 @@ tests:
             exp_annotations:
               summary: "n1 takes 247ms to sync its log"
               description: "Every grant waits for a quorum to write it to disk. Sync latency above the minimum election timeout (300 ms) causes leader changes."
+              runbook: docs/runbook.md#holdfastslowfsync
 
-  - name: a queue grows
+  - name: HoldfastQueueGrows fires after ten minutes of growth above 100 waiters
     interval: 15s
     input_series:
       - series: 'holdfast_lock_waiters{job="holdfast",instance="n1"}'
@@ -99,8 +93,9 @@ tests:
             exp_annotations:
               summary: "1000 acquires are waiting, and the number is growing"
               description: "A lock is held too long for the demand on it. `holdfast locks` shows which lock has the queue, and `holdfast explain` shows its holder."
+              runbook: docs/runbook.md#holdfastqueuegrows
 
-  - name: a certificate ends within a week
+  - name: HoldfastEndsSoon fires seven days before a certificate expires
     interval: 1m
     input_series:
       - series: 'holdfast_expiry_timestamp_seconds{job="holdfast",instance="n1",what="certificate"}'
@@ -115,8 +110,9 @@ tests:
             exp_annotations:
               summary: "certificate: expires in 6d 23h 59m 0s"
               description: "Replace the certificate file in place: nodes reload it within ten seconds. For an account, create another key with `holdfast key new`."
+              runbook: docs/runbook.md#holdfastendssoon
 
-  - name: a certificate and its key do not fit together
+  - name: HoldfastFilesRefused fires after a minute
     interval: 15s
     input_series:
       - series: 'holdfast_tls_files_refused{job="holdfast",instance="n1",what="certificate"}'
@@ -131,8 +127,9 @@ tests:
             exp_annotations:
               summary: "n1 cannot use its new files: certificate"
               description: "The node keeps using the previous files, and will fail at its next start. Its log gives the reason."
+              runbook: docs/runbook.md#holdfastfilesrefused
 
-  - name: a program goes on with a key that lacks a right, and strangers knock
+  - name: HoldfastCallersRefused fires for a missing permission, but not for a missing key
     interval: 15s
     input_series:
       - series: 'holdfast_access_refusals_total{job="holdfast",instance="n1",right="acquire",reason="no-right"}'
@@ -149,8 +146,9 @@ tests:
             exp_annotations:
               summary: "Requests are being denied: no-right for acquire"
               description: "A client's key is no longer valid, or lacks a permission. `Denied a request` in the node logs identifies the key and says what to do."
+              runbook: docs/runbook.md#holdfastcallersrefused
 
-  - name: the memory fills
+  - name: HoldfastMemoryFills fires above 80% of the limit
     interval: 15s
     input_series:
       - series: 'holdfast_state_bytes{job="holdfast",instance="n1"}'
@@ -169,3 +167,248 @@ tests:
             exp_annotations:
               summary: "Locks and sessions use 90% of their memory limit"
               description: "At the limit, new locks are rejected with 429, and holders keep theirs. Release unneeded locks and sessions, or give the nodes more memory."
+              runbook: docs/runbook.md#holdfastmemoryfills
+
+  - name: HoldfastQuorumLost fires 30 s after the second of three nodes fails, and also when all have failed
+    interval: 15s
+    input_series:
+      - series: 'up{job="holdfast",instance="n1"}'
+        values: "0x40"
+      - series: 'up{job="holdfast",instance="n2"}'
+        values: "1x7 0x32"
+      - series: 'up{job="holdfast",instance="n3"}'
+        values: "1x19 0x20"
+    alert_rule_test:
+      - eval_time: 2m15s
+        alertname: HoldfastQuorumLost
+      - eval_time: 2m30s
+        alertname: HoldfastQuorumLost
+        exp_alerts:
+          - exp_labels: { severity: critical, job: holdfast }
+            exp_annotations:
+              summary: "The cluster has lost quorum (nodes up: 1)"
+              description: "No lock can be granted, renewed or released. Start the nodes that are down. If they are running, Prometheus cannot scrape them."
+              runbook: docs/runbook.md#holdfastquorumlost
+      - eval_time: 6m
+        alertname: HoldfastQuorumLost
+        exp_alerts:
+          - exp_labels: { severity: critical, job: holdfast }
+            exp_annotations:
+              summary: "The cluster has lost quorum (nodes up: 0)"
+              description: "No lock can be granted, renewed or released. Start the nodes that are down. If they are running, Prometheus cannot scrape them."
+              runbook: docs/runbook.md#holdfastquorumlost
+
+  - name: HoldfastTargetsMissing fires two minutes after the last target disappears
+    interval: 15s
+    input_series:
+      - series: 'up{job="holdfast",instance="n1"}'
+        values: "1x3 stale"
+    alert_rule_test:
+      - eval_time: 2m45s
+        alertname: HoldfastTargetsMissing
+      - eval_time: 3m
+        alertname: HoldfastTargetsMissing
+        exp_alerts:
+          - exp_labels: { severity: critical, job: holdfast }
+            exp_annotations:
+              summary: "Prometheus has no Holdfast targets"
+              description: "All nodes are gone, or service discovery does not find them. No other Holdfast alert can fire."
+              runbook: docs/runbook.md#holdfasttargetsmissing
+
+  - name: HoldfastNodeDown fires after a minute
+    interval: 15s
+    input_series:
+      - series: 'up{job="holdfast",instance="n1"}'
+        values: "1x3 0x20"
+    alert_rule_test:
+      - eval_time: 1m45s
+        alertname: HoldfastNodeDown
+      - eval_time: 2m
+        alertname: HoldfastNodeDown
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, instance: n1 }
+            exp_annotations:
+              summary: "n1 is not responding"
+              description: "A three-node cluster tolerates one failed node, but not two. Check the node's log."
+              runbook: docs/runbook.md#holdfastnodedown
+
+  - name: HoldfastLockStuck fires once for all nodes, with the account and a link, and ignores elections
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_group_longest_contended_hold_seconds{job="holdfast",instance="n1",account="billing",prefix="billing/"}'
+        values: "0+15x80"
+      - series: 'holdfast_lock_group_longest_contended_hold_seconds{job="holdfast",instance="n2",account="billing",prefix="billing/"}'
+        values: "0+15x80"
+      - series: 'holdfast_lock_group_longest_contended_hold_seconds{job="holdfast",instance="n1",account="web",prefix="elections/"}'
+        values: "9000x80"
+      - series: 'holdfast_lock_group_longest_contended_hold_seconds{job="holdfast",instance="n1",account="ci"}'
+        values: "0x59 900x20"
+      - series: 'holdfast_dashboard_info{job="holdfast",instance="n1",url="https://n1:8081"}'
+        values: "1x80"
+      - series: 'holdfast_dashboard_info{job="holdfast",instance="n2",url="https://n2:8081"}'
+        values: "1x80"
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: HoldfastLockStuck
+      - eval_time: 12m
+        alertname: HoldfastLockStuck
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, account: billing, prefix: billing/ }
+            exp_annotations:
+              summary: "billing has held a lock in billing/* for 12m 0s while others wait"
+              description: "The dashboard shows the holder and can force-release the lock."
+              runbook: docs/runbook.md#holdfastlockstuck
+              dashboard: "https://n1:8081/#/locks?order=waited&prefix=billing%2F"
+      - eval_time: 20m
+        alertname: HoldfastLockStuck
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, account: billing, prefix: billing/ }
+            exp_annotations:
+              summary: "billing has held a lock in billing/* for 20m 0s while others wait"
+              description: "The dashboard shows the holder and can force-release the lock."
+              runbook: docs/runbook.md#holdfastlockstuck
+              dashboard: "https://n1:8081/#/locks?order=waited&prefix=billing%2F"
+          - exp_labels: { severity: warning, job: holdfast, account: ci }
+            exp_annotations:
+              summary: "ci has held a lock for 15m 0s while others wait"
+              description: "The dashboard shows the holder and can force-release the lock."
+              runbook: docs/runbook.md#holdfastlockstuck
+              dashboard: "https://n1:8081/#/locks?order=waited"
+
+  - name: HoldfastLockStuck ignores the outdated locks of a node without a leader
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_group_longest_contended_hold_seconds{job="holdfast",instance="n1",account="billing"}'
+        values: "900x20"
+      - series: 'holdfast_raft_has_leader{job="holdfast",instance="n1"}'
+        values: "0x20"
+      - series: 'holdfast_raft_has_leader{job="holdfast",instance="n2"}'
+        values: "1x20"
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HoldfastLockStuck
+
+  - name: HoldfastBackupStale fires two days after the newest backup, even if that node has restarted
+    interval: 1m
+    input_series:
+      - series: 'holdfast_backup_timestamp_seconds{job="holdfast",instance="n1"}'
+        values: "-864000x10"
+      - series: 'holdfast_backup_timestamp_seconds{job="holdfast",instance="n2"}'
+        values: "-172500 stale"
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HoldfastBackupStale
+      - eval_time: 6m
+        alertname: HoldfastBackupStale
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast }
+            exp_annotations:
+              summary: "The last backup is 2d 0h 1m 0s old"
+              description: "Check the log of the job that runs `holdfast snapshot save`."
+              runbook: docs/runbook.md#holdfastbackupstale
+
+  - name: HoldfastLeaderChangesOften fires at the fourth change in ten minutes
+    interval: 15s
+    input_series:
+      - series: 'holdfast_raft_leader_changes_total{job="holdfast",instance="n1"}'
+        values: "1x40 3x10 5x10"
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: HoldfastLeaderChangesOften
+      - eval_time: 14m
+        alertname: HoldfastLeaderChangesOften
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast }
+            exp_annotations:
+              summary: "The leader has changed more than three times in ten minutes"
+              description: "Each leader change briefly pauses writes. The usual causes are slow disks, process pauses and an unreliable network."
+              runbook: docs/runbook.md#holdfastleaderchangesoften
+
+  - name: HoldfastPeerNotLinked fires after a minute
+    interval: 15s
+    input_series:
+      - series: 'holdfast_raft_peer_linked{job="holdfast",instance="n1",peer="n2"}'
+        values: "1x3 0x20"
+    alert_rule_test:
+      - eval_time: 1m45s
+        alertname: HoldfastPeerNotLinked
+      - eval_time: 2m
+        alertname: HoldfastPeerNotLinked
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, instance: n1, peer: n2 }
+            exp_annotations:
+              summary: "n1 is not connected to n2"
+              description: "One of the two nodes is down, or the network between their Raft ports has failed."
+              runbook: docs/runbook.md#holdfastpeernotlinked
+
+  - name: HoldfastDiskFull fires as soon as writes stall
+    interval: 15s
+    input_series:
+      - series: 'holdfast_writes_stalled{job="holdfast",instance="n1"}'
+        values: "0x3 1x3"
+    alert_rule_test:
+      - eval_time: 45s
+        alertname: HoldfastDiskFull
+      - eval_time: 1m
+        alertname: HoldfastDiskFull
+        exp_alerts:
+          - exp_labels: { severity: critical, job: holdfast, instance: n1 }
+            exp_annotations:
+              summary: "n1 has suspended writes: its disk is full"
+              description: "The node resumes automatically when space is available."
+              runbook: docs/runbook.md#holdfastdiskfull
+
+  - name: HoldfastInboxFills fires after a minute above half of the limit
+    interval: 15s
+    input_series:
+      - series: 'holdfast_inbox_length{job="holdfast",instance="n1"}'
+        values: "50x3 51x20"
+      - series: 'holdfast_inbox_length_max{job="holdfast",instance="n1"}'
+        values: "100x24"
+    alert_rule_test:
+      - eval_time: 1m45s
+        alertname: HoldfastInboxFills
+      - eval_time: 2m
+        alertname: HoldfastInboxFills
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, instance: n1 }
+            exp_annotations:
+              summary: "The inbox of n1 is more than half full"
+              description: "When the inbox is full, requests are rejected with 429."
+              runbook: docs/runbook.md#holdfastinboxfills
+
+  - name: HoldfastLocksLost fires above ten expired sessions, and ignores force-releases
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_expiries_total{job="holdfast",instance="n1",reason="session-expired"}'
+        values: "0x48 20x10"
+      - series: 'holdfast_lock_expiries_total{job="holdfast",instance="n1",reason="freed"}'
+        values: "0+5x59"
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: HoldfastLocksLost
+      - eval_time: 13m
+        alertname: HoldfastLocksLost
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast }
+            exp_annotations:
+              summary: "20 locks were lost in ten minutes because their sessions expired"
+              description: "Clients are crashing, hanging, or unable to reach the cluster. `holdfast watch` shows which clients held the locks."
+              runbook: docs/runbook.md#holdfastlockslost
+
+  - name: HoldfastEventLoopLags fires after two minutes above 100 ms
+    interval: 15s
+    input_series:
+      - series: 'holdfast_process_event_loop_lag_p99_seconds{job="holdfast",instance="n1"}'
+        values: "0.1x3 0.25x20"
+    alert_rule_test:
+      - eval_time: 2m45s
+        alertname: HoldfastEventLoopLags
+      - eval_time: 3m
+        alertname: HoldfastEventLoopLags
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, instance: n1 }
+            exp_annotations:
+              summary: "The event loop of n1 lags by 250ms"
+              description: "The machine has too little CPU for the node's load, or another process is using it."
+              runbook: docs/runbook.md#holdfasteventlooplags

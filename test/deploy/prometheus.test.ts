@@ -4,14 +4,18 @@
  * skipped.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Layer } from "effect"
 import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
+import { parse } from "yaml"
+import { directory } from "../cli/support/Directory.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 import { post, send } from "../ports/http/RawHttp.ts"
 
 const deploy = join(import.meta.dirname, "../../deploy")
+
+const read = (file: string) => readFileSync(join(deploy, file), "utf8")
 
 const promtool = (args: ReadonlyArray<string>, input = "") => {
   const { error, status, stderr, stdout } = spawnSync("promtool", args, { input, encoding: "utf8" })
@@ -19,13 +23,18 @@ const promtool = (args: ReadonlyArray<string>, input = "") => {
 }
 
 const isMissing = promtool(["--version"]).isMissing
-const whyNot = isMissing ? " (left out: there is no promtool; Debian has it in the package prometheus)" : ""
+const whyNot = isMissing ? " (skipped: install promtool, from Debian's package prometheus)" : ""
 
 /** The metric names in queries, with histograms under their base name. */
 const namesIn = (text: string): ReadonlySet<string> =>
   new Set([...text.matchAll(/holdfast_\w+/g)].map(([name]) => name.replace(/_bucket$/, "")))
 
-layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The metrics of a node", (it) => {
+const node = Layer.effect(
+  RealNode.RealNode,
+  Effect.flatMap(directory, (dataDir) => RealNode.start(dataDir, { metricsPrefixes: "a,b/" }))
+)
+
+layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a node", (it) => {
   const ask = (request: Parameters<typeof send>[1]) =>
     Effect.flatMap(RealNode.RealNode, ({ http }) => send(Number(http.split(":")[1]), request))
 
@@ -59,6 +68,14 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The metri
       assert.isAbove(rose("holdfast_raft_commit_duration_seconds_count"), 0)
     }))
 
+  it.effect("group locks by the configured prefixes, and include the dashboard's URL", () =>
+    Effect.gen(function*() {
+      const values = valuesOf((yield* scrape).body)
+      const { http } = yield* RealNode.RealNode
+      assert.strictEqual(values.get(`holdfast_lock_group_held{account="anonymous",prefix="a"}`), 1)
+      assert.strictEqual(values.get(`holdfast_dashboard_info{url="http://${http}"}`), 1)
+    }))
+
   it.effect("contain no lock name, session or client label", () =>
     Effect.gen(function*() {
       yield* ask(post("/v1/locks/very-secret/acquire", { ttlMs: 5000, label: "very-secret" }))
@@ -71,15 +88,15 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The metri
     Effect.gen(function*() {
       const { body } = yield* scrape
       const had = new Set([...body.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name))
-      // Metrics that a node exports only with peers, as a separate process, or with certificates.
+      // Metrics that a node exports only with peers, as a separate process, with certificates, or after a backup.
       const elsewhere = [
         /^holdfast_raft_(peer_linked|follower_lag_entries)$/,
         /^holdfast_process_/,
         /^holdfast_state_max_bytes$/,
-        /^holdfast_(expiry_timestamp_seconds|tls_files_refused)$/
+        /^holdfast_(expiry_timestamp_seconds|tls_files_refused|backup_timestamp_seconds)$/
       ]
       for (const file of ["prometheus/alerts.yml", "prometheus/alerts.test.yml", "grafana/holdfast.json"]) {
-        const asked = [...namesIn(readFileSync(join(deploy, file), "utf8"))]
+        const asked = [...namesIn(read(file))]
         assert.isAbove(asked.length, 3, file)
         const missing = asked.filter((name) => !had.has(name) && !elsewhere.some((pattern) => pattern.test(name)))
         assert.deepStrictEqual(missing, [], file)
@@ -95,6 +112,29 @@ const valuesOf = (text: string): ReadonlyMap<string, number> =>
     })
   )
 
+const testFiles = ["prometheus/alerts.test.yml", "prometheus/backups.test.yml"]
+
+describe("Every alert", () => {
+  const rules: ReadonlyArray<{ alert: string; annotations: { runbook: string } }> =
+    parse(read("prometheus/alerts.yml")).groups[0].rules
+  const names = rules.map(({ alert }) => alert)
+
+  it("has a promtool test in which it fires", () => {
+    const cases: ReadonlyArray<{ alertname: string; exp_alerts?: unknown }> = testFiles
+      .flatMap((file) => parse(read(file)).tests)
+      .flatMap((test) => test.alert_rule_test ?? [])
+    const fired = new Set(cases.filter((each) => each.exp_alerts !== undefined).map(({ alertname }) => alertname))
+    assert.sameMembers([...fired], names)
+  })
+
+  it("links to its own entry in the runbook", () => {
+    assert.sameMembers([...read("../docs/runbook.md").match(/(?<=^### ).+/gm) ?? []], names)
+    for (const { alert, annotations } of rules) {
+      assert.strictEqual(annotations.runbook, `docs/runbook.md#${alert.toLowerCase()}`)
+    }
+  })
+})
+
 describe.skipIf(isMissing)(`The alert rules${whyNot}`, () => {
   const rules = (...args: ReadonlyArray<string>) => promtool(args.map((arg) => arg.replace("deploy", deploy)))
 
@@ -104,14 +144,14 @@ describe.skipIf(isMissing)(`The alert rules${whyNot}`, () => {
   })
 
   it("fire when they should, and not before", () => {
-    const { said, status } = rules("test", "rules", "deploy/prometheus/alerts.test.yml")
+    const { said, status } = rules("test", "rules", ...testFiles.map((file) => `deploy/${file}`))
     assert.strictEqual(status, 0, said)
   })
 })
 
-describe("The dashboard", () => {
-  it("has a structure that Grafana can load", () => {
-    const { panels, templating } = JSON.parse(readFileSync(join(deploy, "grafana/holdfast.json"), "utf8"))
+describe("The Grafana dashboard", () => {
+  it("has unique panel IDs, and the variables that its queries use", () => {
+    const { panels, templating } = JSON.parse(read("grafana/holdfast.json"))
     const ids = panels.map(({ id }: { readonly id: number }) => id)
     assert.strictEqual(new Set(ids).size, ids.length)
     assert.deepStrictEqual(templating.list.map(({ name }: { readonly name: string }) => name), [
