@@ -1,6 +1,6 @@
 /**
- * What the documents say is there is there: each file that they link to, and each function and test that
- * `docs/raft.md` names for a rule of the paper. Whether it is the right one only a reader can tell.
+ * Checks that everything the documents refer to exists: linked files and headings, and each function and test that
+ * `docs/raft.md` names for a rule of the paper. Only a reader can check that a reference is the right one.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { existsSync, globSync, readdirSync, readFileSync } from "node:fs"
@@ -10,7 +10,7 @@ import { settingsPage } from "../scripts/settings/page.ts"
 const root = join(import.meta.dirname, "..")
 const read = (path: string) => readFileSync(join(root, path), "utf8")
 
-/** Rows of all tables of a text, without their heads; a row is its cells. */
+/** Returns the cells of each row of all Markdown tables in a text, without the header rows. */
 const rowsOf = (text: string): ReadonlyArray<ReadonlyArray<string>> =>
   text.split("\n")
     .filter((line) => line.startsWith("| ") && !/^\| (rule|---) \|/.test(line))
@@ -19,7 +19,10 @@ const rowsOf = (text: string): ReadonlyArray<ReadonlyArray<string>> =>
 const quoted = /`([^`]+)`/g
 const namesIn = (cell: string) => [...cell.matchAll(quoted)].map(([, name]) => name ?? "")
 
-/** Functions stand in `src/raft`, unless a folder is named behind them. */
+/**
+ * Returns the functions in a table cell that do not exist. They are looked up in `src/raft` and in any folder that the
+ * cell names.
+ */
 const missingFunctions = (cell: string): ReadonlyArray<string> => {
   const folders = namesIn(cell).filter((name) => name.startsWith("src/"))
   return namesIn(cell).filter((name) => !name.startsWith("src/")).filter((name) => {
@@ -34,14 +37,16 @@ const fileOf = (name: string): string | undefined =>
   [name, `test/raft/${name}`, `test/raft/${name}.test.ts`, `src/sim/invariants/${name}.ts`]
     .find((path) => existsSync(join(root, path)))
 
-/** A transcript may be named by how it begins. */
+/** Whether a transcript exists. A prefix of its file name is enough. */
 const isTranscript = (name: string): boolean => {
   const start = name.replace(/^interaction\//, "").replace("…", "")
   return name.startsWith("interaction/") &&
     readdirSync(join(root, "test/raft/interaction")).some((file) => file.startsWith(start))
 }
 
-/** Each `file` in a cell, with the names of tests in quotes behind it. */
+/**
+ * Returns the test files and titles in a table cell that do not exist. Each `file` is followed by its quoted titles.
+ */
 const missingTests = (cell: string): ReadonlyArray<string> =>
   partsOf(cell).flatMap(({ name, titles }) => {
     const file = fileOf(name)
@@ -62,7 +67,7 @@ const partsOf = (cell: string) => {
 const rules = rowsOf(read("docs/raft.md"))
 
 describe("docs/raft.md", () => {
-  it("names what there is: a function and a test for each rule", () => {
+  it("docs/raft.md names an existing function and test for each rule", () => {
     assert.isAbove(rules.length, 50)
     for (const [rule = "", functions = "", tests = ""] of rules) {
       const missing = [...missingFunctions(functions), ...missingTests(tests)]
@@ -72,7 +77,7 @@ describe("docs/raft.md", () => {
     }
   })
 
-  it("would be found out: what is not there is missed", () => {
+  it("the check of docs/raft.md detects missing functions, files and test titles", () => {
     assert.deepStrictEqual(missingFunctions("`Election.campaign`, `Election.nobody`, `Nowhere`"), [
       "Election.nobody",
       "Nowhere"
@@ -89,7 +94,7 @@ describe("docs/raft.md", () => {
 })
 
 describe("docs/http-client.md", () => {
-  it.each(globSync("examples/other-languages/*", { cwd: root }))("links to %s", (example) => {
+  it.each(globSync("examples/other-languages/*", { cwd: root }))("docs/http-client.md links to %s", (example) => {
     assert.include(read("docs/http-client.md"), `](../${example})`)
   })
 })
@@ -97,13 +102,13 @@ describe("docs/http-client.md", () => {
 describe("Every document", () => {
   const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", ...globSync("docs/**/*.md", { cwd: root })]
 
-  it.each(documents)("%s links to files that are there", (document) => {
+  it.each(documents)("%s links only to files that exist", (document) => {
     const links = [...read(document).matchAll(/\]\(([^)#\s]+)(?:#[^)]*)?\)/g)].map(([, link]) => link ?? "")
     const missing = links.filter((link) => !/^[a-z]+:/.test(link) && !existsSync(join(root, dirname(document), link)))
     assert.deepStrictEqual(missing, [])
   })
 
-  it.each([...documents, "examples/README.md"])("%s links to headings that are there", (document) => {
+  it.each([...documents, "examples/README.md"])("%s links only to headings that exist", (document) => {
     const links = [...read(document).matchAll(/\]\(([^)#\s]*)#([^)]+)\)/g)]
     const missing = links.filter(([, file = "", anchor = ""]) =>
       !/^[a-z]+:/.test(file) &&
@@ -112,12 +117,12 @@ describe("Every document", () => {
     assert.deepStrictEqual(missing.map(([link]) => link), [])
   })
 
-  it.each(documents)("%s names test files that are there, by the ends of their paths", (document) => {
+  it.each(documents)("%s names only test files that exist", (document) => {
     assert.deepStrictEqual(missingTestFiles(read(document)), [])
   })
 
   it.each([...documents, ...globSync("examples/**/*.md", { cwd: root })])(
-    "%s names scripts of npm that are there",
+    "%s names only npm scripts that exist",
     (document) => {
       const { scripts } = JSON.parse(read("package.json"))
       const named = [...read(document).matchAll(/\bnpm run (?:--silent )?([a-z][\w:-]*)/g)].map(([, name = ""]) => name)
@@ -125,20 +130,20 @@ describe("Every document", () => {
     }
   )
 
-  it("would be found out that names another", () => {
+  it("the check for test files detects a missing file", () => {
     assert.deepStrictEqual(missingTestFiles("`cluster/Members.test.ts` and `node/Nowhere.test.ts`"), [
       "node/Nowhere.test.ts"
     ])
   })
 })
 
-it("src/older/README.md says of each file there what it is for", () => {
+it("src/older/README.md lists every file in src/older", () => {
   const files = globSync("**/*.ts", { cwd: join(root, "src/older") }).toSorted()
   const rows = rowsOf(read("src/older/README.md")).flatMap(([file = ""]) => namesIn(file)).toSorted()
   assert.deepStrictEqual(rows, files)
 })
 
-/** As GitHub makes them of headings. */
+/** Returns the anchors that GitHub generates for a document's headings. */
 const anchorsOf = (text: string): ReadonlyArray<string> =>
   [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
     heading.toLowerCase().replaceAll(/[^\p{L}\p{N}\s_-]/gu, "").replaceAll(" ", "-")
@@ -148,6 +153,6 @@ const missingTestFiles = (text: string): ReadonlyArray<string> =>
   namesIn(text).filter((name) => /^[\w./]+\.test\.ts$/.test(name))
     .filter((name) => !existsSync(join(root, name)) && globSync(`test/**/${name}`, { cwd: root }).length === 0)
 
-it("docs/settings.md shows the settings as they are; `npm run docs:settings` writes it anew", () => {
-  assert.strictEqual(read("docs/settings.md"), settingsPage(), "write it anew with: npm run docs:settings")
+it("docs/settings.md matches the output of `npm run docs:settings`", () => {
+  assert.strictEqual(read("docs/settings.md"), settingsPage(), "regenerate it with: npm run docs:settings")
 })

@@ -76,18 +76,18 @@ beforeEach(() => {
 afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 describe("the launcher", () => {
-  it("runs the source in a clone, even if build output exists", async () => {
+  it("the launcher runs the source in a clone, even if build output exists", async () => {
     writeStub("dist/effect/own/cli.cjs", printer("built"))
     assert.deepStrictEqual(await run(["a", "b c"]), { code: 0, signal: null, output: "source a|b c\n" })
   })
 
-  it("runs the build output in the package, which has no source", async () => {
+  it("the launcher runs the build output in the package, which has no source", async () => {
     rmSync(join(directory, "src"), { recursive: true })
     writeStub("dist/effect/own/cli.cjs", printer("built"))
     assert.deepStrictEqual(await run(["a"]), { code: 0, signal: null, output: "built a\n" })
   })
 
-  it("prints warnings, except Node 22's warning that SQLite is experimental", async () => {
+  it("the launcher prints warnings, except Node 22's warning that SQLite is experimental", async () => {
     const warn = (text: string) => `process.emitWarning(${JSON.stringify(text)}, "ExperimentalWarning")\n`
     writeStub(
       "src/cli/main.ts",
@@ -98,7 +98,7 @@ describe("the launcher", () => {
     assert.notMatch(output, /SQLite/)
   })
 
-  it("uses the compile cache only if no other user can write to it", async () => {
+  it("the launcher uses the compile cache only if no other user can write to it", async () => {
     const cache = join(directory, "cache")
     const env = { ...process.env, NODE_COMPILE_CACHE: "", XDG_CACHE_HOME: cache }
     const start = () => spawnSync(process.execPath, [launcher], { env, encoding: "utf8" }).stdout
@@ -111,12 +111,12 @@ describe("the launcher", () => {
     assert.deepStrictEqual([start(), kept()], ["source \n", 0])
   })
 
-  it("exits with the command's code", async () => {
+  it("the launcher exits with the command's code", async () => {
     writeStub("src/cli/main.ts", "process.exit(3)")
     assert.strictEqual((await run([])).code, 3)
   })
 
-  it("suggests npm ci in a clone without dependencies", async () => {
+  it("the launcher suggests npm ci in a clone without dependencies", async () => {
     writeStub("src/cli/main.ts", `import "effect"`)
     const { code, output } = await run([])
     assert.strictEqual(code, 1)
@@ -125,7 +125,7 @@ describe("the launcher", () => {
 })
 
 describe("the launcher under an unsupported Node", () => {
-  it("has no named imports from node:module, which would fail to load", () => {
+  it("the launcher has no named imports from node:module, which would fail to load", () => {
     assert.notMatch(readFileSync(launcher, "utf8"), /import \{[^}]*\} from "node:module"/)
   })
 
@@ -138,13 +138,13 @@ describe("the launcher under an unsupported Node", () => {
     ["23.11.1", false],
     ["24.0.0", true],
     ["26.1.0", true]
-  ])("agrees with package.json on whether %s is supported: %s", async (version, isSupported) => {
+  ])("the launcher agrees with package.json on Node %s (supported: %s)", async (version, isSupported) => {
     assert.strictEqual(engines.node, "^22.19 || >=24")
     const { code } = await runCommand(process.execPath, [...asNode(version), launcher])
     assert.strictEqual(code, isSupported ? 0 : 1)
   })
 
-  it("prints the required version and, in a clone, how to install it", async () => {
+  it("the launcher prints the required version and, in a clone, how to install it", async () => {
     const needs = "holdfast: requires Node 22 (22.19 or later) or Node 24 or later, but this is Node 22.18.0"
     const inClone = await run([], { old: true })
     assert.deepStrictEqual(inClone, {
@@ -156,12 +156,12 @@ describe("the launcher under an unsupported Node", () => {
     assert.strictEqual((await run([], { old: true })).output, `${needs}\n`)
   })
 
-  it("re-runs itself under the project's Node", async () => {
+  it("the launcher re-runs itself under the project's Node", async () => {
     install()
     assert.deepStrictEqual(await run(["a", "b c"], { old: true }), { code: 0, signal: null, output: "source a|b c\n" })
   })
 
-  it("suggests another Node if the project's cannot run, as on Alpine Linux", async () => {
+  it("the launcher suggests another Node if the project's cannot run, as on Alpine Linux", async () => {
     writeStub("node_modules/.bin/node", "#!/lib/there-is-no-such-loader\n")
     chmodSync(join(directory, "node_modules/.bin/node"), 0o755)
     const { code, output } = await run([], { old: true })
@@ -169,14 +169,14 @@ describe("the launcher under an unsupported Node", () => {
     assert.match(output, /cannot run .*ENOENT\)\. On Alpine Linux, install Alpine's own Node\.\n$/)
   })
 
-  it("exits with the command's code, or with 128 plus its signal number", async () => {
+  it("the launcher exits with the command's code, or with 128 plus its signal number", async () => {
     install()
     writeStub("src/cli/main.ts", `process.argv[2] === "kill" ? process.kill(process.pid, "SIGKILL") : process.exit(3)`)
     assert.strictEqual((await run([], { old: true })).code, 3)
     assert.strictEqual((await run(["kill"], { old: true })).code, 128 + 9)
   })
 
-  it.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("forwards %s", async (signal) => {
+  it.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("the launcher forwards %s", async (signal) => {
     install()
     writeStub(
       "src/cli/main.ts",
@@ -198,14 +198,14 @@ describe("a node's heap limit", () => {
   })
 
   it.each([[512, 256], [1024, 582], [8192, 5361]])(
-    "is derived from a container limit of %s MB",
+    "the heap limit is derived from a container limit of %s MB",
     async (memory, heap) => {
       const { output } = await heapOf(...withMemory(memory))
       assert.strictEqual(output, `--max-old-space-size=${heap} start|a\n`)
     }
   )
 
-  it("is divided among the nodes of `holdfast dev`", async () => {
+  it("the heap limit is divided among the nodes of `holdfast dev`", async () => {
     const { output } = await runCommand("env", [
       "HOLDFAST_DEV_NODES=2",
       process.execPath,
@@ -216,7 +216,7 @@ describe("a node's heap limit", () => {
     assert.strictEqual(output, "--max-old-space-size=582 start\n")
   })
 
-  it("is left alone if the user sets it by a flag or in NODE_OPTIONS", async () => {
+  it("the heap limit is left alone if the user sets it by a flag or in NODE_OPTIONS", async () => {
     assert.match((await heapOf("--max-old-space-size=300")).output, /^--max-old-space-size=300 start/)
     assert.match((await heapOf("--max_old_space_size=300")).output, /^--max_old_space_size=300 start/)
     const variable = "NODE_OPTIONS=--max-old-space-size=300"
@@ -226,7 +226,7 @@ describe("a node's heap limit", () => {
     )
   })
 
-  it("does not apply to commands other than start", async () => {
+  it("the heap limit does not apply to commands other than start", async () => {
     assert.strictEqual((await run(["status"])).output, "undefined status\n")
   })
 })
@@ -234,7 +234,7 @@ describe("a node's heap limit", () => {
 describe("npm", () => {
   const { scripts } = JSON.parse(readFileSync(join(import.meta.dirname, "../package.json"), "utf8"))
 
-  it("install succeeds silently in a fresh clone, and pack asks for `npm ci` first", async () => {
+  it("npm install succeeds silently in a fresh clone, and pack asks for `npm ci` first", async () => {
     cpSync(join(import.meta.dirname, "../scripts/build/prepare.js"), join(directory, "scripts/build/prepare.js"))
     const prepare = (command: string) =>
       runCommand("env", [`npm_command=${command}`, process.execPath, "scripts/build/prepare.js"])
@@ -244,7 +244,7 @@ describe("npm", () => {
     assert.include(output, "Run `npm ci` first")
   })
 
-  it("exec builds the package only when it is run from outside the clone", async () => {
+  it("npm exec builds the package only when it is run from outside the clone", async () => {
     cpSync(join(import.meta.dirname, "../scripts/build/prepare.js"), join(directory, "scripts/build/prepare.js"))
     writeStub("node_modules/rolldown/package.json", "{}")
     writeStub("scripts/build/main.ts", printer("built"))
@@ -260,7 +260,7 @@ describe("npm", () => {
   })
 
   // An intermediate shell would exit and orphan the process that it started.
-  it.each(["start", "node1", "node2", "node3"])("run %s forwards SIGTERM to the command", async (script) => {
+  it.each(["start", "node1", "node2", "node3"])("npm run %s forwards SIGTERM to the command", async (script) => {
     install()
     writeStub("package.json", JSON.stringify({ type: "module", scripts }))
     writeStub(

@@ -1,6 +1,6 @@
 /**
- * The layer check must be able to say no. Forbidden imports are planted in a copy of our sources, one for each rule.
- * Each must be found, and nothing else.
+ * Tests that the layer check can fail. Forbidden imports for every rule are injected into a copy of the sources. The
+ * check must report each of them, and nothing else.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { cpSync, globSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
@@ -73,7 +73,7 @@ const withPlants = async (): Promise<Cruise> => {
     }
     for (const path of [...targets, "scripts/Target.ts"]) write(path, "export const target = 1")
     write("src/node/CircleBack.ts", `import { target } from "./Circle.ts"`)
-    // A circle of types is innocent: two records may refer to each other.
+    // A cycle of type imports is allowed, because two records may refer to each other.
     write("src/node/Lease.ts", `import type { Holder } from "./Holder.ts"`)
     write("src/node/Holder.ts", `import type { Lease } from "./Lease.ts"`)
     for (const { from, source } of plants) write(from, source)
@@ -89,16 +89,16 @@ describe("the layer check", () => {
     planted = await withPlants()
   })
 
-  it.each(plants)("finds $rule in $from", ({ from, rule }) => {
+  it.each(plants)("the layer check reports $rule in $from", ({ from, rule }) => {
     const found = planted.violations.filter((violation) => violation.from === from).map((violation) => violation.rule)
     assert.include(found, rule)
   })
 
-  it("has a plant for every rule", () => {
+  it("every layer rule has an injected violation", () => {
     assert.sameMembers([...new Set(plants.map((plant) => plant.rule))], rules.map((rule) => rule.name ?? ""))
   })
 
-  it("accuses none of our sources, and has read them all", () => {
+  it("the layer check reads all real source files and finds no violation in them", () => {
     const guilty = new Set(plants.map((plant) => plant.from))
     assert.deepStrictEqual(planted.violations.filter((violation) => !guilty.has(violation.from)), [])
     assert.includeMembers([...planted.modules], globSync("src/**/*.ts", { cwd: root }))

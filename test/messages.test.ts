@@ -1,6 +1,6 @@
 /**
- * `docs/messages.md` has every problem, and every warning and error of nodes and commands that does not say itself what
- * to do. Its tables begin each row with the words that are printed, or with the first of them.
+ * Checks that `docs/messages.md` lists every problem type, and every warning and error that does not itself include a
+ * remedy. Each table row starts with the printed message, or with its first words.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
@@ -12,7 +12,7 @@ const root = join(import.meta.dirname, "..")
 const read = (path: string) => readFileSync(join(root, path), "utf8")
 const page = read("docs/messages.md")
 
-/** Peers in one process, for tests and simulations: nobody sees what it says. */
+/** The in-memory network is used only by tests and simulations, so users never see its messages. */
 const network = "src/transport/MemoryNetwork.ts"
 
 const said = globSync("src/{,older/}{cli,client,config,node,ports,server,storage,transport}/**/*.ts", { cwd: root })
@@ -23,7 +23,7 @@ const [answers = "", ...others] = page.split("\n## ").slice(1)
 const documented = [...others.join("\n").matchAll(/^\| (`.+?`) \|/gm)]
   .flatMap(([, cell = ""]) => cell.slice(1, -1).split("`, `"))
 
-/** An instruction, at the beginning of a sentence or of a part of it. */
+/** Matches an imperative verb at the start of a sentence or clause. */
 const instruction = new RegExp(
   `(^|[.:;,?…] |\\b(and|or) )(${
     "ask|check|choose|compare|copy|end|give|install|let|make|name|point|put|raise|restore|run|say|see|set|start|stop|" +
@@ -34,22 +34,22 @@ const instruction = new RegExp(
 const saysWhatToDo = (words: string) => instruction.test(words)
 
 describe("docs/messages.md", () => {
-  it.each(Object.entries(problems))("has the problem %s as it is answered", (slug, { status, title }) => {
+  it.each(Object.entries(problems))("docs/messages.md lists the problem %s correctly", (slug, { status, title }) => {
     assert.include(answers, `| \`${slug}\` | ${status} | ${title} |`)
   })
 
-  it("has every warning and error that does not say what to do: add a row for each that is missing here", () => {
+  it("docs/messages.md has a row for every warning and error that does not include a remedy", () => {
     const missing = said.filter(({ words }) =>
       !saysWhatToDo(words) && !documented.some((start) => words.startsWith(start))
     )
     assert.deepStrictEqual(missing, [])
   })
 
-  it("has none that is said no more: remove or correct these rows", () => {
+  it("docs/messages.md has no row for a message that is no longer printed", () => {
     assert.deepStrictEqual(documented.filter((start) => !said.some(({ words }) => words.startsWith(start))), [])
   })
 
-  it("would miss one, wherever it is said", () => {
+  it("the message scanner finds messages in constants, templates, conditionals and error constructors", () => {
     const text = `
       const sentences = { full: (path: string) => \`no room in \${path}\` }
       const told = "it " + "is over"

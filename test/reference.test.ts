@@ -9,7 +9,7 @@ import { entries, type PublicName, publicNamesOf } from "../scripts/reference/Pu
 
 const names = publicNamesOf(join(import.meta.dirname, ".."))
 
-/** The missing documentation. Fields named `message` or `detail` are self-explanatory. */
+/** Lists the missing documentation of an export. Fields named `message` or `detail` are self-explanatory. */
 const missing = ({ comment, members, name }: PublicName): ReadonlyArray<string> => {
   const examples = codeIn(comment)
   const uses = new RegExp(`\\b${name}\\b`)
@@ -27,7 +27,7 @@ const missing = ({ comment, members, name }: PublicName): ReadonlyArray<string> 
 }
 
 describe("The API reference", () => {
-  it("covers every entry point", () => {
+  it("the API reference covers every entry point", () => {
     for (const entry of Object.keys(entries)) assert.isNotEmpty(names.filter((name) => name.entry === entry), entry)
     for (const name of ["LockClient", "createClient", "TestCluster", "makeFence"]) {
       assert.isTrue(names.some((one) => one.name === name), name)
@@ -36,12 +36,12 @@ describe("The API reference", () => {
     assert.includeMembers(lock!.members.map(({ name }) => name), ["token", "release"])
   })
 
-  it("has a description and an example for every export, and a description for every member", () => {
+  it("every export has a description and an example, and every member has a description", () => {
     const found = names.map((one) => ({ name: `${one.entry}: ${one.name}`, missing: missing(one) }))
     assert.deepStrictEqual(found.filter(({ missing }) => missing.length > 0), [])
   })
 
-  it("check detects missing descriptions and examples", () => {
+  it("the reference check detects missing descriptions and examples", () => {
     const bare = { entry: "holdfast", path: "src/index.ts", members: [] }
     const example = (code: string) => `What it is.\n\n@example\n\`\`\`ts\n${code}\n\`\`\``
     assert.deepStrictEqual(missing({ ...bare, name: "Lock", comment: "" }), [

@@ -93,7 +93,7 @@ const title = (text: string) => {
 }
 
 describe("the tidy rules", () => {
-  it("each have an example that they must reject", () => {
+  it("every tidy rule has an example that it must reject", () => {
     const shown = examples.filter(({ bad }) => bad.length > 0).map(({ rule }) => rule)
     assert.sameMembers(shown, rules.map(({ name }) => name))
   })
@@ -184,7 +184,7 @@ describe("the linter", () => {
 
   for (const [path, rule, texts] of linted) {
     for (const [at, text] of texts.entries()) {
-      it(`${rule === null ? "accepts" : "rejects"} ${title(text)} in ${path}`, () => {
+      it(`the linter ${rule === null ? "accepts" : "rejects"} ${title(text)} in ${path}`, () => {
         const codes = (found.get(nameOf(path, rule, at)) ?? []).filter((code) => ours.test(code))
         if (rule === null) assert.isEmpty(codes)
         else assert.include(codes.join(), `(${rule})`)

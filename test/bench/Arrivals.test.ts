@@ -15,13 +15,13 @@ const schedule = (perSecond: number, seconds: number, random = spreadOut()) => [
 ]
 
 describe("arrivals", () => {
-  it.each([50, 1_000, 30_000])("occur at the requested rate of %i per second", (perSecond) => {
+  it.each([50, 1_000, 30_000])("arrivals occur at the requested rate of %i per second", (perSecond) => {
     const count = schedule(perSecond, 10).reduce((sum, due) => sum + due.count, 0)
     assert.isAtLeast(count, 10 * perSecond * 0.97)
     assert.isAtMost(count, 10 * perSecond * 1.03)
   })
 
-  it("are reported once and in order, at the end of their half-millisecond tick", () => {
+  it("arrivals are reported once and in order, at the end of their half-millisecond tick", () => {
     const dues = schedule(3_000, 1)
     for (const { count, dueAt } of dues) {
       assert.strictEqual((dueAt - 1000) % 0.5, 0)
@@ -33,7 +33,7 @@ describe("arrivals", () => {
     )
   })
 
-  it("have exponential gaps, about a third of which are longer than the mean", () => {
+  it("arrivals have exponential gaps, about a third of which are longer than the mean", () => {
     const times = schedule(100, 100).map(({ dueAt }) => dueAt)
     const long = times.filter((time, at) => time - (times[at - 1] ?? 1000) > 10).length / times.length
     assert.isAtLeast(long, 0.32)

@@ -10,17 +10,17 @@ import { replaced } from "../../bench/report/Page.ts"
 const page = "a\n<!-- figures: x -->\nold\n<!-- end of x -->\nb\n"
 
 describe("a section of the page", () => {
-  it("is replaced between its markers, repeatably, without changing other text", () => {
+  it("a section is replaced between its markers, repeatably, without changing other text", () => {
     const once = replaced(page, "x", "new")
     assert.strictEqual(once, "a\n<!-- figures: x -->\nnew\n<!-- end of x -->\nb\n")
     assert.strictEqual(replaced(once, "x", "new"), once)
   })
 
-  it("throws if its markers are missing", () => assert.throws(() => replaced(page, "y", "new"), /no section "y"/))
+  it("a missing section throws", () => assert.throws(() => replaced(page, "y", "new"), /no section "y"/))
 })
 
 describe("a verdict", () => {
-  it("uses the median, and treats bounds as inclusive", () => {
+  it("a target is evaluated by the median ratio, with inclusive bounds", () => {
     const ratio = { median: 1.5, min: 1, max: 9 }
     assert.isTrue(evaluate("", ratio, { atMost: 1.5 }).isMet)
     assert.isFalse(evaluate("", ratio, { atMost: 1.49 }).isMet)
@@ -30,21 +30,21 @@ describe("a verdict", () => {
 })
 
 describe("a logarithmic axis", () => {
-  it("spans round numbers around its values, and maps equal ratios to equal distances", () => {
+  it("a log axis spans round numbers around its values, and maps equal ratios to equal distances", () => {
     const { at, ticks } = logarithmic([3, 700], 0, 100)
     assert.deepStrictEqual(ticks, [2, 5, 10, 20, 50, 100, 200, 500, 1000])
     assert.deepStrictEqual([at(2), Math.round(at(1000))], [0, 100])
     assert.approximately(at(20) - at(2), at(200) - at(20), 1e-9)
   })
 
-  it("has only powers of ten if there would be too many ticks", () =>
+  it("a log axis has only powers of ten if there would be too many ticks", () =>
     assert.deepStrictEqual(logarithmic([1, 100_000], 0, 1).ticks, [1, 10, 100, 1_000, 10_000, 100_000]))
 
-  it("handles a single value without dividing by zero", () => assert.strictEqual(logarithmic([10], 5, 6).at(10), 5))
+  it("a log axis handles a single value", () => assert.strictEqual(logarithmic([10], 5, 6).at(10), 5))
 })
 
 describe("a line chart", () => {
-  it("draws a point and a whisker for each median, and escapes names", () => {
+  it("a line chart draws a point and a whisker for each median, and escapes names", () => {
     const point = { median: 20, min: 10, max: 50 }
     const svg = Lines.draw({
       title: "a < b",

@@ -25,13 +25,13 @@ const profile: CpuProfile = {
 }
 
 describe("self times", () => {
-  it("run from one sample to the next, and are summed per function", () =>
+  it("self time runs from one sample to the next, and is summed per function", () =>
     assert.deepStrictEqual(
       selfTimes(profile).map(({ frame, micros }) => [frame.functionName, micros]),
       [["run", 400], ["(idle)", 400], ["commit", 100], ["step", 50], ["(garbage collector)", 50]]
     ))
 
-  it("are attributed to the caller for native functions, but not for V8's pseudo-frames", () => {
+  it("a native function's time is attributed to its caller, but a V8 pseudo-frame's time is not", () => {
     const owners = selfTimes(profile).map(({ frame, owner }) => [frame.functionName, owner.functionName])
     assert.deepInclude(owners, ["run", "commit"])
     assert.deepInclude(owners, ["(garbage collector)", "(garbage collector)"])
@@ -39,7 +39,7 @@ describe("self times", () => {
 })
 
 describe("layers", () => {
-  it("have shares that add up to the total time", () =>
+  it("the time shares of all layers add up to the total", () =>
     assert.deepStrictEqual(shares(selfTimes(profile)), [
       { name: "log (SQLite, with its sync)", share: 0.5 },
       { name: "idle", share: 0.4 },
@@ -47,7 +47,7 @@ describe("layers", () => {
       { name: "garbage collection", share: 0.05 }
     ]))
 
-  it("are determined by source location, preferring the more specific pattern", () => {
+  it("a frame's layer is determined by its source location, preferring the more specific pattern", () => {
     const layers = [
       "file:///x/src/node/transport/Inlet.ts",
       "file:///x/src/node/Turn.ts",
@@ -68,7 +68,7 @@ describe("layers", () => {
     ])
   })
 
-  it("list the hottest functions with their locations, or their callers' for native ones", () =>
+  it("the hottest functions are listed with their locations, or their callers' if they are native", () =>
     assert.deepStrictEqual(hottest(selfTimes(profile), 2), [
       { name: "run, native, for src/node/logstore/Transaction.ts:1", share: 0.4 },
       { name: "commit, src/node/logstore/Transaction.ts:1", share: 0.1 }

@@ -36,7 +36,7 @@ const run = (rest: Partial<Chaos>): Chaos => ({
 })
 
 describe("the chaos report", () => {
-  it("lists faults that were never exercised, with their last error", () => {
+  it("the chaos report lists faults that were never exercised, with their last error", () => {
     const actions = new Map([
       ["killed", { done: 3, refused: 0, lastError: null }],
       ["transfer", { done: 0, refused: 2, lastError: "503 No leader" }],
@@ -49,7 +49,7 @@ describe("the chaos report", () => {
     ])
   })
 
-  it("ends with the verdict", () => {
+  it("the chaos report ends with the verdict", () => {
     const findings = ["no order", "growth"].map((rule) => ({ rule, message: `of ${rule}` }))
     assert.match(format(run({})), /\nClean: nothing was found$/)
     assert.match(
@@ -60,7 +60,7 @@ describe("the chaos report", () => {
 })
 
 describe("heap", () => {
-  it("is a violation if its minimum grows in the calm phase, regardless of garbage", () => {
+  it("a growing heap minimum in the fault-free phase is a violation, but garbage is not", () => {
     const garbage = (second: number) => 40 * (second % 10) / 10
     const samples = (perSecond: number) =>
       seconds(0, 300).map((second) => ({ ...sample(second, 200), heapMiB: 50 + perSecond * second + garbage(second) }))
@@ -71,17 +71,17 @@ describe("heap", () => {
 })
 
 describe("memory", () => {
-  it("is not a violation if V8 only enlarges its young generation once", () => {
+  it("a single enlargement of V8's young generation is not reported as memory growth", () => {
     const samples = seconds(0, 300).map((second) => sample(second, second < 200 ? 215 : 270))
     assert.deepStrictEqual(rising(watched(samples)), [])
   })
 
-  it("is a violation if it grows in the calm phase", () => {
+  it("memory growth in the fault-free phase is a violation", () => {
     const samples = seconds(0, 300).map((second) => sample(second, 100 + second / 2))
     assert.deepStrictEqual(rising(watched(samples)).map(({ rule }) => rule), ["growth"])
   })
 
-  it("is evaluated within one process, excluding its warm-up", () => {
+  it("memory growth is evaluated within one process, excluding its warm-up", () => {
     const before = seconds(0, 100).map((second) => sample(second, 10 + second))
     const after = seconds(100, 300).map((second) => sample(second, 300, 2))
     assert.deepStrictEqual(rising(watched([...before, ...after])), [])

@@ -35,17 +35,17 @@ const recorded = (request: LockRequest, reply: Exchange["reply"], attempts: Read
 }
 
 describe("the recorded history", () => {
-  it("has the token and lease of a grant", () =>
+  it("the history has the token and lease of a grant", () =>
     assert.deepStrictEqual(recorded(acquire, granted).lines, ["acquire ok 7 10-99 for 900"]))
 
-  it("marks the first two attempts as unknown when the third is granted", () =>
+  it("the history marks the first two attempts as unknown when the third is granted", () =>
     assert.deepStrictEqual(recorded(acquire, granted, [10, 20, 30]).lines, [
       "acquire unknown  10-99",
       "acquire unknown  20-99",
       "acquire ok 7 10-99 for 900"
     ]))
 
-  it("has the wait time of a rejected acquire only if it was not retried", () => {
+  it("the history has the wait time of a rejected acquire only if it was not retried", () => {
     assert.deepStrictEqual(recorded(acquire, problem("wait-timeout")).lines, ["acquire held  10-99 50"])
     assert.deepStrictEqual(recorded(acquire, problem("lock-held"), [10, 20]).lines, [
       "acquire unknown  10-99",
@@ -53,33 +53,33 @@ describe("the recorded history", () => {
     ])
   })
 
-  it("marks an acquire in an expired session as failed", () => {
+  it("the history marks an acquire in an expired session as failed", () => {
     const { isLost, lines } = recorded(acquire, problem("session-expired", 404))
     assert.deepStrictEqual(lines, ["acquire fail  10-99"])
     assert.isTrue(isLost)
   })
 
-  it("has the result of a release, or unknown if a retry was rejected", () => {
+  it("the history has the result of a release, or unknown if a retry was rejected", () => {
     assert.deepStrictEqual(recorded(release, done, [10, 20]).lines, ["release ok 7 10-99"])
     assert.deepStrictEqual(recorded(release, problem("not-holder")).lines, ["release not_holder 7 10-99"])
     assert.deepStrictEqual(recorded(release, problem("not-holder"), [10, 20]).lines, ["release unknown 7 10-99"])
   })
 
-  it("dates a renewal from the attempt that got the response", () => {
+  it("the history dates a renewal from the attempt that got the response", () => {
     const { lines, livesUntil } = recorded(renew, done, [10, 20])
     assert.deepStrictEqual(lines, ["renew ok 7 20-99 for 1"])
     assert.strictEqual(livesUntil, 20 + 1e6)
     assert.deepStrictEqual(recorded(renew, problem("session-expired", 404)).lines, ["renew not_holder 7 10-99"])
   })
 
-  it("has the holder that a read returned", () => {
+  it("the history has the holder that a read returned", () => {
     const free = { status: 200, body: { holders: [] } }
     const shown = { status: 200, body: { holders: [{ owner: "p", token: 8 }] } }
     assert.deepStrictEqual(recorded(get, free).lines, ["get ok  10-99"])
     assert.deepStrictEqual(recorded(get, shown, [10, 20]).lines, ["get ok 8 20-99"])
   })
 
-  it("identifies a Redis holder in a read by its value", () => {
+  it("the history identifies a Redis holder in a read by its value", () => {
     const recorder = new Recorder()
     const session: Session = { client: "c", id: "s", ttlMillis: 1, seq: 0, owners: 0, livesUntil: 0, isLost: false }
     const reply = { status: 200, body: { holders: [{ owner: "", token: 8, value: "redis1/5" }] } }
@@ -87,7 +87,7 @@ describe("the recorded history", () => {
     assert.deepStrictEqual(recorder.operations.map(({ owner }) => owner), ["redis1/5"])
   })
 
-  it("marks an uncertain response as unknown, and reports a fault", () => {
+  it("the history marks an uncertain response as unknown, and reports a fault", () => {
     for (const request of [acquire, release, renew, get]) {
       const { faults, isLost, lines } = recorded(request, none)
       assert.match(lines[0] ?? "", /^\w+ unknown /)
@@ -96,7 +96,7 @@ describe("the recorded history", () => {
     }
   })
 
-  it("reports an unexpected response as a fault", () => {
+  it("an unexpected response is reported as a fault", () => {
     assert.deepStrictEqual(recorded(acquire, problem("mode-conflict")).faults, ["unexpected answer"])
     assert.deepStrictEqual(recorded(get, problem("not-found", 404)).faults, ["unexpected answer"])
     const two = { status: 200, body: { holders: [{ owner: "p", token: 8 }, { owner: "q", token: 9 }] } }
@@ -113,9 +113,9 @@ describe("a session expiry", () => {
     return recorder.faults.map(({ rule }) => rule)
   }
 
-  it("is a fault if one microsecond early", () => assert.deepStrictEqual(ended(4.999e6), ["lost session"]))
+  it("an early session expiry is a fault", () => assert.deepStrictEqual(ended(4.999e6), ["lost session"]))
 
-  it("is not a fault if on time", () => assert.deepStrictEqual(ended(5e6), []))
+  it("a session expiry at the deadline is not a fault", () => assert.deepStrictEqual(ended(5e6), []))
 })
 
 describe("a run", () => {
@@ -128,12 +128,12 @@ describe("a run", () => {
     end: start
   } as const))
 
-  it("is vacuous with too few grants", () =>
+  it("a run is vacuous with too few grants", () =>
     assert.deepStrictEqual(vacuousRunFaults(grants, 3.1).map(({ rule }) => rule), ["vacuous run"]))
 
-  it("is valid with enough grants", () => assert.deepStrictEqual(vacuousRunFaults(grants, 3), []))
+  it("a run with enough grants is valid", () => assert.deepStrictEqual(vacuousRunFaults(grants, 3), []))
 
-  it("is vacuous if one kind of client never gets a lock", () => {
+  it("a run is vacuous if one kind of client never gets a lock", () => {
     const refused = [1, 2].map((at) => ({ ...grants[0]!, client: `redis${at}`, token: null, result: "held" } as const))
     const messages = (operations: Parameters<typeof vacuousRunFaults>[0]) =>
       vacuousRunFaults(operations, 3).map(({ message }) => message)

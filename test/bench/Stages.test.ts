@@ -10,7 +10,7 @@ const line = (millis: number, message: string) =>
 const node = (...lines: ReadonlyArray<string>) => ({ said: () => `node listens: …\n${lines.join("")}` })
 
 describe("the election stages after a fault", () => {
-  it("use the earliest time logged by any surviving node", () => {
+  it("each election stage uses the earliest time logged by any surviving node", () => {
     const one = node(
       line(-900, "became leader of term 2"),
       line(3, "Lost the link to a peer"),
@@ -21,7 +21,7 @@ describe("the election stages after a fault", () => {
     assert.deepStrictEqual(stagesSince([one, other], struck), { noticed: 2, asked: 16, led: 24, candidacies: 1 })
   })
 
-  it("count several candidacies after a split vote", () => {
+  it("a split vote counts as several candidacies", () => {
     const nodes = [
       node(line(10, "starting an election in term 2"), line(400, "starting an election in term 2")),
       node(line(11, "starting an election in term 2"))
@@ -29,6 +29,6 @@ describe("the election stages after a fault", () => {
     assert.strictEqual(stagesSince(nodes, struck).candidacies, 3)
   })
 
-  it("are null if nothing was logged", () =>
+  it("election stages are null if nothing was logged", () =>
     assert.deepStrictEqual(stagesSince([node()], struck), { noticed: null, asked: null, led: null, candidacies: 0 }))
 })

@@ -24,37 +24,37 @@ const judged = (load: string, paired: PairedRuns) => verdicts(new Map([[load, pa
 const floor = [run(100)]
 
 describe("a ratio", () => {
-  it("compares paired runs, so that a slowdown of the machine cancels out", () =>
+  it("a ratio compares paired runs, so that a slowdown of the machine cancels out", () =>
     assert.deepStrictEqual(ratio([10, 1, 30], [10, 1, 10]), { median: 1, min: 1, max: 3 }))
 })
 
 describe("a summary", () => {
-  it("has the median, minimum and maximum, or null for an unknown figure", () => {
+  it("a summary has the median, minimum and maximum, or null for an unknown figure", () => {
     const { cpuMicros, perSecond } = summarize([run(3), run(1), run(2)])
     assert.deepStrictEqual([perSecond, cpuMicros], [{ median: 2, min: 1, max: 3 }, null])
   })
 })
 
 describe("a target", () => {
-  it("counts two operations per uncontended cycle, and one per handoff", () => {
+  it("a throughput target counts two operations per uncontended cycle, and one per handoff", () => {
     assert.deepStrictEqual(judged("32 workers", { runs: [run(20)], floor }), [true, true])
     assert.deepStrictEqual(judged("32 workers", { runs: [run(19.9)], floor }), [false, true])
     assert.deepStrictEqual(judged("hot, 32 workers", { runs: [run(50)], floor }), [true])
     assert.deepStrictEqual(judged("hot, 32 workers", { runs: [run(49.9)], floor }), [false])
   })
 
-  it("for latency is met within its bound, separately for p50 and p99", () => {
+  it("a latency target is evaluated separately for p50 and p99", () => {
     const floor = [run(1, 1, 1)]
     assert.deepStrictEqual(judged("1 worker", { runs: [run(1, 1.6, 3.1)], floor }), [true, false])
     assert.deepStrictEqual(judged("1 worker", { runs: [run(1, 1.7, 3)], floor }), [false, true])
   })
 
-  it("for tail latency compares p99 with p50 of the same run", () => {
+  it("the tail latency target compares p99 with p50 of the same run", () => {
     assert.deepStrictEqual(judged("1024 workers", { runs: [run(1, 20, 60)], floor }), [true])
     assert.deepStrictEqual(judged("1024 workers", { runs: [run(1, 20, 61)], floor }), [false])
   })
 
-  it("for a cold start compares with the same nodes after warm-up", () => {
+  it("the cold start target compares fresh nodes with the same nodes after warm-up", () => {
     const [warm, cold] = [{ runs: [run(100)], floor }, { runs: [run(89)], floor: [] }]
     const judgedCold = verdicts(new Map([["256 workers", warm], [fresh, cold]])).at(-1)
     assert.deepStrictEqual([judgedCold?.ratio.median, judgedCold?.isMet], [0.89, false])

@@ -5,7 +5,7 @@ import { assert, describe } from "@effect/vitest"
 import { clusterTest, during, makeCluster, pass } from "./Cluster.ts"
 
 describe("A transfer target whose disk was full", () => {
-  clusterTest("does not depose the leader when it gets space long after the transfer was abandoned", function*() {
+  clusterTest("the target of an abandoned transfer does not depose the leader when its disk recovers", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [target] = cluster.others(leader)

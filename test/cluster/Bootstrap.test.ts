@@ -19,7 +19,7 @@ const stopped = Effect.fnUntraced(function*(size = 3) {
   return cluster
 })
 
-/** Starts nodes with their peer list, and records why each one stops. */
+/** Starts nodes with the given peer lists, and records why each node stops. */
 const watched = Effect.fnUntraced(function*(cluster: Cluster, starts: ReadonlyArray<readonly [NodeId, Array<NodeId>]>) {
   const ends = new Map<NodeId, string>()
   for (const [id, lists] of starts) {
@@ -38,7 +38,7 @@ const waitsFor = (cluster: Cluster, id: NodeId) =>
 
 describe("Three new nodes", () => {
   clusterTest(
-    "bootstrap once all have started, however long that takes, and report which one they are waiting for",
+    "new nodes bootstrap only once all have started, and report which node they are waiting for",
     function*() {
       const cluster = yield* makeCluster(3)
       const [first, second, late] = cluster.ids
@@ -54,7 +54,7 @@ describe("Three new nodes", () => {
     }
   )
 
-  clusterTest("bootstrap without a node only once it is removed from every peer list", function*() {
+  clusterTest("new nodes bootstrap without a missing node only once no peer list includes it", function*() {
     const cluster = yield* stopped()
     const [first, second, third] = cluster.ids as [NodeId, NodeId, NodeId]
     yield* cluster.start(first, ourVersions, [first, second])
@@ -72,7 +72,7 @@ describe("Three new nodes", () => {
     assert.deepStrictEqual(members.map(({ nodeId, voter }) => [nodeId, voter]), cluster.ids.map((id) => [id, true]))
   })
 
-  clusterTest("bootstrap even if one is started with --join", function*() {
+  clusterTest("new nodes bootstrap even if one is started with --join", function*() {
     const cluster = yield* stopped()
     const [first, second, third] = cluster.ids as [NodeId, NodeId, NodeId]
     yield* cluster.join(third)
@@ -85,7 +85,7 @@ describe("Three new nodes", () => {
 })
 
 describe("A former single-node cluster whose peer list adds two new nodes", () => {
-  clusterTest("keeps its locks, and the new nodes do not bootstrap another cluster", function*() {
+  clusterTest("a single-node cluster keeps its locks when two new nodes are added to its peer list", function*() {
     const cluster = yield* stopped()
     const [old, second, third] = cluster.ids as [NodeId, NodeId, NodeId]
     yield* cluster.start(old, ourVersions, [old])
@@ -102,7 +102,7 @@ describe("A former single-node cluster whose peer list adds two new nodes", () =
     assert.isAbove(next.token, held.token)
   })
 
-  clusterTest("is awaited by the new nodes while it is down", function*() {
+  clusterTest("new nodes do not bootstrap while a listed node that has data is down", function*() {
     const cluster = yield* stopped()
     const [old, ...others] = cluster.ids as [NodeId, NodeId, NodeId]
     yield* cluster.start(old, ourVersions, [old])
@@ -115,7 +115,7 @@ describe("A former single-node cluster whose peer list adds two new nodes", () =
 })
 
 describe("A restored backup", () => {
-  clusterTest("on each of three nodes starts no cluster, rather than three", function*() {
+  clusterTest("restoring one backup on all three nodes starts no cluster, rather than three", function*() {
     const cluster = yield* stopped()
     for (const id of cluster.ids) yield* cluster.disk(id).restored(makeLockTable())
     const ends = yield* watched(cluster, cluster.ids.map((id) => [id, [...cluster.ids]]))
@@ -127,7 +127,7 @@ describe("A restored backup", () => {
     for (const end of ends.values()) assert.match(end, /has the data of cluster restored-on-node/)
   })
 
-  clusterTest("starts once all other listed nodes are joining, or if it lists only itself", function*() {
+  clusterTest("a restored node starts the cluster once all other listed nodes are joining", function*() {
     const cluster = yield* stopped()
     const [first, second, third] = cluster.ids as [NodeId, NodeId, NodeId]
     yield* cluster.disk(first).restored(makeLockTable())
@@ -155,7 +155,7 @@ describe("A first leader of release 0.1.0 that crashed before it replicated its 
   })
 
   for (const votes of [0, 1, 2]) {
-    clusterTest(`yields to the cluster of the other nodes, ${votes} of which voted for it`, function*() {
+    clusterTest(`a node with a stale bootstrap entry joins the real cluster (${votes} other votes)`, function*() {
       const { cluster, ends, id } = yield* vain((others) => others.slice(0, votes))
       yield* cluster.elect
       yield* TestClock.adjust("10 seconds")
@@ -171,7 +171,7 @@ describe("A first leader of release 0.1.0 that crashed before it replicated its 
 })
 
 describe("The only member of a cluster", () => {
-  clusterTest("is not stopped by a removed node that has another cluster's data", function*() {
+  clusterTest("a sole member is not stopped by a removed node that has another cluster's data", function*() {
     const cluster = yield* makeCluster(3, () => ourVersions, {
       snapshots: { entries: 16, bytesMin: 1, retainedEntries: 0 }
     })

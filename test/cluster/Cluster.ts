@@ -51,7 +51,7 @@ const troubleOf = (nodeId: NodeId) => `the disk of ${nodeId} is in trouble`
 
 type Disk = ReturnType<typeof makeDisk>
 
-/** One bit is flipped, or the file is truncated. */
+/** How a snapshot file is corrupted: one bit is flipped, or the file is truncated. */
 export type Damage = "bit" | "end"
 
 const damage = (file: { bytes: Uint8Array; length: number }, how: Damage): void => {
@@ -78,7 +78,7 @@ const makeDisk = (nodeId: NodeId) => {
       for (const [name, file] of snapshots.files) if (name.endsWith(".snapshot")) damage(file, how)
     },
     snapshotNames: () => [...snapshots.files.keys()],
-    /** The duration of each snapshot I/O operation. */
+    /** Sets the duration of each snapshot I/O operation. */
     slow: (millis: number) => {
       snapshots.trouble = Effect.sleep(millis)
     },
@@ -160,7 +160,7 @@ const nodeLayer = (
 export interface Settings {
   readonly joins?: boolean
   readonly snapshots?: Partial<NodeConfig["Service"]["snapshots"]>
-  /** Per node. Tracing is off unless a test enables it. */
+  /** Returns a node's tracing configuration. Tracing is off unless a test enables it. */
   readonly tracing?: (id: NodeId) => Tracing | null
 }
 
@@ -268,7 +268,10 @@ const bytesOf = (id: string) => (size: number) => {
   return new TextEncoder().encode(`${drawn}-${id}`.padEnd(size, "-")).slice(0, size)
 }
 
-/** A cluster test, with its own network and all randomness from one seed. Long tests can raise the timeout. */
+/**
+ * Defines a cluster test with its own network. The title seeds all randomness, so renaming a test changes its schedule.
+ * Long tests can raise the timeout.
+ */
 export const clusterTest = <Y extends Effect.Effect<unknown, unknown, MemoryNetwork | Scope.Scope>>(
   name: string,
   test: () => Generator<Y, void, never>,

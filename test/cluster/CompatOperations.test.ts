@@ -31,7 +31,7 @@ const forEver = {
 
 describe("A compatibility port", () => {
   clusterTest(
-    "acquires a lock without expiry, which survives its node and the leader, and later sets an expiry",
+    "a lock without expiry survives a leader crash, and can later be given a value and an expiry",
     function*() {
       const cluster = yield* makeCluster(3)
       const first = yield* cluster.elect
@@ -60,7 +60,7 @@ describe("A compatibility port", () => {
     }
   )
 
-  clusterTest("gets an error that names a node too old for the command, and nothing is executed", function*() {
+  clusterTest("a new command fails with NodeTooOld, naming the node, if a member runs an older release", function*() {
     const cluster = yield* makeCluster(
       3,
       (at: number) => at === 2 ? { oldest: 2, newest: 3 } : { oldest: 2, newest: 4 }
@@ -73,7 +73,7 @@ describe("A compatibility port", () => {
     assert.deepStrictEqual(view.holders, [])
   })
 
-  clusterTest("gets an error that names a possibly old node that has been down since the others started", function*() {
+  clusterTest("a new command fails with NodeTooOld if a member's release is unknown because it is down", function*() {
     const cluster = yield* makeCluster(3)
     yield* cluster.elect
     for (const node of cluster.ids) yield* cluster.crash(node)

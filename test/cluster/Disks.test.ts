@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 describe("A full disk", () => {
-  clusterTest("on the leader stops its acknowledgments, and the others elect a new leader", function*() {
+  clusterTest("a leader with a full disk acknowledges nothing, and the other nodes elect a new leader", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     cluster.disk(first).trouble("full")
@@ -22,7 +22,7 @@ describe("A full disk", () => {
     yield* during(cluster.at(second!).locks.acquire("gate", wanted))
   })
 
-  clusterTest("on a follower does not affect the others, and the follower catches up once there is space", function*() {
+  clusterTest("a follower with a full disk does not block the cluster, and catches up once it has space", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [full] = cluster.others(leader)
@@ -43,7 +43,7 @@ describe("A full disk", () => {
 })
 
 describe("A hung disk", () => {
-  clusterTest("on the leader is tolerated briefly, and then another node becomes leader", function*() {
+  clusterTest("a leader with a hung disk serves briefly, and is then replaced by another node", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     cluster.disk(first).trouble("hangs")
@@ -58,7 +58,7 @@ describe("A hung disk", () => {
 })
 
 describe("A snapshot that is ahead of its node's log", () => {
-  clusterTest("recovers a leader that crashed before it had synced committed entries", function*() {
+  clusterTest("a leader whose snapshot is ahead of its unsynced log recovers after a crash", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     yield* TestClock.adjust(1000)
@@ -78,7 +78,7 @@ describe("A snapshot that is ahead of its node's log", () => {
 
 describe("A slow disk", () => {
   clusterTest(
-    "on a new leader that is needed for the quorum still lets it commit the first entry of its term",
+    "a new leader with a slow disk commits its first entry even if the quorum needs that disk",
     function*() {
       const cluster = yield* makeCluster(3)
       const first = yield* cluster.elect
@@ -93,7 +93,7 @@ describe("A slow disk", () => {
 })
 
 describe("A failed disk", () => {
-  clusterTest("stops a leader even if the failed sync ran in the background", function*() {
+  clusterTest("a failed disk sync stops the leader even if the sync ran in the background", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     cluster.disk(leader).trouble("io")
@@ -104,7 +104,7 @@ describe("A failed disk", () => {
     if (Exit.isFailure(exit)) assert.include(Cause.pretty(exit.cause), "is in trouble")
   })
 
-  clusterTest("stops the node, and join reports the cause", function*() {
+  clusterTest("a disk failure stops a follower, and `join` reports the cause", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [broken] = cluster.others(leader)
@@ -117,7 +117,7 @@ describe("A failed disk", () => {
 })
 
 describe("A replaced disk", () => {
-  clusterTest("is rejected, and its node stops with an error that names it", function*() {
+  clusterTest("a node with a replaced disk is rejected, and stops with an error that names it", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [wiped] = cluster.others(leader)
@@ -132,7 +132,7 @@ describe("A replaced disk", () => {
     assert.strictEqual((yield* cluster.at(leader).node.status).role, "Leader")
   })
 
-  clusterTest("cannot help elect a leader that lacks the others' entries", function*() {
+  clusterTest("a node with a replaced disk does not count toward electing a leader", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [wiped, other] = cluster.others(leader)

@@ -12,13 +12,13 @@ const start: Position = { index: 0, n: 0 }
 
 const told = ({ events }: RaftNode["Service"]) => events.read(start, 1000).events
 
-/** Only the nodes that took part in a past term know its leader. */
+/** Formats an event without the term's leader, which only the nodes that took part in that term know. */
 const line = ({ happening, position }: PositionedEvent) =>
   `${position.index}.${position.n} ` +
   (happening.kind === "leader" ? `term ${happening.term}` : `${happening.kind} ${happening.lock} ${happening.token}`)
 
 describe("A cluster's events", () => {
-  clusterTest("are the same on every node, both live and after a restart", function*() {
+  clusterTest("lock events are the same on every node, both live and after a restart", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const { locks } = cluster.at(leader)
@@ -43,7 +43,7 @@ describe("A cluster's events", () => {
     assert.deepStrictEqual(told(cluster.at(again!).node).map(line), first!.map(line))
   })
 
-  clusterTest("have the same ids on a node that a snapshot has moved to a later term", function*() {
+  clusterTest("event IDs are the same on a node that a snapshot has moved to a later term", function*() {
     const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }
     const cluster = yield* makeCluster(3, undefined, small)
     const first = yield* cluster.elect
@@ -64,7 +64,7 @@ describe("A cluster's events", () => {
     assert.deepStrictEqual(events, told(node).filter(({ position }) => position.index >= since))
   })
 
-  clusterTest("report a new leader, and a gap where a snapshot has replaced older events", function*() {
+  clusterTest("the event log reports a new leader, and a gap where a snapshot replaced older events", function*() {
     const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }
     const cluster = yield* makeCluster(3, undefined, small)
     const old = yield* cluster.elect

@@ -6,8 +6,8 @@ import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
-describe("When the leader crashes,", () => {
-  clusterTest("a new one is elected promptly, and the lock is still held with the same token", function*() {
+describe("A leader crash", () => {
+  clusterTest("a new leader is elected promptly after a crash, and the lock keeps its token", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     const grant = yield* during(cluster.at(first).locks.acquire("door", wanted))
@@ -21,7 +21,7 @@ describe("When the leader crashes,", () => {
     assert.deepStrictEqual(view.holders.map(({ token }) => token), [grant.token])
   })
 
-  clusterTest("a waiter keeps its position and is granted after the holder's TTL, not before", function*() {
+  clusterTest("a waiter survives a leader crash, and is granted only after the holder's TTL", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     const [asked] = cluster.others(first)
@@ -39,7 +39,7 @@ describe("When the leader crashes,", () => {
     assert.isAbove(granted.token, held.token)
   })
 
-  clusterTest("a request that a follower had forwarded is executed once", function*() {
+  clusterTest("a forwarded request is executed exactly once when the leader crashes", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     const [asked, other] = cluster.others(first)
@@ -84,7 +84,7 @@ describe("When the leader crashes,", () => {
   })
 })
 
-describe("In a network partition,", () => {
+describe("A network partition", () => {
   clusterTest("an isolated leader answers nothing and steps down within two election timeouts", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
@@ -102,7 +102,7 @@ describe("In a network partition,", () => {
   })
 
   clusterTest(
-    "the majority elects a new leader, which the old one follows without disruption after the partition heals",
+    "the majority elects a new leader, which the old leader follows after the partition heals",
     function*() {
       const cluster = yield* makeCluster(3)
       const first = yield* cluster.elect

@@ -7,7 +7,7 @@ import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 describe("A leadership transfer", () => {
-  clusterTest("reaches the named node within milliseconds, whichever node receives the request", function*() {
+  clusterTest("a leadership transfer through any node reaches its target within milliseconds", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [target, asked] = cluster.others(leader)
@@ -19,7 +19,7 @@ describe("A leadership transfer", () => {
     assert.deepStrictEqual(outcome, { _tag: "Done", leaderId: target!, term: (term + 1) as typeof term })
   })
 
-  clusterTest("leaves concurrent requests to the new leader, which answers each once", function*() {
+  clusterTest("requests made during a leadership transfer are each answered once by the new leader", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const asked = cluster.ids.map((id, at) => cluster.at(id).locks.acquire(`lock ${at}`, wanted))
@@ -31,7 +31,7 @@ describe("A leadership transfer", () => {
     assert.strictEqual(new Set(grants.map(({ token }) => token)).size, 3)
   })
 
-  clusterTest("is abandoned if the target cannot take over, and the leader accepts writes again", function*() {
+  clusterTest("a transfer is abandoned if the target cannot take over, and writes resume", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [target] = cluster.others(leader)
@@ -45,7 +45,7 @@ describe("A leadership transfer", () => {
     assert.isAbove((yield* during(locks.acquire("another", wanted))).token, 0)
   })
 
-  clusterTest("is rejected for a non-member, and is a no-op for the leader itself", function*() {
+  clusterTest("a transfer to a non-member is rejected, and a transfer to the leader is a no-op", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const { node } = cluster.at(leader)
@@ -61,7 +61,7 @@ describe("A leadership transfer", () => {
     })
   })
 
-  clusterTest("shortens no lease in ten repetitions, and extends it by at most one tick each time", function*() {
+  clusterTest("leadership transfers never shorten a lease, and each extends it by at most one tick", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     yield* during(cluster.at(first).locks.acquire("door", { ...wanted, ttlMs: 10_000 }))
@@ -81,7 +81,7 @@ describe("A leadership transfer", () => {
 })
 
 describe("A leader that shuts down", () => {
-  clusterTest("transfers leadership first, and waits at most one second if there is no other node", function*() {
+  clusterTest("a stopping leader transfers leadership, and gives up after one second if it is alone", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     yield* during(cluster.at(leader).node.handOver, 500)

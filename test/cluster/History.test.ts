@@ -11,7 +11,7 @@ const noon = Date.parse("2026-01-02T12:00:00.000Z")
 
 describe("A lock's history", () => {
   clusterTest(
-    "shows each holder with the leader's wall-clock times on every node, including one restored from a snapshot",
+    "a lock's history is the same on every node, including one restored from a snapshot",
     function*() {
       yield* TestClock.setTime(noon)
       const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }

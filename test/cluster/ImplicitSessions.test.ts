@@ -10,7 +10,7 @@ import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 const forever = { ...wanted, ttlMs: 86_400_000, waitMs: 3_600_000 }
 
 describe("An implicit session", () => {
-  clusterTest("ends with its waiter when the caller gets outcome-unknown", function*() {
+  clusterTest("an implicit session ends with its waiter when the caller gets outcome-unknown", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked, other] = cluster.others(leader)
@@ -28,7 +28,7 @@ describe("An implicit session", () => {
     assert.lengthOf((yield* during(locks.sessions({ limit: 10, consistency: "linearizable" }))).sessions, 1)
   })
 
-  clusterTest("ends when its caller disconnects at any moment around the grant", function*() {
+  clusterTest("an implicit session ends when its caller disconnects at any moment around the grant", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked] = cluster.others(leader)
@@ -47,7 +47,7 @@ describe("An implicit session", () => {
     assert.fail("no acquire was granted before it was hung up")
   })
 
-  clusterTest("ends when its caller disconnects and the leader crashes with the request in flight", function*() {
+  clusterTest("an implicit session ends if its caller disconnects and the leader then crashes", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked] = cluster.others(leader)
@@ -63,7 +63,7 @@ describe("An implicit session", () => {
     assert.deepStrictEqual([view.holders.length, view.queueLength], [0, 0])
   })
 
-  clusterTest("is kept alive across a leader change for as long as its caller waits", function*() {
+  clusterTest("an implicit session survives a leader change for as long as its caller waits", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked, other] = cluster.others(leader)
@@ -80,7 +80,7 @@ describe("An implicit session", () => {
     assert.strictEqual((yield* Fiber.join(waiter)).ttlMs, 1000)
   })
 
-  clusterTest("ends even after a long outage if it has no expiry of its own", function*() {
+  clusterTest("an implicit session without expiry is ended after an unknown outcome and a long outage", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     for (const other of cluster.others(leader)) yield* cluster.crash(other)

@@ -18,7 +18,7 @@ const votersOn = (cluster: Cluster, id: NodeId) =>
   )
 
 describe("A joining node that knows only one follower", () => {
-  clusterTest("is admitted, because that follower notifies the leader", function*() {
+  clusterTest("a joining node that knows only a follower is admitted through that follower", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [follower] = cluster.others(leader)
@@ -28,7 +28,7 @@ describe("A joining node that knows only one follower", () => {
     assert.strictEqual((yield* cluster.at(joined).node.status).leaderId, leader)
   })
 
-  clusterTest("is admitted even if a leader is elected only later", function*() {
+  clusterTest("a joining node is admitted even if a leader is elected only later", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [follower, other] = cluster.others(leader)
@@ -44,7 +44,7 @@ describe("A joining node that knows only one follower", () => {
 })
 
 describe("A node that joins a leader without a quorum and then restarts", () => {
-  clusterTest("is admitted by the next leader, whose log lacks the first admission", function*() {
+  clusterTest("a joining node whose first admission was never committed is admitted by the next leader", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const others = cluster.others(leader)
@@ -68,7 +68,7 @@ const namesIn = ({ payload }: Entry): ReadonlyArray<NodeId> =>
   payload._tag === "Config" ? payload.membership.members.map(({ nodeId }) => nodeId) : []
 
 describe("Nodes that join and then crash", () => {
-  clusterTest("never cost three healthy nodes their quorum", function*() {
+  clusterTest("nodes that join and then crash never cost three healthy nodes their quorum", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     for (const name of ["node4", "node5", "node6"]) {
@@ -81,7 +81,7 @@ describe("Nodes that join and then crash", () => {
     yield* during(cluster.at(leader).locks.acquire("door", wanted))
   })
 
-  clusterTest("let a single-node cluster grow to a second and a third voter", function*() {
+  clusterTest("a single-node cluster grows to two and then three voters as nodes join", function*() {
     const cluster = yield* makeCluster(1)
     const leader = yield* cluster.elect
     for (const name of ["node2", "node3"]) {
@@ -93,7 +93,7 @@ describe("Nodes that join and then crash", () => {
 })
 
 describe("A node that was added and removed before it learned of either", () => {
-  clusterTest("is rejected even if it reaches a leader that does not know the commit index yet", function*() {
+  clusterTest("a node that missed its own addition and removal is rejected by a restarted leader", function*() {
     const snapshots = { entries: 16, bytesMin: 1, retainedEntries: 16 }
     const cluster = yield* makeCluster(1, () => ourVersions, { snapshots })
     const leader = yield* cluster.elect
@@ -120,7 +120,7 @@ describe("A node that was added and removed before it learned of either", () => 
 
 const twenty = (word: string) => Array.from({ length: 20 }, (_, at) => `${word}-${at}`)
 
-/** Advance one millisecond at a time. */
+/** Advances the clock one millisecond at a time until the node lists exactly `members`. */
 const waitFor = Effect.fnUntraced(function*(cluster: Cluster, id: NodeId, members: ReadonlyArray<string>) {
   for (let millis = 0; millis < 2000; millis++) {
     const known = (yield* cluster.at(id).node.status).members.map(({ nodeId }) => String(nodeId))
@@ -131,7 +131,7 @@ const waitFor = Effect.fnUntraced(function*(cluster: Cluster, id: NodeId, member
 })
 
 describe("A follower that was down while its leader rejoined with a new disk", () => {
-  clusterTest("catches up, treating the leader's new store as a non-member that is ahead", function*() {
+  clusterTest("a follower that was down catches up from a leader that rejoined with a new disk", function*() {
     const cluster = yield* makeCluster(5)
     const leader = yield* cluster.elect
     const [away, replaced] = cluster.others(leader)

@@ -24,7 +24,7 @@ const atOnce = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A, E, 
 })
 
 describe("A lease", () => {
-  clusterTest("ends within a millisecond after its TTL", function*() {
+  clusterTest("a lease ends within a millisecond after its TTL", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", wanted))
     yield* TestClock.adjust(5000)
@@ -33,7 +33,7 @@ describe("A lease", () => {
     assert.lengthOf((yield* atOnce(locks.get("door", "linearizable"))).holders, 0)
   })
 
-  clusterTest("runs in full before the next grant, at whatever fraction of a millisecond it began", function*() {
+  clusterTest("a lease lasts its full TTL, at whatever fraction of a millisecond it began", function*() {
     const locks = yield* led
     // Use fractions that are exact in floating point, or the test clock would never quite reach its sleepers.
     yield* TestClock.adjust(0.875)
@@ -47,7 +47,7 @@ describe("A lease", () => {
     yield* atOnce(locks.acquire("door", wanted))
   })
 
-  clusterTest("restarts with each renewal", function*() {
+  clusterTest("a lease restarts with each renewal", function*() {
     const locks = yield* led
     const { session } = yield* atOnce(locks.openSession({ ttlMs: 5000, label: "" }))
     yield* atOnce(locks.acquire("door", { ...wanted, session }))
@@ -60,7 +60,7 @@ describe("A lease", () => {
   })
 
   clusterTest(
-    "can be lengthened or shortened by a renewal on any node, and the response gives its new length",
+    "a renewal on any node can lengthen or shorten a lease, and returns the new length",
     function*() {
       const cluster = yield* makeCluster(3)
       const { locks } = cluster.at(yield* cluster.elect)
@@ -78,7 +78,7 @@ describe("A lease", () => {
     }
   )
 
-  clusterTest("is renewed in time during a burst of renewals, which takes few entries", function*() {
+  clusterTest("a burst of 100 renewals succeeds in time and takes few log entries", function*() {
     const cluster = yield* makeCluster(3)
     const { locks, node } = cluster.at(yield* cluster.elect)
     const open = locks.openSession({ ttlMs: 5000, label: "" })
@@ -90,7 +90,7 @@ describe("A lease", () => {
     assert.isAtMost((yield* node.status).lastApplied - lastApplied, 25)
   })
 
-  clusterTest("passes to the waiter when it expires, and not before", function*() {
+  clusterTest("a lock passes to the waiter when its lease expires, and not before", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", wanted))
     const waiter = yield* Effect.forkChild(locks.acquire("door", { ...wanted, waitMs: 60_000 }))
@@ -102,7 +102,7 @@ describe("A lease", () => {
     assert.strictEqual(granted.expiresInMs, 5000)
   })
 
-  clusterTest("blocks new grants for its lock-delay after it expires", function*() {
+  clusterTest("an expired lease blocks new grants for its lock-delay", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", { ...wanted, lockDelayMs: 2000 }))
     yield* TestClock.adjust(5001)
@@ -114,7 +114,7 @@ describe("A lease", () => {
     yield* atOnce(locks.acquire("door", wanted))
   })
 
-  clusterTest("ends after maxHoldMs however often it is renewed, and its session survives", function*() {
+  clusterTest("a grant ends after maxHoldMs despite renewals, and its session survives", function*() {
     const locks = yield* led
     const { session } = yield* atOnce(locks.openSession({ ttlMs: 5000, label: "" }))
     yield* atOnce(locks.acquire("door", { ...wanted, session, maxHoldMs: 6000 }))
@@ -129,7 +129,7 @@ describe("A lease", () => {
 })
 
 describe("A wait", () => {
-  clusterTest("ends within a millisecond after waitMs", function*() {
+  clusterTest("a wait ends within a millisecond after waitMs", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", { ...wanted, ttlMs: 60_000 }))
     const waiter = yield* Effect.forkChild(Effect.flip(locks.acquire("door", { ...wanted, waitMs: 3000 })))
@@ -141,7 +141,7 @@ describe("A wait", () => {
   })
 
   clusterTest(
-    "of any length ends with a timeout, not an unknown outcome, even with a slow leader",
+    "a wait of any length ends with WaitTimeout, not OutcomeUnknown, even on slow links",
     function*() {
       const cluster = yield* makeCluster(3)
       const leader = yield* cluster.elect
@@ -156,7 +156,7 @@ describe("A wait", () => {
     }
   )
 
-  clusterTest("outlives the TTL of its implicit session", function*() {
+  clusterTest("a wait outlives the TTL of its implicit session", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", { ...wanted, ttlMs: 10_000 }))
     const waiter = yield* Effect.forkChild(locks.acquire("door", { ...wanted, ttlMs: 1000, waitMs: 3_600_000 }))
@@ -166,7 +166,7 @@ describe("A wait", () => {
     yield* atOnce(Fiber.join(waiter))
   })
 
-  clusterTest("is withdrawn with its implicit session when its caller disconnects", function*() {
+  clusterTest("a wait is withdrawn with its implicit session when its caller disconnects", function*() {
     const locks = yield* led
     yield* atOnce(locks.acquire("door", { ...wanted, ttlMs: 60_000 }))
     const waiter = yield* Effect.forkChild(locks.acquire("door", { ...wanted, waitMs: 3_600_000 }))
@@ -180,8 +180,8 @@ describe("A wait", () => {
   })
 })
 
-describe("Without a leader,", () => {
-  clusterTest("leases are paused, and only for that time", function*() {
+describe("A cluster without a leader", () => {
+  clusterTest("leases are paused only for as long as the cluster has no leader", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [one, two] = cluster.others(leader)
@@ -198,7 +198,7 @@ describe("Without a leader,", () => {
     assert.lengthOf((yield* during(cluster.at(next).locks.get("door", "linearizable"))).holders, 0)
   })
 
-  clusterTest("a request that was certainly not executed fails after leaderWaitMillis, and not before", function*() {
+  clusterTest("a request fails with NoLeader after leaderWaitMillis, and not before", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [one, two] = cluster.others(leader)

@@ -44,7 +44,7 @@ const waitingOf = (answer: unknown): Waiting => {
 }
 
 describe("A long-polling wait", () => {
-  clusterTest("keeps its position between requests on any node, and ends after the full `waitMs`", function*() {
+  clusterTest("a long poll keeps its queue position across requests to any node until `waitMs` ends", function*() {
     const { follower, locks } = yield* heldDoor
     const first = yield* piece(follower, inPieces)
     const { expiresInMs, owner, position, session } = waitingOf(first.answer)
@@ -61,7 +61,7 @@ describe("A long-polling wait", () => {
     assert.strictEqual(yield* queueLength(locks), 1)
   })
 
-  clusterTest("reports each waiter's position in the queue", function*() {
+  clusterTest("a long poll reports each waiter's position in the queue", function*() {
     const { follower, locks } = yield* heldDoor
     const waiters = [locks, follower, locks]
     const pieces: Array<Fiber.Fiber<Waiting, unknown>> = []
@@ -75,7 +75,7 @@ describe("A long-polling wait", () => {
     assert.deepStrictEqual(told.map(({ position }) => position), [1, 2, 3])
   })
 
-  clusterTest("reports a timeout between two requests to the next request", function*() {
+  clusterTest("a timeout between two polls is reported to the next poll", function*() {
     const { locks } = yield* heldDoor
     const { owner, session } = waitingOf((yield* piece(locks, { ...inPieces, waitMs: 4500 })).answer)
     yield* TestClock.adjust(2000)
@@ -84,7 +84,7 @@ describe("A long-polling wait", () => {
     assert.strictEqual(yield* queueLength(locks), 0)
   })
 
-  clusterTest("reports a grant between two requests to the next request", function*() {
+  clusterTest("a grant between two polls is reported to the next poll", function*() {
     const { holder, locks } = yield* heldDoor
     const { owner, session } = waitingOf((yield* piece(locks, inPieces)).answer)
     yield* during(SessionApi.release(locks, "door", holder))
@@ -93,7 +93,7 @@ describe("A long-polling wait", () => {
     assert.deepStrictEqual(holders.map(({ token }) => token), [granted.token])
   })
 
-  clusterTest("keeps its implicit session alive only while the client keeps polling", function*() {
+  clusterTest("a long poll keeps its implicit session alive only while the client keeps polling", function*() {
     const { locks } = yield* heldDoor
     const brief = { ...inPieces, ttlMs: 1000, waitMs: 3_600_000 }
     const { expiresInMs, owner, session } = waitingOf((yield* piece(locks, brief)).answer)
@@ -107,14 +107,14 @@ describe("A long-polling wait", () => {
     assert.strictEqual(late._tag, "SessionExpired")
   })
 
-  clusterTest("does not keep a client's own session alive", function*() {
+  clusterTest("a long poll does not keep a client's own session alive", function*() {
     const { locks } = yield* heldDoor
     const { session } = yield* during(locks.openSession({ ttlMs: 3000, label: "" }))
     const answer = yield* piece(locks, { ...inPieces, session }, 3200)
     assert.strictEqual((answer.answer as Error & { _tag: string })._tag, "SessionExpired")
   })
 
-  clusterTest("leaves the queue when its client disconnects, but not after a completed poll", function*() {
+  clusterTest("a long poll leaves the queue when its client disconnects, but not after a completed poll", function*() {
     const { locks } = yield* heldDoor
     const { owner, session } = waitingOf((yield* piece(locks, inPieces)).answer)
     yield* TestClock.adjust(1000)
@@ -126,7 +126,7 @@ describe("A long-polling wait", () => {
     assert.strictEqual(yield* queueLength(locks), 0)
   })
 
-  clusterTest("does not wait without a `waitMs`", function*() {
+  clusterTest("a long poll with a `waitMs` of 0 fails immediately with LockHeld", function*() {
     const { locks } = yield* heldDoor
     const refused = yield* during(Effect.flip(locks.acquire("door", { ...inPieces, waitMs: 0 })))
     assert.strictEqual(refused._tag, "LockHeld")

@@ -42,14 +42,14 @@ const adminOf = (node: RaftNode["Service"]) =>
   )
 
 describe("A cluster that has lost two of three disks", () => {
-  clusterTest("reports the missing nodes and points to the recovery procedure", function*() {
+  clusterTest("the surviving node reports the missing nodes and points to the recovery procedure", function*() {
     const { left, lost, waitsFor } = yield* lostTwo
     const words = yield* waitsFor(left)
     assert.include(words, `Missing: ${lost.toSorted().join(", ")}. A leader needs a majority of the 3 voters`)
     assert.match(words, wayOut)
   })
 
-  clusterTest("includes that report in failed requests", function*() {
+  clusterTest("failed requests name the missing nodes and point to the recovery procedure", function*() {
     const { cluster, left, lost: [first] } = yield* lostTwo
     const read = yield* Effect.flip(during(cluster.at(left).locks.get("job", "linearizable")))
     assert.match(read.detail, /^The cluster has had no leader for too long, and this read requires one\. /)
@@ -61,7 +61,7 @@ describe("A cluster that has lost two of three disks", () => {
     assert.match(String(change), wayOut)
   })
 
-  clusterTest("counts a node with a new disk as missing, and that node reports why it is not admitted", function*() {
+  clusterTest("a node with a new disk still counts as missing, and reports why it is not admitted", function*() {
     const logs = makeLogs()
     yield* logs.keep(Effect.gen(function*() {
       const { cluster, left, lost: [first], waitsFor } = yield* lostTwo
@@ -75,7 +75,7 @@ describe("A cluster that has lost two of three disks", () => {
     }))
   })
 
-  clusterTest("can back up the remaining node, also after that node restarts", function*() {
+  clusterTest("the surviving node can be backed up, also after it restarts", function*() {
     const { cluster, left } = yield* lostTwo
     const { snapshot } = yield* during(cluster.at(left).node.takeSnapshot)
     assert.isAbove(snapshot.index, 0)
@@ -84,7 +84,7 @@ describe("A cluster that has lost two of three disks", () => {
     assert.strictEqual((yield* during(cluster.at(left).node.takeSnapshot)).snapshot.index, snapshot.index)
   })
 
-  clusterTest("cannot back up a node that restarted without a snapshot, and reports why", function*() {
+  clusterTest("a backup fails with an explanation if the surviving node restarted without a snapshot", function*() {
     const { cluster, left } = yield* lostTwo
     yield* cluster.crash(left)
     yield* cluster.start(left)
@@ -94,7 +94,7 @@ describe("A cluster that has lost two of three disks", () => {
 })
 
 describe("A three-node cluster", () => {
-  clusterTest("reports no lost majority while one node is down, or after the others return", function*() {
+  clusterTest("no lost majority is reported while only one of three nodes is down", function*() {
     const cluster = yield* makeCluster(3)
     const [first, second] = cluster.others(yield* cluster.elect) as [NodeId, NodeId]
     const waiting = Effect.suspend(() =>

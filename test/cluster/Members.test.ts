@@ -40,7 +40,7 @@ const heldOn = (cluster: Cluster, id: NodeId) =>
   )
 
 describe("A node that joins with an empty disk", () => {
-  clusterTest("becomes a learner, is promoted to voter automatically, and has the full state", function*() {
+  clusterTest("a joining node becomes a learner and then a voter, and has the full state", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const held = yield* during(cluster.at(leader).locks.acquire("kept", { ...wanted, ttlMs: 60_000 }))
@@ -54,7 +54,7 @@ describe("A node that joins with an empty disk", () => {
     assert.isAbove((yield* during(cluster.at(leader).locks.acquire("later", wanted))).token, held.token)
   })
 
-  clusterTest("is sent a snapshot if the log has been compacted", function*() {
+  clusterTest("a joining node is sent a snapshot if the log has been compacted", function*() {
     const snapshots = { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 }
     const cluster = yield* makeCluster(3, () => ourVersions, { snapshots })
     const leader = yield* cluster.elect
@@ -69,7 +69,7 @@ describe("A node that joins with an empty disk", () => {
     assert.deepStrictEqual(yield* heldOn(cluster, joined), [held.token])
   })
 
-  clusterTest("joins successfully even if it crashes at any point along the way", function*() {
+  clusterTest("a joining node becomes a voter even if it crashes at any point while joining", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     for (const millis of [1, 2, 3, 5, 8, 50, 100]) {
@@ -82,7 +82,7 @@ describe("A node that joins with an empty disk", () => {
     assert.include(yield* votersOn(cluster, leader), "node4")
   })
 
-  clusterTest("is still a member after a restart", function*() {
+  clusterTest("a node that has joined is still a member after a restart", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const joined = yield* cluster.join("node4")
@@ -96,7 +96,7 @@ describe("A node that joins with an empty disk", () => {
 })
 
 describe("A removed member", () => {
-  clusterTest("stops with the reason and does not disrupt the cluster", function*() {
+  clusterTest("a removed member stops with the reason and does not disrupt the cluster", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [removed, other] = cluster.others(leader)
@@ -109,7 +109,7 @@ describe("A removed member", () => {
     assert.lengthOf(yield* votersOn(cluster, leader), 2)
   })
 
-  clusterTest("learns of its removal even if only one other node remains", function*() {
+  clusterTest("a removed member learns of its removal even if only one other node remains", function*() {
     const cluster = yield* makeCluster(2)
     const leader = yield* cluster.elect
     const [removed] = cluster.others(leader)
@@ -119,7 +119,7 @@ describe("A removed member", () => {
     assert.include(yield* endOf(cluster, removed!), `${removed} was removed from its cluster`)
   })
 
-  clusterTest("learns of its removal even if all other nodes but one have empty disks", function*() {
+  clusterTest("a removed member learns of its removal even if all other nodes but one have empty disks", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [removed, other] = cluster.others(leader)
@@ -135,7 +135,7 @@ describe("A removed member", () => {
     assert.include(yield* endOf(cluster, removed!), `${removed} was removed from its cluster`)
   })
 
-  clusterTest("learns of its removal when it returns after an absence", function*() {
+  clusterTest("a removed member learns of its removal when it returns after an absence", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [removed] = cluster.others(leader)
@@ -146,7 +146,7 @@ describe("A removed member", () => {
     assert.strictEqual(yield* cluster.leader, leader)
   })
 
-  clusterTest("learns of its removal from the followers if the leader could not notify it", function*() {
+  clusterTest("a removed member learns of its removal from followers if the leader cannot reach it", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [removed] = cluster.others(leader)
@@ -158,7 +158,7 @@ describe("A removed member", () => {
     assert.strictEqual(yield* cluster.leader, leader)
   })
 
-  clusterTest("learns from the leader that the change is committed, without any other node's rejection", function*() {
+  clusterTest("a removed member that can reach only the leader learns of its removal from the leader", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [removed, other] = cluster.others(leader)
@@ -168,7 +168,7 @@ describe("A removed member", () => {
     assert.strictEqual((yield* cluster.at(leader).node.status).role, "Leader")
   })
 
-  clusterTest("learns of its removal even if it lacks compacted entries", function*() {
+  clusterTest("a removed member learns of its removal even if it lacks compacted entries", function*() {
     const snapshots = { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 }
     const cluster = yield* makeCluster(3, () => ourVersions, { snapshots })
     const leader = yield* cluster.elect
@@ -185,7 +185,7 @@ describe("A removed member", () => {
     assert.strictEqual(yield* cluster.leader, leader)
   })
 
-  clusterTest("can be the leader, in which case another takes over and nothing is lost", function*() {
+  clusterTest("removing the leader loses no lock or waiter, and another node takes over", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked] = cluster.others(leader)
@@ -204,7 +204,7 @@ describe("A removed member", () => {
     assert.isAbove((yield* during(Fiber.join(waiter))).token, held.token)
   })
 
-  clusterTest("cannot be the last voter", function*() {
+  clusterTest("removing the last voter is rejected", function*() {
     const cluster = yield* makeCluster(1)
     const leader = yield* cluster.elect
     const outcome = yield* during(cluster.at(leader).node.administer(remove(leader)))
@@ -213,7 +213,7 @@ describe("A removed member", () => {
 })
 
 describe("A leader that joined while another node was down", () => {
-  clusterTest("is followed by that node, even though its log does not list the leader", function*() {
+  clusterTest("a node that was down follows a leader that its own log does not list yet", function*() {
     const cluster = yield* makeCluster(5)
     const leader = yield* cluster.elect
     const [away] = cluster.others(leader)
@@ -233,7 +233,7 @@ describe("A leader that joined while another node was down", () => {
 })
 
 describe("An operator who adds a member", () => {
-  clusterTest("can add it before it starts, and it becomes a voter once it connects", function*() {
+  clusterTest("a member can be added before it starts, and becomes a voter once it connects", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked] = cluster.others(leader)
@@ -255,7 +255,7 @@ describe("An operator who adds a member", () => {
     assert.lengthOf(yield* votersOn(cluster, leader), 4)
   })
 
-  clusterTest("gets a no-leader error if there is no leader, and nothing is changed", function*() {
+  clusterTest("adding a member fails with NoLeader if there is no leader", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked, other] = cluster.others(leader)
@@ -267,7 +267,7 @@ describe("An operator who adds a member", () => {
 })
 
 describe("A node with another cluster's data", () => {
-  clusterTest("is rejected, even though that data lists no peers", function*() {
+  clusterTest("a node with another cluster's data is rejected, even though that data lists no peers", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [stranger] = cluster.others(leader)
@@ -284,7 +284,7 @@ describe("A node with another cluster's data", () => {
 })
 
 describe("A member that has lost its disk", () => {
-  clusterTest("returns as a new member when it asks to join", function*() {
+  clusterTest("a member that lost its disk becomes a voter again when it asks to join", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [lost] = cluster.others(leader)

@@ -29,7 +29,7 @@ const fill = Effect.fnUntraced(function*(cluster: Cluster, asked: NodeId) {
 })
 
 describe("A cluster at its memory limit", () => {
-  clusterTest("enforces the smallest limit of any voter, and reports it on every node", function*() {
+  clusterTest("the cluster enforces the smallest memory limit of any voter, on every node", function*() {
     const cluster = yield* withRoom(100_000)(makeCluster(3))
     const [small] = cluster.others(yield* cluster.elect)
     yield* cluster.crash(small!)
@@ -49,7 +49,7 @@ describe("A cluster at its memory limit", () => {
     assert.isAtMost(memory.usedBytes, 20_000)
   })
 
-  clusterTest("still serves renewals, reads and releases, and a release frees memory", function*() {
+  clusterTest("a full cluster still serves renewals, reads and releases, which free memory", function*() {
     const cluster = yield* withRoom(20_000)(makeCluster(3))
     const { locks } = cluster.at(yield* cluster.elect)
     const { held } = yield* fill(cluster, cluster.ids[0]!)
@@ -62,7 +62,7 @@ describe("A cluster at its memory limit", () => {
     yield* during(locks.acquire("another", wanted))
   })
 
-  clusterTest("can restart with a limit below its usage, and can then be emptied", function*() {
+  clusterTest("a cluster can restart with a memory limit below its usage, and then be emptied", function*() {
     const cluster = yield* withRoom(20_000)(makeCluster(3))
     const { held } = yield* fill(cluster, yield* cluster.elect)
     for (const id of cluster.ids) yield* cluster.crash(id)

@@ -26,7 +26,7 @@ const holdersOf = (cluster: Effect.Success<ReturnType<typeof makeCluster>>, name
   )
 
 describe("A request that fails with no-leader", () => {
-  clusterTest("is not executed later, when its node has disk space again", function*() {
+  clusterTest("a request that failed with NoLeader is not executed when its node recovers", function*() {
     const { cluster, leader, locks } = yield* stalled
     const late = yield* Effect.forkChild(Effect.flip(locks.acquire("late", { ...wanted, ttlMs: 60_000 })))
     yield* TestClock.adjust(2500)
@@ -38,7 +38,7 @@ describe("A request that fails with no-leader", () => {
 })
 
 describe("A request that fails with overloaded", () => {
-  clusterTest("is not executed later", function*() {
+  clusterTest("a request that failed with Overloaded is not executed later", function*() {
     const { cluster, leader, locks } = yield* stalled
     const { node } = cluster.at(leader)
     const reads = Array.from({ length: 16_384 }, () => node.query({ _tag: "Sessions", limit: 1, cursor: null }))
@@ -52,7 +52,7 @@ describe("A request that fails with overloaded", () => {
 })
 
 describe("A request that finds the lock held", () => {
-  clusterTest("is not granted through a duplicate of itself", function*() {
+  clusterTest("an acquire that got LockHeld is not granted through a duplicate of itself", function*() {
     const { cluster, leader, held, locks } = yield* stalled
     const acquire = yield* Effect.forkChild(Effect.flip(locks.acquire("held", { ...wanted, ttlMs: 60_000 })), {
       startImmediately: true
@@ -67,7 +67,7 @@ describe("A request that finds the lock held", () => {
     assert.deepStrictEqual(yield* holdersOf(cluster, "held"), [])
   })
 
-  clusterTest("is not granted through a retry with the next leader", function*() {
+  clusterTest("an acquire that got LockHeld is not granted through a retry with the next leader", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     const [asked, next] = cluster.others(first)

@@ -61,15 +61,15 @@ const lookForNew = ({ cluster, founded, lives }: Mixture): void => {
     if (clusterId.startsWith("old-") || founded.has(clusterId)) continue
     const members = all.map(({ nodeId }) => nodeId)
     const twice = [...founded.values()].flat().filter((one) => members.includes(one))
-    assert.deepStrictEqual(twice, [], "these are in two clusters")
+    assert.deepStrictEqual(twice, [], "nodes belong to two clusters")
     const listed = members.flatMap((one) => lives.get(one)!.lists)
     const old = listed.filter((other) => lives.get(other)!.disk !== "empty")
-    assert.deepStrictEqual(old, [], "a cluster is founded, and these in the lists have data")
+    assert.deepStrictEqual(old, [], "a cluster bootstrapped although listed nodes have data")
     founded.set(clusterId, members)
   }
 }
 
-/** The restored nodes that are leaders. All other nodes that they list must join them. */
+/** Counts the restored nodes that are leaders, and asserts that all other nodes in their peer lists are joining. */
 const lookForCopies = Effect.fnUntraced(function*({ cluster, lives }: Mixture) {
   let leaders = 0
   for (const id of cluster.ids) {
@@ -77,7 +77,7 @@ const lookForCopies = Effect.fnUntraced(function*({ cluster, lives }: Mixture) {
     if (disk !== "restored" || !cluster.isUp(id)) continue
     if ((yield* cluster.at(id).node.status).role !== "Leader") continue
     const others = lists.filter((other) => other !== id && !lives.get(other)!.joins)
-    assert.deepStrictEqual(others, [], "a restored copy begins, and these do not join it")
+    assert.deepStrictEqual(others, [], "a restored node leads although listed nodes are not joining")
     leaders += 1
   }
   return leaders
@@ -107,16 +107,16 @@ const run = Effect.fnUntraced(function*(seed: number) {
     yield* start(mixture, id)
   }
   for (const id of ids) if (cluster.isUp(id)) yield* cluster.crash(id)
-  return copies > 0 ? "a copy leads" : founded.size > 0 ? "founded" : "nothing begins"
+  return copies > 0 ? "restored" : founded.size > 0 ? "bootstrapped" : "no cluster"
 })
 
 describe("Nodes with arbitrary disks and peer lists", () => {
   const seeds = Array.from({ length: 40 }, (_, at) => at + 1)
   clusterTest(
-    `belong to at most one cluster, and never bootstrap alongside existing data (${seeds.length} combinations)`,
+    `no node joins two clusters or bootstraps alongside existing data (${seeds.length} combinations)`,
     function*() {
       const ends = yield* Effect.forEach(seeds, (seed) => Effect.annotateLogs(run(seed), { seed }))
-      assert.sameMembers([...new Set(ends)], ["a copy leads", "founded", "nothing begins"])
+      assert.sameMembers([...new Set(ends)], ["restored", "bootstrapped", "no cluster"])
     },
     120_000
   )

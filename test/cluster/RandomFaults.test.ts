@@ -79,7 +79,7 @@ const crashOrStart = Effect.fnUntraced(function*(cluster: Cluster, told: Told) {
 
 describe("The responses that callers received", () => {
   for (const seed of seeds) {
-    clusterTest(`match the final state in history ${seed}`, function*() {
+    clusterTest(`every response agrees with the final state after random faults (seed ${seed})`, function*() {
       const cluster = yield* makeCluster(3)
       const { locks } = cluster.at(yield* cluster.elect)
       const { session } = yield* during(locks.openSession({ ttlMs: 86_400_000, label: "" }))
@@ -144,7 +144,7 @@ interface Door {
 
 describe("A lock whose callers disconnect", () => {
   for (const seed of seeds) {
-    clusterTest(`has at most one holder at a time and none at the end, in history ${seed}`, function*() {
+    clusterTest(`a lock has at most one holder and never leaks when callers disconnect (seed ${seed})`, function*() {
       const cluster = yield* makeCluster(3)
       yield* cluster.elect
       const door: Door = { inside: 0, visits: 0, hangUps: 0 }

@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 describe("A read while sessions expire", () => {
-  clusterTest("waits for only one entry, even if another session expires every millisecond", function*() {
+  clusterTest("a read waits for only one entry, even if a session expires every millisecond", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const { locks } = cluster.at(leader)
@@ -24,7 +24,7 @@ describe("A read while sessions expire", () => {
     assert.isAbove(sessions.length, 0)
   })
 
-  clusterTest("shows nothing that is past its deadline", function*() {
+  clusterTest("a linearizable read never shows a holder that is past its deadline", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const { locks } = cluster.at(leader)
@@ -42,7 +42,7 @@ describe("A read while sessions expire", () => {
 })
 
 describe("A node's status", () => {
-  clusterTest("never shows more entries applied than committed, even right after a reply", function*() {
+  clusterTest("a node's status never shows more entries applied than committed, even right after a reply", function*() {
     const cluster = yield* makeCluster(3)
     const { locks, node } = cluster.at(yield* cluster.elect)
     const { commitIndex, lastApplied } = yield* during(Effect.andThen(locks.acquire("door", wanted), node.status))

@@ -32,7 +32,7 @@ const closed = Effect.gen(function*() {
 })
 
 describe("Required authentication", () => {
-  clusterTest("is enforced by a restarted node that cannot reach any peer", function*() {
+  clusterTest("authentication is enforced by a restarted node that cannot reach any peer", function*() {
     const cluster = yield* closed
     for (const id of cluster.ids) yield* cluster.crash(id)
     const [first] = cluster.ids
@@ -41,13 +41,13 @@ describe("Required authentication", () => {
     assert.strictEqual(yield* toldBy(cluster.at(first!).node), "Unauthenticated")
   })
 
-  clusterTest("is enforced by a joining node before it has the state", function*() {
+  clusterTest("authentication is enforced by a joining node before it has the state", function*() {
     const cluster = yield* closed
     const id = yield* cluster.join("node4")
     assert.strictEqual(yield* toldBy(cluster.at(id).node), "Unauthenticated")
   })
 
-  clusterTest("is enabled only once the leader, too, has persisted that peers need the key", function*() {
+  clusterTest("a leader counts as requiring the cluster key only after it has persisted that entry", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const { node } = cluster.at(leader)

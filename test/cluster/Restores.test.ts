@@ -22,7 +22,7 @@ describe("A cluster restored from a backup", () => {
     return story.table
   }
 
-  clusterTest("waits out the longest TTL only once across restarts, even without requests", function*() {
+  clusterTest("the grant delay after a restore is served only once across restarts, even when idle", function*() {
     const cluster = yield* makeCluster(1)
     const node = cluster.ids[0]!
     yield* cluster.crash(node)
@@ -42,7 +42,11 @@ describe("A cluster restored from a backup", () => {
     assert.strictEqual(yield* heldBack, 0)
     const { lastLogIndex } = yield* cluster.at(node).node.status
     yield* TestClock.adjust(3000)
-    assert.strictEqual((yield* cluster.at(node).node.status).lastLogIndex, lastLogIndex, "time goes on for nobody")
+    assert.strictEqual(
+      (yield* cluster.at(node).node.status).lastLogIndex,
+      lastLogIndex,
+      "an idle cluster appends no ticks"
+    )
     const { token } = yield* during(cluster.at(node).locks.acquire("a", wanted))
     assert.strictEqual(token, 2 ** 40 + 1)
   })
@@ -50,7 +54,7 @@ describe("A cluster restored from a backup", () => {
 
 describe("A backup", () => {
   clusterTest(
-    "contains everything acknowledged before it was requested, even while another snapshot is being written",
+    "a backup has all acknowledged writes, even if an earlier snapshot is being written",
     function*() {
       const cluster = yield* makeCluster(1)
       const leader = yield* cluster.elect
@@ -94,7 +98,7 @@ describe("A corrupt snapshot on a running node", () => {
   type Cluster = Effect.Success<typeof makeCompacted>["cluster"]
 
   const afterDamage = (damage: Damage) =>
-    clusterTest(`is replaced when a follower needs it (${damage})`, function*() {
+    clusterTest(`a corrupt snapshot is replaced when a follower needs it (${damage})`, function*() {
       const { away, cluster, leader } = yield* makeCompacted
       cluster.disk(leader).damageSnapshot(damage)
       yield* cluster.start(away)
@@ -109,7 +113,7 @@ describe("A corrupt snapshot on a running node", () => {
     }, 120_000)
   for (const damage of ["bit", "end"] as const) afterDamage(damage)
 
-  clusterTest("is replaced when a backup is requested", function*() {
+  clusterTest("a corrupt snapshot is replaced when a backup is requested", function*() {
     const { cluster, leader } = yield* makeCompacted
     const { node } = cluster.at(leader)
     const before = yield* during(node.takeSnapshot)

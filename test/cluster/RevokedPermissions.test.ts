@@ -48,7 +48,7 @@ const secured = Effect.gen(function*() {
 })
 
 describe("A revoked permission", () => {
-  clusterTest("prevents the grant of an acquire that was waiting only for the leader", function*() {
+  clusterTest("an acquire that is delayed on its way to the leader fails if its permission is revoked", function*() {
     const { cut, locks, lose, repair } = yield* secured
     yield* cut
     const acquired = yield* Effect.forkChild(as(worker)(tagOf(locks.acquire("jobs/a", wanted))))
@@ -61,7 +61,7 @@ describe("A revoked permission", () => {
     assert.deepStrictEqual((yield* during(as(worker)(locks.get("jobs/a", "linearizable")))).holders, [])
   })
 
-  clusterTest("makes a retried request change nothing", function*() {
+  clusterTest("a retried request changes nothing if its permission was revoked in the meantime", function*() {
     const { cut, guard, lose, lost, node, repair } = yield* secured
     const makeKey = node.changeAccess((request) => (
       {
@@ -86,7 +86,7 @@ describe("A revoked permission", () => {
     assert.isUndefined(node.access().account("thief"))
   })
 
-  clusterTest("ends a wait whose node has crashed, when the client resumes it on another node", function*() {
+  clusterTest("a wait that is resumed on another node fails if its permission was revoked", function*() {
     const { crash, elsewhere, locks, lose } = yield* secured
     const { session: other } = yield* during(as(operator)(locks.openSession({ ttlMs: 60_000, label: "" })))
     const { token } = yield* during(as(operator)(locks.acquire("jobs/a", { ...noWait, session: other })))

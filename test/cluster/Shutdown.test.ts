@@ -7,7 +7,7 @@ import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
-/** Starts a request on a node and lets it get in flight. */
+/** Starts a request and advances the clock, so that the request is in flight. */
 const underWay = <E>(effect: Effect.Effect<unknown, E>) =>
   Effect.tap(Effect.forkChild(Effect.flip(effect), { startImmediately: true }), TestClock.adjust(100))
 
@@ -18,7 +18,7 @@ const atOnce = Effect.fnUntraced(function*<A, E>(fiber: Fiber.Fiber<A, E>) {
 })
 
 describe("A stopping node", () => {
-  clusterTest("fails pending writes with outcome-unknown", function*() {
+  clusterTest("a stopping node fails pending writes with outcome-unknown", function*() {
     const cluster = yield* makeCluster(3)
     const { locks } = cluster.at(yield* cluster.elect)
     yield* during(locks.acquire("door", wanted))
@@ -27,7 +27,7 @@ describe("A stopping node", () => {
     assert.strictEqual((yield* atOnce(waiter))._tag, "OutcomeUnknown")
   })
 
-  clusterTest("fails pending reads as not executed", function*() {
+  clusterTest("a stopping node fails pending reads as not executed", function*() {
     const cluster = yield* makeCluster(3)
     const [one, two, three] = cluster.ids
     yield* cluster.crash(one!)
@@ -43,7 +43,7 @@ describe("A stopping node", () => {
     for (const read of reads) assert.strictEqual((yield* atOnce(read))._tag, "NoLeader")
   })
 
-  clusterTest("accepts no new requests", function*() {
+  clusterTest("a stopping node accepts no new requests", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     yield* cluster.at(leader).locks.drain
@@ -52,7 +52,7 @@ describe("A stopping node", () => {
     assert.strictEqual((yield* cluster.at(leader).node.status).lastLogIndex, lastLogIndex)
   })
 
-  clusterTest("keeps a waiter queued in the client's own session, and ends an implicit session", function*() {
+  clusterTest("a stopping node keeps waiters in explicit sessions queued, and ends implicit sessions", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [asked] = cluster.others(leader)

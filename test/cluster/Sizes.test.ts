@@ -13,7 +13,7 @@ const optionsOf = (at: number) =>
   ({ ...wanted, mode: "shared", ttlMs: 60_000, value: String(at).padStart(65_536, "v") }) as const
 
 describe("Hundreds of large values submitted at once", () => {
-  clusterTest("are all stored, and a forwarded read whose response would be too large is rejected", function*() {
+  clusterTest("260 large values are all stored, but a forwarded read of them is rejected as too large", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     const [follower] = cluster.others(leader)

@@ -45,7 +45,7 @@ const assertHasCaughtUp = Effect.fnUntraced(function*(cluster: Cluster, follower
 })
 
 describe("A growing log", () => {
-  clusterTest("is compacted into a snapshot, from which a restarted cluster resumes", function*() {
+  clusterTest("a growing log is compacted into a snapshot, from which a restarted cluster resumes", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const held = yield* during(cluster.at(leader).locks.acquire("kept", { ...wanted, ttlMs: 60_000 }))
@@ -65,7 +65,7 @@ describe("A growing log", () => {
     assert.isAbove(later.token, held.token + 40)
   })
 
-  clusterTest("is retained for a slightly lagging follower, which gets entries instead of a snapshot", function*() {
+  clusterTest("a slightly lagging follower is sent retained entries instead of a snapshot", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const [away] = cluster.others(leader)
@@ -82,7 +82,7 @@ describe("A growing log", () => {
 
 describe("A node that was down", () => {
   clusterTest(
-    "counts as caught up once it has applied the leader's commit index, not once it knows the leader",
+    "a node is caught up only once it has applied the leader's commit index",
     function*() {
       const cluster = yield* makeSmall(3)
       const leader = yield* cluster.elect
@@ -116,7 +116,7 @@ describe("A node that was down", () => {
 })
 
 describe("A snapshot from a different cluster than the log", () => {
-  clusterTest("fails the start, and neither file is used", function*() {
+  clusterTest("a node fails to start if its snapshot and its log belong to different clusters", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const [mixed] = cluster.others(leader)
@@ -129,7 +129,7 @@ describe("A snapshot from a different cluster than the log", () => {
 })
 
 describe("A follower that lacks compacted entries", () => {
-  clusterTest("is sent a snapshot and resumes from it, while the cluster keeps serving", function*() {
+  clusterTest("a follower that lacks compacted entries catches up from a snapshot", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const [away] = cluster.others(leader)
@@ -149,7 +149,7 @@ describe("A follower that lacks compacted entries", () => {
   })
 
   clusterTest(
-    "and crashes during the transfer restarts with its old state, and is sent the snapshot again",
+    "a follower that crashes during a snapshot transfer is sent the snapshot again",
     function*() {
       const cluster = yield* makeSmall(3)
       const leader = yield* cluster.elect
@@ -170,8 +170,8 @@ describe("A follower that lacks compacted entries", () => {
   )
 })
 
-describe("Across a snapshot installation,", () => {
-  clusterTest("a lease expires at its original time, and its waiter is granted then", function*() {
+describe("A snapshot installation", () => {
+  clusterTest("a lease expires at its original time after a snapshot is installed", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const [away, other] = cluster.others(leader)
@@ -193,7 +193,7 @@ describe("Across a snapshot installation,", () => {
     assert.isAbove((yield* Fiber.join(waiter)).token, held.token)
   })
 
-  clusterTest("a waiting caller of the lagging node gets outcome-unknown", function*() {
+  clusterTest("a waiter gets OutcomeUnknown if its node skips the result by installing a snapshot", function*() {
     const cluster = yield* makeSmall(3)
     const leader = yield* cluster.elect
     const [away] = cluster.others(leader)
@@ -216,7 +216,7 @@ describe("Across a snapshot installation,", () => {
 })
 
 describe("A client that requests a snapshot", () => {
-  clusterTest("gets one of the node's applied state, and can read its file", function*() {
+  clusterTest("takeSnapshot covers the applied state, and returns the same file if nothing changed", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     yield* during(cluster.at(leader).locks.acquire("kept", wanted))

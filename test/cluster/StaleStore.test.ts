@@ -47,7 +47,7 @@ const written = Effect.fnUntraced(function*(pick: (cluster: Cluster, leader: Nod
 const follower = (cluster: Cluster, leader: NodeId) => cluster.others(leader)[0]!
 
 describe("A disk that was rolled back to an older copy", () => {
-  clusterTest("is detected by the leader, and its node can rejoin as a new member", function*() {
+  clusterTest("the leader detects a rolled-back disk, whose node can then rejoin as a new member", function*() {
     const { cluster, leader, picked, putBack } = yield* written(follower)
     yield* cluster.crash(picked)
     putBack()
@@ -61,7 +61,7 @@ describe("A disk that was rolled back to an older copy", () => {
     assert.strictEqual((yield* cluster.at(picked).node.status).role, "Follower")
   })
 
-  clusterTest("is detected by a node that has never been leader, and takes no part in an election", function*() {
+  clusterTest("a follower detects a rolled-back disk, whose node takes no part in an election", function*() {
     const { cluster, leader, picked, putBack } = yield* written(follower)
     const other = cluster.others(leader).find((id) => id !== picked)
     yield* cluster.crash(leader)
@@ -73,9 +73,9 @@ describe("A disk that was rolled back to an older copy", () => {
     assert.isNull((yield* cluster.at(other!).node.status).leaderId)
   })
 
-  clusterTest("is detected even after all nodes were restarted", function*() {
+  clusterTest("a rolled-back disk is detected even after all nodes were restarted", function*() {
     const { cluster, leader, picked, putBack } = yield* written(follower)
-    // The marks are persisted with the next write.
+    // The high-water marks are persisted with the next write.
     yield* write(cluster, leader, 1)
     for (const id of cluster.ids) yield* cluster.crash(id)
     putBack()
@@ -85,7 +85,7 @@ describe("A disk that was rolled back to an older copy", () => {
     assert.isNotNull(yield* cluster.leader)
   })
 
-  clusterTest("is detected when it belongs to the leader", function*() {
+  clusterTest("a rolled-back disk is detected when it belongs to the former leader", function*() {
     const { cluster, picked, putBack } = yield* written((_, leader) => leader)
     yield* cluster.crash(picked)
     putBack()
@@ -95,7 +95,7 @@ describe("A disk that was rolled back to an older copy", () => {
 })
 
 describe("A node that loses unacknowledged writes", () => {
-  clusterTest("is never considered stale, whenever it crashes", function*() {
+  clusterTest("a node that loses only unacknowledged writes in a crash is never considered stale", function*() {
     const cluster = yield* makeCluster(3)
     const leader = yield* cluster.elect
     for (const millis of [0, 1, 2, 5, 13, 55, 233]) {

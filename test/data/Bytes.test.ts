@@ -23,13 +23,13 @@ const lengthOf = (value: number): number => {
 }
 
 describe("An encoded number", () => {
-  it("uses the fewest bytes for its value", () => {
+  it("an encoded number uses the fewest bytes for its value", () => {
     const lengths = [[0, 1], [239, 1], [240, 2], [255, 2], [256, 3], [65_535, 3], [65_536, 4], [2 ** 24, 5]] as const
     const longer = [[2 ** 32 - 1, 5], [2 ** 32, 6], [2 ** 40, 7], [2 ** 48, 8], [2 ** 53 - 1, 8], [-1, 9]] as const
     for (const [value, length] of [...lengths, ...longer]) assert.strictEqual(lengthOf(value), length, `${value}`)
   })
 
-  it("round-trips at every length boundary", () => {
+  it("an encoded number round-trips at every length boundary", () => {
     for (const power of [1, 7, 8, 16, 24, 32, 40, 48, 52]) {
       for (const value of [2 ** power - 1, 2 ** power, 2 ** power + 1]) {
         assert.deepStrictEqual([numberBack(value), numberBack(-value)], [value, -value])
@@ -41,12 +41,12 @@ describe("An encoded number", () => {
   })
 
   it.prop(
-    "round-trips for any finite value",
+    "an encoded number round-trips for any finite value",
     { value: Schema.Finite },
     ({ value }) => assert.strictEqual(numberBack(value), value)
   )
 
-  it("is rejected as a count if it is negative, fractional or unsafe", () => {
+  it("an encoded number is rejected as a count if it is negative, fractional or unsafe", () => {
     for (const value of [-1, 0.5, NaN, 2 ** 53]) {
       assert.throws(() => written((to) => to.number(value)).count(), MalformedSnapshot)
     }
@@ -54,7 +54,7 @@ describe("An encoded number", () => {
 })
 
 describe("An encoded string", () => {
-  it("round-trips with any code units and any length", () => {
+  it("an encoded string round-trips with any code units and any length", () => {
     const texts = ["", "a", "\u00ff", "\u0100", "v\u00fc", "\u{1f600}", "\ud800 alone", "\0", "\uffff"]
     for (const text of texts) {
       for (const count of [1, 1_023, 1_024, 1_025, 5_000]) {
@@ -63,9 +63,9 @@ describe("An encoded string", () => {
     }
   })
 
-  it.prop("round-trips for any value", { text: Schema.String }, ({ text }) => assert.strictEqual(textBack(text), text))
+  it.prop("any string round-trips", { text: Schema.String }, ({ text }) => assert.strictEqual(textBack(text), text))
 
-  it("is rejected if it is truncated", () => {
+  it("an encoded string is rejected if it is truncated", () => {
     for (const text of ["abc", "\u0100bc"]) {
       const writer = new ByteWriter()
       writer.text(text)
@@ -79,9 +79,9 @@ describe("crc32", () => {
   const bytes = new TextEncoder().encode("123456789")
 
   // The standard check value for CRC-32/ISO-HDLC.
-  it("returns the standard check value", () => assert.strictEqual(crc32(bytes), 0xcbf4_3926))
+  it("crc32 returns the standard check value", () => assert.strictEqual(crc32(bytes), 0xcbf4_3926))
 
-  it("matches a reference implementation for every length and offset", () => {
+  it("crc32 matches a reference implementation for every length and offset", () => {
     const all = Uint8Array.from({ length: 100 }, (_, at) => (at * 167 + 255) & 0xff)
     for (let from = 0; from < 9; from++) {
       for (let to = from; to <= all.length; to++) {
@@ -91,7 +91,7 @@ describe("crc32", () => {
     }
   })
 
-  it("gives the same result when computed incrementally", () => {
+  it("crc32 gives the same result when computed incrementally", () => {
     for (let at = 0; at <= bytes.length; at++) {
       assert.strictEqual(crc32(bytes.subarray(at), crc32(bytes.subarray(0, at))), 0xcbf4_3926)
     }

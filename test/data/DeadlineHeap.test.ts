@@ -24,7 +24,7 @@ const Item = Schema.Literals([0, 1, 2, 3, 4, 5, 6, 7, 8, 9])
 const Act = Schema.Struct({ item: Item, does: Schema.Literals(["schedule", "schedule again", "cancel"]), to: Deadline })
 
 describe("DeadlineHeap", () => {
-  it.prop("yields the earliest deadline, with ties in creation order, after any updates and cancellations", {
+  it.prop("DeadlineHeap yields items by deadline, then by creation order, after any updates", {
     acts: Schema.Array(Act)
   }, ({ acts }) => {
     const heap = new DeadlineHeap<Due>()
@@ -40,14 +40,14 @@ describe("DeadlineHeap", () => {
     assert.isTrue(all.every((one) => one.slot === absent && one.deadline === Infinity))
   }, { arbitrary: { runs: 500, size: 80 } })
 
-  it("does not grow when items are rescheduled", () => {
+  it("DeadlineHeap does not grow when items are rescheduled", () => {
     const heap = new DeadlineHeap<Due>()
     const all = items(100)
     for (let turn = 1; turn <= 100; turn++) for (const item of all) heap.schedule(item, turn * 100 - item.order)
     assert.strictEqual(drain(heap).length, 100)
   })
 
-  it("ignores the cancellation of an item that it does not contain", () => {
+  it("DeadlineHeap ignores the cancellation of an item that it does not contain", () => {
     const heap = new DeadlineHeap<Due>()
     const [inside, outside] = items(2) as [Due, Due]
     heap.schedule(inside, 5)

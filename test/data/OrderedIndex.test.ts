@@ -12,7 +12,7 @@ interface Item {
 const make = () => new OrderedIndex<number, Item>((item) => item.key, (left, right) => left - right)
 const keysFrom = (index: OrderedIndex<number, Item>, from: number) => [...index.from(from)].map((item) => item.key)
 
-/** Large enough for three levels of nodes, which split at 64. */
+/** The number of keys, which is enough for three levels of tree nodes that split at 64. */
 const count = 20_000
 
 /** A permutation of the numbers below `count` that is neither ascending nor descending. */
@@ -24,7 +24,7 @@ const Act = Schema.Struct({
 })
 
 describe("OrderedIndex", () => {
-  it.prop("matches a sorted array when iterated from any key", { acts: Schema.Array(Act) }, ({ acts }) => {
+  it.prop("OrderedIndex iterates like a sorted array from any key", { acts: Schema.Array(Act) }, ({ acts }) => {
     const index = make()
     const naive = new Set<number>()
     for (const { at, does } of [...acts, { at: 0, does: "look" }]) {
@@ -49,7 +49,7 @@ describe("OrderedIndex", () => {
     ["rising", scattered.toSorted((one, other) => one - other)],
     ["falling", scattered.toSorted((one, other) => other - one)],
     ["scattered", scattered]
-  ])("returns %s keys in order, and is empty after all are removed", (_, keys) => {
+  ])("OrderedIndex returns %s keys in order, and is empty after all are removed", (_, keys) => {
     const index = make()
     for (const key of keys) index.add({ key })
     assert.deepStrictEqual(keysFrom(index, 0), Array.from({ length: count }, (_, key) => key))
@@ -60,7 +60,7 @@ describe("OrderedIndex", () => {
     assert.deepStrictEqual(keysFrom(index, 0), [7])
   })
 
-  it("needs a logarithmic number of comparisons per operation", () => {
+  it("OrderedIndex needs a logarithmic number of comparisons per operation", () => {
     let compared = 0
     const index = new OrderedIndex<number, Item>((item) => item.key, (left, right) => (compared++, left - right))
     for (const key of scattered) index.add({ key })
@@ -76,8 +76,8 @@ describe("OrderedIndex", () => {
     assert.isAtMost(compared / 9, 20)
   })
 
-  it.each([["over all", 1], ["in runs, as names by a prefix come", 4]])(
-    "costs a comparison for each level when keys rise %s",
+  it.each([["overall", 1], ["within several prefixes", 4]])(
+    "an insertion costs few comparisons per tree level when keys ascend %s",
     (_, runs) => {
       let compared = 0
       const index = new OrderedIndex<number, Item>((item) => item.key, (left, right) => (compared++, left - right))

@@ -31,7 +31,7 @@ const leftBy = (table: Table): number => {
 }
 
 describe("ShortLivedMap", () => {
-  it("matches the contents and order of a Map across many internal copies", () => {
+  it("ShortLivedMap matches the contents and order of a Map across many internal copies", () => {
     const [brief, plain] = [new ShortLivedMap<number, number>(), new Map<number, number>()]
     for (let n = 0; n < 5_000; n++) {
       const key = (n * 7_919) % 257
@@ -48,7 +48,7 @@ describe("ShortLivedMap", () => {
     assert.deepStrictEqual([...brief], [])
   })
 
-  it("retains far less garbage than a Map between full collections", () => {
+  it("ShortLivedMap retains far less garbage than a Map between full collections", () => {
     const [brief, plain] = [leftBy(new ShortLivedMap()), leftBy(new Map())]
     assert.isAbove(plain, 1_000_000)
     assert.isBelow(brief, plain / 5)

@@ -11,7 +11,7 @@ const byBytes = (left: string, right: string) => Buffer.compare(Buffer.from(left
 const borders = ["\0", "a", "\x7f", "\x80", "\u07ff", "\u0800", "\ud7ff", "\ue000", "\uffff", "\u{10000}", "\u{10ffff}"]
 
 describe("compareUtf8", () => {
-  it("matches byte order for every pair of boundary characters", () => {
+  it("compareUtf8 matches byte order for every pair of boundary characters", () => {
     for (const left of borders) {
       for (const right of borders) {
         assert.strictEqual(Math.sign(compareUtf8(left, right)), byBytes(left, right), JSON.stringify([left, right]))
@@ -19,21 +19,21 @@ describe("compareUtf8", () => {
     }
   })
 
-  it("sorts a string before any longer string that starts with it", () => {
+  it("compareUtf8 sorts a string before any longer string that starts with it", () => {
     for (const last of borders) {
       assert.isBelow(compareUtf8(last, `${last}a`), 0, JSON.stringify(last))
       assert.isAbove(compareUtf8(`${last}a`, last), 0, JSON.stringify(last))
     }
   })
 
-  it.prop("matches byte order for any two strings of boundary characters", {
+  it.prop("compareUtf8 matches byte order for any two strings of boundary characters", {
     left: Schema.Array(Schema.Literals(borders)),
     right: Schema.Array(Schema.Literals(borders))
   }, ({ left, right }) => {
     assert.strictEqual(Math.sign(compareUtf8(left.join(""), right.join(""))), byBytes(left.join(""), right.join("")))
   }, { arbitrary: { runs: 500 } })
 
-  it("sorts U+FFFF before U+10000, unlike UTF-16 order", () => {
+  it("compareUtf8 sorts U+FFFF before U+10000, unlike UTF-16 order", () => {
     assert.deepStrictEqual(["\u{10000}", "\uffff"].toSorted(), ["\u{10000}", "\uffff"])
     assert.deepStrictEqual(["\u{10000}", "\uffff"].toSorted(compareUtf8), ["\uffff", "\u{10000}"])
   })

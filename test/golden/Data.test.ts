@@ -91,7 +91,7 @@ const past = [
 ]
 
 describe("The data directory of 3bde2ce", () => {
-  it.effect("opens with its locks, queue, sessions and history", () =>
+  it.effect("a released data directory opens with its locks, queue, sessions and history", () =>
     Effect.gen(function*() {
       const { replayed, table } = yield* start
       const query = (fields: object): LockQueryResult => table.answer(fields as LockQuery, replayed.at(-1)!.time)
@@ -113,7 +113,7 @@ describe("The data directory of 3bde2ce", () => {
       )
     }))
 
-  it.effect("opens with its compacted log, hard state and peer high-water marks", () =>
+  it.effect("a released data directory opens with its compacted log, hard state and high-water marks", () =>
     Effect.gen(function*() {
       const { replayed, recovered, replies, snapshot } = yield* start
       const { boots, entries, hardState, peers, start: begin } = recovered
@@ -131,7 +131,7 @@ describe("The data directory of 3bde2ce", () => {
       assert.deepStrictEqual(replies, ["Granted", "SessionRenewed", "NotHolder"])
     }))
 
-  it.effect("has entries that re-encode to the same bytes", () =>
+  it.effect("the log entries of a released data directory re-encode to the same bytes", () =>
     Effect.gen(function*() {
       const { replayed } = yield* start
       const written = replayed.flatMap(({ payload }) => payload._tag === "Command" ? [payload.bytes] : [])
@@ -144,7 +144,7 @@ describe("The data directory of 3bde2ce", () => {
 })
 
 describe("A backup of 3bde2ce", () => {
-  it.effect("decodes, and re-encodes to the same bytes", () =>
+  it.effect("a released backup decodes, and re-encodes to the same bytes", () =>
     Effect.gen(function*() {
       const { release, snapshot, table } = yield* Backup.read(backup)
       assert.strictEqual(release, "0.1.0")

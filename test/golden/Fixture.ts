@@ -10,7 +10,7 @@ export interface Encoding {
   /** The RPC that a response belongs to, which is not part of its bytes. */
   readonly call?: string
   readonly value: unknown
-  /** In base64. */
+  /** The encoded bytes, in base64. */
   readonly bytes: string
 }
 

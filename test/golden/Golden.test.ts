@@ -31,12 +31,12 @@ describe.each(files.filter(({ subject }) => subject !== derivedNames))("$subject
     assert.deepStrictEqual(releasedPart(toJson(inspect(decoded(fixture))), expected), expected, `line ${line}`)
   }
 
-  it("decodes to the released values", () => {
+  it("each fixture decodes to the value that the release recorded", () => {
     for (const [index, fixture] of fixtures.entries()) assertDecodes(fixture, index + 1)
   })
 
   if (encode === undefined) return
-  it("re-encodes to the released bytes", () => {
+  it("each fixture re-encodes to the bytes that the release wrote", () => {
     for (const [index, fixture] of fixtures.entries()) {
       const value = decoded(fixture)
       const bytes = Buffer.from(encode(value)).toString("base64")
@@ -52,7 +52,7 @@ describe.each(files.filter(({ subject }) => subject === derivedNames))("derived 
 })
 
 describe("the fixtures", () => {
-  it("cover every subject and every derivation", () => {
+  it("the fixtures cover every subject and every derivation", () => {
     assert.sameMembers([...new Set(files.map(({ subject }) => subject))], [...Object.keys(subjects), derivedNames])
     const names = files.flatMap(({ release }) =>
       readFixtures<Derivation>(release, derivedNames).map(({ name }) => name)

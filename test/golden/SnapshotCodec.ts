@@ -23,7 +23,10 @@ export const snapshotCodec = (makeStore: () => SnapshotStore) => ({
     for (let chunk = reader.next(); chunk !== null; chunk = reader.next()) chunks.push(chunk.slice())
     return Buffer.concat(chunks)
   },
-  /** Uses queries, because their responses have released field names and the records in memory do not. */
+  /**
+   * Lists a store's contents by querying it, because query responses have released field names and in-memory records do
+   * not.
+   */
   inspect: (store: SnapshotStore): ReadonlyArray<object> =>
     [
       { _tag: "Locks", prefix: "", limit: 100, cursor: null },

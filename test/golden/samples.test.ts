@@ -13,17 +13,17 @@ describe("samplesOf", () => {
   })
   const samples = samplesOf<typeof Command.Type>(Command)
 
-  it("covers every union member and field, including nested optional ones", () => {
+  it("samplesOf covers every union member and field, including nested optional ones", () => {
     const expected = ["<Ping>._tag", "<Put>._tag", "<Put>.ttlMs", "<Put>.items", "<Put>.items.note"]
     assert.sameMembers([...new Set(pathsIn(samples))], expected)
   })
 
-  it("covers every literal, and the absence of every optional field", () => {
+  it("samplesOf covers every literal, and the absence of every optional field", () => {
     const items = samples.flatMap((sample) => sample._tag === "Put" ? [sample.items] : [])
     assert.includeDeepMembers(items, [[{ note: "a" }], [{ note: "b" }], [{ note: "c" }], [{}], null, undefined])
   })
 
-  it("throws if no sample satisfies a field", () => {
+  it("samplesOf throws if no sample satisfies a field", () => {
     const schema = Schema.Struct({ id: Schema.String.check(Schema.isPattern(/^x{9}$/)) })
     assert.throws(() => samplesOf(schema), "of the field id")
   })

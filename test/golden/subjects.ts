@@ -25,7 +25,7 @@ import { snapshotCodec } from "./SnapshotCodec.ts"
 
 export interface Subject {
   readonly decode: (bytes: Uint8Array, call?: string) => unknown
-  /** Takes the result of `decode`. Absent for a format that is read but no longer written. */
+  /** Encodes the result of `decode`. Absent for a format that is read but no longer written. */
   readonly encode?: (value: never) => Uint8Array
   /** Converts the result of `decode` to the value in the fixture, if they differ. */
   readonly inspect?: (value: never) => unknown
@@ -89,7 +89,7 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex")
 const redisLockName = (database: string, key: string): string =>
   new Keyspace(new TransactionView(new Map()), Number(database)).lockBehind(key)
 
-/** An empty account stands for a client without an access key. */
+/** The functions that compute derived names. An empty account stands for a client without an access key. */
 export const derivations: Readonly<Record<string, (...input: Array<string>) => string>> = {
   "session hash": (id, account) => SessionIds.hashOf(Redacted.make(id), account || null),
   "access key": (secret, pin) => AccessKey.format({ secret, pin: pin || null }),

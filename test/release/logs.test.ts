@@ -47,15 +47,18 @@ const faults: ReadonlyArray<readonly [what: string, where: string, Fault]> = [
 
 describe("differenceIn", () => {
   it.effect.each(["earlier", "current"] as const)(
-    "finds no difference between identical releases when the %s one writes the log",
+    "differenceIn finds no difference between identical releases when the %s one writes the log",
     (leader) =>
       Effect.gen(function*() {
         assert.deepStrictEqual([...yield* differences(() => ({}), leader)], [])
       })
   )
 
-  it.effect.each(faults)("finds a difference when one release %s", ([, where, fault]) =>
-    Effect.gen(function*() {
-      assert.include([...yield* differences(fault)], where)
-    }))
+  it.effect.each(faults)(
+    "differenceIn finds a difference when one release %s",
+    ([, where, fault]) =>
+      Effect.gen(function*() {
+        assert.include([...yield* differences(fault)], where)
+      })
+  )
 })

@@ -20,14 +20,14 @@ const changelog = `# Changelog
 `
 
 describe("notesOf", () => {
-  it("returns only the release's section, with relative links made absolute", () => {
+  it("notesOf returns only the release's section, with relative links made absolute", () => {
     assert.strictEqual(
       notesOf(changelog, "0.2.0", "https://files"),
       "### Features\n\n- New: [how](https://files/docs/new.md), [why](https://example.com) and [where](#top).\n"
     )
   })
 
-  it("returns null if the changelog has no section for the release", () => {
+  it("notesOf returns null if the changelog has no section for the release", () => {
     assert.isNull(notesOf(changelog, "0.2.1", "."))
   })
 })

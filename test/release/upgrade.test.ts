@@ -21,24 +21,24 @@ const valid = [
 ]
 
 describe("faultsIn", () => {
-  it("finds no fault when each lock passes from one holder to the next", () => {
+  it("faultsIn finds no fault when each lock passes from one holder to the next", () => {
     assert.deepStrictEqual(faultsIn(valid.toReversed()), [])
   })
 
-  it("finds a lock with two holders at once", () => {
+  it("faultsIn finds a lock with two holders at once", () => {
     assert.deepStrictEqual(
       faultsIn([...valid, fact(4.5, "old", "granted", 4)]),
       ["old granted busy with token 4, while new held it with 3"]
     )
   })
 
-  it("finds a token that does not increase", () => {
+  it("faultsIn finds a token that does not increase", () => {
     assert.deepStrictEqual(faultsIn([...valid, fact(6, "old", "granted", 3)]), [
       "old granted busy with token 3, after 3"
     ])
   })
 
-  it("finds a lost lock and a rejected request", () => {
+  it("faultsIn finds a lost lock and a rejected request", () => {
     const rejected: Fact = { at: 7, program: "new", did: "rejected", lock: "busy", detail: "NoLeader" }
     assert.deepStrictEqual(
       faultsIn([...valid, fact(6, "old", "lost", 2, "other"), rejected]),

@@ -1,6 +1,6 @@
 /**
  * Shrinks a failing scenario by removing nodes, clients, faults and network errors for as long as it still violates the
- * same invariant. What remains is what the failure needs.
+ * same invariant. The result contains only what is needed to reproduce the failure.
  */
 import { Effect } from "effect"
 import { unpacedMax } from "../../src/node/requests/RenewalPacer.ts"
@@ -30,14 +30,17 @@ export const shrink = Effect.fnUntraced(function*(scenario: Scenario, breaks: Br
   return best
 })
 
-/** The invariant's name is the text before the first colon. The node that violates it may change. */
+/**
+ * Extracts the invariant's name, which precedes the first colon. Numbers are masked, because the violating node may
+ * change.
+ */
 const kindOf = (rule: string): string => (rule.split(":")[0] ?? rule).replaceAll(/\d+/g, "N")
 
 type IsSame = (smaller: Scenario) => Effect.Effect<boolean>
 
 type Step = (scenario: Scenario) => Partial<Scenario>
 
-/** Each step removes or simplifies something. */
+/** The shrinking steps, each of which removes or simplifies one part of a scenario. */
 const steps: ReadonlyArray<Step> = [
   ({ clients }) => ({ clients: { ...clients, count: 0 } }),
   ({ clients }) => ({ clients: { ...clients, count: Math.floor(clients.count / 2) } }),

@@ -14,7 +14,7 @@ import { Violation } from "../../src/sim/Violation.ts"
 const seeds = 300
 
 describe("The core harness with all kinds of faults", () => {
-  it(`violates no invariant and always recovers (${seeds} seeds)`, { timeout: 600_000 }, () => {
+  it(`the core simulation violates no invariant and always recovers (${seeds} seeds)`, { timeout: 600_000 }, () => {
     const sum = new RunStats()
     for (let seed = 1; seed <= seeds; seed++) {
       const run = simulate(draw(seed))
@@ -24,7 +24,7 @@ describe("The core harness with all kinds of faults", () => {
     assert.deepStrictEqual(sum.missing(), [], "these events never occurred in any seed")
   })
 
-  it("produces the same run for the same seed, and a different run for a different seed", () => {
+  it("the core simulation repeats exactly for the same seed, and differs for another seed", () => {
     const hashOf = (seed: number) => simulate(draw(seed)).hash
     assert.strictEqual(hashOf(3), hashOf(3))
     assert.notStrictEqual(hashOf(3), hashOf(4))
@@ -32,17 +32,17 @@ describe("The core harness with all kinds of faults", () => {
 })
 
 describe("The core harness", () => {
-  it("reports the missing fault kinds of a run without faults", () => {
+  it("the statistics of a fault-free run list the fault kinds that never occurred", () => {
     const calm = { ...draw(2), voters: 3, faults: [], huntsLeaders: false, lossRate: 0, duplicateRate: 0 }
     assert.includeMembers([...simulate(calm).missing()], ["crashes", "wipes", "cuts", "pauses", "repeated"])
   })
 
-  it("names the seed and the invariant in a violation", () => {
+  it("a violation names the seed and the invariant", () => {
     const forgetful: SimulationOptions = { corruptWrite: (write) => ({ ...write, hardState: null }) }
     assert.throws(() => simulate(draw(7), forgetful), Violation, /^seed 7 at \d+ ms: durability/)
   })
 
-  it("reports the commands and both replies when the lock table differs from the specification", () => {
+  it("a mismatch with the specification reports the commands and both sets of replies", () => {
     const rules = SpecConformance.make({ reference: { apply: () => [], hash: 0 } } as never)
     const commands = [{ _tag: "EndSession", request: RequestId.make("n1/1"), session: SessionHash.make("s") }] as const
     const payload = Payload.make({ _tag: "Command", bytes: encode(commands) })

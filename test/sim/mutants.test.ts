@@ -11,8 +11,8 @@ const some = [
   "a read does not wait for the opening entry"
 ]
 
-describe("The simulator detects the injected bug", () => {
-  it.each(some)("%s", { timeout: 300_000 }, async (name) => {
+describe("Injected bugs", () => {
+  it.each(some)("the simulator detects the injected bug: %s", { timeout: 300_000 }, async (name) => {
     const mutant = mutants.find((one) => one.name === name)
     assert.isDefined(mutant)
     assert.isNotNull((await runMutant(mutant, 240_000)).found, "no seed detects the bug")
@@ -20,11 +20,11 @@ describe("The simulator detects the injected bug", () => {
 })
 
 describe("A mutant", () => {
-  it.each(mutants)("applies to the current source: $name", (mutant) => {
+  it.each(mutants)("the mutant applies to the current source: $name", (mutant) => {
     assert.notStrictEqual(mutatedFile(mutant), "")
   })
 
-  it("is rejected if its text does not occur in its file", () => {
+  it("a mutant is rejected if its text does not occur in its file", () => {
     const nowhere = { name: "nowhere", file: "raft/Quorum.ts", from: "not in there", to: "" }
     assert.throws(() => mutatedFile(nowhere), `mutant "nowhere": its text occurs 0 times in raft/Quorum.ts`)
   })

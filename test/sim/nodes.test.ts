@@ -11,7 +11,7 @@ import { NodeStats } from "./nodes/NodeStats.ts"
 const seeds = [1, 6, 8, 11, 30, 37]
 
 describe("The node harness with all kinds of faults", () => {
-  it.live("violates no invariant and always recovers", () =>
+  it.live("the node simulation violates no invariant and always recovers", () =>
     Effect.gen(function*() {
       const sum: Record<string, number> = {}
       for (const seed of seeds) {
@@ -21,7 +21,7 @@ describe("The node harness with all kinds of faults", () => {
       assert.deepStrictEqual(Object.keys(new NodeStats()).filter((name) => sum[name] === 0 && name !== "losses"), [])
     }), 120_000)
 
-  it.live("records identical events for the same seed", () =>
+  it.live("the node simulation records identical events for the same seed", () =>
     Effect.gen(function*() {
       const record = Effect.fnUntraced(function*(seed: number) {
         const lines: Array<string> = []

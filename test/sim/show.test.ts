@@ -11,7 +11,7 @@ const shown = (seed: number, hours = 0.02) => {
 }
 
 describe("The output of holdfast simulate", () => {
-  it("shows elections, crashes, grants and totals", () => {
+  it("holdfast simulate shows elections, crashes, grants and totals", () => {
     const { broken, end, lines } = shown(7)
     assert.isNull(broken)
     assert.include(lines[1], "time  term  1 2 3 4 5  event")
@@ -22,7 +22,7 @@ describe("The output of holdfast simulate", () => {
     assert.match(end.join("\n"), /Totals: [\d,]+ steps, \d+ elections?,/)
   })
 
-  it("shows force-releases, revocation notices and detected deadlocks", () => {
+  it("holdfast simulate shows force-releases, revocation notices and detected deadlocks", () => {
     const unseen = new Set([
       /client\d+ force-releases lock\d from client\d+ within \d+ ms\n/,
       /client\d+ has \d+ ms to release lock\d \(token \d+\), revoked by client\d+\n/,
@@ -36,7 +36,7 @@ describe("The output of holdfast simulate", () => {
     assert.deepStrictEqual([...unseen], [])
   })
 
-  it("is the same for the same seed", () => {
+  it("holdfast simulate prints the same output for the same seed", () => {
     assert.deepStrictEqual(shown(3).lines, shown(3).lines)
     assert.notDeepEqual(shown(3).lines, shown(4).lines)
   })

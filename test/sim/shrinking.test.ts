@@ -22,7 +22,7 @@ const forgetful = (scenario: Scenario): string | null => {
 }
 
 describe("shrink", () => {
-  it.effect("reduces a failing scenario to a smaller one that violates the same invariant", () =>
+  it.effect("shrink reduces a failing scenario to a smaller one that violates the same invariant", () =>
     Effect.gen(function*() {
       const scenario = draw(1)
       const breaks: Breaks = (one) => Effect.sync(() => forgetful(one)?.replace(/^seed \d+ at \d+ ms: /, "") ?? null)
@@ -34,7 +34,7 @@ describe("shrink", () => {
       assert.isBelow(small.faultyMillis, scenario.faultyMillis)
     }))
 
-  it.effect("returns a passing scenario unchanged", () =>
+  it.effect("shrink returns a passing scenario unchanged", () =>
     Effect.gen(function*() {
       const scenario = draw(2)
       assert.strictEqual(yield* shrink(scenario, () => Effect.succeed(null)), scenario)
@@ -50,17 +50,21 @@ const scenarioOf = (directory: string, name: string) =>
   JSON.parse(readFileSync(join(directory, `${name}.json`), "utf8")) as Scenario
 
 describe("A stored regression", () => {
-  it.each(names(kept))("passes in the core harness: %s", (name) => {
+  it.each(names(kept))("a stored regression passes in the core harness: %s", (name) => {
     assert.isAbove(simulate(scenarioOf(kept, name)).turns, 0)
   })
 
-  it.live.each(names(keptOfNodes))("passes in the node harness: %s", (name) =>
-    Effect.gen(function*() {
-      const { elections } = yield* simulateNodes(scenarioOf(keptOfNodes, name))
-      assert.isAbove(elections, 0)
-    }), 120_000)
+  it.live.each(names(keptOfNodes))(
+    "a stored regression passes in the node harness: %s",
+    (name) =>
+      Effect.gen(function*() {
+        const { elections } = yield* simulateNodes(scenarioOf(keptOfNodes, name))
+        assert.isAbove(elections, 0)
+      }),
+    120_000
+  )
 
-  it("still fails when its original bug is injected", () => {
+  it("the vote-not-persisted regression still fails when its original bug is injected", () => {
     const scenario = scenarioOf(kept, "vote-not-persisted")
     assert.match(forgetful(scenario) ?? "", /durability: node\d votes for/)
   })

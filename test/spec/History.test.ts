@@ -1,6 +1,6 @@
 /**
- * The history checker accepts what a correct service can produce, rejects what none can, and reports a small set of
- * contradictory operations.
+ * Tests the history checker. It must accept every history that a correct service can produce, reject all others, and
+ * report a small set of contradictory operations.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { execFileSync, spawnSync } from "node:child_process"
@@ -18,12 +18,12 @@ const folder = join(import.meta.dirname, "history")
 const examples = (kind: string) => readdirSync(join(folder, kind)).map((file) => join(kind, file))
 const read = (file: string) => parseHistory(readFileSync(join(folder, file), "utf8"))
 
-describe("the checker accepts", () => {
-  it.each(examples("good"))("%s", (file) => {
+describe("Linearizable histories", () => {
+  it.each(examples("good"))("the checker accepts %s", (file) => {
     assert.deepStrictEqual(check(read(file)).faults, [])
   })
 
-  it.each([1, 2, 3, 4])("a history recorded from the specification, seed %i", (seed) => {
+  it.each([1, 2, 3, 4])("the checker accepts a history recorded from the specification, seed %i", (seed) => {
     const history = recorded({ seed, operations: 2_000, clients: 8, locks: 2, lost: seed % 2 === 0 ? 0.02 : 0 })
     const { faults, grants, undecided } = check(history)
     assert.deepStrictEqual(faults, [])
@@ -35,8 +35,8 @@ describe("the checker accepts", () => {
   })
 })
 
-describe("the checker rejects", () => {
-  it.each(examples("bad"))("%s", (file) => {
+describe("Non-linearizable histories", () => {
+  it.each(examples("bad"))("the checker rejects %s", (file) => {
     const { faults } = check(read(file))
     assert.isAbove(faults.length, 0)
     for (const { operations } of faults) assert.isAtMost(operations.length, 3)
@@ -49,15 +49,15 @@ describe("the checker rejects", () => {
   )
   const planted: ReadonlyArray<readonly [string, (grant: Operation) => Operation]> = [
     ["a second grant", (grant) => ({ ...grant, owner: "other", token: grant.token! + 0.5 })],
-    ["a read that shows it free", (grant) => ({ ...grant, op: "get", token: null })],
+    ["a read that shows a held lock as free", (grant) => ({ ...grant, op: "get", token: null })],
     ["a read of another holder", (grant) => ({ ...grant, op: "get", token: grant.token! - 1 })],
-    ["a renewal that is refused", (grant) => ({ ...grant, op: "renew", result: "not_holder" })],
-    ["a release by another that is accepted", (grant) => ({ ...grant, op: "release", owner: "other" })]
+    ["a wrongly rejected renewal", (grant) => ({ ...grant, op: "renew", result: "not_holder" })],
+    ["a successful release by a non-holder", (grant) => ({ ...grant, op: "release", owner: "other" })]
   ]
 
-  it.each(planted)("%s among 2,000 operations, and identifies that operation", (_, plant) => {
+  it.each(planted)("the checker rejects and identifies %s among 2,000 operations", (_, plant) => {
     const grant = held[Math.floor(held.length / 2)]!
-    const bad = plant({ ...grant, client: "planted", start: grant.end + 1, end: grant.end + 2 })
+    const bad = plant({ ...grant, client: "injected", start: grant.end + 1, end: grant.end + 2 })
     const { faults } = check([...history, bad])
     assert.deepStrictEqual(faults.filter(({ rule }) => rule === "no order").map(({ lock }) => lock), [grant.name])
     for (const { operations } of faults) {
@@ -68,7 +68,7 @@ describe("the checker rejects", () => {
 })
 
 describe("the checker and an exhaustive search", () => {
-  it("agree on short random histories", () => {
+  it("the checker agrees with an exhaustive search on short random histories", () => {
     const seeds = Array.from({ length: 2_000 }, (_, seed) => seed)
     const withOrder = seeds.filter((seed) => {
       const history = scribbled(seed)
@@ -86,11 +86,11 @@ describe("the checker and an exhaustive search", () => {
   })
 })
 
-describe("parseHistory rejects", () => {
+describe("parseHistory", () => {
   const line = { client: "c", op: "acquire", name: "a", owner: "o", token: 1, result: "ok", start: 1, end: 2 }
   it.each([
-    ["not JSON", "{", /^line 1: /],
-    ["no object", "7", /^line 1: is not an object/],
+    ["invalid JSON", "{", /^line 1: /],
+    ["a value that is not an object", "7", /^line 1: is not an object/],
     ["an unknown op", { ...line, op: "steal" }, /^line 1: op is "steal", not acquire, release, renew or get$/],
     [
       "an unknown result",
@@ -98,36 +98,36 @@ describe("parseHistory rejects", () => {
       /^line 1: result of acquire is "yes", not ok, held, fail, unknown$/
     ],
     ["a result that its op cannot have", { ...line, op: "get", result: "held" }, /^line 1: result of get is "held"/],
-    ["no start", { ...line, start: undefined }, /^line 1: start is missing, not a number from 0$/],
+    ["no start", { ...line, start: undefined }, /^line 1: start is missing, not a non-negative number$/],
     ["an end before its start", { ...line, end: 0 }, /^line 1: end 0 is before start 1$/],
-    ["a grant without a token", { ...line, token: null }, /^line 1: a grant has a token$/],
-    ["a lease that is none", { ...line, leaseMs: "long" }, /^line 1: leaseMs is "long", not a number from 0$/]
-  ])("a line with %s", (_, bad, message) => {
+    ["a grant without a token", { ...line, token: null }, /^line 1: a successful acquire must have a token$/],
+    ["a non-numeric lease", { ...line, leaseMs: "long" }, /^line 1: leaseMs is "long", not a non-negative number$/]
+  ])("parseHistory rejects a line with %s", (_, bad, message) => {
     assert.throws(() => parseHistory(typeof bad === "string" ? bad : JSON.stringify(bad)), message)
   })
 
-  it("an invalid line and reports its number", () => {
+  it("parseHistory reports the number of an invalid line", () => {
     assert.throws(() => parseHistory(`${JSON.stringify(line)}\n\n{"op":"get"}\n`), /^line 3: /)
   })
 })
 
 describe("npm run check -- history", () => {
   const main = join(root, "scripts/history/main.ts")
-  it("explains a violation and exits with 1", () => {
+  it("the command explains a violation and exits with 1", () => {
     const file = join(folder, "bad/a-lost-wake-up.jsonl")
     const { status, stdout } = spawnSync(process.execPath, [main, file], { encoding: "utf8" })
     assert.strictEqual(status, 1)
     assert.match(stdout, /\n +1\. .* acquire by o2, waiting 500 ms: held\n +2\. .* release by o1: ok with token 1\n/)
-    assert.match(stdout, /\n +After 2 nothing can come next: it is free, and the last token was 1\.\n/)
+    assert.match(stdout, /\n +No operation can follow 2: the lock is free, and the last token was 1\.\n/)
   })
 
-  it("reports a linearizable history and exits with 0", () => {
+  it("the command reports a linearizable history and exits with 0", () => {
     const file = join(folder, "good/from-hand-to-hand.jsonl")
     const stdout = execFileSync(process.execPath, [main, file], { encoding: "utf8" })
     assert.match(stdout, /: 4 operations on 1 locks: 2 grants, 0 of unknown outcome\nlinearizable\n$/)
   })
 
-  it("applies a given lease to lines that have none", () => {
+  it("the checker applies a default lease to operations that have none", () => {
     const history = [
       { client: "c", op: "acquire", name: "a", owner: "o", token: 1, result: "ok", start: 0, end: 1 },
       { client: "d", op: "acquire", name: "a", owner: "p", token: 2, result: "ok", start: 2e9, end: 2e9 + 1 }

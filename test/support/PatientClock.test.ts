@@ -1,9 +1,9 @@
-/** The clock of `it.effect` waits for what it has woken, however long this machine takes for it. */
+/** Tests that the clock of `it.effect` waits for the fibers that it wakes, even on a slow machine. */
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
 
-it.effect("A fiber sleeps from when it was woken, also if this process stood still meanwhile", () =>
+it.effect("the test clock waits for a woken fiber even if the process stalls for over a second", () =>
   Effect.gen(function*() {
     let endedAt = 0
     yield* Effect.forkChild(Effect.gen(function*() {

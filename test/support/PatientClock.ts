@@ -1,9 +1,9 @@
 /**
- * The `TestClock` of `it.effect`, with more patience. When it has woken a fiber, it waits until that sleeps again or
- * ends, but by itself only for a second of real time. On a machine that is busy or stands still, a test would then see
- * another order of events. One that never sleeps again is still given up, with a warning.
+ * The `TestClock` of `it.effect`, with a longer real-time limit. After waking a fiber, `TestClock` waits until the
+ * fiber sleeps again or ends, but by default for only one second. On a busy machine, a test would then see events in a
+ * different order. A fiber that never sleeps again still times out, with a warning.
  *
- * vitest.config.ts puts this module in the place of `effect/testing/TestClock` where `@effect/vitest` imports it.
+ * vitest.config.ts substitutes this module for `effect/testing/TestClock` where `@effect/vitest` imports it.
  */
 import { TestClock } from "effect/testing"
 

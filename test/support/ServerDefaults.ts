@@ -1,4 +1,7 @@
-/** The settings and counters that the server's layers require. A test overrides one by providing it outside. */
+/**
+ * Default settings and counters that the server's layers require. A test overrides a default by providing that service
+ * around this layer.
+ */
 import { type Context, Effect, Layer, Option } from "effect"
 import { defaults, Limits } from "../../src/api/Limits.ts"
 import { OwnOrigins } from "../../src/ports/http/CrossOriginCheck.ts"

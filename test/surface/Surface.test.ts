@@ -11,7 +11,7 @@ import { currentSurface } from "../../scripts/surface/surface.ts"
 import { tempDir } from "../storage/log/Directory.ts"
 
 describe("the public surface", () => {
-  it("contains every entry of the snapshot", async () => {
+  it("every public name in the recorded snapshot still exists unchanged", async () => {
     const recorded = readSnapshot(snapshotDirectory)
     const current = await currentSurface(recorded)
     assert.sameMembers(Object.keys(recorded), Object.keys(current))
@@ -25,13 +25,13 @@ describe("recordAdditions", () => {
     (directory) => Effect.sync(() => writeFileSync(join(directory, "cli.txt"), "b\n"))
   )
 
-  it.effect("adds new entries in sorted order, and returns them", () =>
+  it.effect("recordAdditions adds new entries in sorted order, and returns them", () =>
     Effect.map(snapshot, (directory) => {
       assert.deepStrictEqual(recordAdditions(directory, { cli: ["b", "a", "a"] }), ["cli: a"])
       assert.deepStrictEqual(readSnapshot(directory), { cli: ["a", "b"] })
     }))
 
-  it.effect("throws and writes nothing if an entry was renamed", () =>
+  it.effect("recordAdditions throws and writes nothing if an entry was renamed", () =>
     Effect.map(snapshot, (directory) => {
       assert.throws(() => recordAdditions(directory, { cli: ["c"] }), "cli: b")
       assert.deepStrictEqual(readSnapshot(directory), { cli: ["b"] })
@@ -43,12 +43,12 @@ describe("openApiEntries", () => {
   const mode = { type: "string", enum: ["shared"], description: "The mode." }
   const released = surfaceOf({ properties: { mode } })
 
-  it("loses no entry when a field or an enum value is added, or a description is reworded", () => {
+  it("adding a field or an enum value, or rewording a description, is not a breaking change", () => {
     const extended = { mode: { ...mode, enum: ["exclusive", "shared"], description: "Reworded." }, ttlMs: mode }
     assert.deepStrictEqual(difference(released, surfaceOf({ properties: extended })), [])
   })
 
-  it("loses an entry when a field is renamed", () => {
+  it("renaming an OpenAPI field is reported as a breaking change", () => {
     const renamed = surfaceOf({ properties: { kind: mode } })
     assert.include(difference(released, renamed), "http: schemas Lock .mode/type: \"string\"")
   })

@@ -18,7 +18,7 @@ const endsAfter = (startMillis: number, millis: number, count: number) =>
   })
 
 describe("Pauses of 250 ms", () => {
-  it.effect("end together, and each lasts at least half the period", () =>
+  it.effect("coalesced pauses end at the same instants, and each lasts at least half the period", () =>
     Effect.gen(function*() {
       const begun = [0, 100, 130, 249]
       const all = yield* Effect.forkChild(Effect.forEach(begun, (at) => endsAfter(at, 250, 3), { concurrency: 4 }))

@@ -17,7 +17,7 @@ const counted = Effect.gen(function*() {
 })
 
 describe("A timer", () => {
-  it.effect("fires once, at its time and not before", () =>
+  it.effect("a timer fires once, at its time and not before", () =>
     Effect.gen(function*() {
       const { after, set } = yield* counted
       set(100)
@@ -26,7 +26,7 @@ describe("A timer", () => {
       assert.strictEqual(yield* after(1000), 1)
     }))
 
-  it.effect("can be moved later or earlier", () =>
+  it.effect("a timer can be moved later or earlier", () =>
     Effect.gen(function*() {
       const { after, set } = yield* counted
       set(100)
@@ -40,7 +40,7 @@ describe("A timer", () => {
       assert.strictEqual(yield* after(1000), 2)
     }))
 
-  it.effect("does not fire after it is canceled, and can be set again", () =>
+  it.effect("a timer does not fire after it is canceled, and can be set again", () =>
     Effect.gen(function*() {
       const { after, set } = yield* counted
       set(100)
@@ -51,7 +51,7 @@ describe("A timer", () => {
       assert.strictEqual(yield* after(1), 1)
     }))
 
-  it.effect("fires immediately for a time in the past", () =>
+  it.effect("a timer fires immediately for a time in the past", () =>
     Effect.gen(function*() {
       const { after, set } = yield* counted
       assert.strictEqual(yield* after(50), 0)
@@ -59,7 +59,7 @@ describe("A timer", () => {
       assert.strictEqual(yield* after(0), 1)
     }))
 
-  it.effect("fires for a time between two ticks of the clock's resolution", () =>
+  it.effect("a timer fires for a time between two ticks of the clock's resolution", () =>
     Effect.gen(function*() {
       const { after, set } = yield* counted
       // The sum is 3.3000000000000003, and the clock counts whole microseconds.
@@ -68,7 +68,7 @@ describe("A timer", () => {
       assert.strictEqual(yield* after(1), 1)
     }))
 
-  it.effect("stops when its scope closes", () =>
+  it.effect("a timer stops when its scope closes", () =>
     Effect.gen(function*() {
       const { after } = yield* Effect.scoped(Effect.tap(counted, ({ set }) => Effect.sync(() => set(100))))
       assert.strictEqual(yield* after(1000), 0)

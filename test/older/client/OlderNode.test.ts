@@ -15,7 +15,7 @@ import { until } from "../../ports/http/RawHttp.ts"
 
 const leader = framed(BatchCodec.outcomes.encode([{ _tag: "Leader", address: null }]))
 
-/** Closes connections that do not start with the preamble of release 0.1.0. */
+/** A fake node of release 0.1.0, which closes connections that do not start with that release's preamble. */
 const olderNode = Effect.gen(function*() {
   const heard: Array<Group> = []
   const server = yield* Effect.acquireRelease(
@@ -40,7 +40,7 @@ const olderNode = Effect.gen(function*() {
 const acquire: Acquire = { _tag: "Acquire", id: 2, seq: 1, lock: "a", owner: "", waitMs: 0 }
 
 describe("A client with a node of release 0.1.0", () => {
-  it.live("uses version 1, and locally rejects what the node does not support", () =>
+  it.live("the client uses protocol version 1 with an old node, and rejects unsupported requests locally", () =>
     Effect.gen(function*() {
       const { heard, port } = yield* olderNode
       const transport = yield* Layer.build(RpcTransport.layer([{ host: "127.0.0.1", port }]))

@@ -1,5 +1,6 @@
 /**
- * What release 0.1.0 cannot read is refused for as long as a member may be of that release, and the member is named.
+ * Tests that a command that release 0.1.0 cannot read is rejected while any member may still run that release, and that
+ * the rejection names the member.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -55,20 +56,20 @@ const from =
   (state: Parameters<typeof findTooOldNode>[1], versions: Readonly<Record<string, number>>, format?: FormatVersion) =>
   (command: Command): string | null => findTooOldNode(replicaOf(versions, format), state, command, two)
 
-describe("A command that came after release 0.1.0", () => {
-  it("is done by a leader when all members can read it", () => {
+describe("A command that was added after release 0.1.0", () => {
+  it("a leader accepts a new command only if all members can read it", () => {
     assert.deepStrictEqual(news.map(from(leader(), { n2: 3, n3: 3 })), [null, null])
     assert.deepStrictEqual(news.map(from(leader(), { n2: 3, n3: 2 })), ["n3", "n3"])
     assert.deepStrictEqual(old.map(from(leader(), { n2: 2 })), old.map(() => null))
   })
 
-  it("waits for a member that was never connected, unless the log has had one before", () => {
+  it("a member that never connected blocks a new command, unless the log already uses the new format", () => {
     assert.strictEqual(from(leader(), { n2: 3 })(free), "n3")
     assert.strictEqual(from(leader(), { n2: 3 }, 3)(free), null)
     assert.strictEqual(from(leader(), { n2: 2 }, 3)(free), "n2")
   })
 
-  it("is not read by each node that reads an earlier one", () => {
+  it("a renewal with a TTL needs protocol version 4 on every member", () => {
     const shorter = renew("ann", "a", 500)
     assert.strictEqual(from(leader(), { n2: 4, n3: 4 })(shorter), null)
     assert.strictEqual(from(leader(), { n2: 4, n3: 3 })(shorter), "n3")
@@ -78,7 +79,7 @@ describe("A command that came after release 0.1.0", () => {
     assert.strictEqual(from(leader(), { n2: 3 })(renew("ann")), null)
   })
 
-  it("waits for its lock all the same if it only says what its caller keeps", () => {
+  it("an acquire drops `holding` instead of failing when a member may be too old for it", () => {
     const holding = [{ name: "b", token: 1 }]
     const waiting = acquire("a", "ann", { waitMs: 1_000, wish: { ...plain, holding } })
     const asRead = (command: LockCommand, versions: Readonly<Record<string, number>>) =>
@@ -89,22 +90,22 @@ describe("A command that came after release 0.1.0", () => {
     assert.deepStrictEqual(asRead(taking, { n2: 3, n3: 2 }), { tooOld: NodeId.make("n3") })
   })
 
-  it("gives the right to back up only where all members know that right", () => {
+  it("the backup permission can be granted only if all members support it", () => {
     assert.strictEqual(from(leader(), { n2: 4, n3: 4 })(givesBackup), null)
     assert.strictEqual(from(leader(), { n2: 4, n3: 3 }, 3)(givesBackup), "n3")
     assert.strictEqual(from(follower(), { n2: 3 })(givesBackup), "n2")
     assert.strictEqual(from(leader(), { n2: 3, n3: 3 })({ ...givesBackup, may: ["admin"] }), null)
   })
 
-  it("is passed on only to a leader that can read it", () => {
+  it("a follower forwards a new command only to a leader that can read it", () => {
     assert.deepStrictEqual(news.map(from(follower(), { n2: 2 })), ["n2", "n2"])
     assert.deepStrictEqual(news.map(from(follower(), { n2: 3, n3: 2 })), [null, null])
     assert.deepStrictEqual(old.map(from(follower(), { n2: 2 })), old.map(() => null))
   })
 })
 
-describe("A question about access", () => {
-  it.effect("that came before there was a leader is answered here if that leader knows no accounts", () =>
+describe("An AccessChanges query", () => {
+  it.effect("a follower answers AccessChanges locally if its leader's release has no accounts", () =>
     Effect.gen(function*() {
       const outcomes: Array<Outcome> = []
       const state = { ...follower(), role: { _tag: "Follower", leader: two } } as RaftState

@@ -5,7 +5,7 @@ import { toLegacyEvent } from "../../../src/older/server/LegacyEvents.ts"
 const about = { name: "a", mode: "exclusive", label: "", owner: "", queueLength: 0, token: 7 } as const
 
 describe("A client of release 0.1.0", () => {
-  it("sees a force-release as `max-hold`, and gets no revocation notice", () => {
+  it("a 0.1.0 client sees a force-release as `max-hold`, and gets no revocation notice", () => {
     const notice = { id: "1.1", event: "notice", data: { ...about, by: "ops", endsInMs: 5 } } as const
     const expired = { id: "2.1", event: "expired", data: { ...about, heldMs: 9, reason: "freed" } } as const
     assert.deepStrictEqual([notice, expired].flatMap(toLegacyEvent), [

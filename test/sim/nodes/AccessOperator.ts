@@ -18,7 +18,7 @@ import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost, Running } from "./NodeHost.ts"
 import type { NodeStats } from "./NodeStats.ts"
 
-/** In some runs, clients rotate their keys but keep their permissions, which must not disrupt them. */
+/** Whether clients in this run only rotate their keys and keep their permissions, which must not disrupt them. */
 const onlyKeysChange = ({ seed }: Scenario): boolean => seed % 16 === 10
 
 export const accounts = ["ann", "bob", "cy"] as const
@@ -67,7 +67,10 @@ export class AccessOperator {
     return this.#keyFiles === null ? this.#submit(running, this.#draw()) : this.#manageKeys(running, this.#keyFiles)
   }
 
-  /** Clients can use keys only after all nodes have the cluster key. */
+  /**
+   * Distributes the cluster key, and then manages access keys, which clients can use only once all nodes have the
+   * cluster key.
+   */
   #manageKeys(running: Running, keyFiles: KeyFiles): Effect.Effect<void> {
     const { cluster, keyring, rng, scenario, stats } = this.#context
     if (!keyFiles.isEverywhere || rng.chance(0.2)) {
@@ -232,7 +235,10 @@ class KeyFiles {
     return { host, isNew }
   }
 
-  /** A rotation takes two versions: the new key before the old one, then the new key alone. */
+  /**
+   * Returns the next version of the key file. A rotation takes two versions: the new key followed by the old key, and
+   * then the new key alone.
+   */
   #next(): ReadonlyArray<ClusterKey> {
     const [newest, old] = this.#current
     if (old === undefined) return [keyOf(this.rotations + 2), newest!]

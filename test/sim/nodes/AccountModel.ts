@@ -58,8 +58,8 @@ export class AccountModel {
   }
 
   /**
-   * Whether the key permits acquiring the lock after some (or, for `each`, all) of the changes in the range. A null key
-   * is an unauthenticated client.
+   * Whether the key permits acquiring the lock after at least one of the access changes in the range (`each` requires
+   * all of them). A null key is an unauthenticated client.
    */
   some(key: string | null, lock: string, from: number, to = this.changes): boolean {
     return this.#states.slice(from, to + 1).some((state) => mayAcquire(state, key, lock))
@@ -104,6 +104,6 @@ const after = (state: AccessState, command: AccessCommand): AccessState => {
   return { ...state, accounts }
 }
 
-/** 0 removes a limit. */
+/** Merges limit changes into an account's limits. A value of 0 removes a limit. */
 const limited = (known: Limits, changes: Limits = {}): Limits =>
   Object.fromEntries(Object.entries({ ...known, ...changes }).filter(([, max]) => max !== 0))

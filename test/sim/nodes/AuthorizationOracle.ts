@@ -18,7 +18,7 @@ interface OracleDeps {
   readonly accountModel: AccountModel
   readonly violations: ViolationLog
   readonly stats: NodeStats
-  /** How many changes the node has applied. */
+  /** Returns how many access changes the node has applied. */
   readonly changes: () => number
 }
 
@@ -26,7 +26,7 @@ interface AcquireRequest {
   readonly caller: Caller
   readonly lock: string
   readonly since: number
-  /** A force-release needs additional permissions. */
+  /** Whether the acquire also force-releases the lock, which needs additional permissions. */
   readonly isForceRelease: boolean
 }
 

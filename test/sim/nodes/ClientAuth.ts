@@ -18,14 +18,17 @@ import type { ViolationLog } from "./ViolationLog.ts"
 /** Whether the cluster has a key, and its clients have accounts. */
 export const isSecure = ({ seed }: Pick<Scenario, "seed">): boolean => seed % 4 === 2
 
-/** Half of these clusters are bootstrapped with the key. The others receive it while running. */
+/**
+ * Whether the cluster is bootstrapped with its key. Half of the secure clusters are; the others receive the key while
+ * running.
+ */
 export const bootstrapsWithKey = (scenario: Pick<Scenario, "seed">): boolean =>
   isSecure(scenario) && scenario.seed % 8 === 2
 
 export class ClientAuth extends Context.Service<ClientAuth, {
   /** The lock service as exposed to clients. */
   readonly locks: Locks["Service"]
-  /** Null if every client is accepted. */
+  /** The node's access guard, or null if every client is accepted. */
   readonly guard: Guard["Service"] | null
   /** Authenticates a caller, as the ports do before they serve it. */
   readonly authenticate: (caller: Caller) => Effect.Effect<boolean>

@@ -22,16 +22,16 @@ export interface ClientHost {
   readonly clock: SimClock
   /** The account whose key the client uses, or null. */
   readonly account: string | null
-  /** The client is partitioned from all nodes. */
+  /** Whether the client is partitioned from all nodes. */
   isPartitioned: boolean
 }
 
 interface ClientConnection {
   readonly client: ClientHost
   readonly host: NodeHost
-  /** Requests reach the node, but responses are dropped. */
+  /** Whether responses are dropped, although requests still reach the node. */
   dropsResponses: boolean
-  /** The link has dropped a message in either direction. */
+  /** Whether the connection has dropped a message in either direction. */
   isBroken: boolean
   /** The delay of each response. */
   readonly delayMillis: number
@@ -170,7 +170,7 @@ export class ClientLinks {
     return isPartitioned && !this.isPerfect
   }
 
-  /** Some links are so slow that much of a lease passes before the response arrives. */
+  /** Draws a connection's delay. Some connections are so slow that much of a lease passes before a response arrives. */
   #delayMillis(): number {
     const { clients: { ttlMillis }, delayMillisMax } = this.#scenario
     if (this.isPerfect) return 1

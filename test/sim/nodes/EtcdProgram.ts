@@ -68,7 +68,7 @@ const queue = {
   sortTarget: sortTargets.create
 }
 
-/** Returns the token once no key is ahead; null if the client gives up. */
+/** Queues for the lock, and returns the token once no other key is ahead. Returns null if the client gives up. */
 const acquire = Effect.fnUntraced(function*(context: SessionlessContext, lease: bigint, renew: Effect.Effect<boolean>) {
   const key = queueKey(lock, lease)
   const enqueue = Messages.TxnRequest.make({
@@ -93,7 +93,7 @@ const acquire = Effect.fnUntraced(function*(context: SessionlessContext, lease: 
   return null
 })
 
-/** Null if the call fails or times out. */
+/** Sends a call to a random running node. Returns null if the call fails or times out. */
 const callAnyNode = Effect.fnUntraced(function*<A>(
   context: SessionlessContext,
   call: (backend: Backend, client: Client) => Effect.Effect<A, GrpcError>

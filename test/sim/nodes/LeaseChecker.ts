@@ -27,7 +27,7 @@ const clientShare = 0.9
 /** A client retries a rejected release after this long. */
 const releaseRetryMillis = 2_000
 
-/** Timers have millisecond resolution. */
+/** The tolerance for rounding, because timers have millisecond resolution. */
 const roundingMillis = 2
 
 export class LeaseChecker {

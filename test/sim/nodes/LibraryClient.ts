@@ -33,7 +33,7 @@ export interface ProgramContext {
   readonly recorder: SimRecorder
   readonly stats: NodeStats
   readonly isClosing: () => boolean
-  /** Real time. */
+  /** Returns the simulation's true time, unaffected by any machine's clock drift. */
   readonly now: () => number
 }
 

@@ -33,7 +33,7 @@ export class NodeCluster {
   readonly #recorder: SimRecorder
   /** Starts a fiber that ends with the run. */
   readonly #fork: <A>(effect: Effect.Effect<A>) => Effect.Effect<unknown>
-  /** All faults are healed, and no new ones are injected. */
+  /** Whether the fault phase is over: all faults are healed, and no new ones are injected. */
   isOver = false
   readonly #violations: ViolationLog
   readonly #world: NodeWorld
@@ -138,8 +138,8 @@ export class NodeCluster {
   }
 
   /**
-   * A joining node knows only the addresses that it was started with. If the initial voters have moved since, an
-   * operator must restart it with their new addresses.
+   * Whether a joining node has not found the cluster. It knows only the addresses that it was started with, so an
+   * operator must restart it if the initial voters have moved.
    */
   #isLost({ at, running }: NodeHost): Effect.Effect<boolean> {
     if (running === undefined || at < this.#scenario.voters) return Effect.succeed(false)
@@ -157,7 +157,7 @@ export class NodeCluster {
     )
   }
 
-  /** An election takes two round trips, and both must fit into an election timeout. */
+  /** Draws a link delay that lets the two round trips of an election fit into an election timeout. */
   #drawDelay(): number {
     return this.isOver ? 0 : Math.floor(this.#delays.next() * this.#scenario.delayMillisMax / 2)
   }
@@ -177,7 +177,9 @@ export class NodeCluster {
     return Effect.andThen(host.crash(how), this.#tryAgain(host))
   }
 
-  /** A requested removal may still take effect some time after its response. */
+  /**
+   * Records the start or the response of a member removal, which may still take effect some time after its response.
+   */
   removing(isDone: boolean): void {
     this.#removingUntil = isDone ? this.#now() + removalMillisMax : Infinity
   }
@@ -232,7 +234,7 @@ export class NodeCluster {
   }
 }
 
-/** Errors that mean that the node is no longer a member. */
+/** Matches the errors of a node that is no longer a member. */
 const outside = /was removed from its cluster|is not a member of the cluster/
 
 const impossible = /has the data of cluster|has a stale data directory/
@@ -241,5 +243,5 @@ const impossible = /has the data of cluster|has a stale data directory/
 const sparesOf = ({ changeMillis, spares, voters }: Scenario): number =>
   changeMillis === 0 ? 0 : Math.min(spares, 7 - voters)
 
-/** A request may wait so long in the inbox of a paused leader. */
+/** The longest time that a removal request may wait in the inbox of a paused leader. */
 const removalMillisMax = 3000

@@ -28,7 +28,7 @@ export class NodeDisk implements Disk {
   #operationsLeft = -1
   #hasPower = true
   isPerfect = false
-  /** Some data is corrupt. The node must detect that when it starts. */
+  /** Whether some data is corrupt, which the node must detect when it starts. */
   isCorrupt = false
   #isLogCorrupt = false
   #wipes = 0
@@ -49,7 +49,7 @@ export class NodeDisk implements Disk {
     this.#snapshots.trouble = Effect.suspend(() => this.#beforeSnapshot())
   }
 
-  /** A corrupt disk counts as lost. */
+  /** The disk's store ID. A corrupt disk counts as lost, so it reports a different ID. */
   get storeId(): StoreId {
     const { storeId } = this.#logDisk.contents!
     return this.isCorrupt ? StoreId.make(`what was ${storeId}`) : storeId

@@ -32,8 +32,8 @@ export class NodeFaults {
   }
 
   /**
-   * A leader that crashes right after its election leaves entries on only a few disks. The very first leader leaves a
-   * bootstrap entry that no other node has seen.
+   * May crash or partition a newly elected leader, which leaves its entries on only a few disks. The very first leader
+   * then leaves a bootstrap entry that no other node has seen.
    */
   elected(host: NodeHost, isFirst: boolean): Effect.Effect<void> {
     const { delayMillisMax, huntsLeaders, syncMillisMax } = this.#scenario

@@ -89,13 +89,13 @@ const watch = (scenario: Scenario, now: () => number, recorder: SimRecorder) => 
   return { violations, turnObserver, world, holdings, leases, oracle, stats: new NodeStats() }
 }
 
-/** Some runs include Redis clients. */
+/** Whether this run includes Redis clients. */
 const hasRedis = ({ seed }: Scenario): boolean => seed % 4 === 1
 
-/** Other runs include etcd clients. */
+/** Whether this run includes etcd clients. */
 const hasEtcd = ({ seed }: Scenario): boolean => seed % 4 === 3
 
-/** Some clients have no key, and get the permissions of `anonymous`. */
+/** Returns a client's account, or null for a client without a key, which gets the permissions of `anonymous`. */
 const accountFor = (scenario: Scenario, at: number): string | null =>
   isSecure(scenario) ? accounts[at % (accounts.length + 1)] ?? null : null
 

@@ -58,9 +58,9 @@ export class NodeHost implements ObservedNode {
   readonly disk: NodeDisk
   readonly clock: SimClock
   running: Running | undefined
-  /** The Raft state after the latest turn. */
+  /** The Raft state after the latest iteration of the node's main loop. */
   state: RaftState | undefined
-  /** The incarnation number. */
+  /** The incarnation number, which increases with each crash. */
   incarnation = 0
   /** The error of the latest failure. */
   lastError = ""
@@ -89,7 +89,7 @@ export class NodeHost implements ObservedNode {
     return this.state?.initialMembers ?? []
   }
 
-  /** Also false while the node is starting or crashing. */
+  /** Whether the node is fully stopped. False while it is starting or crashing. */
   get isDown(): boolean {
     return this.running === undefined && this.#starting === undefined && this.#crashing === undefined
   }

@@ -38,7 +38,9 @@ export const simulateNodes = (
   )
 }
 
-/** Does not wait for finalizers: they may wait for a disk, and the clock no longer advances. */
+/**
+ * Runs an effect without waiting for its finalizers, which may wait for a disk after the clock has stopped advancing.
+ */
 const detached = <A, E, R>(run: Effect.Effect<A, E, R | Scope.Scope>): Effect.Effect<A, E, Exclude<R, Scope.Scope>> =>
   Effect.gen(function*() {
     const outcome = yield* Deferred.make<A, E>()

@@ -44,7 +44,7 @@ export class Oracle {
   readonly accountModel = new AccountModel()
   readonly #spec = new LockSpec(undefined, this.accountModel.limitsOf)
   readonly #reads = new ReadChecker()
-  /** Entry i + 1 is at position i. */
+  /** The result of each applied entry. Entry i + 1 is at position i. */
   readonly #history: Array<Known> = []
   grants = 0
 

@@ -34,7 +34,7 @@ const releaseScript = "if redis.call('get', KEYS[1]) == ARGV[1] then return redi
 const extendScript =
   "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('pexpire', KEYS[1], ARGV[2]) end return 0"
 
-/** These two locks exclude each other. */
+/** Two locks that the acquire script never lets be held at the same time. */
 const pair: ReadonlyArray<string> = ["redis/a", "redis/b"]
 const single = "redis/c"
 
@@ -73,10 +73,10 @@ const repeatAttempts = (
     for (const { lock, value } of doubts) yield* release({ ...context, doubts, value }, lock)
   }).pipe(Effect.provideService(Clock.Clock, context.host.clock.clock))
 
-/** No command takes effect later than this. */
+/** The maximum delay after which a command may still take effect. */
 const lateMillis = 3000
 
-/** Returns the token, or 0. */
+/** Runs the acquire script, and returns the fencing token, or 0 if the lock was not acquired. */
 const tryAcquire = Effect.fnUntraced(function*(attempt: Attempt, names: ReadonlyArray<string>, ttl: number | null) {
   const { doubts, value } = attempt
   const reply = yield* send(attempt, "EVAL", acquireScript, `${names.length}`, ...names, value, `${ttl ?? ""}`)
@@ -152,7 +152,7 @@ const usePair = Effect.fnUntraced(function*(attempt: Attempt) {
   return yield* Effect.asVoid(release(attempt, own))
 })
 
-/** An error or a timeout. */
+/** Stands for the reply to a command that failed or timed out. */
 const noReply = Symbol("no reply")
 
 /** Sends one command to a random node. After a random delay another command arrives, which ends a wait in the queue. */

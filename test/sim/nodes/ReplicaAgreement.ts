@@ -71,6 +71,6 @@ export class ReplicaAgreement {
   }
 }
 
-/** Omits the leader of a term, which only nodes that were running at the time know. */
+/** Serializes events for comparison. Omits each term's leader, which only nodes that were running at the time know. */
 const describe = (events: ReadonlyArray<PositionedEvent>): string =>
   JSON.stringify(events, (key, value) => key === "leaderId" || key === "position" ? undefined : value)

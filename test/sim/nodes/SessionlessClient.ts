@@ -42,7 +42,10 @@ export const runSessionless = (context: SessionlessContext): Effect.Effect<void>
 const pickNode = ({ cluster: { up }, rng }: SessionlessContext): Running | undefined =>
   up.length > 0 ? pickAt(up, rng.next()) : undefined
 
-/** A crashed node never responds. A client that disconnects cancels its attempt. */
+/**
+ * Acquires a lock with a timeout and holds it. The timeout covers a crashed node, and also simulates a client that
+ * disconnects.
+ */
 const acquireAndHold = Effect.fnUntraced(
   function*(context: SessionlessContext, { auth: { locks } }: Running, params: AcquireSpec) {
     const { host, rng, scenario: { clients }, stats } = context
@@ -99,7 +102,10 @@ const hold = Effect.fnUntraced(
   }
 )
 
-/** Some clients exit and leave the lock held. This draws no random number, so it does not perturb the run. */
+/**
+ * Whether the client exits and leaves its lock held. The decision draws no random number, so it does not perturb the
+ * run.
+ */
 const leavesLockHeld = ({ scenario: { clients } }: SessionlessContext, token: number): boolean =>
   clients.powerRate > 0 && token % 4 === 0
 
@@ -176,7 +182,7 @@ const useLeakedSession = (
   return Effect.asVoid(Effect.timeoutOption(Effect.ignore(checked), responseMillisMax))
 }
 
-/** Only the most recent sessions may still be open. */
+/** How many leaked sessions are tried, because only the most recent ones may still be open. */
 const leakedMax = 5
 
 const responseMillisMax = 1000

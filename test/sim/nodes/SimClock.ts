@@ -33,7 +33,9 @@ export class SimClock {
     this.#pausedUntil = Math.max(this.#pausedUntil, this.#base.currentTimeMillisUnsafe() + millis)
   }
 
-  /** A monotonic clock should never go backward, but a faulty one must not compromise safety. */
+  /**
+   * Steps the monotonic clock backward. A correct clock never does that, but a faulty one must not compromise safety.
+   */
   setBack(millis: number): void {
     this.#backMillis += millis
   }
@@ -49,14 +51,14 @@ export class SimClock {
     return BigInt(Math.floor(micros * this.rate - this.#backMillis * 1000)) * 1000n
   }
 
-  /** Timers have millisecond resolution, and never fire early. */
+  /** Sleeps by this machine's clock. Timers have millisecond resolution, and never fire early. */
   #sleep(duration: Duration.Duration): Effect.Effect<void> {
     const slept = this.#base.sleep(Duration.millis(Math.ceil(Duration.toMillis(duration) / this.rate)))
     return Effect.andThen(slept, this.awake)
   }
 }
 
-/** Up to a year off, in either direction. */
+/** Draws a wall-clock offset of up to a year in either direction. */
 export const drawWallOff = (rng: Rng): number => rng.between(-wallOffMillisMax, wallOffMillisMax)
 
 const wallOffMillisMax = 366 * 86_400_000

@@ -12,12 +12,12 @@ import { search } from "./Search.ts"
 import { tokenFaults } from "./TokenOrder.ts"
 
 export interface Fault {
-  /** Null if the fault involves several locks. */
+  /** The lock that the fault concerns, or null if it involves several locks. */
   readonly lock: string | null
   readonly rule: "no order" | "repeated token" | "falling token"
-  /** Sorted by start time. */
+  /** The conflicting operations, sorted by start time. */
   readonly operations: ReadonlyArray<Operation>
-  /** Only for "no order". */
+  /** The minimal non-linearizable part of the history. Present only for the rule "no order". */
   readonly core?: Core
 }
 

@@ -10,7 +10,7 @@ import { preparedHistory } from "./PreparedHistory.ts"
 import { type Search, search } from "./Search.ts"
 
 export interface Core {
-  /** Sorted by start time. */
+  /** The conflicting operations, sorted by start time. */
   readonly operations: ReadonlyArray<Operation>
   /** For context, the acquires of the grants that these operations refer to, unless already included. */
   readonly about: ReadonlyArray<Operation>
@@ -19,11 +19,11 @@ export interface Core {
   readonly state: State
 }
 
-/** Bounds the running time. When it is reached, the smallest part found so far is reported. */
+/** Limits on the running time. When a limit is reached, the smallest part found so far is reported. */
 const searchesMax = 2_000
 const statesMax = 200_000
 
-/** `operations` must be the non-linearizable history of one lock. */
+/** Shrinks the non-linearizable history of one lock to a minimal set of conflicting operations. */
 export const coreOf = (
   operations: ReadonlyArray<Operation>,
   leaseMsDefault: number,
@@ -56,7 +56,7 @@ export const coreOf = (
   return told(relevant, core, last)
 }
 
-/** What remains of an ignored operation. */
+/** Returns the form that an operation takes when it is ignored: unchanged, with an unknown outcome, or omitted. */
 export const disbelieved = (operation: Operation): ReadonlyArray<Operation> => {
   const isChange = operation.op === "acquire" || operation.op === "release" || operation.ttlMs !== undefined
   if (operation.result === "unknown" || operation.result === "fail") return [operation]

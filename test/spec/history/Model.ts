@@ -1,8 +1,8 @@
 /**
  * The client-visible state machine of an exclusive lock: free or held, with increasing tokens and leases.
  *
- * It is `LockSpec` without what a history does not show: sessions, queues and the log. A grant may end at any time
- * after its lease. It is assumed to end as late as possible, so that an event rarely has two outcomes.
+ * The model is `LockSpec` without the parts that a history does not show: sessions, queues and the log. A grant may end
+ * at any time after its lease. It is assumed to end as late as possible, so that an event rarely has two outcomes.
  */
 import type { Event, PreparedHistory } from "./PreparedHistory.ts"
 
@@ -17,7 +17,7 @@ export interface State {
   readonly lastToken: number
   /** How many acquires of unknown outcome were granted. */
   readonly anonymous: number
-  /** The grants with several releases that were ended by a release. */
+  /** The tokens of grants that have several releases in the history and were ended by one of them. */
   readonly released: ReadonlyArray<number>
 }
 
@@ -82,7 +82,10 @@ const freed = (history: PreparedHistory, state: State): ReadonlyArray<State> => 
   return history.releasedTwice.has(state.holder) ? [expired, done] : [expired]
 }
 
-/** All acquires with an unknown outcome sent so far are interchangeable, so the first is used. */
+/**
+ * Assigns the lock to an acquire of unknown outcome. All such acquires sent so far are interchangeable, so the first is
+ * used.
+ */
 const takenBySomebody = ({ anonymous, doubtful }: PreparedHistory, state: State): ReadonlyArray<State> => {
   const since = doubtful.reduce(
     (first, { start, token }) => token > state.lastToken ? Math.min(first, start) : first,

@@ -9,8 +9,9 @@
 export type Kind = "acquire" | "release" | "renew" | "get"
 
 /**
- * `fail`: definitely had no effect. `unknown`: may take effect at any later time, or never. `held`: an acquire was
- * rejected because another client held the lock. `not_holder`: a release or renewal of a lock that is not held.
+ * The outcome of an operation. `fail` definitely had no effect. `unknown` may take effect at any later time, or never.
+ * `held` is an acquire that was rejected because another client held the lock. `not_holder` is a release or renewal of
+ * a lock that the client does not hold.
  */
 export type Result = "ok" | "held" | "not_holder" | "fail" | "unknown"
 
@@ -24,7 +25,7 @@ export interface Operation {
   /** The token of the grant; for a `get`, that of the holder, or null if the lock was free. */
   readonly token: number | null
   readonly result: Result
-  /** In nanoseconds, from before the request was sent until after the response was read. */
+  /** The start and end in nanoseconds: from before the request was sent until after the response was read. */
   readonly start: number
   readonly end: number
   /** For a successful acquire or renewal: the lease in the response, in milliseconds. */
@@ -68,7 +69,7 @@ const parseOperation = (line: unknown): Operation => {
   const end = numberOf(fields, "end")
   if (end < start) throw new Error(`end ${end} is before start ${start}`)
   const token = fields["token"] === undefined || fields["token"] === null ? null : numberOf(fields, "token")
-  if (token === null && op === "acquire" && result === "ok") throw new Error("a grant has a token")
+  if (token === null && op === "acquire" && result === "ok") throw new Error("a successful acquire must have a token")
   return {
     client: textOf(fields, "client"),
     op,
@@ -95,13 +96,13 @@ const textOf = (fields: Fields, name: string): string => {
   const value = fields[name]
   if (typeof value === "string") return value
   if (typeof value === "number") return String(value)
-  throw new Error(`${name} is ${say(value)}, not a text`)
+  throw new Error(`${name} is ${say(value)}, not a string`)
 }
 
 const numberOf = (fields: Fields, name: string): number => {
   const value = fields[name]
   if (typeof value === "number" && Number.isFinite(value) && value >= 0) return value
-  throw new Error(`${name} is ${say(value)}, not a number from 0`)
+  throw new Error(`${name} is ${say(value)}, not a non-negative number`)
 }
 
 const optional = (fields: Fields, name: "leaseMs" | "ttlMs" | "waitMs") =>

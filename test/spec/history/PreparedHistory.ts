@@ -15,14 +15,14 @@ export interface Event {
   readonly does: "grant" | "release" | "extend" | "set lease" | "see holder" | "see free" | "see taken" | "see other"
   readonly start: number
   readonly end: number
-  /** The token of the grant that it refers to. */
+  /** The token of the grant that the event refers to. */
   readonly token: number
   /** How long the grant or renewal lasts at least, in nanoseconds. */
   readonly lease: number
 }
 
 export interface PreparedHistory {
-  /** Sorted by start time. */
+  /** The events that must be ordered, sorted by start time. */
   readonly events: ReadonlyArray<Event>
   /** The send times of acquires with an unknown outcome. Each may have held the lock once afterward. */
   readonly anonymous: ReadonlyArray<number>
@@ -89,7 +89,7 @@ const whileWaiting = (event: Event): ReadonlyArray<Event> => {
   return [{ ...event, end: event.end - waited }, { ...event, start: event.start + waited }]
 }
 
-/** Matches no grant, so no event that refers to it is ever valid. */
+/** A placeholder token that matches no grant, so an event that refers to it is never valid. */
 const noGrant = -2
 
 /** Finds the grant that an operation refers to. */
@@ -143,7 +143,7 @@ class Tokens {
     return this.#isHolders(op, owner) && this.#owners.get(token) !== owner ? noGrant : token
   }
 
-  /** Whether the owner is that of the holder. A read may name its own client instead. */
+  /** Whether an operation's `owner` field names the lock's holder. A read may name its own client instead. */
   #isHolders(op: Operation["op"], owner: string): boolean {
     return op === "get" ? this.#acquirers.has(owner) : owner !== ""
   }

@@ -14,7 +14,7 @@ export const formatVerdict = (verdict: Verdict): string => {
     `${operations} operations on ${locks} locks: ${grants} grants, ${unknown} of unknown outcome`,
     ...faults.slice(0, faultsShownMax).flatMap((fault) => ["", ...formatFault(fault)]),
     ...(faults.length > faultsShownMax ? ["", `and ${faults.length - faultsShownMax} more faults`] : []),
-    ...undecided.map((lock) => `UNDECIDED lock ${JSON.stringify(lock)}: too many orders to try`),
+    ...undecided.map((lock) => `UNDECIDED lock ${JSON.stringify(lock)}: too many orderings to search`),
     faults.length > 0
       ? `NOT LINEARIZABLE: ${faults.length} faults`
       : undecided.length > 0
@@ -24,9 +24,9 @@ export const formatVerdict = (verdict: Verdict): string => {
 }
 
 const titles: Readonly<Record<Fault["rule"], string>> = {
-  "no order": "no order of these operations is possible, whatever happened in the rest",
-  "repeated token": "one token was given more than once",
-  "falling token": "a grant that was asked for after another was answered has the smaller token"
+  "no order": "these operations have no valid order, regardless of the rest of the history",
+  "repeated token": "a token was granted more than once",
+  "falling token": "a later grant has a smaller token than a grant that had already completed"
 }
 
 /** One fault, as lines of text. */
@@ -41,16 +41,16 @@ const formatOperation = (operation: Operation): string => {
   const wait = waitMs === undefined || waitMs === 0 ? "" : `, waiting ${waitMs} ms`
   const ttl = ttlMs === undefined ? "" : ` with a TTL of ${ttlMs} ms`
   const lease = leaseMs === undefined || result !== "ok" ? "" : `, for ${leaseMs} ms`
-  const about = op === "get" ? `shows ${token === null ? "it free" : `token ${token} of ${owner}`}` : `by ${owner}`
+  const about = op === "get" ? `shows ${token === null ? "a free lock" : `token ${token} of ${owner}`}` : `by ${owner}`
   const outcome = op === "get" ? "" : `: ${result}${token === null ? "" : ` with token ${token}`}`
   return `${time(start)} to ${time(end)}  ${client}  ${op} ${about}${wait}${ttl}${outcome}${lease}`
 }
 
 const formatCore = ({ about, operations, order, state }: Core): ReadonlyArray<string> => {
   const placed = order.map((operation) => operations.indexOf(operation) + 1).join(", ")
-  const stuck = placed === "" ? "Nothing of it can come first" : `After ${placed} nothing can come next`
+  const stuck = placed === "" ? "None of these operations can come first" : `No operation can follow ${placed}`
   return [
-    ...about.map((operation) => `      to know: ${formatOperation(operation)}`),
+    ...about.map((operation) => `      context: ${formatOperation(operation)}`),
     `      ${stuck}: ${formatState(state)}.`
   ]
 }
@@ -58,11 +58,11 @@ const formatCore = ({ about, operations, order, state }: Core): ReadonlyArray<st
 const formatState = ({ holder, lastToken, until }: State): string => {
   if (holder === nobody) {
     return lastToken === 0
-      ? "nobody has held it"
-      : `it is free, and the last token was ${lastToken}`
+      ? "the lock has never been held"
+      : `the lock is free, and the last token was ${lastToken}`
   }
-  if (holder < 0) return "somebody holds it whose answer was lost"
-  return `token ${holder} holds it${until === Infinity ? "" : ` until ${time(until)} at least`}`
+  if (holder < 0) return "the lock is held by an acquire whose response was lost"
+  return `token ${holder} holds the lock${until === Infinity ? "" : ` until at least ${time(until)}`}`
 }
 
 const time = (nanos: number): string => `${(nanos / 1e9).toFixed(6)} s`

@@ -9,7 +9,7 @@ import type { Event, PreparedHistory } from "./PreparedHistory.ts"
 
 export type Search =
   | { readonly found: "order" }
-  /** Events that started after `until` are not involved. `order` is one of the longest that are possible. */
+  /** The search failed. Events that started after `until` are not involved, and `order` is a longest valid prefix. */
   | { readonly found: "no order"; readonly until: number; readonly order: ReadonlyArray<Event>; readonly state: State }
   | { readonly found: "too many states" }
 
@@ -50,7 +50,7 @@ export const search = (history: PreparedHistory, statesMax = 3_000_000): Search 
 
 const orderShownMax = 12
 
-/** Takes the next candidate of the latest choice that has any left. */
+/** Backtracks to the latest choice that has untried candidates, and takes its next candidate. */
 const advance = (choices: Array<Choice>, left: Left, visited: Visited): State | undefined => {
   for (let choice = choices.at(-1); choice !== undefined; choice = choices.at(-1)) {
     if (choice.taken >= 0) left.putBack(choice.taken)
@@ -94,7 +94,7 @@ class Left {
   readonly #next: Int32Array
   readonly #previous: Int32Array
   readonly #isTaken: Uint8Array
-  /** No event from here on was removed. */
+  /** The index from which no event has been removed from the list. */
   #frontier = 0
 
   constructor(events: ReadonlyArray<Event>) {
@@ -116,7 +116,7 @@ class Left {
     if (at >= this.#frontier) this.#frontier = at + 1
   }
 
-  /** Call this in the reverse order of the removals. */
+  /** Restores a removed event. Events must be restored in the reverse order of their removal. */
   putBack(at: number): void {
     this.#next[this.#previous[at]!] = at
     this.#previous[this.#next[at]!] = at
@@ -144,7 +144,7 @@ class Left {
     }
   }
 
-  /** Identifies the set: its members before the frontier, and the frontier. */
+  /** Returns a key that identifies the set of remaining events: the frontier, and the events that remain before it. */
   key(): string {
     let key = String(this.#frontier)
     for (let at = this.#first(); at < this.#frontier; at = this.#next[at]!) key += `,${at}`
@@ -174,8 +174,8 @@ class Visited {
 }
 
 /**
- * Whether everything that can follow `other` can also follow `one`: it is earlier, its lease ends earlier, and fewer
- * acquires of unknown outcome are used up.
+ * Whether state `one` dominates state `other`: it is no later, its lease ends no later, and it has used no more
+ * acquires of unknown outcome.
  */
 const isAsGood = (one: State, other: State): boolean =>
   one.time <= other.time && one.until <= other.until && one.anonymous <= other.anonymous
