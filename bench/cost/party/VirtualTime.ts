@@ -2,6 +2,7 @@
  * Replaces a party's clocks and timeouts with ones that only the benchmark advances. A process that runs fifty times
  * slower under Valgrind then sends the same heartbeats and renewals as one that runs at full speed.
  */
+import os from "node:os"
 import timers from "node:timers"
 
 const epochMillis = Date.UTC(2030, 0, 1)
@@ -40,6 +41,7 @@ export const install = (): void => {
   for (const owner of [globalThis, timers]) Object.assign(owner, { clearTimeout, setTimeout })
   Date.now = () => epochMillis + Math.floor(nowMillis)
   performance.now = () => nowMillis
+  os.uptime = () => nowMillis / 1_000
   process.hrtime.bigint = () => BigInt(Math.round(nowMillis * 1e6))
 }
 
