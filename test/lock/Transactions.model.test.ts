@@ -30,6 +30,16 @@ const assertExclusion = (table: LockTable): void => {
   }
 }
 
+/** What a Redis client reads of a lock agrees with the specification's view of it. */
+const assertKeysAgree = (table: LockTable, spec: LockSpec, time: number, seen: Set<string>): void =>
+  table.keys(lockNames, time).keys.forEach(({ busy, holder, lockDelayLeftMs: delay = 0 }, at) => {
+    const { holders, lockDelayLeftMs, queueLength } = spec.lock(lockNames[at]!)
+    assertSame([holder?.token, delay], [holders[0]?.token, lockDelayLeftMs])
+    // The converse does not hold in the last millisecond of a lock-delay, when no time is left.
+    if (holders.length + queueLength + lockDelayLeftMs > 0) assert.isTrue(busy)
+    if (delay > 0) seen.add("lock-delay")
+  })
+
 /** A client that applies the events of a queue to its cache. */
 class Cache {
   readonly #keys = new Map<string, KeyValue>()
@@ -72,6 +82,7 @@ const play = (history: ReadonlyArray<Entry>, seed: number, seen: Set<string>): v
       for (const lock of lockNames) assertSame(keysIn(replica, prefix(lock)), keysIn(table, prefix(lock)))
     }
     assertExclusion(table)
+    assertKeysAgree(table, spec, player.time, seen)
     lockNames.forEach((lock, index) => caches[index]!.follow(table, prefix(lock)))
     player.learn(settled)
     for (const { reply } of settled) seen.add(reply._tag === "KeyTxnDone" ? reply.outcome._tag : reply._tag)
@@ -89,7 +100,7 @@ it.effect(
       const histories = yield* Arbitrary.sampleEffect(History, { count: 200, size: 60, seed: 5 })
       const seen = new Set<string>()
       histories.forEach((history, seed) => play(history, seed, seen))
-      assert.includeMembers([...seen], ["Transacted", "Conflict", "Done", "Rejected", "mixed queue"])
+      assert.includeMembers([...seen], ["Transacted", "Conflict", "Done", "Rejected", "mixed queue", "lock-delay"])
     }),
   120_000
 )

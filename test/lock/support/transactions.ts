@@ -67,10 +67,13 @@ export const randomTransaction = (table: LockTable, request: string, random: () 
   const locks = [lock, oneOf([...lockNames, name("x"), name("y")])]
   const { keys } = table.keys(locks, table.time)
   const expect = locks.map((lock, at): Expectation => {
-    const { deadline = Infinity, session } = keys[at]!.holder ?? {}
-    return session === undefined ? { lock } : { lock, session, deadline: deadline + oneOf([0, 0, 0, 0, 1]) }
+    const { busy, holder } = keys[at]!
+    if (holder === null) return oneOf([{ lock }, { lock, busy }, { lock, busy }, { lock, busy: !busy }])
+    const { deadline = Infinity, session } = holder
+    return { lock, session, deadline: deadline + oneOf([0, 0, 0, 0, 1]) }
   })
-  const changes = expect.map(({ lock, session }, at): LockChange => {
+  // Sometimes the second lock is only read, so that its expectation alone decides the outcome.
+  const changes = expect.slice(0, oneOf([1, 2, 2])).map(({ lock, session }, at): LockChange => {
     if (session === undefined) return take(lock, `${request} ${at}`, oneOf([40, Infinity]))
     // The sessions of etcd clients keep their hashes.
     const renamed = session.includes(" ") && { newSession: SessionHash.make(`${request} ${at}`) }
