@@ -5,7 +5,8 @@
  *   while the leader is killed.
  * - `tls`: the manual's recipe for TLS and authentication.
  * - `upgrade`: clients of release 5a4fc2e keep working through a rolling upgrade.
- * - `differential`: generated request sequences get the same responses from three nodes as from etcd.
+ * - `differential`: generated request sequences get the same responses from three nodes as from etcd. A tenth
+ *   as many concurrent sequences must be linearizable on both.
  *
  * It needs etcd, etcdctl, Go and the sources of etcd's client, and exits with 77 without them. It uses python-etcd3 if
  * that is installed, and fetches npm's `etcd3`.
@@ -19,6 +20,8 @@ import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { clientNeeds } from "../../bench/peers/etcd/Etcd.ts"
 import { missing } from "../../bench/peers/System.ts"
+import { problemsOf, runConcurrently, summaryOf } from "../../test/ports/ConcurrentSequences.ts"
+import { etcdProtocol } from "../../test/ports/etcd/differential/Concurrent.ts"
 import { compareServers } from "../../test/ports/etcd/differential/Runner.ts"
 import { GrpcClient } from "../../test/ports/etcd/support/GrpcClient.ts"
 import { optionsOf, usageError } from "../CommandLine.ts"
@@ -170,9 +173,9 @@ const tls = async (): Promise<void> => {
   const keyFile = join(directory, "cluster.pem")
   await holdfast(["cluster-key", "new", keyFile, "--host", "127.0.0.1"])
   writeFileSync(join(directory, "certificate.pem"), await holdfast(["cluster-key", "show", keyFile]))
-  const [node] = await startCluster(directory, [currentSource], [`--cluster-key-file=${keyFile}`])
+  const [node] = await startCluster(directory, [currentSource], { flags: [`--cluster-key-file=${keyFile}`] })
   const operator = { HOLDFAST_CLUSTER_KEY_FILE: keyFile, HOLDFAST_NODES: node!.rpc }
-  const { key } = JSON.parse(await holdfast(["key", "new", "reports", "--may", "acquire:jobs/*", "--json"], operator))
+  const { key } = JSON.parse(await holdfast(["key", "new", "reports", "--allow", "acquire:jobs/*", "--json"], operator))
   const lock = (name: string, ...login: ReadonlyArray<string>) =>
     run("etcdctl", [
       `--endpoints=https://${node!.etcd}`,
@@ -231,6 +234,13 @@ const differential = async (): Promise<void> => {
   console.log(`       ${compared} responses and ${events} events compared; ${replayed} rejections replayed on 5a4fc2e`)
   if (repeated > 0) console.log(`       ${repeated} sequences were repeated because a server was unavailable`)
   for (const [message, count] of rejected) console.log(`       ${count} rejected: ${message}`)
+  for (const server of ["etcd", "holdfast"] as const) {
+    const options = { seed, sequences: Math.ceil(sequences / 10), concurrency: 16 }
+    const result = await runConcurrently(etcdProtocol(servers[server]), options)
+    const problems = problemsOf(result)
+    const what = `${options.sequences} concurrent sequences are linearizable on ${server}: ${summaryOf(result)}`
+    report(problems.length === 0, what, problems.join("\n\n"))
+  }
   for (const client of Object.values(servers).flat()) client.close()
 }
 

@@ -1,4 +1,6 @@
-/** The servers of the etcd checks: a real etcd, and Holdfast nodes that can each run a different source tree. */
+/**
+ * The servers of the etcd and Redis checks: a real etcd, and Holdfast nodes that can each run a different source tree.
+ */
 import { Effect } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
@@ -51,6 +53,7 @@ export const startEtcd = async (parent: string): Promise<string> => {
 
 export interface Node {
   readonly etcd: string
+  readonly redisPort: number
   readonly http: string
   readonly rpc: string
   /** Stops the node, and starts it from this source tree. */
@@ -58,17 +61,23 @@ export interface Node {
   readonly kill: () => Promise<void>
 }
 
-/** Starts one node from each source tree. The long election timeout keeps a busy machine from causing elections. */
+interface ClusterOptions {
+  readonly flags?: ReadonlyArray<string>
+  /** A long timeout keeps a busy machine from causing elections. */
+  readonly electionMillis?: number
+}
+
+/** Starts one node from each source tree. */
 export const startCluster = async (
   parent: string,
   sources: ReadonlyArray<string>,
-  flags: ReadonlyArray<string> = []
+  { electionMillis = 2_000, flags = [] }: ClusterOptions = {}
 ): Promise<ReadonlyArray<Node>> => {
-  const ports = await Effect.runPromise(freePorts(4 * sources.length))
+  const ports = await Effect.runPromise(freePorts(5 * sources.length))
   const directory = mkdtempSync(join(parent, "cluster-"))
-  const peers = sources.map((_, at) => `n${at}@127.0.0.1:${ports[4 * at]}`).join()
+  const peers = sources.map((_, at) => `n${at}@127.0.0.1:${ports[5 * at]}`).join()
   return await Promise.all(sources.map(async (first, at) => {
-    const [raft, http, rpc, etcd] = ports.slice(4 * at)
+    const [raft, http, rpc, etcd, redisPort = 0] = ports.slice(5 * at)
     const settings = {
       "node-id": `n${at}`,
       peers,
@@ -77,8 +86,9 @@ export const startCluster = async (
       "http-port": http,
       "rpc-port": rpc,
       "etcd-port": etcd,
-      "election-millis-min": 2_000,
-      "election-millis-max": 3_000
+      "redis-port": redisPort,
+      "election-millis-min": electionMillis,
+      "election-millis-max": electionMillis + 1_000
     }
     const args = [...Object.entries(settings).map(([name, value]) => `--${name}=${value}`), ...flags]
     let child: ChildProcess | undefined
@@ -89,6 +99,6 @@ export const startCluster = async (
     }
     await restart(first)
     const [etcdAt, httpAt, rpcAt] = [etcd, http, rpc].map((port) => `127.0.0.1:${port}`)
-    return { etcd: etcdAt!, http: httpAt!, rpc: rpcAt!, restart, kill: () => stop(child!, "SIGKILL") }
+    return { etcd: etcdAt!, redisPort, http: httpAt!, rpc: rpcAt!, restart, kill: () => stop(child!, "SIGKILL") }
   }))
 }

@@ -2,9 +2,12 @@
  * `npm run check -- redis`: checks the Redis port against real servers and unmodified clients.
  *
  * - `clients`: each lock library must get the same results from a real Redis and from a cluster.
- * - `failover`: sentinel and cluster clients keep their locks when their node is partitioned or killed.
+ * - `failover`: sentinel and cluster clients keep their locks when their node is partitioned or killed. This part
+ *   runs under `holdfast dev`, so it also checks `FLUSHDB`.
  * - `tls`: the recipe of docs/redis.md for TLS and authentication.
- * - `differential`: generated command sequences, against `redis-server` and the Redis 8 that `REDIS_8` names.
+ * - `upgrade`: during a rolling upgrade, locks survive, and what release 5a4fc2e answered correctly stays accepted.
+ * - `differential`: generated command sequences, against `redis-server` and the Redis 8 that `REDIS_8` names. A
+ *   tenth as many concurrent sequences must be linearizable on each server.
  *
  * The npm clients are installed for the run; `--newest` takes their latest releases. `PYTHON` may name a Python with
  * another redis-py.
@@ -15,15 +18,20 @@ import { once } from "node:events"
 import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { setTimeout } from "node:timers/promises"
 import { isDeepStrictEqual } from "node:util"
-import { runDifferential } from "../../test/ports/redis/differential/Runner.ts"
+import { problemsOf, runConcurrently, summaryOf } from "../../test/ports/ConcurrentSequences.ts"
+import { redisProtocol } from "../../test/ports/redis/differential/Concurrent.ts"
+import { runDifferential, type Servers } from "../../test/ports/redis/differential/Runner.ts"
 import { optionsOf, usageError } from "../CommandLine.ts"
+import { currentSource, type Node, startCluster, stopAll } from "../etcd/servers.ts"
 import { withCluster } from "../package/cluster.ts"
 import { runIn } from "../package/Command.ts"
 import { missingReleaseReason, released, unpackSource } from "../upgrade/release.ts"
-import { startNodes, startRedis, stopAll } from "./processes.ts"
+import { send, startRedis } from "./server.ts"
 
-const usage = "npm run check -- redis [--only clients|failover|tls|differential] [--sequences N] [--seed N] [--newest]"
+const usage = "npm run check -- redis [--only clients|failover|tls|upgrade|differential] [--sequences N] [--seed N] " +
+  "[--newest]"
 
 const { values: options } = optionsOf(usage, {
   options: {
@@ -33,6 +41,11 @@ const { values: options } = optionsOf(usage, {
     seed: { type: "string", default: "1" }
   }
 })
+
+const [sequences, seed] = [Number(options.sequences), Number(options.seed)]
+
+/** The number of concurrent sequences, and of those in a mixed cluster. */
+const shortRun = Math.ceil(sequences / 10)
 
 /** By the names under which the scripts import them. */
 const packages: Readonly<Record<string, string>> = {
@@ -54,14 +67,18 @@ const packages: Readonly<Record<string, string>> = {
 const newestOf = (name: string, pinned: string): string =>
   /\d$/.test(name) ? pinned.replace(/@(?=\d)/, "@^") : `${name}@latest`
 
-const root = join(import.meta.dirname, "../..")
-const cli = join(root, "bin/holdfast.js")
+const cli = join(currentSource, "bin/holdfast.js")
 const directory = mkdtempSync(join(tmpdir(), "holdfast-redis-"))
 const run = runIn(directory)
 
 /** Debian's package is installed only for Debian's Python. */
 const python = [process.env["PYTHON"] ?? "", "/usr/bin/python3", "python3"]
   .find((path) => path !== "" && spawnSync(path, ["-c", "import redis"]).status === 0)
+
+const report = (isOk: boolean, what: string, details = ""): void => {
+  console.log(`${isOk ? "ok    " : "FAILED"} ${what}${isOk || details === "" ? "" : `\n${details}`}`)
+  if (!isOk) process.exitCode = 1
+}
 
 const install = (): void => {
   writeFileSync(join(directory, "package.json"), `{ "type": "module" }`)
@@ -70,25 +87,32 @@ const install = (): void => {
   )
   // Two libraries declare older clients as peers, and work with these.
   run("npm", "install", "--loglevel=error", "--legacy-peer-deps", "--no-audit", "--no-fund", ...specifiers)
-  symlinkSync(root, join(directory, "node_modules/holdfast"))
+  symlinkSync(currentSource, join(directory, "node_modules/holdfast"))
   for (const file of ["stories.js", "story.py", "failover.js", "failover.py", "tls.js"]) {
     cpSync(join(import.meta.dirname, file), join(directory, file))
   }
 }
+
+const threeOf = (source: string): Promise<ReadonlyArray<Node>> =>
+  startCluster(directory, [source, source, source], { electionMillis: 8_000 })
+
+const portsOf = (nodes: ReadonlyArray<Node>): ReadonlyArray<number> => nodes.map(({ redisPort }) => redisPort)
+
+const releasedSource = (): string => unpackSource(released.third, mkdtempSync(join(directory, "release-")))
+
+const expectReplies = (what: string, actual: unknown, expected: unknown): void =>
+  report(isDeepStrictEqual(actual, expected), what, `${JSON.stringify(actual)}, not ${JSON.stringify(expected)}`)
 
 const clients = async (): Promise<void> => {
   const resultsAt = (port: number): Readonly<Record<string, unknown>> => ({
     ...JSON.parse(run("node", "--no-deprecation", "stories.js", `${port}`)),
     ...python === undefined ? {} : JSON.parse(run(python, "story.py", `${port}`))
   })
-  const [redis, nodes] = await Promise.all([startRedis("redis-server"), startNodes(directory, cli, 3)])
-  const [expected, actual] = [resultsAt(redis), resultsAt(nodes[1]!.redis)]
+  const [redis, nodes] = await Promise.all([startRedis("redis-server"), threeOf(currentSource)])
+  const [expected, actual] = [resultsAt(redis), resultsAt(nodes[1]!.redisPort)]
   for (const [client, result] of Object.entries(expected)) {
-    const isSame = isDeepStrictEqual(result, actual[client])
-    console.log(`${isSame ? "same " : "OTHER"} ${client}`)
-    if (isSame) continue
-    process.exitCode = 1
-    console.log(`  Redis:    ${JSON.stringify(result)}\n  Holdfast: ${JSON.stringify(actual[client])}`)
+    const details = `  Redis:    ${JSON.stringify(result)}\n  Holdfast: ${JSON.stringify(actual[client])}`
+    report(isDeepStrictEqual(result, actual[client]), `${client} gets the same results as from Redis`, details)
   }
 }
 
@@ -108,18 +132,39 @@ const survive = async (ports: ReadonlyArray<string>, fault: () => Promise<unknow
   if ((await Promise.all(exits)).some(([code]) => code !== 0)) process.exitCode = 1
 }
 
+const post = async (url: string, body: object): Promise<unknown> => {
+  const headers = { "content-type": "application/json" }
+  const response = await fetch(url, { method: "POST", headers, body: JSON.stringify(body) })
+  const text = await response.text()
+  if (!response.ok) throw new Error(`${url} returned ${response.status}: ${text}`)
+  return text === "" ? null : JSON.parse(text)
+}
+
+/** Locks are acquired at one node and flushed at another. */
+const flush = async ([first = 0, second = 0]: ReadonlyArray<number>, http: string): Promise<void> => {
+  const native = await post(`http://${http}/v1/locks/native/acquire`, { ttlMs: 600_000 })
+  const acquire = [["SET", "flushed", "v", "NX"], ["GET", "holdfast:token:flushed"]]
+  const [, before] = await send(first, ...acquire, ["SELECT", "1"], ["SET", "kept", "v", "NX"])
+  const replies = await send(second, ["FLUSHDB"], ["MGET", "flushed", "native", "db1:kept"], ["FLUSHALL"], [
+    "MGET",
+    "native",
+    "db1:kept"
+  ])
+  const held = `$=holdfast:${(native as { readonly token: number }).token}`
+  const expected = ["+OK", ["$-1", held, "$=v"], "+OK", [held, "$-1"]]
+  expectReplies("FLUSHDB and FLUSHALL release only the Redis locks of their databases", replies, expected)
+  const [, after] = await send(first, ...acquire)
+  report(Number(after!.slice(2)) > Number(before!.slice(2)), "tokens rise after a flush", `${before}, then ${after}`)
+}
+
 const failover = (): Promise<void> =>
   withCluster(directory, async ({ http, redis }, nodes) => {
     const ports = redis.map((address) => address.split(":")[1]!)
     const isolateFirst = (cut: boolean) =>
       Promise.all(
-        nodes.slice(1).map(async ({ nodeId }) => {
-          const body = JSON.stringify({ a: nodes[0]!.nodeId, b: nodeId, cut })
-          const request = { method: "POST", headers: { "content-type": "application/json" }, body }
-          const response = await fetch(`http://${http[0]}/dev/links`, request)
-          if (!response.ok) throw new Error(`could not change a link: ${await response.text()}`)
-        })
+        nodes.slice(1).map(({ nodeId }) => post(`http://${http[0]}/dev/links`, { a: nodes[0]!.nodeId, b: nodeId, cut }))
       )
+    await flush(ports.map(Number), http[0]!)
     console.log("With a partitioned node:")
     await survive(ports, () => isolateFirst(true))
     await isolateFirst(false)
@@ -138,17 +183,69 @@ const tls = async (): Promise<void> => {
   const keyFile = join(directory, "cluster.pem")
   run("node", cli, "cluster-key", "new", keyFile, "--host", "127.0.0.1")
   writeFileSync(join(directory, "certificate.pem"), run("node", cli, "cluster-key", "show", keyFile))
-  const { redis, rpc } = (await startNodes(directory, cli, 1, ["--cluster-key-file", keyFile]))[0]!
-  const operator = [`HOLDFAST_CLUSTER_KEY_FILE=${keyFile}`, `HOLDFAST_NODES=127.0.0.1:${rpc}`]
+  const [node] = await startCluster(directory, [currentSource], { flags: [`--cluster-key-file=${keyFile}`] })
+  const { redisPort: redis, rpc } = node!
+  const operator = [`HOLDFAST_CLUSTER_KEY_FILE=${keyFile}`, `HOLDFAST_NODES=${rpc}`]
   const { key } = JSON.parse(
-    run("env", ...operator, "node", cli, "key", "new", "jobs", "--may", "acquire:jobs/*", "--json")
+    run("env", ...operator, "node", cli, "key", "new", "jobs", "--allow", "acquire:jobs/*", "--json")
   )
   const redisCli = ["redis-cli", "--tls", "--cacert", "certificate.pem", "-p", `${redis}`]
   const reply = run("env", `REDISCLI_AUTH=${key}`, ...redisCli, "SET", "jobs/cli", "v", "NX", "EX", "60")
   if (reply.trim() !== "OK") throw new Error(`redis-cli over TLS: ${reply}`)
   run("env", `KEY=${key}`, "node", "tls.js", `${redis}`)
   if (python !== undefined) run("env", `KEY=${key}`, python, "-c", pythonOverTls, `${redis}`)
-  console.log(`ok    TLS with an access key: redis-cli, ioredis, node-redis${python === undefined ? "" : ", redis-py"}`)
+  report(true, `TLS with an access key: redis-cli, ioredis, node-redis${python === undefined ? "" : ", redis-py"}`)
+}
+
+const compare = async (what: string, servers: Servers, firstSeed: number, sequences: number): Promise<void> => {
+  const { commands, counts, failures } = await runDifferential(servers, { firstSeed, sequences, concurrency: 96 })
+  report(failures.length === 0, `${sequences} sequences with ${commands} commands match ${what}`, failures.join("\n\n"))
+  for (const [note, count] of [...counts].toSorted()) console.log(`${String(count).padStart(9)} ${note}`)
+}
+
+const upgrade = async (): Promise<void> => {
+  const reason = missingReleaseReason()
+  if (reason !== null) return console.log(reason)
+  const source = releasedSource()
+  const [redis, nodes, [earlier]] = await Promise.all([
+    startRedis("redis-server"),
+    threeOf(source),
+    startCluster(directory, [source])
+  ])
+  const [old, ...upgraded] = nodes
+  const read = ["MGET", "survivor", "holdfast:token:survivor"]
+  const [, grant] = await send(old!.redisPort, ["SET", "survivor", "v", "NX", "EX", "3600"], read)
+  for (const node of upgraded) await node.restart(currentSource)
+  const servers = { redis, holdfast: portsOf(upgraded), released: earlier!.redisPort, isMixed: true }
+  for (const [at, leader] of ["an old", "a new"].entries()) {
+    await makeLeader(nodes, at)
+    await compare(`Redis in a mixed cluster with ${leader} leader`, servers, seed + at * shortRun, shortRun)
+  }
+  const change = ["SET", "survivor", "w", "XX", "KEEPTTL"]
+  const [rejected, unchanged] = await send(upgraded[0]!.redisPort, change, read)
+  expectReplies("a mixed cluster rejects a value change", [rejected!.slice(0, 9), unchanged], ["-REJECTED", grant])
+  await old!.restart(currentSource)
+  const replies = await send(old!.redisPort, read, change, ["GETDEL", "survivor"])
+  expectReplies("a lock survives the upgrade, and its value can then change", replies, [grant, "+OK", "$=w"])
+}
+
+/** A transfer fails while its target is catching up. */
+const makeLeader = async (nodes: ReadonlyArray<Node>, at: number): Promise<void> => {
+  const url = `http://${nodes[at]!.http}/cluster`
+  for (let attempts = 0; attempts < 60; attempts++) {
+    const { state } = await (await fetch(`${url}/status`)).json() as { readonly state: string }
+    if (state === "LEADER") return
+    await post(`${url}/leader/transfer`, { to: `n${at}` }).catch(() => {})
+    await setTimeout(1_000)
+  }
+  throw new Error(`n${at} did not become the leader`)
+}
+
+const concurrent = async (name: string, ...server: Parameters<typeof redisProtocol>): Promise<void> => {
+  const result = await runConcurrently(redisProtocol(...server), { seed, sequences: shortRun, concurrency: 16 })
+  const problems = problemsOf(result)
+  const what = `${shortRun} concurrent sequences are linearizable on ${name}: ${summaryOf(result)}`
+  report(problems.length === 0, what, problems.join("\n\n"))
 }
 
 /** The sequences are divided between the Redis versions. */
@@ -159,36 +256,27 @@ const differential = async (): Promise<void> => {
   const withoutRelease = missingReleaseReason()
   if (withoutRelease !== null) console.log(`Rejections are not compared with an earlier release. ${withoutRelease}`)
   const [nodes, [earlier]] = await Promise.all([
-    startNodes(directory, cli, 3),
-    withoutRelease === null
-      ? startNodes(directory, join(unpackSource(released.third, directory), "src/cli/main.ts"), 1)
-      : []
+    threeOf(currentSource),
+    withoutRelease === null ? startCluster(directory, [releasedSource()]) : []
   ])
-  const sequences = Math.ceil(Number(options.sequences) / programs.length)
+  const share = Math.ceil(sequences / programs.length)
   for (const [at, program] of programs.entries()) {
-    const servers = {
-      redis: await startRedis(program),
-      holdfast: nodes.map(({ redis }) => redis),
-      ...earlier && { released: earlier.redis }
-    }
-    const firstSeed = Number(options.seed) + at * sequences
-    const report = await runDifferential(servers, { firstSeed, sequences, concurrency: 96 })
-    const version = /v=(\S+)/.exec(run(program, "--version"))?.[1]
-    const totals = `${report.sequences} sequences, ${report.commands} commands`
-    console.log(`${report.failures.length === 0 ? "same " : "OTHER"} Redis ${version}: ${totals}`)
-    for (const [note, count] of [...report.counts].toSorted()) console.log(`${String(count).padStart(9)} ${note}`)
-    for (const failure of report.failures) console.log(failure)
-    if (report.failures.length > 0) process.exitCode = 1
+    const redis = await startRedis(program)
+    const name = `Redis ${/v=(\S+)/.exec(run(program, "--version"))?.[1]}`
+    const servers = { redis, holdfast: portsOf(nodes), ...earlier && { released: earlier.redisPort } }
+    await compare(name, servers, seed + at * share, share)
+    await concurrent(name, "redis", [redis])
   }
+  await concurrent("Holdfast", "holdfast", portsOf(nodes))
 }
 
-const parts: Readonly<Record<string, () => Promise<void>>> = { clients, failover, tls, differential }
+const parts: Readonly<Record<string, () => Promise<void>>> = { clients, failover, tls, upgrade, differential }
 
 try {
   const chosen = options.only ?? Object.keys(parts)
   const areCounts = [options.sequences, options.seed].every((text) => /^[1-9]\d*$/.test(text))
   if (!areCounts || !chosen.every((name) => Object.hasOwn(parts, name))) usageError(usage)
-  if (chosen.some((name) => name !== "differential")) install()
+  if (chosen.some((name) => name !== "differential" && name !== "upgrade")) install()
   for (const name of chosen) await parts[name]!().finally(stopAll)
 } catch (error) {
   console.error(error instanceof Error ? error.message : error)

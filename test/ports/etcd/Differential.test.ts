@@ -2,6 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
+import { problemsOf, runConcurrently } from "../ConcurrentSequences.ts"
+import { etcdProtocol } from "./differential/Concurrent.ts"
 import { compareServers } from "./differential/Runner.ts"
 import { holdfast, lacking, realEtcd } from "./support/Endpoints.ts"
 import { open } from "./support/RawEtcd.ts"
@@ -26,13 +28,14 @@ const compared = {
   "Election/Leader": Messages.LeaderRequest
 }
 
+const connect = ({ at }: { readonly at: string }) =>
+  Effect.forEach([1, 2], () => Effect.map(open(at), ({ client }) => client))
+
 it.live(
-  `A new cluster answers generated requests as etcd does, for every field of them`,
+  "The etcd port answers generated requests as etcd does, with every request field in use",
   ({ skip }) =>
     Effect.gen(function*() {
       if (lacking !== null) return skip(lacking)
-      const connect = ({ at }: { readonly at: string }) =>
-        Effect.forEach([1, 2], () => Effect.map(open(at), ({ client }) => client))
       const servers = { holdfast: yield* connect(yield* holdfast), etcd: yield* connect(yield* realEtcd) }
       const report = yield* Effect.promise(() => compareServers(servers, { seed: 1, sequences: 150, concurrency: 16 }))
       assert.strictEqual(report.failures.join("\n\n"), "")
@@ -41,6 +44,20 @@ it.live(
       )
       assert.deepStrictEqual(fields.filter((field) => !report.fields.has(field)), [])
       assert.isAbove(report.events, 500)
+    }),
+  300_000
+)
+
+it.live(
+  "The etcd port gives concurrent clients a linearizable history, as etcd does",
+  ({ skip }) =>
+    Effect.gen(function*() {
+      if (lacking !== null) return skip(lacking)
+      for (const server of [yield* realEtcd, yield* holdfast]) {
+        const protocol = etcdProtocol(yield* connect(server))
+        const options = { seed: 1, sequences: 24, concurrency: 8 }
+        assert.deepStrictEqual(problemsOf(yield* Effect.promise(() => runConcurrently(protocol, options))), [])
+      }
     }),
   300_000
 )

@@ -5,20 +5,35 @@
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import * as RealNode from "../../cli/support/RealNode.ts"
+import { problemsOf, runConcurrently } from "../ConcurrentSequences.ts"
+import { redisProtocol } from "./differential/Concurrent.ts"
 import { runDifferential } from "./differential/Runner.ts"
 import { isInstalled, RealRedis } from "./support/RealRedis.ts"
 
-describe.runIf(isInstalled)("Generated command sequences (needs redis-server)", () => {
+describe.runIf(isInstalled)("The Redis port, compared with redis-server,", () => {
   layer(Layer.merge(RealRedis.layer, RealNode.layer), { excludeTestServices: true })((it) => {
-    it.effect("get the replies of Redis, an explicit rejection, or a listed difference", () =>
+    it.effect(
+      "answers generated commands with the same replies, a rejection or a listed difference",
+      () =>
+        Effect.gen(function*() {
+          const holdfast = [Number((yield* RealNode.RealNode).redis.split(":")[1])]
+          const servers = { redis: (yield* RealRedis).port, holdfast }
+          const report = yield* Effect.promise(() =>
+            runDifferential(servers, { firstSeed: 1, sequences: 200, concurrency: 16 })
+          )
+          assert.strictEqual(report.failures.join("\n\n"), "")
+          assert.isAbove(report.commands, 2_000)
+        }),
+      120_000
+    )
+
+    it.effect("gives concurrent clients a linearizable history, as Redis does", () =>
       Effect.gen(function*() {
-        const holdfast = [Number((yield* RealNode.RealNode).redis.split(":")[1])]
-        const servers = { redis: (yield* RealRedis).port, holdfast }
-        const report = yield* Effect.promise(() =>
-          runDifferential(servers, { firstSeed: 1, sequences: 200, concurrency: 16 })
-        )
-        assert.strictEqual(report.failures.join("\n\n"), "")
-        assert.isAbove(report.commands, 2_000)
+        const holdfast = redisProtocol("holdfast", [Number((yield* RealNode.RealNode).redis.split(":")[1])])
+        for (const protocol of [redisProtocol("redis", [(yield* RealRedis).port]), holdfast]) {
+          const options = { seed: 1, sequences: 40, concurrency: 8 }
+          assert.deepStrictEqual(problemsOf(yield* Effect.promise(() => runConcurrently(protocol, options))), [])
+        }
       }), 120_000)
   })
 })

@@ -6,8 +6,6 @@
  * connections live for the whole run, and each sequence has fresh keys, so many sequences can run concurrently.
  */
 /* oxlint-disable no-await-in-loop -- the steps of a sequence must run in order */
-import { connect, type Socket } from "node:net"
-import { encode } from "../support/RawRedis.ts"
 import {
   connectionCount,
   type Features,
@@ -18,70 +16,7 @@ import {
   type Step,
   type Words
 } from "./Generator.ts"
-
-/** A reply with its type: the header line, such as `:1` or `$-1`, a bulk string after `$`, or an array. */
-type Reply = string | ReadonlyArray<Reply>
-
-const decode = (text: string, start: number): readonly [Reply, number] | null => {
-  const end = text.indexOf("\r\n", start)
-  if (end < 0) return null
-  const line = text.slice(start, end)
-  const length = Number(line.slice(1))
-  if (line[0] === "$" && length >= 0) {
-    return text.length < end + length + 4 ? null : [`$=${text.slice(end + 2, end + 2 + length)}`, end + length + 4]
-  }
-  if (line[0] !== "*" || length < 0) return [line, end + 2]
-  const items: Array<Reply> = []
-  let at = end + 2
-  while (items.length < length) {
-    const item = decode(text, at)
-    if (item === null) return null
-    items.push(item[0])
-    at = item[1]
-  }
-  return [items, at]
-}
-
-/** A connection that reconnects after `QUIT`. */
-class Link {
-  readonly #port: number
-  #socket: Socket | null = null
-  readonly #pending: Array<(reply: Reply) => void> = []
-
-  constructor(port: number) {
-    this.#port = port
-  }
-
-  async send(commands: ReadonlyArray<Words>): Promise<ReadonlyArray<Reply>> {
-    const replies = commands.map(() => new Promise<Reply>((resolve) => this.#pending.push(resolve)))
-    this.#socket ??= this.#connect()
-    this.#socket.write(commands.map(encode).join(""), "latin1")
-    const all = await Promise.all(replies)
-    if (commands.at(-1)?.[0] === "QUIT") this.close()
-    return all
-  }
-
-  close(): void {
-    this.#socket?.removeAllListeners("close").destroy()
-    this.#socket = null
-  }
-
-  #connect(): Socket {
-    let text = ""
-    return connect(this.#port, "127.0.0.1").setNoDelay().setEncoding("latin1").on("error", () => {})
-      .on("close", () => {
-        this.#socket = null
-        for (const resolve of this.#pending.splice(0)) resolve("(closed)")
-      })
-      .on("data", (chunk) => {
-        text += String(chunk)
-        for (let read = decode(text, 0); read !== null; read = decode(text, 0)) {
-          text = text.slice(read[1])
-          this.#pending.shift()?.(read[0])
-        }
-      })
-  }
-}
+import { Link, type Reply } from "./Link.ts"
 
 export interface Servers {
   readonly redis: number
@@ -89,6 +24,8 @@ export interface Servers {
   readonly holdfast: ReadonlyArray<number>
   /** A node of an earlier release: what it answered correctly must not be rejected now. */
   readonly released?: number
+  /** A member still runs that release, so newer commands may be rejected, and `WATCH` notices only a new holder. */
+  readonly isMixed?: boolean
 }
 
 export interface Report {
@@ -160,8 +97,10 @@ class Worker {
   readonly #redis: ReadonlyArray<Link>
   readonly #released: ReadonlyArray<Link> | null
   readonly #observer: Link
+  readonly #isMixed: boolean
 
-  constructor({ holdfast, redis, released }: Servers) {
+  constructor({ holdfast, isMixed = false, redis, released }: Servers) {
+    this.#isMixed = isMixed
     const links = (portAt: (at: number) => number) =>
       Array.from({ length: connectionCount }, (_, at) => new Link(portAt(at)))
     this.#holdfast = links((at) => holdfast[at % holdfast.length]!)
@@ -184,7 +123,8 @@ class Worker {
         const [our, their] = [ours[at]![index]!, theirs[at]![index]!]
         const where = `step ${at}, command ${index}: Holdfast ${JSON.stringify(our)}`
         if (isRejection(our)) {
-          if (!sequence.mayBeRejected && !replacesHolder.test(our)) return { failure: `${where} must be accepted` }
+          const isAllowed = sequence.mayBeRejected || this.#isMixed || replacesHolder.test(our)
+          if (!isAllowed) return { failure: `${where} must be accepted` }
           if (notes.length === 0 && await this.#wasAccepted(sequence.steps, at, index)) {
             return { failure: `${where}, but the earlier release answered it correctly` }
           }
