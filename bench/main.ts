@@ -7,6 +7,7 @@ import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect } from "effect"
 import { Command } from "effect/cli"
 import { all, report } from "./all/Command.ts"
+import { budgets } from "./budgets/Command.ts"
 import { chaos } from "./chaos/Command.ts"
 import { cost } from "./cost/Command.ts"
 import { encrypted } from "./encrypted/Command.ts"
@@ -26,7 +27,7 @@ throughput.pipe(
   Command.withSubcommands([
     { group: "Compare", commands: [cost, encrypted, http, peers, watching] },
     { group: "Analyze", commands: [page, profile, scale, snapshot, sweep] },
-    { group: "Inject faults", commands: [chaos, failover, full] },
+    { group: "Inject faults", commands: [budgets, chaos, failover, full] },
     { group: "Write docs/performance/report.md", commands: [all, report] }
   ]),
   Command.run({ version: "1" }),

@@ -1,0 +1,78 @@
+/**
+ * Sends each input to a node with a small heap, and measures the longest time for which the node's main thread computed
+ * without running its timers. CPU time hardly depends on other load on the machine.
+ */
+import { Console, Effect } from "effect"
+import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import * as BenchCluster from "../lib/BenchCluster.ts"
+import { cpuMicrosOf } from "../lib/CpuTime.ts"
+import { callBurst, etcdInputs } from "./EtcdInputs.ts"
+import { Connections, type Input } from "./Input.ts"
+import { redisInputs } from "./RedisInputs.ts"
+
+export const heapMegabytes = 300
+export const pauseMillisMax = 150
+
+export interface Measurement {
+  readonly input: string
+  readonly pauseMillis: number
+  readonly cpuMillis: number
+  /** The largest heap at the end of a pause, including garbage. */
+  readonly heapMegabytes: number
+  readonly response: string
+  /** False for an input to which the limit on pauses does not apply. */
+  readonly isBounded: boolean
+  /** Null if the node stayed within its budgets. */
+  readonly violation: string | null
+}
+
+const inputs: ReadonlyArray<readonly [string, Input]> = Object.entries({ ...redisInputs, ...etcdInputs })
+  .flatMap(([group, some]) => Object.entries(some).map(([name, input]) => [`${group}: ${name}`, input] as const))
+
+const nodeOptions = `--max-old-space-size=${heapMegabytes} --import=${new URL("preload/main.ts", import.meta.url).href}`
+
+/** Waits until the node has cleaned up after the closed connections, which counts too. */
+const awaitIdle = Effect.fnUntraced(function*(node: TestNode) {
+  const cpuMicros = () => cpuMicrosOf([node.process().pid]) ?? 0
+  for (let before = -Infinity; cpuMicros() - before > 10_000; yield* Effect.sleep(200)) {
+    before = cpuMicros()
+    yield* Effect.ignore(node.request("GET", "/healthz"))
+  }
+  return cpuMicros()
+})
+
+const measureOne = Effect.fnUntraced(function*(node: TestNode, connections: Connections, name: string, input: Input) {
+  if (!node.isRunning()) yield* node.start
+  yield* BenchCluster.caughtUp([node])
+  const cpuBefore = yield* awaitIdle(node)
+  const { stderr, stdout } = node.process()
+  const [errorsBefore, outputBefore] = [stderr().length, stdout().length]
+  const response = yield* Effect.promise(() => input(connections).catch(String))
+  connections.close()
+  const cpuMillis = Math.max(0, (yield* awaitIdle(node)) - cpuBefore) / 1_000
+  const output = stderr().slice(errorsBefore) + stdout().slice(outputBefore)
+  const pauses = [...output.matchAll(/^pause (\d+) (\d+)$/gm)]
+  const largest = (group: number) => pauses.reduce((max, match) => Math.max(max, Number(match[group])), 0)
+  const isBounded = !name.endsWith(callBurst)
+  const violations = {
+    "the node exited": !node.isRunning(),
+    "the node logged an internal error": /has failed|internal error/i.test(output),
+    "the pause is too long": largest(1) > pauseMillisMax && isBounded
+  }
+  const [violation = null] = Object.entries(violations).flatMap(([text, isSo]) => isSo ? [text] : [])
+  const measurement = { input: name, pauseMillis: largest(1), cpuMillis, heapMegabytes: largest(2), response }
+  yield* Console.error(`${name}: ${measurement.pauseMillis} ms${violation === null ? "" : `, ${violation}`}`)
+  return { ...measurement, isBounded, violation } satisfies Measurement
+})
+
+/** Measures the inputs whose name matches. A single node does the work of both the receiving node and the leader. */
+export const measure = Effect.fnUntraced(function*(only: RegExp) {
+  const site = { ...BenchCluster.loopback, within: ["env", `NODE_OPTIONS=${nodeOptions}`] }
+  const { etcd, redis, sites } = yield* BenchCluster.withCompatPorts([site])
+  const [node] = yield* BenchCluster.make(sites)
+  const connections = new Connections(redis[0]!, etcd[0]!)
+  return yield* Effect.forEach(
+    inputs.filter(([name]) => only.test(name)),
+    ([name, input]) => measureOne(node!, connections, name, input)
+  )
+}, Effect.scoped)
