@@ -4,6 +4,7 @@
  * Requests are not retried.
  */
 import { Effect, Random } from "effect"
+import { statuses } from "../../src/ports/etcd/grpc/GrpcError.ts"
 import type { Message } from "../../src/ports/etcd/grpc/Protobuf.ts"
 import { ownerOf, sessionOf } from "../../src/ports/etcd/Leases.ts"
 import * as Messages from "../../src/ports/etcd/Messages.ts"
@@ -35,7 +36,8 @@ type Ask = <A, S>(
   path: string,
   ask: Message<unknown, S>,
   said: S,
-  answer: Message<A, never>
+  answer: Message<A, never>,
+  onLeaseNotFound?: () => void
 ) => Effect.Effect<A | null>
 
 const dial = Effect.fnUntraced(function*(addresses: ReadonlyArray<PortAddress>) {
@@ -44,8 +46,9 @@ const dial = Effect.fnUntraced(function*(addresses: ReadonlyArray<PortAddress>) 
       oneOf(addresses),
       ({ host, port }) => Effect.timeout(open(`${host}:${port}`), responseMillisMax)
     ))
-  const ask: Ask = (path, ask, said, answer) =>
+  const ask: Ask = (path, ask, said, answer, onLeaseNotFound) =>
     Effect.flatMap(oneOf(links), ({ call }) => call(path, ask, said, answer)).pipe(
+      Effect.tap(({ status }) => Effect.sync(() => status === statuses.notFound && onLeaseNotFound?.())),
       Effect.map((heard) => heard.status === 0 ? heard.answer : null),
       Effect.timeoutOrElse({ duration: responseMillisMax, orElse: () => Effect.succeed(null) })
     )
@@ -81,7 +84,9 @@ type Identity = Pick<Operation, "client" | "name" | "owner">
 /** Returns the token, or null if the client gave up or the outcome is unknown. */
 const acquire = Effect.fnUntraced(function*({ recorder }: ChaosContext, ask: Ask, identity: Identity, lease: Lease) {
   const start = recorder.now()
-  const token = yield* enter(ask, identity.name, lease.id)
+  const token = yield* enter(ask, identity.name, lease.id, () => {
+    if (leftOf(lease, recorder.now()) > 0) recorder.fault("lost session", `${identity.client} lost its lease early`)
+  })
   const end = recorder.now()
   const operation = { ...identity, op: "acquire", token, start, end } as const
   // A client that gives up may have been granted the lock at that very moment.
@@ -91,17 +96,17 @@ const acquire = Effect.fnUntraced(function*({ recorder }: ChaosContext, ask: Ask
   return token
 })
 
-const enter = Effect.fnUntraced(function*(ask: Ask, name: string, lease: bigint) {
+const enter = Effect.fnUntraced(function*(ask: Ask, name: string, lease: bigint, onLeaseNotFound: () => void) {
   const key = keyOf(name, lease)
   const queue = { key: Buffer.from(`${name}/`), rangeEnd: Buffer.from(`${name}0`), limit: 1, ...byCreation }
   const create = { compare: [{ key, target: createRevision }], success: [{ put: { key, lease } }, { range: queue }] }
-  const created = yield* ask(`${keys}Txn`, Messages.TxnRequest, create, Messages.TxnResponse)
+  const created = yield* ask(`${keys}Txn`, Messages.TxnRequest, create, Messages.TxnResponse, onLeaseNotFound)
   const revision = created?.header?.revision
   if (revision === undefined) return null
   if (created?.responses[1]?.range?.kvs[0]?.createRevision === revision) return Number(revision)
   const before = { ...queue, sortOrder: Messages.sortOrders.descend, maxCreateRevision: revision - 1n }
   for (let waited = 0; waited < responseMillisMax; waited += pollMillis) {
-    const turn = yield* ask(`${keys}Range`, Messages.RangeRequest, before, Messages.RangeResponse)
+    const turn = yield* ask(`${keys}Range`, Messages.RangeRequest, before, Messages.RangeResponse, onLeaseNotFound)
     if (turn === null) return null
     if (turn.kvs.length === 0) return Number(turn.header?.revision)
     yield* Effect.sleep(pollMillis)
