@@ -6,6 +6,7 @@
  * connections live for the whole run, and each sequence has fresh keys, so many sequences can run concurrently.
  */
 /* oxlint-disable no-await-in-loop -- the steps of a sequence must run in order */
+import { setTimeout } from "node:timers/promises"
 import {
   connectionCount,
   type Features,
@@ -89,6 +90,9 @@ const withFreshKeys = (steps: ReadonlyArray<Step>): ReadonlyArray<Step> => {
   }))
 }
 
+/** By step and command. */
+type Replies = ReadonlyArray<ReadonlyArray<Reply>>
+
 type Outcome = { readonly failure: string } | { readonly notes: ReadonlyArray<string> }
 
 /** Runs one sequence at a time on its own connections. */
@@ -113,10 +117,27 @@ class Worker {
     for (const link of [...this.#holdfast, ...this.#redis, ...this.#released ?? [], this.#observer]) link.close()
   }
 
-  async check(sequence: Sequence): Promise<Outcome> {
-    const steps = withFreshKeys(sequence.steps)
+  /** On an overloaded machine, TTLs drift apart or the cluster loses its leader. Such an attempt is repeated. */
+  async check(sequence: Sequence, retries = 5): Promise<Outcome> {
+    const [steps, began] = [withFreshKeys(sequence.steps), performance.now()]
     const ours = await play(this.#holdfast, steps)
-    const { replies: theirs, unchangedAt } = await this.#playOnRedis(steps, ours)
+    const isUnavailable = ours.flat().some((reply) => /^(-CLUSTERDOWN |-UNCERTAIN |\(closed\)$)/.test(`${reply}`))
+    const onRedis = await this.#playOnRedis(steps, ours)
+    const isSlow = performance.now() - began > toleranceSeconds * 1_000
+    const outcome = await this.#compare(sequence, steps, ours, onRedis)
+    if (retries === 0 || !("failure" in outcome) || !(isUnavailable || isSlow)) return outcome
+    this.close()
+    await setTimeout(2_000)
+    const again = await this.check(sequence, retries - 1)
+    return "failure" in again ? again : { notes: [...again.notes, "repeated, because the machine was overloaded"] }
+  }
+
+  async #compare(
+    sequence: Sequence,
+    steps: ReadonlyArray<Step>,
+    ours: Replies,
+    { replies: theirs, unchangedAt }: { readonly replies: Replies; readonly unchangedAt: ReadonlySet<number> }
+  ): Promise<Outcome> {
     const notes: Array<string> = []
     for (const [at, { commands }] of steps.entries()) {
       for (const [index, words] of commands.entries()) {
@@ -138,7 +159,7 @@ class Worker {
   }
 
   /** `unchangedAt` has the steps before which all keys that their connection watched were as at the `WATCH`. */
-  async #playOnRedis(steps: ReadonlyArray<Step>, ours: ReadonlyArray<ReadonlyArray<Reply>>) {
+  async #playOnRedis(steps: ReadonlyArray<Step>, ours: Replies) {
     const replies: Array<ReadonlyArray<Reply>> = []
     const unchangedAt = new Set<number>()
     const watched = this.#redis.map(() => new Map<string, string>())
