@@ -218,12 +218,16 @@ class ClusterBackend implements Backend {
     )
     return Effect.flatMap(Effect.catchTag(renewal, "SessionExpired", () => Effect.succeed(null)), (renewed) =>
       // A session outlives its grant for a moment after a release, so a successful renewal alone proves nothing.
-      Effect.flatMap(this.#readHolder(name, "linearizable"), (state) => {
-        if (state._tag !== "Held" || state.grant?.token !== grant.token) return Effect.succeed(null)
-        const isExtended = renewed !== null && (renewed.expires === "never" || renewed.ttlMs >= requested)
-        if (isExtended) return Effect.succeed(noTokens)
-        return state.grant.session === grant.session ? Effect.fail(beingRevoked) : Effect.succeed(null)
-      }))
+      this.#readHolder(name, "linearizable").pipe(
+        // The TTL has changed, so the error must not claim that nothing was done.
+        Effect.mapError((error) => renewed === null ? error : new OutcomeUnknown({})),
+        Effect.flatMap((state) => {
+          if (state._tag !== "Held" || state.grant?.token !== grant.token) return Effect.succeed(null)
+          const isExtended = renewed !== null && (renewed.expires === "never" || renewed.ttlMs >= requested)
+          if (isExtended) return Effect.succeed(noTokens)
+          return state.grant.session === grant.session ? Effect.fail(beingRevoked) : Effect.succeed(null)
+        })
+      ))
   }
 
   #release({ grant: { session, token }, name }: Release) {

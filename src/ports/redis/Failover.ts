@@ -108,9 +108,9 @@ export class Failover {
       const address = isSelf || redis === undefined ? undefined : Option.getOrUndefined(parseAddress(redis))
       return address === undefined ? [] : [{ ...address, id: idOf(nodeId), isReachable: isConnected }]
     })
-    const lost = before.filter(({ id, isReachable }) =>
-      isReachable && !this.#peers.some((peer) => peer.id === id && peer.isReachable)
-    )
+    // Without a quorum, this node may have sent clients to a peer that is down, so it announces every such peer again.
+    const lost = (hadQuorum ? before.filter(({ isReachable }) => isReachable) : this.#peers)
+      .filter(({ id }) => !this.#peers.some((peer) => peer.id === id && peer.isReachable))
     for (const listener of this.#listeners) {
       if (this.#hasQuorum) {
         for (const peer of lost) this.#announce(listener, peer)

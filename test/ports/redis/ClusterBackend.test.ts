@@ -4,6 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Queue } from "effect"
 import { TestClock } from "effect/testing"
+import { NoLeader } from "../../../src/api/Problems.ts"
 import { Forbidden } from "../../../src/api/VersionedProblems.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import type { Outcome } from "../../../src/node/requests/Requests.ts"
@@ -42,7 +43,7 @@ describe("A Redis lock", () => {
       assert.strictEqual(yield* one.ask("EXISTS a"), 0)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("is not granted again for the same value", () =>
+  it.effect("is not reentrant: a second SET NX with the same value fails", () =>
     Effect.gen(function*() {
       const { pipeline } = yield* connect()
       assert.deepStrictEqual(yield* pipeline(acquire, acquire, "PING"), ["OK", null, "PONG"])
@@ -63,6 +64,17 @@ describe("A Redis lock", () => {
       yield* other.ask("DEL a")
       yield* client.resume
       assert.deepStrictEqual(yield* client.receive(1), [0])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("reports an uncertain outcome if its TTL has changed but the leader is lost before the reply", () =>
+    Effect.gen(function*() {
+      const noLeader = Effect.fail(new NoLeader({}))
+      const client = yield* connect({
+        locks: (locks) => ({ holders: (name, how) => how === "stale" ? locks.holders(name, how) : noLeader })
+      })
+      yield* client.ask(acquire)
+      assert.match(String(yield* client.ask("PEXPIRE a 2000")), /^-UNCERTAIN /)
+      assert.strictEqual(yield* client.ask("PTTL a"), 2_000)
     }).pipe(Effect.provide(cluster)))
 
   it.effect("cannot be extended beyond its TTL while it is being revoked", () =>
@@ -108,7 +120,7 @@ describe("A Redis lock", () => {
       assert.deepStrictEqual(yield* pipeline("GET a", "PTTL a", "DEL b"), ["v", 5_000, 1])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("leaves no session behind", () =>
+  it.effect("leaves no session in the lock table after its release", () =>
     Effect.gen(function*() {
       const { holder, waiter } = yield* holderAndWaiter
       yield* waiter.send("PING")
@@ -206,7 +218,7 @@ describe("An acquire of a held lock", () => {
       assert.deepStrictEqual([yield* waiter.receive(2), yield* queueLength], [[null, "PONG"], 0])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("keeps and reports a grant that overtakes its attempt to leave the queue", () =>
+  it.effect("succeeds if the lock is granted while it is leaving the queue", () =>
     Effect.gen(function*() {
       const { holder, waiter } = yield* holderAndWaiter
       yield* waiter.pause
@@ -223,7 +235,7 @@ describe("An acquire of a held lock", () => {
       assert.strictEqual(yield* queueLength, 0)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("does not wait without a TTL, so a node failure cannot leave a lock that nobody knows of", () =>
+  it.effect("does not wait if it has no TTL, because a node failure could orphan such a grant", () =>
     Effect.gen(function*() {
       const { ask, operations } = yield* connect()
       assert.deepStrictEqual([yield* ask("SETNX a v"), yield* ask("SETNX a w")], [1, 0])

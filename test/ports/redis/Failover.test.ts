@@ -63,6 +63,15 @@ describe("A node with a quorum", () => {
 })
 
 describe("A node without a quorum", () => {
+  it.effect("publishes +switch-master for a peer that is still down when it regains its quorum", () =>
+    Effect.gen(function*() {
+      const { change, events } = yield* setUp
+      yield* change({ ageMillis: 2_000, down: [2, 3] })
+      assert.deepStrictEqual(events.splice(0), ["mymaster 10.0.0.1 6379 10.0.0.2 6379", "close"])
+      yield* change({ ageMillis: 0, down: [2] })
+      assert.deepStrictEqual(events, ["mymaster 10.0.0.2 6379 10.0.0.1 6379"])
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("names a peer beyond the partition as the master, and closes its connections once", () =>
     Effect.gen(function*() {
       const { ask, change, events } = yield* setUp

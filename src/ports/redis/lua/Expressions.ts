@@ -85,10 +85,11 @@ const getField = (runtime: Runtime, target: Value, key: Value): Value => {
 /** Compiles a function call. `name` is the callee's source text, for error messages. */
 export const call = (callee: Expression, name: string, args: ReadonlyArray<Expression>): Expression => {
   const evaluateArgs = listOf(args)
-  const isLibraryName = /^(redis|string|table|math)\./.test(name)
+  // The `redis` table differs between versions, and scripts probe it, so a missing function is nil until it is called.
+  const isRedisFunction = name.startsWith("redis.")
   return multiple((scope) => {
     const called = callee.first(scope)
-    if (called === undefined && isLibraryName) throw unsupported(`the Lua function ${name}`)
+    if (called === undefined && isRedisFunction) throw unsupported(`the Lua function ${name}`)
     return invoke(scope.runtime, called, evaluateArgs(scope))
   })
 }
@@ -98,7 +99,6 @@ export const callMethod = (target: Expression, name: string, args: ReadonlyArray
   return multiple((scope) => {
     const self = target.first(scope)
     const method = getField(scope.runtime, self, name)
-    if (method === undefined && typeof self === "string") throw unsupported(`the Lua function string.${name}`)
     return invoke(scope.runtime, method, [self, ...evaluateArgs(scope)])
   })
 }

@@ -124,9 +124,12 @@ const base: Functions = {
     if (index === 0 || index <= -args.length) throw badArgument(0, "index out of range")
     return args.slice(index)
   },
-  tonumber: (args) => {
+  tonumber: (args, { budget }) => {
     const radix = indexAt(args, 1, 10)
-    return [radix === 10 ? toNumber(anyAt(args, 0)) : parseInBase(textAt(args, 0), radix)]
+    if (radix === 10) return [toNumber(anyAt(args, 0))]
+    const text = textAt(args, 0)
+    budget.spend(text.length)
+    return [parseInBase(text, radix)]
   },
   tostring: (args, { budget }) => {
     budget.spend(formatSteps)
@@ -254,12 +257,23 @@ const redis: Functions = {
 const library = (fields: Readonly<Record<string, Value>>): Table =>
   Object.assign(Table.withFields(fields), { isReadOnly: true })
 
+/** Functions of Lua 5.1 that Holdfast lacks. If they were nil, `pcall(string.match, …)` would silently return false. */
+const missing = (libraryName: string, names: string): Functions =>
+  Object.fromEntries(
+    names.split(" ").map((name) => [name, () => {
+      throw unsupported(`the Lua function ${libraryName}.${name}`)
+    }])
+  )
+
+const missingMath = "acos asin atan atan2 cos cosh deg exp fmod frexp ldexp log log10 mod modf pow rad random " +
+  "randomseed sin sinh sqrt tan tanh"
+
 const globals: ReadonlyMap<string, Value> = new Map<string, Value>([
   ...Object.entries(base),
   ["redis", library({ ...redis, LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 })],
-  ["string", library(string)],
-  ["table", library(table)],
-  ["math", library({ ...math, huge: Infinity, pi: Math.PI })]
+  ["string", library({ ...string, ...missing("string", "byte char dump find gfind gmatch gsub match rep reverse") })],
+  ["table", library({ ...table, ...missing("table", "foreach foreachi maxn remove setn sort") })],
+  ["math", library({ ...math, ...missing("math", missingMath), huge: Infinity, pi: Math.PI })]
 ])
 
 /** Globals of Redis or Valkey that Holdfast lacks. Using one aborts the script with an error that it cannot catch. */

@@ -122,6 +122,9 @@ describe("An invalid or unsupported script", () => {
     ["return pcall(function() return cjson end)", "Holdfast does not support cjson"],
     ["return string.gsub('a', 'b', 'c')", "Holdfast does not support the Lua function string.gsub"],
     ["return ('a'):rep(2)", "Holdfast does not support the Lua function string.rep"],
+    ["return pcall(string.match, 'a', 'a')", "Holdfast does not support the Lua function string.match"],
+    ["local sort = table.sort pcall(sort, {})", "Holdfast does not support the Lua function table.sort"],
+    ["redis.set_repl(1)", "Holdfast does not support the Lua function redis.set_repl"],
     ["redis.setresp(3)", "Holdfast does not support redis.setresp"],
     ["return tonumber('1', 99)", "base out of range"],
     ["return nil + 1", "attempt to perform arithmetic on a nil value"],
@@ -148,6 +151,7 @@ describe("A script is stopped by a limit if it", () => {
     ["concatenates with a long separator", `${long}for i = 1, 100 do t[i] = '' end return #table.concat(t, s)`],
     ["converts a long string many times", `${long}for i = 1, 100 do s:upper() end`],
     ["compares a long string many times", `${long}for i = 1, 100 do t[1] = s < s end`],
+    ["parses a long number in another base", `${long}return tonumber(s .. s, 36)`],
     ["unpacks a huge range", "return unpack({}, 1, 1e9)"],
     [
       "recomputes a length",
