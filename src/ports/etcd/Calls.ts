@@ -11,16 +11,13 @@ import * as Kv from "./Kv.ts"
 import { grantLease, leaseTimeToLive, renewLease, revokeLease } from "./LeaseCalls.ts"
 import * as Messages from "./Messages.ts"
 import * as Recipes from "./Recipes.ts"
+import { type Fork, WaiterSupervisor } from "./WaiterSupervisor.ts"
 import { serveWatches, type WatchContext } from "./Watch.ts"
 
-/** Starts background work that continues after the gRPC call has ended. */
-type Fork = (effect: Effect.Effect<void>) => void
-
-export const lockCalls = (context: WatchContext, fork: Fork): Methods<Client> => ({
-  ...kvCalls(context, fork),
-  ...leaseCalls(context),
-  ...recipeCalls(context)
-})
+export const lockCalls = (context: WatchContext, fork: Fork): Methods<Client> => {
+  const supervisor = new WaiterSupervisor(context, fork)
+  return { ...kvCalls(context, supervisor), ...leaseCalls(context, supervisor), ...recipeCalls(context) }
+}
 
 /** Ends a stream when its client's key is revoked or expires. */
 const whileAuthenticated = <A, R>(
@@ -32,7 +29,7 @@ const whileAuthenticated = <A, R>(
     ? effect
     : Effect.raceFirst(effect, Effect.mapError(failWhenDenied(guard, caller, "whoAmI"), fromProblem))
 
-const kvCalls = (context: WatchContext, fork: Fork): Methods<Client> => ({
+const kvCalls = (context: WatchContext, supervisor: WaiterSupervisor): Methods<Client> => ({
   "/etcdserverpb.KV/Range": unary(
     Messages.RangeRequest,
     Messages.RangeResponse,
@@ -41,11 +38,7 @@ const kvCalls = (context: WatchContext, fork: Fork): Methods<Client> => ({
   "/etcdserverpb.KV/Txn": unary(
     Messages.TxnRequest,
     Messages.TxnResponse,
-    (request, client) =>
-      Kv.txn(context, client, request, (key, lock, revision) => {
-        if (context.guard?.isExempt(client.caller) !== false) return
-        fork(Recipes.superviseWaiter(context, client, { key, lock, revision }))
-      })
+    (request, client) => Kv.txn(context, client, request, (...waiter) => supervisor.supervise(client, ...waiter))
   ),
   "/etcdserverpb.KV/DeleteRange": unary(
     Messages.DeleteRangeRequest,
@@ -66,7 +59,7 @@ const kvCalls = (context: WatchContext, fork: Fork): Methods<Client> => ({
 /** A client renews all its leases on one stream, so the renewals must not wait for each other. */
 const concurrentRenewalsMax = 256
 
-const leaseCalls = (context: WatchContext): Methods<Client> => ({
+const leaseCalls = (context: WatchContext, supervisor: WaiterSupervisor): Methods<Client> => ({
   "/etcdserverpb.Lease/LeaseGrant": unary(
     Messages.LeaseGrantRequest,
     Messages.LeaseGrantResponse,
@@ -90,7 +83,10 @@ const leaseCalls = (context: WatchContext): Methods<Client> => ({
     Messages.LeaseKeepAliveResponse,
     (requests, send, client) =>
       requests.pipe(
-        Stream.mapEffect(({ id }) => renewLease(context, client, id), { concurrency: concurrentRenewalsMax }),
+        Stream.mapEffect(
+          ({ id }) => Effect.andThen(supervisor.adopt(client, id), renewLease(context, client, id)),
+          { concurrency: concurrentRenewalsMax }
+        ),
         Stream.runForEach(send)
       )
   )

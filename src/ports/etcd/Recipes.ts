@@ -127,7 +127,7 @@ const awaitFirstInQueue = Effect.fnUntraced(function*(
   return yield* Effect.raceFirst(granted, lost)
 })
 
-const whileAllowed = <A>(
+export const whileAllowed = <A>(
   { guard }: WatchContext,
   { caller }: Client,
   lock: string,
@@ -136,17 +136,6 @@ const whileAllowed = <A>(
   guard === null || guard.isExempt(caller)
     ? effect
     : Effect.raceFirst(effect, Effect.mapError(failWhenDenied(guard, caller, "Acquire", lock), fromProblem))
-
-/** Removes a waiter that runs the client-side recipe from the queue if its account loses the acquire permission. */
-export const superviseWaiter = (
-  context: WatchContext,
-  client: Client,
-  { key, lock, revision }: { readonly key: Buffer; readonly lock: string; readonly revision: bigint }
-): Effect.Effect<void> =>
-  whileAllowed(context, client, lock, awaitDeletion(context, client, key, revision)).pipe(
-    Effect.catchIf(({ status }) => status === "permissionDenied", () => Kv.leaveQueue(context, client, key)),
-    Effect.ignore
-  )
 
 type WatchRequest = Encodable<typeof Messages.WatchCreateRequest>
 
@@ -164,7 +153,7 @@ const watchUntil = Effect.fnUntraced(function*(
   if (error instanceof GrpcError) yield* Effect.fail(error)
 })
 
-const awaitDeletion = (context: WatchContext, client: Client, key: Buffer, startRevision: bigint) =>
+export const awaitDeletion = (context: WatchContext, client: Client, key: Buffer, startRevision: bigint) =>
   watchUntil(context, client, { key, startRevision, filters: [eventTypes.put] }, () => Effect.succeed(true))
 
 const missingLeader = (): GrpcError => new GrpcError("unknown", "\"leader\" field must be provided")

@@ -10,8 +10,8 @@ import { open } from "./support/RawEtcd.ts"
 
 const clientOf = Effect.fnUntraced(function*(account: string, ...may: ReadonlyArray<string>) {
   const { at, operator } = yield* ClosedNode
-  const { key } = yield* operator.access.makeKey({ payload: { account, may } })
-  return { ...yield* mutexClient(at.etcd, { token: key }), token: key }
+  const { id, key } = yield* operator.access.makeKey({ payload: { account, may } })
+  return { ...yield* mutexClient(at.etcd, { token: key }), token: key, keyId: id }
 })
 
 layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With authentication, the etcd port", (it) => {
@@ -60,6 +60,24 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With au
         params: { account: "waiter" },
         payload: { may: ["look:lost"] }
       })
+      yield* Effect.repeat(count, { until: (keys) => keys === 1, schedule: Schedule.spaced(50) })
+    }))
+
+  it.effect("supervises a waiter again when its lease is renewed, and removes it when it loses the permission", () =>
+    Effect.gen(function*() {
+      const { access } = (yield* ClosedNode).operator
+      const [holder, waiter] = [yield* clientOf("first", "acquire:moved"), yield* clientOf("moved", "acquire:moved")]
+      yield* holder.enqueue("moved")
+      yield* waiter.enqueue("moved")
+      // Revoking the key that queued the waiter ends its supervision, as a restart of the node would.
+      const { key: token } = yield* access.makeKey({ payload: { account: "moved" } })
+      yield* access.revokeKey({ params: { account: "moved", key: waiter.keyId }, query: {} })
+      const { LeaseKeepAliveResponse, LeaseRequest } = Messages
+      const id = waiter.lease
+      const renew = waiter.call("Lease/LeaseKeepAlive", LeaseRequest, { id }, LeaseKeepAliveResponse, { token })
+      const count = Effect.map(Effect.andThen(renew, holder.range(queueOf("moved"))), ({ answer }) => answer!.count)
+      assert.strictEqual(yield* count, 2)
+      yield* access.setRights({ params: { account: "moved" }, payload: { may: ["look:moved"] } })
       yield* Effect.repeat(count, { until: (keys) => keys === 1, schedule: Schedule.spaced(50) })
     }))
 })
