@@ -69,9 +69,10 @@ const compactedEvents = (state: LockState, query: KeyEventsQuery): ReadonlyArray
 
 const oldestKnown = (state: LockState, query: KeyEventsQuery): KeyValue | undefined => {
   const { account, range } = query
+  const aliasedLock = /^(.*)\/holder-\d+$/s.exec(range.start)?.[1]
   for (const change of state.revisions.from(state.revisions.compactedThrough + 1)) {
     const image = (change.after ?? change.before)!
-    if (!range.start.startsWith(image.lock)) continue
+    if (range.start !== image.lock && range.start !== image.key.name && aliasedLock !== image.lock) continue
     const [event] = eventsOf(change, query)
     if (event !== undefined) return isVisible(range, image) ? event.previous : undefined
   }

@@ -24,15 +24,13 @@ export interface Backend {
   readonly guard: Guard["Service"] | null
   readonly limits: Limits
   readonly random: SecureRandom.SecureRandom["Service"]
-  /** Limits concurrent range scans and large transactions, because the leader evaluates a batch without yielding. */
-  readonly scans: Semaphore.Semaphore
+  /** These limit the requests in progress that cover many keys, because a batch is evaluated without yielding. */
+  readonly scans: { readonly oneKey: Semaphore.Semaphore; readonly manyKeys: Semaphore.Semaphore }
 }
-
-const scansMax = 32
 
 export const makeBackend = (services: Omit<Backend, "scans">): Backend => ({
   ...services,
-  scans: Semaphore.makeUnsafe(scansMax)
+  scans: { oneKey: Semaphore.makeUnsafe(32), manyKeys: Semaphore.makeUnsafe(2) }
 })
 
 /** The client that made a gRPC call, with the call's metadata. */

@@ -6,7 +6,7 @@ import { Cause, Effect, FiberSet } from "effect"
 import { SecureRandom } from "effect/crypto"
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2"
 import { Limits } from "../../api/Limits.ts"
-import type { TakeTurn } from "../../net/FairScheduler.ts"
+import * as FairScheduler from "../../net/FairScheduler.ts"
 import type { TlsIdentity } from "../../net/TlsIdentity.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
 import { makeCallerOf } from "../../server/access/Caller.ts"
@@ -16,6 +16,7 @@ import { LocalNode } from "../../server/LocalNode.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import { makeRejectionLog } from "../../server/RejectionLog.ts"
+import { Pacer } from "../Pacer.ts"
 import { authenticate, authenticateCall, keyIn, notEnabledMessage } from "./Authentication.ts"
 import { type Client, makeBackend } from "./Backend.ts"
 import { lockCalls } from "./Calls.ts"
@@ -63,13 +64,15 @@ interface Connection {
 
 type Dispatch = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void
 
-export const make = Effect.fnUntraced(function*(takeTurn: TakeTurn) {
+export const make = Effect.fnUntraced(function*(takeTurn: FairScheduler.TakeTurn) {
   const [node, guard, limits, traffic] = [yield* LocalNode, yield* Guard, yield* Limits, yield* Traffic]
   const callerOf = yield* makeCallerOf
   const logRejection = yield* makeRejectionLog("etcd", traffic.etcdRefusals)
   const run = yield* FiberSet.makeRuntime<never, void, never>()
   const status = yield* Effect.cachedWithTTL(node.status, statusMillis)
   const methods = yield* makeMethods(takeTurn, status, (effect) => void run(effect))
+  // With its own scheduler, a request does not wait behind the watches that are catching up.
+  const pacer = new Pacer(yield* FairScheduler.make)
   const nodeBudgets = makeBudgets()
   const dispatcherFor = (connection: Connection): Dispatch => {
     const own = makeBudgets(nodeBudgets)
@@ -79,7 +82,7 @@ export const make = Effect.fnUntraced(function*(takeTurn: TakeTurn) {
       const name = path.slice(path.lastIndexOf(".") + 1).slice(0, 100)
       const method = methods.get(path)
       const messageBytesMax = method?.isPublic ? publicMessageBytesMax : limits.bodyBytesMax
-      const call = new Call(stream, { buffers: own.buffers, messageBytesMax, takeTurn })
+      const call = new Call(stream, { buffers: own.buffers, messageBytesMax, pacer })
       const client: Client = {
         caller: { ...callerOf(identity, keyIn(headers)), needsKey: noUser },
         label: labelOf(headers["user-agent"], identity.from, limits.labelBytesMax),
@@ -113,7 +116,7 @@ export const make = Effect.fnUntraced(function*(takeTurn: TakeTurn) {
 })
 
 const makeMethods = Effect.fnUntraced(function*(
-  takeTurn: TakeTurn,
+  takeTurn: FairScheduler.TakeTurn,
   status: Effect.Effect<NodeStatus>,
   fork: (effect: Effect.Effect<void>) => void
 ) {

@@ -115,15 +115,22 @@ const empty: KeyTxn = { compare: [], success: [], failure: [] }
 export const currentRevision = (backend: Backend, client: Client): Effect.Effect<number | null, GrpcError> =>
   Effect.map(evaluate(backend, client, empty), (done) => done?.revision ?? null)
 
+/** The lock recipes scan a queue, but return only one of its keys. Null for a request on a few single keys. */
+const scanKindOf = ({ compare, failure, success }: KeyTxn): keyof Backend["scans"] | null => {
+  const operations = [...compare, ...success, ...failure]
+  const scans = operations.filter((one) => "range" in one && one.range.end !== undefined)
+  if (operations.length > 8 || scans.some((one) => !("limit" in one && one.limit === 1))) return "manyKeys"
+  return scans.length > 0 ? "oneKey" : null
+}
+
 /**
  * Runs a key transaction. Returns null if the legacy handlers must serve the request instead, because a member runs an
  * earlier release or an earlier release created the key.
  */
 const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effect<KeysDone | null, GrpcError> => {
-  const operations = [...keyTxn.compare, ...keyTxn.success, ...keyTxn.failure]
-  const isScan = operations.length > 4 || operations.some((one) => "range" in one && one.range.end !== undefined)
   const outcome = submit(backend, client, keyTxn)
-  return Effect.matchEffect(isScan ? backend.scans.withPermits(1)(outcome) : outcome, {
+  const kind = scanKindOf(keyTxn)
+  return Effect.matchEffect(kind === null ? outcome : backend.scans[kind].withPermits(1)(outcome), {
     onFailure: (problem) => problem instanceof NodeTooOld ? Effect.succeed(null) : Effect.fail(fromProblem(problem)),
     onSuccess: (result) => {
       if (result._tag === "Done") return Effect.succeed(result)

@@ -29,6 +29,9 @@ export interface Watch {
   readonly deliveredThrough: () => number | null
 }
 
+const eventTypesOf = ({ filters }: Messages.WatchCreateRequest): ReadonlyArray<number> =>
+  Object.values(Messages.eventTypes).filter((type) => !filters.includes(type))
+
 const zeroByte = Buffer.from([0])
 
 /** Creates a watch and determines its start revision. Events that occur before `run` is called are not lost. */
@@ -37,7 +40,7 @@ export const openWatch = Effect.fnUntraced(function*(
   client: Client,
   request: Messages.WatchCreateRequest
 ): Effect.fn.Return<Watch, GrpcError> {
-  const { filters, prevKv, rangeEnd, startRevision } = request
+  const { prevKv, rangeEnd, startRevision } = request
   const key = request.key.length === 0 ? zeroByte : request.key
   const range = yield* validate(() => toRange(context, client, key, rangeEnd))
   if (rangeEnd.length > 0 && !rangeEnd.equals(zeroByte) && key.compare(rangeEnd) >= 0) {
@@ -47,8 +50,10 @@ export const openWatch = Effect.fnUntraced(function*(
   const revision = LegacyWatch.isLegacyRevision(startRevision)
     ? null
     : yield* revisionFor(context, client, range, request)
+  // The list of filters can be as long as the message, so the watch does not keep it.
+  const types: ReadonlyArray<number> = eventTypesOf(request)
   const filtered = <E>(deliver: Deliver<E>): Deliver<E> => (all, revision) => {
-    const events = all.filter(({ type = 0 }) => !filters.includes(type))
+    const events = all.filter(({ type = 0 }) => types.includes(type))
     return events.length === 0 ? Effect.void : deliver(events, revision)
   }
   if (revision === null) {
@@ -139,14 +144,17 @@ class WatchStream {
   }
 
   create(request: Messages.WatchCreateRequest): Effect.Effect<void, GrpcError, Scope.Scope> {
-    if (request.watchId !== 0n && this.#running.has(request.watchId)) {
-      return this.#reject(invalid("mvcc: duplicate watch ID provided on the WatchStream"))
-    }
     const release = this.#client.reserveWatch()
     if (release === null) {
       return this.#reject(new GrpcError("resourceExhausted", "This connection or node has too many watches."))
     }
-    const started = Effect.matchEffect(openWatch(this.#context, this.#client, request), {
+    // As on etcd, an invalid range is reported before a duplicate ID.
+    const opened = Effect.filterOrFail(
+      openWatch(this.#context, this.#client, request),
+      () => request.watchId === 0n || !this.#running.has(request.watchId),
+      () => invalid("mvcc: duplicate watch ID provided on the WatchStream")
+    )
+    const started = Effect.matchEffect(opened, {
       onFailure: (error) => Effect.andThen(Effect.sync(release), this.#reject(error)),
       onSuccess: (watch) => this.#start(request, watch, release)
     })

@@ -31,6 +31,9 @@ export class Watcher {
 
 const wakeupsPerTurn = 64
 
+/** A watch that starts further back may have to search the whole log, so it first waits for its own turn. */
+const recentRevisions = 200
+
 export class WatchHub {
   readonly #backend: Backend
   readonly #takeTurn: FairScheduler.TakeTurn
@@ -75,7 +78,11 @@ export class WatchHub {
     })
     return Effect.acquireUseRelease(
       Effect.sync(() => this.#add(range, watcher)),
-      () => Effect.forever(step, { disableYield: true }),
+      () => {
+        const steps = Effect.forever(step, { disableYield: true })
+        const isBehind = this.#revision - watcher.next > recentRevisions
+        return isBehind ? Effect.andThen(FairScheduler.turn(this.#takeTurn), steps) : steps
+      },
       (remove) => Effect.sync(remove)
     )
   }

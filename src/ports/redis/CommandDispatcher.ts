@@ -3,9 +3,10 @@
  * transaction, watched keys and subscriptions.
  */
 import { Effect } from "effect"
+import type { Pacer } from "../Pacer.ts"
 import { checkName } from "./Client.ts"
 import type { CommandTurn } from "./CommandSequencer.ts"
-import type { Budget, Pacer } from "./CpuBudget.ts"
+import type { Budget } from "./CpuBudget.ts"
 import {
   checkArity,
   orErrorReply,
@@ -59,6 +60,9 @@ interface OpenTransaction {
 const queuedCommandsMax = 1_000
 const queuedBytesMax = 1024 * 1024
 
+/** The estimated memory of a subscription, or of a watched lock without its name. */
+const entryBytes = 128
+
 /** Estimates a command's memory usage in bytes. */
 export const sizeOf = (words: CommandArgs): number => words.reduce((bytes, word) => bytes + word.length + 24, 0)
 
@@ -71,14 +75,19 @@ export class CommandDispatcher {
   readonly #context: DispatcherContext
   /** The version of each watched lock when it was first watched. */
   #watched = new Map<string, string>()
+  #watchedNameBytes = 0
   #transaction: OpenTransaction | null = null
 
   constructor(context: DispatcherContext) {
     this.#context = context
   }
 
-  get queuedBytes(): number {
-    return this.#transaction?.bytes ?? 0
+  /** An estimate of the memory that the connection keeps between commands. */
+  get retainedBytes(): number {
+    const { library, name, version } = this.#context.client
+    const entries = this.#watched.size + this.subscriptions.count
+    return (this.#transaction?.bytes ?? 0) + name.length + library.length + version.length + entries * entryBytes +
+      this.#watchedNameBytes
   }
 
   /** Executes one command. A Redis error does not fail the effect: it is returned as the reply. */
@@ -125,7 +134,7 @@ export class CommandDispatcher {
     }
     const compile = this.#validate(name, words)
     if (this.#transaction !== null) return Effect.succeed(enqueue(this.#transaction, compile, sizeOf(words)))
-    if (name === "UNWATCH") this.#watched = new Map()
+    if (name === "UNWATCH") this.#unwatch()
     return this.#transact(compiledOnce(compile), turn)
   }
 
@@ -244,6 +253,7 @@ export class CommandDispatcher {
     if (this.#watched.size + names.length > locksMax) throw tooManyLocks
     return Effect.map(this.#transact((view) => names.map((name) => view.version(name)), turn), (versions) => {
       names.forEach((name, at) => this.#watched.set(name, (versions as CommandArgs)[at]!))
+      this.#watchedNameBytes += sizeOf(names)
       return ok
     })
   }
@@ -269,7 +279,12 @@ export class CommandDispatcher {
 
   #endTransaction(): void {
     this.#transaction = null
+    this.#unwatch()
+  }
+
+  #unwatch(): void {
     this.#watched = new Map()
+    this.#watchedNameBytes = 0
   }
 
   #hello(args: CommandArgs): Response {

@@ -6,25 +6,22 @@
  */
 import { Cause, Deferred, Effect, FiberSet } from "effect"
 import type { Socket } from "node:net"
+import { type Pacer, parseSteps, requestSteps } from "../Pacer.ts"
 import type { ClientMemory, MemoryUser } from "./ClientMemory.ts"
 import { type CommandDispatcher, sizeOf } from "./CommandDispatcher.ts"
 import { CommandSequencer } from "./CommandSequencer.ts"
-import type { Pacer } from "./CpuBudget.ts"
 import { overLimit, Rejection } from "./Errors.ts"
 import { type Pushes, RedisError, type Reply } from "./Reply.ts"
 import { type Command, CommandParser, encode, oversized, type Protocol, ProtocolError } from "./Resp.ts"
 
 const unreadBytesMax = 4 * 1024 * 1024
 
-/** The CPU cost, in steps, of parsing, dispatching and replying to a small command. */
-const commandSteps = 200
-
 /** Command names that indicate HTTP and close the connection. A web page can make a browser send HTTP to any port. */
 const httpCommands = new Set(["POST", "HOST:"])
 
 export interface ConnectionOptions {
   readonly socket: Pick<Socket, "destroy" | "writable" | "writableLength" | "write">
-  readonly dispatcher: Pick<CommandDispatcher, "execute" | "queuedBytes">
+  readonly dispatcher: Pick<CommandDispatcher, "execute" | "retainedBytes">
   readonly protocol: () => Protocol
   readonly commandBytesMax: number
   readonly pacer: Pacer
@@ -77,7 +74,7 @@ export class Connection implements MemoryUser {
   bytes(): number {
     if (this.#isEvicted) return 0
     const { dispatcher, socket } = this.#options
-    return this.#parser.bufferedBytes + this.#pipeline.bytes + dispatcher.queuedBytes + this.#pendingReplyBytes +
+    return this.#parser.bufferedBytes + this.#pipeline.bytes + dispatcher.retainedBytes + this.#pendingReplyBytes +
       socket.writableLength
   }
 
@@ -99,9 +96,12 @@ export class Connection implements MemoryUser {
       for (let chunks = first;; chunks = yield* pull) {
         for (const chunk of chunks) this.#parser.push(chunk)
         memory.update(this)
+        yield* pacer.admit
+        pacer.charge(parseSteps(chunks.reduce((bytes, { length }) => bytes + length, 0)))
         for (let command = this.#next(); command !== null; command = this.#next()) {
           const name = command === endOfInput || command === oversized ? "" : command[0]!.toUpperCase()
-          if (command === endOfInput || httpCommands.has(name) || this.#isEvicted) return
+          if (httpCommands.has(name)) return this.#options.onRejection(notResp)
+          if (command === endOfInput || this.#isEvicted) return
           yield* this.#pipeline.ready
           yield* pacer.admit
           this.#start(command, run)
@@ -130,7 +130,7 @@ export class Connection implements MemoryUser {
     const bytes = command === oversized ? 0 : sizeOf(command)
     const slot = { text: null }
     this.#replies.push(slot)
-    pacer.charge(commandSteps + bytes / 8)
+    pacer.charge(requestSteps)
     onCommand()
     const turn = this.#pipeline.start(bytes)
     run(Effect.map(Effect.catchCause(dispatcher.execute(command, turn), logDefect), (reply) => {
@@ -163,6 +163,8 @@ const logDefect = (cause: Cause.Cause<never>): Effect.Effect<Reply> =>
     : Effect.as(Effect.logError("Internal error in a Redis command", cause), internalError)
 
 const internalError = new RedisError("UNCERTAIN Internal error in Holdfast: see the node's log.")
+
+const notResp = new Rejection("ERR", "protocol", "This port serves the Redis protocol, not HTTP.")
 
 const notReading = overLimit(`${unreadBytesMax} bytes of unread replies on one connection`)
 

@@ -7,8 +7,8 @@
  */
 import { Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
+import type { Pacer } from "../Pacer.ts"
 import type { CommandTurn } from "./CommandSequencer.ts"
-import type { Pacer } from "./CpuBudget.ts"
 import { orErrorReply, Rejection } from "./Errors.ts"
 import type { Reply } from "./Reply.ts"
 import {
@@ -87,6 +87,9 @@ const nothingKnown: KeyStates = new Map()
 
 const noChanges: Plan = { conditions: [], changes: [] }
 
+/** The cost of the read or commit of one lock, which follows an execution. */
+const lockSteps = 100
+
 const execute = ({ pacer, program }: Context, known: KeyStates, tokens?: Tokens): Effect.Effect<Execution> =>
   Effect.map(pacer.admit, () => {
     const view = new TransactionView(known, tokens)
@@ -98,7 +101,7 @@ const execute = ({ pacer, program }: Context, known: KeyStates, tokens?: Tokens)
       if (!(error instanceof Rejection)) throw error
       return { known, view, plan: noChanges, reply: null, rejection: error }
     } finally {
-      pacer.charge(view.budget.spent)
+      pacer.charge(view.budget.spent + view.names.length * lockSteps)
     }
   })
 

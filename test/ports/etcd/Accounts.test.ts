@@ -120,7 +120,7 @@ describe("The key of a client without an access key", () => {
       }).pipe(Effect.provide(cluster))
   )
 
-  it.effect("can be deleted by its client after that has lost the permission to acquire the lock", () =>
+  it.effect("can be deleted by its client after that client has lost the permission to acquire the lock", () =>
     Effect.gen(function*() {
       const { keyless } = yield* port()
       const lease = yield* keyless.lease
@@ -158,7 +158,7 @@ describe("In a mixed cluster, an account that loses the permission to acquire", 
       assert.lengthOf((yield* view).holders, 1)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("loses its waiter", () =>
+  it.effect("has its waiter removed from the queue", () =>
     Effect.gen(function*() {
       const { deny, view } = yield* waiting
       yield* deny

@@ -217,7 +217,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       for (const name of ["KV/Put", "KV/Txn"]) assert.include(metrics, `holdfast_etcd_refusals_total{call="${name}"} 1`)
     }))
 
-  it.effect("responds to HTTP/1.1 with the cause", () =>
+  it.effect("answers an HTTP/1.1 request with an error that says it serves only gRPC", () =>
     Effect.gen(function*() {
       const { etcd } = yield* RealNode.RealNode
       const response = yield* Effect.promise(() => fetch(`http://${etcd}/version`))

@@ -30,7 +30,7 @@ const txnOf = (rng: Rng) => {
   }
 }
 
-describe("The codec", () => {
+describe("The Protocol Buffers codec", () => {
   it("decodes what it has encoded, also with unknown fields of every wire type", () => {
     const unknown = Buffer.from([0x78, 0x80, 1, 0x79, ...Buffer.alloc(8), 0x7a, 1, 0, 0x7d, ...Buffer.alloc(4)])
     for (let seed = 0; seed < 500; seed++) {

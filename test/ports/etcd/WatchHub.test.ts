@@ -11,7 +11,7 @@ const overflow = Effect.fnUntraced(function*({ lease, txn }: Effect.Success<type
   for (let count = 0; count < 1_100; count++) yield* txn({ success: [{ put }] })
 })
 
-it.effect("An idle follower is not compacted by changes of other keys", () =>
+it.effect("An idle watch is not canceled as compacted when only other keys change", () =>
   Effect.gen(function*() {
     const port = yield* memoryPort
     const from = Number((yield* port.range({ key: Buffer.from("idle") })).header!.revision) + 1
@@ -23,7 +23,7 @@ it.effect("An idle follower is not compacted by changes of other keys", () =>
     assert.deepStrictEqual(Array.isArray(events) && events.map(({ key }) => key), ["idle/a"])
   }).pipe(Effect.provide(memoryCluster)))
 
-it.effect("A follower whose client does not read is compacted instead of skipping events", () =>
+it.effect("A watch whose client does not read is canceled as compacted instead of skipping events", () =>
   Effect.gen(function*() {
     const port = yield* memoryPort
     const from = Number((yield* port.range({ key: Buffer.from("busy") })).header!.revision) + 1

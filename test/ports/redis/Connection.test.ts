@@ -3,8 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
+import { Pacer } from "../../../src/ports/Pacer.ts"
 import { ClientMemory } from "../../../src/ports/redis/ClientMemory.ts"
-import { Pacer } from "../../../src/ports/redis/CpuBudget.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { cluster, connect, extend, type Line, release } from "./support/MemoryPort.ts"
 import { encode } from "./support/RawRedis.ts"
@@ -53,7 +53,7 @@ describe("A pipeline", () => {
       assert.deepStrictEqual(yield* client.receive(4), [1, 1, 1, "2"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("does not run ahead on a stale copy of a lock whose value the command does not compare", () =>
+  it.effect("returns the current value from GETDEL when the node's own copy of the lock is stale", () =>
     Effect.gen(function*() {
       const other = yield* connect()
       yield* other.ask(`SETNX a ${unique}`)
@@ -122,8 +122,28 @@ describe("The node's time slices", () => {
   it.effect("interrupt a long pipeline of small commands", () =>
     Effect.map(inFirstSlice(1, repeat(2_000, "PING")), (count) => assert.isTrue(count > 0 && count <= 250, `${count}`)))
 
-  it.effect("hold one expensive script, however many connections send one", () =>
+  it.effect("run only one expensive script each, even if eight connections send one", () =>
     Effect.map(inFirstSlice(8, [["EVAL", "while true do end", 0]]), (count) => assert.strictEqual(count, 1)))
+})
+
+describe("A connection", () => {
+  it.effect("waits for the next time slice after it has parsed many empty lines", () =>
+    Effect.gen(function*() {
+      const slices: Array<() => void> = []
+      const client = yield* connect({ pacer: new Pacer((resume) => slices.push(resume)) })
+      yield* client.write("\n".repeat(200_000))
+      yield* client.send("PING")
+      assert.deepStrictEqual([Queue.sizeUnsafe(client.output), slices.length], [0, 1])
+      slices[0]!()
+      assert.deepStrictEqual(yield* client.receive(1), ["PONG"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("closes and reports a rejection when it receives an HTTP request", () =>
+    Effect.gen(function*() {
+      const client = yield* connect()
+      yield* Effect.andThen(client.write("POST / HTTP/1.1\r\nSETNX a v\r\n"), client.closed)
+      assert.deepStrictEqual([client.rejections, client.operations], [["protocol"], []])
+    }).pipe(Effect.provide(cluster)))
 })
 
 describe("A transaction", () => {
@@ -157,6 +177,16 @@ describe("Client memory", () => {
       yield* large.closed
       assert.deepStrictEqual([large.rejections, large.socket.writable], [["memory"], false])
       assert.lengthOf((yield* small.ask("EXEC")) as ReadonlyArray<unknown>, 3)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect.each<readonly [string, ReadonlyArray<Line>]>([
+    ["client names", ["LIB-NAME", "LIB-VER"].map((attribute) => ["CLIENT", "SETINFO", attribute, "x".repeat(15_000)])],
+    ["watched keys", Array.from({ length: 80 }, (_, at) => ["WATCH", `${at}`.padEnd(500, "x")])]
+  ])("counts %s toward the node's limit", ([, lines]) =>
+    Effect.gen(function*() {
+      const client = yield* connect({ memory: new ClientMemory(40_000) })
+      for (const line of lines) yield* client.send(line)
+      assert.deepStrictEqual(client.rejections, ["memory"])
     }).pipe(Effect.provide(cluster)))
 
   it.effect("closes a connection whose client does not read its replies", () =>

@@ -54,7 +54,7 @@ describe("An acquire that loses its permission", () => {
       }).pipe(Effect.provide(cluster))
   )
 
-  it.effect("leaves the queue", () =>
+  it.effect("fails with NOPERM and leaves the queue if it is waiting", () =>
     Effect.gen(function*() {
       const [holder, waiter] = [yield* connect(), yield* connectGuarded()]
       yield* holder.ask("SETNX a v")

@@ -61,7 +61,7 @@ const atomicCases: ReadonlyArray<Case> = [
   ["PEXPIRE GT does not shorten a renewed lock", held, "PEXPIRE a 5000 GT", ["PEXPIRE a 60000"], "PTTL a", [0, 60_000]],
   ["two additions to the TTL both count", held, script(addTime, "a"), [script(addTime, "a")], "PTTL a", [1, 22_000]],
   [
-    "a delete based on the TTL spares a renewed lock",
+    "a delete that depends on the TTL does not end a renewed lock",
     held,
     script(deleteIfExpiring, "a"),
     ["PEXPIRE a 60000"],
@@ -69,7 +69,7 @@ const atomicCases: ReadonlyArray<Case> = [
     [0, "v"]
   ],
   [
-    "a release of two locks counts only what it ended",
+    "a release of two locks counts only the locks that it released",
     ["MSETNX a v b v"],
     script(releaseAll, "a", "b"),
     ["DEL b"],

@@ -5,8 +5,8 @@
  */
 import { Array as Arr, Cause, Effect, Pull, Result, Semaphore, Stream } from "effect"
 import type { ServerHttp2Stream } from "node:http2"
-import * as FairScheduler from "../../../net/FairScheduler.ts"
 import { type BytePull, type FrameFormat, FrameReader, FramingError, uint32At } from "../../../net/Framing.ts"
+import { type Pacer, parseSteps, requestSteps } from "../../Pacer.ts"
 import { Budget } from "./Budget.ts"
 import { GrpcError, statuses } from "./GrpcError.ts"
 
@@ -20,6 +20,12 @@ export const framed = (message: Buffer): Buffer => {
   message.copy(frame, headerBytes)
   return frame
 }
+
+const messageIn = ({ buffer, byteOffset, length }: Uint8Array): Buffer =>
+  Buffer.from(buffer, byteOffset, length).subarray(headerBytes)
+
+const bytesIn = (messages: ReadonlyArray<Buffer>): number =>
+  messages.reduce((sum, { length }) => sum + headerBytes + length, 0)
 
 const frameFormat = (bytesMax: number): FrameFormat<GrpcError> => (buffered) => {
   if (buffered.length < headerBytes) return Result.succeed(headerBytes)
@@ -38,7 +44,7 @@ export const unreadBytesMax = 128 * 1024
 /** The number of unprocessed bytes above which the stream is paused, so that flow control slows the client down. */
 const queuedBytesMax = 16 * 1024
 
-/** How many messages of one stream are processed before yielding the event loop to other clients. */
+/** How many messages of one stream are processed at once. */
 const messagesPerTurn = 64
 
 /** Responses up to this size are sent even if the memory budget is exhausted, because they may report a lock grant. */
@@ -51,7 +57,7 @@ export interface CallOptions {
   /** The memory budget of the call's connection, in bytes. */
   readonly buffers: Budget
   readonly messageBytesMax: number
-  readonly takeTurn: FairScheduler.TakeTurn
+  readonly pacer: Pacer
 }
 
 export class Call {
@@ -91,11 +97,10 @@ export class Call {
     let processedBytes = 0
     const next = Effect.suspend(() => {
       this.#budget.release(2 * processedBytes)
-      const read = Effect.map(this.#read(messagesPerTurn), (messages) => {
-        processedBytes = messages.reduce((sum, { length }) => sum + headerBytes + length, 0)
+      return Effect.map(this.#read(messagesPerTurn), (messages) => {
+        processedBytes = bytesIn(messages)
         return messages
       })
-      return processedBytes === 0 ? read : Effect.andThen(FairScheduler.turn(this.#options.takeTurn), read)
     })
     return Stream.fromPull(Effect.succeed(next))
   }
@@ -150,15 +155,20 @@ export class Call {
     return stream.write(framed(message))
   }
 
+  /** The messages are returned in a time slice that has room to decode them. */
   #read(countMax: number): Pull.Pull<Arr.NonEmptyReadonlyArray<Buffer>, GrpcError> {
-    return Effect.mapBoth(this.#reader.read(frameFormat(this.#options.messageBytesMax), countMax), {
+    const { messageBytesMax, pacer } = this.#options
+    return Effect.matchEffect(this.#reader.read(frameFormat(messageBytesMax), countMax), {
       onSuccess: (frames) =>
-        Arr.map(
-          frames,
-          ({ buffer, byteOffset, length }) => Buffer.from(buffer, byteOffset, length).subarray(headerBytes)
-        ),
+        Effect.map(pacer.admit, () => {
+          const messages = Arr.map(frames, messageIn)
+          pacer.charge(messages.length * requestSteps + parseSteps(bytesIn(messages)))
+          return messages
+        }),
       onFailure: (error) =>
-        error instanceof FramingError ? new GrpcError("invalidArgument", "The last message is incomplete.") : error
+        Effect.fail(
+          error instanceof FramingError ? new GrpcError("invalidArgument", "The last message is incomplete.") : error
+        )
     })
   }
 
