@@ -3,7 +3,7 @@
  */
 import { setTimeout } from "node:timers/promises"
 import { framed } from "../../src/ports/etcd/grpc/Call.ts"
-import { bytes, message } from "../../src/ports/etcd/grpc/Message.ts"
+import { bytes, message } from "../../src/ports/etcd/grpc/Protobuf.ts"
 import * as Messages from "../../src/ports/etcd/Messages.ts"
 import { Rng } from "../../src/sim/Rng.ts"
 import type { GrpcClient, GrpcStream, Status } from "../../test/ports/etcd/support/GrpcClient.ts"

@@ -217,7 +217,7 @@ const differential = async (): Promise<void> => {
   const connect = (nodes: ReadonlyArray<Pick<Node, "etcd">>) => nodes.map(({ etcd }) => new GrpcClient(etcd))
   const [etcd, nodes, old] = await Promise.all([
     startEtcd(directory),
-    threeOf(currentSource),
+    startCluster(directory, [currentSource, currentSource, currentSource], { electionMillis: 8_000 }),
     missingReleaseReason() === null ? startCluster(directory, [releasedSource()]) : undefined
   ])
   const servers = {

@@ -6,6 +6,7 @@
  * Leases outlast the run, so a grant ends only by a release.
  */
 /* oxlint-disable no-await-in-loop -- the operations of one client run in order */
+import { setTimeout } from "node:timers/promises"
 import { Rng } from "../../src/sim/Rng.ts"
 import { check } from "../spec/history/Check.ts"
 import type { Operation, Result } from "../spec/history/Operation.ts"
@@ -130,7 +131,7 @@ const historyOf = async (
   protocol: Protocol,
   clients: ReadonlyArray<LockClient>,
   seed: number,
-  retries = 2
+  retries = 5
 ): Promise<ReadonlyArray<Operation>> => {
   const [rng, sequence] = [new Rng(seed), new Sequence(protocol.locks)]
   try {
@@ -138,6 +139,7 @@ const historyOf = async (
     return sequence.history
   } catch (error) {
     if (retries === 0 || protocol.isUnavailable?.(error) !== true) throw error
+    await setTimeout(2_000)
     return await historyOf(protocol, clients, seed, retries - 1)
   }
 }

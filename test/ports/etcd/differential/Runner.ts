@@ -329,11 +329,12 @@ export const compareServers = async (
       report.failures.push(`seed ${seed}: the released version answered this correctly: ${JSON.stringify(regression)}`)
     }
   }
-  const runWithRetries = (seed: number, retries = 2): Promise<void> =>
-    runOne(seed).catch((error) => {
+  const runWithRetries = (seed: number, retries = 5): Promise<void> =>
+    runOne(seed).catch(async (error) => {
       if (!(error instanceof Unavailable) || retries === 0) throw error
       report.repeated++
-      return runWithRetries(seed, retries - 1)
+      await setTimeout(2_000)
+      return await runWithRetries(seed, retries - 1)
     })
   const isDone = () => started === options.sequences || failed >= failuresMax
   await Promise.all(Array.from({ length: options.concurrency }, async () => {

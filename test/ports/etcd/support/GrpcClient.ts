@@ -82,7 +82,9 @@ export class GrpcClient {
   readonly session: ClientHttp2Session
 
   constructor(address: string, scheme: "http" | "https" = "http") {
-    this.session = connect(`${scheme}://${address}`, { rejectUnauthorized: false }).on("error", () => {})
+    // The default memory limit of 10 MB would reset the calls of tests that send much at once.
+    const options = { rejectUnauthorized: false, maxSessionMemory: 1_000 }
+    this.session = connect(`${scheme}://${address}`, options).on("error", () => {})
   }
 
   /** A path without a leading slash is in the package `etcdserverpb`. */
