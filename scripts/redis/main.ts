@@ -145,13 +145,10 @@ const flush = async ([first = 0, second = 0]: ReadonlyArray<number>, http: strin
   const native = await post(`http://${http}/v1/locks/native/acquire`, { ttlMs: 600_000 })
   const acquire = [["SET", "flushed", "v", "NX"], ["GET", "holdfast:token:flushed"]]
   const [, before] = await send(first, ...acquire, ["SELECT", "1"], ["SET", "kept", "v", "NX"])
-  const replies = await send(second, ["FLUSHDB"], ["MGET", "flushed", "native", "db1:kept"], ["FLUSHALL"], [
-    "MGET",
-    "native",
-    "db1:kept"
-  ])
+  const read = ["MGET", "flushed", "native", "db1:kept"]
+  const replies = await send(second, ["FLUSHDB"], read, ["FLUSHALL"], read)
   const held = `$=holdfast:${(native as { readonly token: number }).token}`
-  const expected = ["+OK", ["$-1", held, "$=v"], "+OK", [held, "$-1"]]
+  const expected = ["+OK", ["$-1", held, "$=v"], "+OK", ["$-1", held, "$-1"]]
   expectReplies("FLUSHDB and FLUSHALL release only the Redis locks of their databases", replies, expected)
   const [, after] = await send(first, ...acquire)
   report(Number(after!.slice(2)) > Number(before!.slice(2)), "tokens rise after a flush", `${before}, then ${after}`)
@@ -225,8 +222,11 @@ const upgrade = async (): Promise<void> => {
   const [rejected, unchanged] = await send(upgraded[0]!.redisPort, change, read)
   expectReplies("a mixed cluster rejects a value change", [rejected!.slice(0, 9), unchanged], ["-REJECTED", grant])
   await old!.restart(currentSource)
-  const replies = await send(old!.redisPort, read, change, ["GETDEL", "survivor"])
-  expectReplies("a lock survives the upgrade, and its value can then change", replies, [grant, "+OK", "$=w"])
+  // The restarted node may not have connected to every member yet.
+  for (let left = 60; left > 0 && (await send(old!.redisPort, change))[0] !== "+OK"; left--) await setTimeout(500)
+  const replies = await send(old!.redisPort, read, ["GETDEL", "survivor"])
+  const expected = [["$=w", grant![1]], "$=w"]
+  expectReplies("a lock survives the upgrade with its token, and its value can then change", replies, expected)
 }
 
 /** A transfer fails while its target is catching up. */

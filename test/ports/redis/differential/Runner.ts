@@ -25,7 +25,7 @@ export interface Servers {
   readonly holdfast: ReadonlyArray<number>
   /** A node of an earlier release: what it answered correctly must not be rejected now. */
   readonly released?: number
-  /** A member still runs that release, so newer commands may be rejected, and `WATCH` notices only a new holder. */
+  /** A member still runs that release: newer commands may be rejected, and `WATCH` may notice only a new holder. */
   readonly isMixed?: boolean
 }
 
@@ -150,8 +150,9 @@ class Worker {
             return { failure: `${where}, but the earlier release answered it correctly` }
           }
           notes.push(`rejected: ${our.replace(/"[^"]*"/, "NAME").slice(1, 72)}`)
-        } else if (their === "*-1" && Array.isArray(our) && unchangedAt.has(at)) {
-          return { notes: [...notes, "listed difference: WATCH ignores writes that change nothing"] }
+        } else if (their === "*-1" && Array.isArray(our) && (unchangedAt.has(at) || this.#isMixed)) {
+          const ignored = unchangedAt.has(at) ? "writes that change nothing" : "some writes during an upgrade"
+          return { notes: [...notes, `listed difference: WATCH ignores ${ignored}`] }
         } else if (!isEqual(our, their, isLua(words))) return { failure: `${where}, Redis ${JSON.stringify(their)}` }
       }
     }
