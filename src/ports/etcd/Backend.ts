@@ -30,7 +30,7 @@ export interface Backend {
 
 export const makeBackend = (services: Omit<Backend, "scans">): Backend => ({
   ...services,
-  scans: { oneKey: Semaphore.makeUnsafe(32), manyKeys: Semaphore.makeUnsafe(2) }
+  scans: { oneKey: Semaphore.makeUnsafe(16), manyKeys: Semaphore.makeUnsafe(2) }
 })
 
 /** The client that made a gRPC call, with the call's metadata. */
