@@ -43,7 +43,7 @@ const redlock = (name, { acquire, extend, make, release }) => () =>
     lines.push(["released again", await outcomeOf(() => release(longer))])
     const both = await acquire(two, [name, `${name}/2`], 15_000)
     lines.push(["one of two", await outcomeOf(() => acquire(one, [`${name}/2`], 15_000))])
-    for (const key of [name, `${name}/2`]) await b.pexpire(key, 1000)
+    await Promise.all([name, `${name}/2`].map((key) => b.pexpire(key, 1000)))
     await sleep(1400)
     lines.push(["extended too late", await outcomeOf(() => extend(both, 1000))])
     lines.push(["released too late", await outcomeOf(() => release(both))])
