@@ -6,7 +6,7 @@
  * uses at most about twice the memory of the bytes received, regardless of its declared length. No input is read while
  * a complete frame is buffered, so a slow consumer applies backpressure.
  */
-import { Array as Arr, Cause, Data, Effect, Pull, Result, Stream } from "effect"
+import { Array as Arr, Data, Effect, Pull, Result, Stream } from "effect"
 
 /**
  * Returns the length of the first frame in `buffered`, including the header. If the header is incomplete, returns the
@@ -37,11 +37,19 @@ export const lengthPrefixed = ({ bodyBytesMax, headerBytes, lengthOffset = 0 }: 
 export const uint32At = (bytes: Uint8Array, at: number): number =>
   (bytes[at]! << 24 | bytes[at + 1]! << 16 | bytes[at + 2]! << 8 | bytes[at + 3]!) >>> 0
 
-/** Emits each frame with its header, as a view of the received bytes. The format must not yield empty frames. */
+/**
+ * Splits the bytes into frames and emits each frame's decoded value. `decode` receives the frame with its header, as a
+ * view of the received bytes. The format must not yield empty frames.
+ *
+ * Both steps share one stage, because most reads deliver one small frame, and a second stage would cost more than the
+ * decoding itself.
+ */
 export const frames =
-  <F>(format: FrameFormat<F>) =>
-  <E, R>(bytes: Stream.Stream<Uint8Array, E, R>): Stream.Stream<Uint8Array, E | F | FramingError, R> =>
-    Stream.transformPull(bytes, (pull) => Effect.sync(() => new FrameReader<E>(pull).read(format, Infinity)))
+  <F, A, D>(format: FrameFormat<F>, decode: (frame: Uint8Array) => Effect.Effect<A, D>) =>
+  <E, R>(bytes: Stream.Stream<Uint8Array, E, R>): Stream.Stream<A, E | F | D | FramingError, R> => {
+    const emit = (frame: Uint8Array) => Effect.mapEager(decode(frame), Arr.of)
+    return Stream.transformPull(bytes, (pull) => Effect.sync(() => new FrameReader<E>(pull).nextWith(format, emit)))
+  }
 
 /** Reads frames one at a time, for a handshake in which each step has its own format. */
 export class FrameReader<E> {
@@ -54,27 +62,43 @@ export class FrameReader<E> {
 
   /** Reads the next frame. Ends with `Cause.Done` if the input ends before the frame's first byte. */
   next<F>(format: FrameFormat<F>): Pull.Pull<Uint8Array, E | F | FramingError> {
-    return Effect.map(this.read(format, 1), Arr.headNonEmpty)
+    return this.nextWith(format, Effect.succeed)
   }
 
   /** Waits until at least one frame is complete, and returns up to `countMax` frames. */
   read<F>(format: FrameFormat<F>, countMax: number): BytePull<E | F | FramingError> {
     const buffer = this.#buffer
-    const end = (): Effect.Effect<never, FramingError | Cause.Done> =>
-      buffer.bytes.length === 0 ? Cause.done() : Effect.fail(new FramingError({ reason: "truncated" }))
-    const split = (): BytePull<E | F | FramingError> => {
-      const complete: Array<Uint8Array> = []
+    return this.nextWith(format, (first) => {
+      const complete = Arr.of(first)
       while (complete.length < countMax) {
         const length = format(buffer.bytes)
-        if (Result.isFailure(length) && complete.length === 0) return Effect.fail(length.failure)
         if (Result.isFailure(length) || length.success > buffer.bytes.length) break
         complete.push(buffer.take(length.success))
       }
-      return Arr.isArrayNonEmpty(complete) ? Effect.succeed(complete) : refill
+      return Effect.succeed(complete)
+    })
+  }
+
+  /** Waits until a frame is complete, and continues with `onFrame`. Each run of the effect reads one frame. */
+  nextWith<F, A, D>(
+    format: FrameFormat<F>,
+    onFrame: (frame: Uint8Array) => Effect.Effect<A, D>
+  ): Pull.Pull<A, E | F | D | FramingError> {
+    const buffer = this.#buffer
+    const split = (): Pull.Pull<A, E | F | D | FramingError> => {
+      const length = format(buffer.bytes)
+      if (Result.isFailure(length)) return Effect.fail(length.failure)
+      return length.success > buffer.bytes.length ? refill : onFrame(buffer.take(length.success))
     }
-    const refill = Effect.flatMap(Pull.catchDone(this.#pull, end), (chunks) => {
-      for (const chunk of chunks) buffer.append(chunk)
-      return split()
+    const refill: Pull.Pull<A, E | F | D | FramingError> = Effect.matchCauseEffect(this.#pull, {
+      onSuccess: (chunks) => {
+        for (const chunk of chunks) buffer.append(chunk)
+        return split()
+      },
+      onFailure: (cause): Pull.Pull<never, E | FramingError> =>
+        Pull.isDoneCause(cause) && buffer.bytes.length > 0
+          ? Effect.fail(new FramingError({ reason: "truncated" }))
+          : Effect.failCause(cause)
     })
     return Effect.suspend(split)
   }

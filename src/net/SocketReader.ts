@@ -7,7 +7,7 @@
  */
 import * as NodeSocket from "@effect/platform-node/NodeSocket"
 import { Cause, Effect, type Scope } from "effect"
-import { Socket } from "effect/socket"
+import type { Socket } from "effect/socket"
 import type { Socket as NetSocket } from "node:net"
 import type { BytePull } from "./Framing.ts"
 
@@ -22,10 +22,11 @@ export const readSocket = Effect.fnUntraced(function*(
   net.on("error", () => {})
   const socket = yield* NodeSocket.fromDuplex(Effect.succeed(net))
   // Only opening can fail, and the socket is open already.
-  const pull = yield* Effect.orDie(Socket.readerBytes(socket))
+  const { pull } = yield* Effect.orDie(socket.reader)
   // The reader would wait forever for events that were emitted before it attached.
   if (net.closed || net.readableEnded) return Cause.done()
-  return Effect.catchTag(pull, "SocketError", endOrFail)
+  // The socket has no text encoding, so every chunk is bytes.
+  return pull.pipe(Effect.catch(endOrFail)) as BytePull<Socket.SocketError>
 })
 
 const endOrFail = (error: Socket.SocketError): Effect.Effect<never, Socket.SocketError | Cause.Done> =>

@@ -53,9 +53,8 @@ export class Connection {
   /** All frames after the handshake. The stream fails at the first frame that is oversized or invalid. */
   frames(bodyBytesMax: number): Stream.Stream<Frame, ConnectionEnded> {
     return this.#reader.remaining.pipe(
-      Framing.frames(frameFormat(bodyBytesMax)),
-      Stream.mapError((error) => this.#endedBy(error)),
-      Stream.mapEffect((bytes) => this.#decode(bytes))
+      Framing.frames(frameFormat(bodyBytesMax), (bytes) => this.#decode(bytes)),
+      Stream.mapError((error) => this.#endedBy(error))
     )
   }
 

@@ -10,7 +10,7 @@ const bodies = [Uint8Array.of(1, 2, 3), new Uint8Array(0), new Uint8Array(300).f
 const bytes = Uint8Array.from(Buffer.concat(bodies.map(framed)))
 
 const read = (bodyBytesMax: number, ...chunks: ReadonlyArray<Uint8Array>) =>
-  Stream.runCollect(frameBodies(bodyBytesMax)(Stream.make(...chunks)))
+  Stream.runCollect(frameBodies(bodyBytesMax, Effect.succeed)(Stream.make(...chunks)))
 
 describe("frameBodies", () => {
   it.effect.each([1, 2, 3, 4, 5, 7, 64, 303, 304, 305, 1000])(

@@ -22,7 +22,7 @@ const chunksOf = (bytes: Uint8Array, size: number): Stream.Stream<Uint8Array> =>
 const split = Effect.fnUntraced(function*(bytes: Stream.Stream<Uint8Array>) {
   const frames: Array<Uint8Array> = []
   const result = yield* Effect.result(
-    Stream.runForEach(Framing.frames(format)(bytes), (frame) => Effect.sync(() => frames.push(frame)))
+    Stream.runForEach(Framing.frames(format, Effect.succeed)(bytes), (frame) => Effect.sync(() => frames.push(frame)))
   )
   return { frames, error: Result.isFailure(result) ? result.failure.reason : null }
 })
@@ -57,7 +57,7 @@ describe("Framing.frames", () => {
     Effect.gen(function*() {
       let pulls = 0
       const bytes = Stream.fromEffectRepeat(Effect.sync(() => (pulls += 1, concat(frames))))
-      yield* Stream.runDrain(Stream.take(Framing.frames(format)(bytes), frames.length))
+      yield* Stream.runDrain(Stream.take(Framing.frames(format, Effect.succeed)(bytes), frames.length))
       assert.strictEqual(pulls, 1)
     }))
 })

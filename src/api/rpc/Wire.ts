@@ -9,7 +9,7 @@
  * The key preamble is "hold-au" 1, a 2-byte length and the access key. It is sent only over TLS. An empty stream frame
  * is a keep-alive, which the node echoes. Any other protocol is recognized by its first bytes.
  */
-import { Effect, Layer, Result, Schema, Stream } from "effect"
+import { Effect, Layer, Result, Schema } from "effect"
 import { RpcSerialization } from "effect/rpc"
 import { Buffer } from "node:buffer"
 import * as Framing from "../../net/Framing.ts"
@@ -132,11 +132,9 @@ export const framed = (body: Uint8Array): Uint8Array => {
 
 export const keepAliveFrame = framed(new Uint8Array(0))
 
-/** Splits the bytes after the preambles into the bodies of stream frames. */
-export const frameBodies =
-  (bodyBytesMax: number) =>
-  <E>(bytes: Stream.Stream<Uint8Array, E>): Stream.Stream<Uint8Array, E | Framing.FramingError> =>
-    bytes.pipe(
-      Framing.frames(Framing.lengthPrefixed({ headerBytes: lengthBytes, bodyBytesMax })),
-      Stream.map((frame) => frame.subarray(lengthBytes))
-    )
+/** Splits the bytes after the preambles into stream frames, and decodes each frame's body. */
+export const frameBodies = <A, E>(bodyBytesMax: number, decode: (body: Uint8Array) => Effect.Effect<A, E>) =>
+  Framing.frames(
+    Framing.lengthPrefixed({ headerBytes: lengthBytes, bodyBytesMax }),
+    (frame) => decode(frame.subarray(lengthBytes))
+  )

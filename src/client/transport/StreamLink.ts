@@ -95,19 +95,17 @@ const receive = Effect.fnUntraced(function*(
   yield* reader.next(Wire.preambleFormat)
   state.phase = "first-frame"
   yield* reader.remaining.pipe(
-    Wire.frameBodies(frameBytesMax),
-    Stream.filter((body) => body.length > 0),
-    Stream.mapEffect((body) => {
+    Wire.frameBodies(frameBytesMax, (body) => {
+      if (body.length === 0) return Effect.succeed(null)
       state.phase = "next-frame"
       return decodeOutcomes(body)
     }),
-    Stream.takeWhile(() => !Deferred.isDoneUnsafe(state.ended)),
-    Stream.runForEach((outcomes) =>
-      Effect.sync(() => {
-        Deferred.doneUnsafe(state.ready, Effect.void)
-        onOutcomes(outcomes)
-      })
-    )
+    Stream.runForEach((outcomes) => {
+      if (outcomes === null || Deferred.isDoneUnsafe(state.ended)) return Effect.void
+      Deferred.doneUnsafe(state.ready, Effect.void)
+      onOutcomes(outcomes)
+      return Effect.void
+    })
   )
 })
 

@@ -77,9 +77,11 @@ export class RpcConnection {
       open({ caller: this.caller, send, ended: () => this.close() }, version),
       (start) =>
         bytes.pipe(
-          frameBodies(this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax),
-          Stream.mapEffect((body) => this.#isKeepAlive(body) ? noOperations : decode(body)),
-          Stream.runForEach((batch) => this.#startFairly(batch, start))
+          frameBodies(this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax, (body) =>
+            this.#isKeepAlive(body) ? noOperations : decode(body)),
+          Stream.runForEach((batch) =>
+            this.#startFairly(batch, start)
+          )
         )
     )
   }

@@ -25,7 +25,7 @@ const olderNode = Effect.gen(function*() {
         socket.once("data", (first) => {
           if (Buffer.compare(first.subarray(0, 8), streamPreamble(1)) !== 0) return socket.destroySoon()
           socket.write(leader)
-          const bodies = frameBodies(1_000_000)(Stream.scoped(Stream.fromPull(readSocket(socket))))
+          const bodies = frameBodies(1_000_000, Effect.succeed)(Stream.scoped(Stream.fromPull(readSocket(socket))))
           const record = (body: Uint8Array) => Effect.sync(() => heard.push(...BatchCodec.batch.decode(body)))
           Effect.runFork(Stream.runForEach(bodies, record))
         }).on("error", () => {})
