@@ -6,6 +6,7 @@
  * is reserved when a command is accepted, not only when it is applied.
  */
 import { Context, Effect } from "effect"
+import { ShortLivedMap } from "../data/ShortLivedMap.ts"
 import { bytesAddedBy, type QuotaExceeded } from "../lock/MemoryQuota.ts"
 import type { LogIndex } from "../raft/Entry.ts"
 import { membersOf, type RaftState } from "../raft/RaftState.ts"
@@ -35,7 +36,7 @@ export class MemoryQuota {
   #reservedBytes = 0
   /** The bytes reserved for commands that have not been appended to the log yet. */
   #unproposedBytes = 0
-  readonly #bytesByEntry = new Map<LogIndex, number>()
+  readonly #bytesByEntry = new ShortLivedMap<LogIndex, number>()
   #rejections = 0
 
   constructor(deps: Dependencies) {

@@ -48,6 +48,20 @@ describe("ShortLivedMap", () => {
     assert.deepStrictEqual([...brief], [])
   })
 
+  it("ShortLivedMap matches a Map after every change while it holds between zero and three entries", () => {
+    const [brief, plain] = [new ShortLivedMap<number, number>(), new Map<number, number>()]
+    for (let n = 0, seed = 1; n < 2_000; n++) {
+      seed = seed * 48_271 % 2_147_483_647
+      const key = seed % 3
+      if (seed % 5 < 2) {
+        brief.set(key, n)
+        plain.set(key, n)
+      } else assert.strictEqual(brief.delete(key), plain.delete(key))
+      assert.deepStrictEqual([...brief], [...plain])
+      assert.deepStrictEqual([brief.size, brief.get(0), brief.has(0)], [plain.size, plain.get(0), plain.has(0)])
+    }
+  })
+
   it("ShortLivedMap retains far less garbage than a Map between full collections", () => {
     const [brief, plain] = [leftBy(new ShortLivedMap()), leftBy(new Map())]
     assert.isAbove(plain, 1_000_000)
