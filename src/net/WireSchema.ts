@@ -35,3 +35,10 @@ export const fromBytes = <A, Parsed>(
   SchemaJITCompiler.enable(codec.ast)
   return codec
 }
+
+/**
+ * Like `Schema.declare`, but compilable. Effect's compiler leaves every struct, array and union that contains a
+ * declaration to the much slower interpreter.
+ */
+export const satisfying = <A>(is: (value: unknown) => value is A): Schema.Codec<A> =>
+  Schema.toType(Schema.Unknown.pipe(Schema.refine(is)))

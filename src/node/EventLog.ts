@@ -39,7 +39,10 @@ export interface Read {
 }
 
 export class EventLog {
-  readonly #ring: Array<PositionedEvent | undefined> = []
+  // Parallel arrays, because the garbage collector would copy a wrapper object per event twice.
+  readonly #events: Array<ClusterEvent> = []
+  readonly #indexes: Array<number> = []
+  readonly #ns: Array<number> = []
   readonly #countMax: number
   readonly #listeners = new Set<() => void>()
   /** The sequence numbers of the oldest event in the ring buffer and of the next event to be added. */
@@ -67,8 +70,11 @@ export class EventLog {
 
   add(index: number, events: ReadonlyArray<ClusterEvent>): void {
     for (let at = 0; at < events.length; at++) {
-      if (this.#next - this.#first === this.#countMax) this.#completeAfter = this.#at(this.#first++).position
-      this.#ring[this.#next++ % this.#countMax] = { position: { index, n: at + 1 }, happening: events[at]! }
+      if (this.#next - this.#first === this.#countMax) this.#completeAfter = this.#positionAt(this.#first++)
+      const slot = this.#next++ % this.#countMax
+      this.#events[slot] = events[at]!
+      this.#indexes[slot] = index
+      this.#ns[slot] = at + 1
     }
     this.#lastIndex = index
   }
@@ -117,14 +123,18 @@ export class EventLog {
     let high = this.#next
     while (low < high) {
       const middle = Math.floor((low + high) / 2)
-      if (compare(this.#at(middle).position, start) > 0) high = middle
+      if (compare(this.#positionAt(middle), start) > 0) high = middle
       else low = middle + 1
     }
     return low
   }
 
   #at(count: number): PositionedEvent {
-    return this.#ring[count % this.#countMax]!
+    return { position: this.#positionAt(count), happening: this.#events[count % this.#countMax]! }
+  }
+
+  #positionAt(count: number): Position {
+    return { index: this.#indexes[count % this.#countMax]!, n: this.#ns[count % this.#countMax]! }
   }
 }
 

@@ -45,12 +45,21 @@ export interface Pending {
   isQueued: boolean
 }
 
-/** Creates a pending request that has not been sent yet. */
+/** Creates a pending request that has not been sent yet. V8 builds a literal much faster than a spread. */
 export const makePending = (
-  fields: Pick<Pending, "deadlineMillis" | "operation" | "origin" | "request" | "settle" | "targetTerm" | "trace">,
+  { deadlineMillis, operation, origin, request, settle, targetTerm, trace }: Pick<
+    Pending,
+    "deadlineMillis" | "operation" | "origin" | "request" | "settle" | "targetTerm" | "trace"
+  >,
   nowMillis: number
 ): Pending => ({
-  ...fields,
+  request,
+  operation,
+  origin,
+  targetTerm,
+  deadlineMillis,
+  settle,
+  trace,
   receivedAtMillis: nowMillis,
   sentTo: null,
   sentAtMillis: nowMillis,

@@ -121,7 +121,8 @@ export class ClientStream {
 
   #startInSession({ seqDone, session }: CheckedGroup, operation: Extract<Operation, SessionOperation>): void {
     let isSettled = false
-    const inSession = { ...this.#hashesOf(session!), seqDone, caller: this.#options.caller }
+    const { former, heir, session: hash } = this.#hashesOf(session!)
+    const inSession = { session: hash, former, heir, seqDone, caller: this.#options.caller }
     const unsubscribe = this.#options.locks.perform(operation, inSession, (reply) => {
       isSettled = true
       this.#inFlight.delete(operation.id)

@@ -54,7 +54,7 @@ const make = Effect.gen(function*() {
   const decode = Schema.decodeSync(Batch)
   const streams = new Map<ClientStream, StreamConnection>()
   const fork = yield* FiberSet.makeRuntime()
-  const { flush, scheduleFlush } = makeFlusher(streams, locks)
+  const { flush, scheduleFlush } = yield* makeFlusher(streams, locks)
   const onNotice = (session: SessionHash) => streams.forEach((_, stream) => stream.requestRenewal(session))
   yield* Effect.acquireRelease(Effect.sync(() => locks.onNotice(onNotice)), (unsubscribe) => Effect.sync(unsubscribe))
   const { status } = yield* ClusterStatus
@@ -101,30 +101,25 @@ const traced = (locks: Locks["Service"], tracing: Tracing | null): Locks["Servic
  * Creates the functions that flush buffered outcomes. A scheduled flush runs at the end of the current iteration of the
  * node's main loop or in the next microtask, whichever comes first.
  */
-const makeFlusher = (
+const makeFlusher = Effect.fnUntraced(function*(
   streams: ReadonlyMap<ClientStream, StreamConnection>,
   locks: Pick<Locks["Service"], "onSettled">
-) => {
-  const pending = new Set<ClientStream>()
-  let unsubscribe = () => {}
+) {
+  const pending: Array<ClientStream> = []
   const flush = () => {
-    unsubscribe()
-    for (const stream of pending) {
+    if (pending.length === 0) return
+    for (const stream of pending.splice(0)) {
       const connection = streams.get(stream)
       for (const batch of splitOutcomes(stream.takeOutcomes())) connection?.send(BatchCodec.outcomes.encode(batch))
     }
-    pending.clear()
   }
   const scheduleFlush = (stream: ClientStream) => {
-    if (pending.size === 0) {
-      unsubscribe = locks.onSettled(flush)
-      // An application's tests may have replaced `queueMicrotask` with a fake.
-      void Promise.resolve().then(flush)
-    }
-    pending.add(stream)
+    // An application's tests may have replaced `queueMicrotask` with a fake.
+    if (pending.push(stream) === 1) void Promise.resolve().then(flush)
   }
+  yield* Effect.acquireRelease(Effect.sync(() => locks.onSettled(flush)), (unsubscribe) => Effect.sync(unsubscribe))
   return { flush, scheduleFlush }
-}
+})
 
 /**
  * The size limit of a response batch, counted in typical outcomes of a few dozen bytes each. A batch is at most half a

@@ -5,13 +5,15 @@
  * A malformed batch fails to decode. A well-formed operation that exceeds a limit decodes to `Rejected`, so its client
  * gets an error response and the rest of the batch proceeds.
  */
-import { Result, Schema, SchemaGetter, SchemaIssue, SchemaParser, Struct } from "effect"
-import { describeConstraints, type Field, makeFields } from "../../api/Fields.ts"
+import { Redacted, Result, Schema, SchemaGetter, SchemaIssue, SchemaParser, Struct } from "effect"
+import { describeConstraints, type Field, makeFields, type SessionId } from "../../api/Fields.ts"
 import type { Limits } from "../../api/Limits.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { batchLayout } from "../../api/rpc/BatchCodec.ts"
 import { type Acquire, Group, newerParamNames, Operation } from "../../api/rpc/StreamProtocol.ts"
-import { fromBytes } from "../../net/WireSchema.ts"
+import { fromBytes, satisfying } from "../../net/WireSchema.ts"
+
+const isSessionId = (value: unknown): value is SessionId => Redacted.isRedacted(value)
 
 const Rejected = Schema.TaggedStruct("Rejected", { id: Schema.Natural, problem: InvalidRequest })
 
@@ -27,12 +29,15 @@ export const batchSchema = (limits: Limits): Schema.Codec<ReadonlyArray<CheckedG
     decode: SchemaGetter.transform((operation) => Rejected.make({ id: operation.id, problem: check(operation)! })),
     encode: SchemaGetter.forbidden(() => "a rejected operation is never sent")
   }))
-  const CheckedGroup = Schema.Struct({
-    session: Schema.optionalKey(Schema.toType(Group.fields.session.schema)),
-    seqDone: Group.fields.seqDone,
-    operations: Schema.Array(Schema.Union([withinLimits(limits), OverLimit]))
-  })
-  return fromBytes(Schema.Array(CheckedGroup), batchLayout)
+  const batchOf = <S extends Schema.Top>(operation: S) =>
+    Schema.Array(Schema.Struct({
+      session: Schema.optionalKey(satisfying(isSessionId)),
+      seqDone: Group.fields.seqDone,
+      operations: Schema.Array(operation)
+    }))
+  const valid = withinLimits(limits)
+  // The first member is the common case. It has no transformation, so Effect compiles it into a single function.
+  return fromBytes(Schema.Union([batchOf(valid), batchOf(Schema.Union([valid, OverLimit]))]), batchLayout)
 }
 
 /** The `Operation` Schema with the node's request limits applied, using the field Schemas of the HTTP API. */

@@ -32,9 +32,9 @@ export interface SessionHashes {
    * The hash of the session ID without an account, tried as a fallback. It lets a running program keep its session
    * after it obtains an access key. Absent if this node knows which hash is in use.
    */
-  readonly former?: SessionHash
+  readonly former?: SessionHash | undefined
   /** The account that takes ownership of the session at its next renewal, if the session was opened without a key. */
-  readonly heir?: string
+  readonly heir?: string | undefined
 }
 
 export type NewSession = (caller: Caller) => Effect.Effect<{ readonly id: SessionId; readonly hashes: SessionHashes }>
