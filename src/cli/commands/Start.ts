@@ -121,6 +121,7 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   const config = yield* NodeConfig
   for (const warning of warnings) yield* Effect.logWarning(warning)
   yield* YoungGeneration.limit()
+  yield* YoungGeneration.disablePretenuring
   const node = Context.get(
     yield* Layer.build(Layer.provide(nodeLayer(controlIn(process.env)), RuntimeMetrics.layer)),
     RaftNode

@@ -44,3 +44,11 @@ export const limit = (space: Space = processSpace): Effect.Effect<void, never, S
 }
 
 const bytesMax = 32 * 2 ** 20
+
+/**
+ * Makes V8 allocate every object in the young generation. After a collection that finds many requests in flight, V8
+ * would otherwise allocate all later requests in the old generation, and copy everything that they refer to.
+ */
+export const disablePretenuring: Effect.Effect<void> = Effect.sync(() =>
+  setFlagsFromString("--no-allocation-site-pretenuring")
+)
