@@ -15,7 +15,7 @@ import { leaderOf, type RaftState } from "../raft/RaftState.ts"
 import * as Timer from "../time/Timer.ts"
 import * as Replicators from "./peers/Replicators.ts"
 import type { Replica } from "./Replica.ts"
-import { type LeaderFibers, runTurn, type TurnError } from "./TurnRunner.ts"
+import { type LeaderFibers, runTurn, TaskObserver, type TurnError } from "./TurnRunner.ts"
 
 /** A state of the role state machine. A new term starts a new role, even if the node stays a follower, for example. */
 interface Role {
@@ -79,8 +79,10 @@ const leader = Effect.fnUntraced(function*(replica: Replica, role: Role) {
 
 /** The main loop: processes batches of inbox events until the Raft core leaves `role`. Returns the next role. */
 const processInbox = Effect.fnUntraced(function*(replica: Replica, role: Role, leaderFibers: LeaderFibers | null) {
+  const observe = yield* TaskObserver
+  const nextBatch = Queue.takeAll(replica.inbox)
   while (replica.state.role._tag === role._tag && replica.state.term === role.term) {
-    yield* runTurn(replica, leaderFibers, yield* Queue.takeAll(replica.inbox))
+    yield* runTurn(replica, leaderFibers, observe, yield* nextBatch)
   }
   return roleOf(replica.state)
 })

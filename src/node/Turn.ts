@@ -12,6 +12,7 @@ import * as RaftCore from "../raft/RaftCore.ts"
 import { isLeading, type RaftState } from "../raft/RaftState.ts"
 import { andThen, nothing, type Step } from "../raft/Step.ts"
 import type { LogWrite } from "../storage/LogStore.ts"
+import type { Command } from "./Command.ts"
 import type { TurnInput } from "./Dispatcher.ts"
 import type { Replica } from "./Replica.ts"
 import type { Pending } from "./requests/Requests.ts"
@@ -53,8 +54,8 @@ export function* turn(replica: Replica, before: RaftState, input: TurnInput): Ta
   replica.env.traces?.acknowledged(state)
   // Older requests go first. The retries can include the new requests, so the set keeps each from being sent twice.
   const retries = router.retries(before, state, input.isRetryDue, applier.term)
-  const count = retries.length + input.submitted.length
-  const accepted = count === 0 ? [] : router.route(state, new Set([...retries, ...input.submitted]))
+  const requests = retries.length === 0 ? input.submitted : [...new Set([...retries, ...input.submitted])]
+  const accepted = requests.length === 0 ? [] : router.route(state, requests)
   let after = yield* execute(replica, administration.advance(serve(replica, stepped, accepted, input.isTickDue)))
   while (reads.hasConfirmed) {
     const blocked = reads.answer(proposer.time)
@@ -86,8 +87,12 @@ const serve = (
   isTickDue: boolean
 ): Step => {
   if (!isLeading(stepped[0]) || (accepted.length === 0 && !isTickDue)) return stepped
-  const commands = accepted.flatMap(({ operation }) => "command" in operation ? [operation.command] : [])
-  const queries = accepted.flatMap(({ operation, request }) => "query" in operation ? [request] : [])
+  const commands: Array<Command> = []
+  const queries: Array<string> = []
+  for (const { operation, request } of accepted) {
+    if ("command" in operation) commands.push(operation.command)
+    else queries.push(request)
+  }
   const proposed = proposer.propose(stepped, commands, isTickDue)
   return queries.length > 0 ? andThen(proposed, (state) => reads.begin(state, queries)) : proposed
 }

@@ -32,13 +32,14 @@ export const TaskObserver = Context.Reference<(before: RaftState, task: Task) =>
   defaultValue: () => () => {}
 })
 
-export const runTurn = Effect.fnUntraced(function*(
+/** A plain generator, so that it runs as part of the role's effect and adds no steps to the fiber. */
+export function* runTurn(
   replica: Replica,
   leader: LeaderFibers | null,
+  observe: typeof TaskObserver.Service,
   events: ReadonlyArray<NodeEvent>
 ): Effect.fn.Return<void, TurnError> {
   const { env: { metrics, now }, housekeeping, staleStores, state: before } = replica
-  const observe = yield* TaskObserver
   const startedAt = now()
   const batch = dispatch(replica, events)
   if (batch.rejections.length > 0 || staleStores.hasNewMarks) yield* Rejections.check(replica, before, batch.rejections)
@@ -55,11 +56,11 @@ export const runTurn = Effect.fnUntraced(function*(
   const after = next.value
   if (isLeading(after)) leader?.tickTimer.set(replica.proposer.nextTickAt(after))
   if (housekeeping.isDue(after)) yield* housekeeping.run(after, leader?.replicators ?? null)
-  yield* replica.outbox.flush()
+  if (!replica.outbox.isEmpty) yield* replica.outbox.flush()
   metrics.turned(before, after)
   metrics.turnSeconds.observe((now() - startedAt) / 1000)
   if (replica.leaderTracker.observe(before, after)) yield* logLeader(after)
-})
+}
 
 const logLeader = (state: RaftState): Effect.Effect<void> =>
   Effect.annotateLogs(Effect.logInfo(`following ${leaderOf(state)} in term ${state.term}`), { term: state.term })
@@ -102,6 +103,7 @@ const sendMessages = (
   replicators: Replicators | undefined,
   { actions, state }: TaskOf<"Stepped">
 ): boolean => {
+  if (!actions.some(({ _tag }) => _tag === "Send")) return false
   const replicated = new Map<NodeId, Array<RaftMessage>>()
   for (const action of actions) {
     if (action._tag !== "Send") continue
@@ -117,26 +119,29 @@ const sendMessages = (
 }
 
 /**
- * Installs a snapshot in three steps: the file, then the log, then the state machine. After a crash in between, the
- * file is ahead of the log, and startup recovery completes the installation.
+ * Writes to the log. A snapshot is installed in three steps: the file, then the log, then the state machine. After a
+ * crash in between, the file is ahead of the log, and startup recovery completes the installation.
  */
-const write = Effect.fnUntraced(function*(
+const write = (
   { logWriter, snapshotFetcher }: Replica,
   { install, maySyncLater, write }: TaskOf<"Write">
-) {
-  if (install) yield* snapshotFetcher.persist(install.snapshot)
-  if (write && maySyncLater && logWriter.canSyncLater) return yield* logWriter.writeAndSyncLater(write)
-  if (write) yield* logWriter.write(write)
-  if (install) snapshotFetcher.replaceState()
-  return false
-})
+): TaskResult => {
+  if (write && !install && maySyncLater && logWriter.canSyncLater) return logWriter.writeAndSyncLater(write)
+  const written = write ? logWriter.write(write) : Effect.void
+  if (install === null) return Effect.as(written, false)
+  return snapshotFetcher.persist(install.snapshot).pipe(
+    Effect.andThen(written),
+    Effect.andThen(Effect.sync(() => snapshotFetcher.replaceState())),
+    Effect.as(false)
+  )
+}
 
 const sendAfterWrite = (
   { electionTimer, outbox }: Replica,
   { arming, messages, state }: TaskOf<"Written">
 ): TaskResult => {
   for (const { message, to } of messages) outbox.post(to, { _tag: "Raft", message })
-  const flushed = !outbox.isEmpty && Effect.as(outbox.flush(), false)
+  const flushed = !outbox.isEmpty && Effect.mapEager(outbox.flush(), () => false)
   if (arming) electionTimer.reset(state, arming)
   return flushed
 }

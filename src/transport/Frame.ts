@@ -16,6 +16,7 @@ import * as Framing from "../net/Framing.ts"
 import { fromBytes, type Layout } from "../net/WireSchema.ts"
 import { ConnectionEnded } from "./ByteTransport.ts"
 import { PeerMessage } from "./PeerMessage.ts"
+import { ReplicationMessage } from "./ReplicationLayout.ts"
 import { Hello, Refusal } from "./Transport.ts"
 
 const KeyOffer = Schema.Struct({
@@ -39,6 +40,11 @@ const FrameSchema = Schema.TaggedUnion({
   KeepAlive: {},
   Messages: { messages: Schema.Array(PeerMessage) }
 })
+
+/** Almost every frame matches the first member, which is a subset of the second and validates much faster. */
+const ReceivedFrame = Schema.toType(
+  Schema.Union([Schema.TaggedStruct("Messages", { messages: Schema.Array(ReplicationMessage) }), FrameSchema])
+)
 
 export type Frame = typeof FrameSchema.Type
 export const Frame = Data.taggedEnum<Frame>()
@@ -72,7 +78,7 @@ export interface FrameCodec extends BodyLayouts {
 }
 
 export const frameCodec = (bodies: BodyLayouts): FrameCodec => {
-  const FrameFromBytes = fromBytes(Schema.toType(FrameSchema), {
+  const FrameFromBytes = fromBytes<Frame, Frame>(ReceivedFrame, {
     encode: (frame) => encodeFrame(frame, bodies),
     decode: (bytes) => parseBody(bytes[kindOffset], bytes.subarray(frameHeaderBytes), bodies)
   })

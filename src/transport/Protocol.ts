@@ -7,6 +7,7 @@
  */
 import { Schema, Struct } from "effect"
 import { SchemaBinary } from "effect/encoding"
+import { Buffer } from "node:buffer"
 import type { Layout } from "../net/WireSchema.ts"
 import { RaftMessage } from "../raft/RaftMessage.ts"
 import { type BodyLayouts, type FrameCodec, frameCodec } from "./Frame.ts"
@@ -35,7 +36,7 @@ const messages: Layout<ReadonlyArray<PeerMessage>> = {
   encode: (all) => {
     const size = ReplicationLayout.sizeOf(all)
     if (size === null) return withEncoding(encodings.schemaBinary, anyMessages.encode(all))
-    const body = new Uint8Array(1 + size)
+    const body = Buffer.allocUnsafe(1 + size)
     body[0] = encodings.replication
     ReplicationLayout.encode(all, body, 1)
     return body

@@ -7,12 +7,31 @@
  *     entry           term, time, kind (1 byte: 0 Noop, 1 Command); for a command, its length (4 bytes) and bytes
  *     Appended        2, term, matchIndex, round
  */
-import type { Entry, LogIndex, Payload, Term } from "../raft/Entry.ts"
-import type { RaftMessage } from "../raft/RaftMessage.ts"
+import { Schema } from "effect"
+import type { Buffer } from "node:buffer"
+import { uint32At } from "../net/Framing.ts"
+import { satisfying } from "../net/WireSchema.ts"
+import { Entry, type LogIndex, Payload, type Term } from "../raft/Entry.ts"
+import { RaftMessage } from "../raft/RaftMessage.ts"
 import type { PeerMessage } from "./PeerMessage.ts"
 
 type AppendEntries = Extract<RaftMessage, { _tag: "AppendEntries" }>
 type Appended = Extract<RaftMessage, { _tag: "Appended" }>
+
+const Bytes = satisfying((value): value is Uint8Array<ArrayBuffer> => value instanceof Uint8Array)
+
+const CommandEntry = Schema.Struct({
+  ...Entry.fields,
+  payload: Schema.Union([Schema.Struct({ ...Payload.cases.Command.fields, bytes: Bytes }), Payload.cases.Noop])
+})
+
+/** The peer messages that this layout can represent. Unlike `PeerMessage`, this Schema compiles to one function. */
+export const ReplicationMessage = Schema.TaggedStruct("Raft", {
+  message: Schema.Union([
+    Schema.Struct({ ...RaftMessage.cases.AppendEntries.fields, entries: Schema.Array(CommandEntry) }),
+    RaftMessage.cases.Appended
+  ])
+})
 
 const [appendEntriesBytes, appendedBytes, entryBytes, commandBytes] = [45, 25, 17, 4]
 const kinds = { appendEntries: 1, appended: 2, noop: 0, command: 1 } as const
@@ -42,45 +61,44 @@ const sizeOfOne = (message: RaftMessage): number | null => {
 }
 
 /** Writes messages that `sizeOf` accepted into `bytes`, at offset `start`. */
-export const encode = (messages: ReadonlyArray<PeerMessage>, bytes: Uint8Array, start: number): void => {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+export const encode = (messages: ReadonlyArray<PeerMessage>, bytes: Buffer, start: number): void => {
   let at = start
   for (const message of messages) {
     const raft = message._tag === "Raft" ? message.message : null
-    if (raft?._tag === "AppendEntries") at = writeAppendEntries(view, bytes, at, raft)
-    else if (raft?._tag === "Appended") at = writeAppended(view, at, raft)
+    if (raft?._tag === "AppendEntries") at = writeAppendEntries(bytes, at, raft)
+    else if (raft?._tag === "Appended") at = writeAppended(bytes, at, raft)
   }
 }
 
-const writeNatural = (view: DataView, at: number, value: number): void => {
-  view.setUint32(at, Math.floor(value / 2 ** 32))
-  view.setUint32(at + 4, value >>> 0)
+const writeNatural = (bytes: Buffer, at: number, value: number): void => {
+  bytes.writeUInt32BE(Math.floor(value / 2 ** 32), at)
+  bytes.writeUInt32BE(value >>> 0, at + 4)
 }
 
-const writeAppended = (view: DataView, at: number, { matchIndex, round, term }: Appended): number => {
-  view.setUint8(at, kinds.appended)
-  writeNatural(view, at + 1, term)
-  writeNatural(view, at + 9, matchIndex)
-  writeNatural(view, at + 17, round)
+const writeAppended = (bytes: Buffer, at: number, { matchIndex, round, term }: Appended): number => {
+  bytes[at] = kinds.appended
+  writeNatural(bytes, at + 1, term)
+  writeNatural(bytes, at + 9, matchIndex)
+  writeNatural(bytes, at + 17, round)
   return at + appendedBytes
 }
 
-const writeAppendEntries = (view: DataView, bytes: Uint8Array, start: number, message: AppendEntries): number => {
-  view.setUint8(start, kinds.appendEntries)
-  writeNatural(view, start + 1, message.term)
-  writeNatural(view, start + 9, message.prevLogIndex)
-  writeNatural(view, start + 17, message.prevLogTerm)
-  writeNatural(view, start + 25, message.leaderCommit)
-  writeNatural(view, start + 33, message.round)
-  view.setUint32(start + 41, message.entries.length)
+const writeAppendEntries = (bytes: Buffer, start: number, message: AppendEntries): number => {
+  bytes[start] = kinds.appendEntries
+  writeNatural(bytes, start + 1, message.term)
+  writeNatural(bytes, start + 9, message.prevLogIndex)
+  writeNatural(bytes, start + 17, message.prevLogTerm)
+  writeNatural(bytes, start + 25, message.leaderCommit)
+  writeNatural(bytes, start + 33, message.round)
+  bytes.writeUInt32BE(message.entries.length, start + 41)
   let at = start + appendEntriesBytes
   for (const { payload, term, time } of message.entries) {
-    writeNatural(view, at, term)
-    writeNatural(view, at + 8, time)
-    view.setUint8(at + 16, payload._tag === "Command" ? kinds.command : kinds.noop)
+    writeNatural(bytes, at, term)
+    writeNatural(bytes, at + 8, time)
+    bytes[at + 16] = payload._tag === "Command" ? kinds.command : kinds.noop
     at += entryBytes
     if (payload._tag !== "Command") continue
-    view.setUint32(at, payload.bytes.length)
+    bytes.writeUInt32BE(payload.bytes.length, at)
     bytes.set(payload.bytes, at + commandBytes)
     at += commandBytes + payload.bytes.length
   }
@@ -141,12 +159,10 @@ const readPayload = (reader: Reader): Payload => {
 /** A cursor over a message body. Throws on a read past the end. */
 class Reader {
   readonly #bytes: Uint8Array
-  readonly #view: DataView
   #at: number
 
   constructor(bytes: Uint8Array, start: number) {
     this.#bytes = bytes
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
     this.#at = start
   }
 
@@ -155,12 +171,11 @@ class Reader {
   }
 
   byte(): number {
-    return this.#view.getUint8(this.#at++)
+    return this.#bytes[this.#advance(1)]!
   }
 
   uint32(): number {
-    this.#at += 4
-    return this.#view.getUint32(this.#at - 4)
+    return uint32At(this.#bytes, this.#advance(4))
   }
 
   natural(): number {
@@ -169,10 +184,13 @@ class Reader {
 
   /** Copies bytes out of the receive buffer, so that a long-lived entry does not keep that large buffer in memory. */
   copy(length: number): Uint8Array<ArrayBuffer> {
-    if (length > this.#bytes.length - this.#at) throw new RangeError("truncated command")
+    return new Uint8Array(this.#bytes.subarray(this.#advance(length), this.#at))
+  }
+
+  /** Skips `length` bytes, and returns their offset. */
+  #advance(length: number): number {
+    if (length > this.#bytes.length - this.#at) throw new RangeError("truncated message")
     this.#at += length
-    const copied = new Uint8Array(length)
-    copied.set(this.#bytes.subarray(this.#at - length, this.#at))
-    return copied
+    return this.#at - length
   }
 }

@@ -122,7 +122,7 @@ describe("A leader that steps down", () => {
       assert.isTrue(requests.add(pending))
       return pending
     }
-    const forward = () => router.route(state, new Set([add("n2/boot/1", NodeId.make("n2"))]))
+    const forward = () => router.route(state, [add("n2/boot/1", NodeId.make("n2"))])
     add("local", null)
     assert.lengthOf(forward(), 1)
     reads.begin(state, ["a"])

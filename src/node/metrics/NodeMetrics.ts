@@ -4,9 +4,11 @@
  *
  * Entries that are replayed at startup were counted by the previous process, and are not counted again.
  */
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { EndReason } from "../../lock/EndReason.ts"
 import type { LockEvent } from "../../lock/LockEvent.ts"
 import type { Settled } from "../../lock/LockReply.ts"
+import type { NodeId } from "../../raft/Membership.ts"
 import { isLeading, leaderOf, type RaftState } from "../../raft/RaftState.ts"
 import { Histogram } from "./Histogram.ts"
 
@@ -38,10 +40,11 @@ export class NodeMetrics {
   readonly waitSeconds = new Histogram(lockDurationBuckets)
   readonly holdSeconds = new Histogram(lockDurationBuckets)
   /** The proposal time of each entry that this leader has not applied yet, by log index. */
-  readonly #proposed = new Map<number, number>()
+  readonly #proposed = new ShortLivedMap<number, number>()
   /** The last log index at startup. Entries up to this index are not counted again. */
   readonly #countedTo: number
-  #leadership = ""
+  #leader: NodeId | null = null
+  #leaderTerm = 0
 
   constructor(lastIndex: number) {
     this.#countedTo = lastIndex
@@ -71,8 +74,9 @@ export class NodeMetrics {
     if (isLeading(after) && (!isLeading(before) || before.term !== after.term)) this.electionsWon++
     if (!isLeading(after)) this.#proposed.clear()
     const leader = leaderOf(after)
-    if (leader === null || `${after.term} ${leader}` === this.#leadership) return
-    this.#leadership = `${after.term} ${leader}`
+    if (leader === null || (leader === this.#leader && after.term === this.#leaderTerm)) return
+    this.#leader = leader
+    this.#leaderTerm = after.term
     this.leaderChanges++
   }
 

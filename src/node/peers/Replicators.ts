@@ -56,14 +56,19 @@ const replicate = (
   replicators: ReadonlyMap<NodeId, Replicator>,
   messages: ReadonlyMap<NodeId, ReadonlyArray<RaftMessage>>
 ): boolean => {
-  const direct = [...messages].filter(([to]) => replicators.get(to)?.isBusy() === false)
-  const congested = new Set(groupIdentical(direct).flatMap(({ messages, to }) => links.write(to, messages.map(wrap))))
+  const groups: Array<Group> = []
   let isQueued = false
+  const enqueue = (to: NodeId, batch: ReadonlyArray<RaftMessage>) => {
+    replicators.get(to)!.enqueue(batch)
+    isQueued = true
+  }
   for (const [to, batch] of messages) {
     const replicator = replicators.get(to)
-    if (replicator === undefined || (!replicator.isBusy() && !congested.has(to))) continue
-    replicator.enqueue(batch)
-    isQueued = true
+    if (replicator?.isBusy()) enqueue(to, batch)
+    else if (replicator !== undefined) addToGroup(groups, to, batch)
+  }
+  for (const group of groups) {
+    for (const congested of links.write(group.to, group.messages.map(wrap))) enqueue(congested, group.messages)
   }
   return isQueued
 }
@@ -76,14 +81,10 @@ interface Group {
 }
 
 /** Groups the followers that receive identical messages, as all up-to-date followers do. */
-const groupIdentical = (all: ReadonlyArray<readonly [NodeId, ReadonlyArray<RaftMessage>]>): ReadonlyArray<Group> => {
-  const groups: Array<Group> = []
-  for (const [to, messages] of all) {
-    const group = groups.find((group) => areIdentical(group.messages, messages))
-    if (group) group.to.push(to)
-    else groups.push({ to: [to], messages })
-  }
-  return groups
+const addToGroup = (groups: Array<Group>, to: NodeId, messages: ReadonlyArray<RaftMessage>): void => {
+  const group = groups.find((group) => areIdentical(group.messages, messages))
+  if (group) group.to.push(to)
+  else groups.push({ to: [to], messages })
 }
 
 const areIdentical = (left: ReadonlyArray<RaftMessage>, right: ReadonlyArray<RaftMessage>): boolean =>

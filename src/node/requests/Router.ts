@@ -60,8 +60,8 @@ export class Router {
   }
 
   /** Forwards or rejects each request, and returns those that this node must execute as leader. */
-  route(state: RaftState, requests: ReadonlySet<Pending>): ReadonlyArray<Pending> {
-    if (isLeading(state)) return [...requests].filter((pending) => this.#accept(state, pending))
+  route(state: RaftState, requests: ReadonlyArray<Pending>): ReadonlyArray<Pending> {
+    if (isLeading(state)) return requests.filter((pending) => this.#accept(state, pending))
     const to = this.#reachableLeader(state)
     for (const pending of requests) {
       // A forwarded request is never forwarded again, which rules out routing loops.

@@ -76,6 +76,7 @@ export const findTooOldNode = (
   leader: NodeId
 ): NodeId | null => {
   const oldest = oldestFor(command)
+  if (oldest === 0) return null
   if (!isLeading(state)) return (versions.get(leader) ?? 0) < oldest ? leader : null
   const isInLog = oldestByFormat[lockStore.format()] >= (isAccess(command) ? accessProtocolVersionMin : oldest)
   const unknown = isInLog ? oldest : 0

@@ -98,27 +98,33 @@ export const makeWritePath = (
   // After a failed sync the contents of the disk are unknown.
   const latch = (error: LogStoreError) => {
     if (error.reason !== "full") fatal ??= toFatal(error)
+    return Effect.fail(error)
   }
-  const latched = <A>(effect: Effect.Effect<A, LogStoreError>) =>
-    Effect.tapError(effect, (error) => Effect.sync(() => latch(error)))
-  const store = (write: LogWrite) =>
-    Effect.suspend(() => fatal === undefined ? changeOf(disk, write) : Effect.fail(fatal)).pipe(
-      Effect.tap((change) => change === null ? Effect.void : disk.store(change))
-    )
+  const latched = <A>(effect: Effect.Effect<A, LogStoreError>) => effect.pipe(Effect.catch(latch))
+  function* store(write: LogWrite) {
+    if (fatal !== undefined) return yield* fatal
+    const change = yield* changeOf(disk, write)
+    if (change !== null) yield* disk.store(change)
+    return change
+  }
   return {
-    write: (write) => latched(Effect.flatMap(store(write), (change) => change === null ? Effect.void : disk.sync)),
-    begin: (write) =>
-      latched(Effect.flatMap(store(write), (change) => {
-        const sync = change === null ? Effect.void : disk.syncInBackground(change)
-        return sync === null ? Effect.as(disk.sync, null) : Effect.succeed(latched(sync))
-      }))
+    write: Effect.fnUntraced(function*(write: LogWrite) {
+      if ((yield* store(write)) !== null) yield* disk.sync
+    }, latched),
+    begin: Effect.fnUntraced(function*(write: LogWrite) {
+      const change = yield* store(write)
+      const sync = change === null ? Effect.void : disk.syncInBackground(change)
+      if (sync !== null) return latched(sync)
+      yield* disk.sync
+      return null
+    }, latched)
   }
 }
 
 const noMarks: ReadonlyMap<StoreId, PeerMark> = new Map()
 
 /** Validates a write and converts it to a `Change`. Returns null if the write changes nothing. */
-const changeOf = Effect.fnUntraced(function*(disk: Disk, write: LogWrite) {
+function* changeOf(disk: Disk, write: LogWrite) {
   const { compactTo = null, entries, hardState, peers = noMarks, reset = null } = write
   const tail = disk.tail()
   const isCompacted = compactTo !== null && compactTo > (reset ?? tail.start).index
@@ -130,7 +136,7 @@ const changeOf = Effect.fnUntraced(function*(disk: Disk, write: LogWrite) {
     return index >= last.index ? Effect.succeed(last) : disk.positionAt(index)
   }
   const [first] = entries
-  const before = first === undefined ? last : yield* positionAt(first.index - 1)
+  const before = first === undefined || first.index > last.index ? last : yield* positionAt(first.index - 1)
   const violation = findViolation(tail, before, write)
   if (violation !== undefined) return yield* Effect.die(new Error(`Invalid write to the log: ${violation}`))
   const compacted = isCompacted
@@ -148,7 +154,7 @@ const changeOf = Effect.fnUntraced(function*(disk: Disk, write: LogWrite) {
       last: positionOf(entries.at(-1) ?? last)
     }
   } satisfies Change
-})
+}
 
 /** Copies an entry's position without the payload, so that the payload can be garbage-collected. */
 const positionOf = ({ index, term, time }: Position): Position => ({ index, term, time })

@@ -120,7 +120,7 @@ describe("An AccessChanges query", () => {
         deadlineMillis: 1
       }, 0)
       requests.add(pending)
-      router.route(state, new Set([pending]))
+      router.route(state, [pending])
       assert.deepStrictEqual(outcomes, [{ reply: { _tag: "AccessChanges", changes: 0 } }])
     }))
 })
