@@ -13,9 +13,5 @@ shift
 PATH=/opt/jobs/node_modules/.bin:/usr/local/bin:$PATH
 export PATH
 
-holdfast run "$lock" --at-least 10m --wait 0 --quiet -- "$@"
-code=$?
-
-# Exit code 75 means that another host is running the job or has run it, which is expected. cron mails any other failure.
-if [ "$code" -eq 75 ]; then exit 0; fi
-exit "$code"
+# With -E 0, a host that does not get the lock exits with 0, so cron reports only real failures.
+exec holdfast run "$lock" --at-least 10m --wait 0 --quiet -E 0 -- "$@"
