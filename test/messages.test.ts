@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { saidIn } from "../scripts/reference/said.ts"
+import { errorMessagesIn } from "../scripts/reference/errorMessages.ts"
 import { problems } from "../src/api/ProblemKinds.ts"
 
 const root = join(import.meta.dirname, "..")
@@ -15,11 +15,11 @@ const page = read("docs/messages.md")
 /** The in-memory network is used only by tests and simulations, so users never see its messages. */
 const network = "src/transport/MemoryNetwork.ts"
 
-const said = globSync("src/{,older/}{cli,client,config,node,ports,server,storage,transport}/**/*.ts", { cwd: root })
+const messages = globSync("src/{,older/}{cli,client,config,node,ports,server,storage,transport}/**/*.ts", { cwd: root })
   .filter((path) => path !== network)
-  .flatMap((path) => saidIn(path, read(path)))
+  .flatMap((path) => errorMessagesIn(path, read(path)))
 
-const [answers = "", ...others] = page.split("\n## ").slice(1)
+const [problemSection = "", ...others] = page.split("\n## ").slice(1)
 const documented = [...others.join("\n").matchAll(/^\| (`.+?`) \|/gm)]
   .flatMap(([, cell = ""]) => cell.slice(1, -1).split("`, `"))
 
@@ -31,22 +31,22 @@ const instruction = new RegExp(
   })\\b`,
   "i"
 )
-const saysWhatToDo = (words: string) => instruction.test(words)
+const hasInstruction = (message: string) => instruction.test(message)
 
 describe("docs/messages.md", () => {
   it.each(Object.entries(problems))("docs/messages.md lists the problem %s correctly", (slug, { status, title }) => {
-    assert.include(answers, `| \`${slug}\` | ${status} | ${title} |`)
+    assert.include(problemSection, `| \`${slug}\` | ${status} | ${title} |`)
   })
 
   it("docs/messages.md has a row for every warning and error that does not include a remedy", () => {
-    const missing = said.filter(({ words }) =>
-      !saysWhatToDo(words) && !documented.some((start) => words.startsWith(start))
+    const missing = messages.filter(({ message }) =>
+      !hasInstruction(message) && !documented.some((start) => message.startsWith(start))
     )
     assert.deepStrictEqual(missing, [])
   })
 
   it("docs/messages.md has no row for a message that is no longer printed", () => {
-    assert.deepStrictEqual(documented.filter((start) => !said.some(({ words }) => words.startsWith(start))), [])
+    assert.deepStrictEqual(documented.filter((start) => !messages.some(({ message }) => message.startsWith(start))), [])
   })
 
   it("the message scanner finds messages in constants, templates, conditionals and error constructors", () => {
@@ -56,13 +56,13 @@ describe("docs/messages.md", () => {
       const program = (x: boolean) => x ? Effect.logWarning(told) : Effect.logError(\`it has \${x} failed\`)
       const error = new Refused({ message: x ? "one reason" : "another reason" })
       const quiet = Effect.logInfo("all is well")`
-    assert.sameMembers(saidIn("a.ts", text).map(({ words }) => words), [
+    assert.sameMembers(errorMessagesIn("a.ts", text).map(({ message }) => message), [
       "no room in …",
       "it is over",
       "it has … failed",
       "one reason",
       "another reason"
     ])
-    assert.isAbove(said.length, 80)
+    assert.isAbove(messages.length, 80)
   })
 })

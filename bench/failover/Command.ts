@@ -32,7 +32,7 @@ const killBound: Bound = { of: "p99", millis: 150, why: "the target" }
 
 /** The default maximum election timeout. */
 const electionMillisMax = 600
-const silenceBound: Bound = { of: "max", millis: 2 * electionMillisMax, why: "twice electionMillisMax" }
+const unresponsiveBound: Bound = { of: "max", millis: 2 * electionMillisMax, why: "twice electionMillisMax" }
 
 /** Runs `count` trials of one fault on a new cluster. */
 const measure = Effect.fnUntraced(function*(fault: LeaderFault.LeaderFault, count: number) {
@@ -47,12 +47,12 @@ const measure = Effect.fnUntraced(function*(fault: LeaderFault.LeaderFault, coun
     description: fault.description,
     machine: Machine.machine(),
     load: { before, after: Machine.load() },
-    bound: fault.name === "kill" ? killBound : silenceBound,
+    bound: fault.name === "kill" ? killBound : unresponsiveBound,
     trials
   })
 }, Effect.scoped)
 
-const measureCuts = Effect.fnUntraced(function*(count: number) {
+const measurePartitions = Effect.fnUntraced(function*(count: number) {
   return yield* measure(yield* LeaderFault.cut, count)
 }, Effect.scoped)
 
@@ -64,12 +64,12 @@ export const failover = Command.make(
       const results: Array<Result> = []
       if (kills > 0) results.push(yield* measure(LeaderFault.kill, kills))
       if (freezes > 0) results.push(yield* measure(LeaderFault.freeze, freezes))
-      const obstacleToCuts = cuts > 0 ? obstacle() : "not requested"
-      if (obstacleToCuts === null) results.push(yield* measureCuts(cuts))
+      const partitionSkipReason = cuts > 0 ? obstacle() : "not requested"
+      if (partitionSkipReason === null) results.push(yield* measurePartitions(cuts))
       const handovers = transfers > 0 ? [yield* Handover.measure(transfers)] : []
       const texts = [...results.map(format), ...handovers.map(Handover.format)]
       yield* Console.log(json ? JSON.stringify([...results, ...handovers], null, 2) : texts.join("\n\n\n"))
-      if (obstacleToCuts !== null) yield* Console.error(`\nNo partition was tested: ${obstacleToCuts}.`)
+      if (partitionSkipReason !== null) yield* Console.error(`\nNo partition was tested: ${partitionSkipReason}.`)
       if ([...results, ...handovers].some(({ isMet }) => !isMet)) process.exitCode = 1
     })
 ).pipe(Command.withDescription("Measure how long writes are unavailable after a leader failure"))

@@ -35,7 +35,7 @@ export interface Handovers {
 }
 
 const boundMillis = 20
-const stretchMillis = 300
+const intervalMillis = 300
 
 /** Runs `count` transfers on a new cluster. */
 export const measure = Effect.fnUntraced(function*(count: number) {
@@ -66,9 +66,9 @@ const handOver = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   const { leader } = yield* BenchCluster.caughtUp(nodes)
   const writers = yield* Writers.make([first, ...others])
   yield* Effect.forEach(nodes, writers.start)
-  yield* Effect.sleep(stretchMillis)
-  const calmFrom = nowMillis()
-  yield* Effect.sleep(stretchMillis)
+  yield* Effect.sleep(intervalMillis)
+  const baselineFrom = nowMillis()
+  yield* Effect.sleep(intervalMillis)
   const requestedAt = nowMillis()
   const { body, status } = yield* Effect.orDie(leader.request("POST", "/cluster/leader/transfer", {}))
   const completedAt = nowMillis()
@@ -81,7 +81,7 @@ const handOver = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
     from: leader.nodeId,
     to: String(body["leaderId"]),
     pauseMillis: longestPause(writers, requestedAt, served),
-    usualMillis: longestPause(writers, calmFrom, requestedAt),
+    usualMillis: longestPause(writers, baselineFrom, requestedAt),
     answeredMillis: completedAt - requestedAt,
     failed: writers.writes.filter((write) => write.completedAt >= requestedAt && write.status !== 200)
       .map((write) => write.status)
@@ -101,8 +101,8 @@ const servedAt = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode>, a
 const longestPause = ({ writes }: Writers.Writers, from: number, to: number): number => {
   const acknowledged = writes.filter(({ status }) => status === 200).map(({ completedAt }) => completedAt)
   const before = acknowledged.findLast((at) => at < from) ?? from
-  const moments = [before, ...acknowledged.filter((at) => at >= from && at <= to)]
-  return Math.max(...moments.slice(1).map((at, position) => at - (moments[position] ?? at)))
+  const timestamps = [before, ...acknowledged.filter((at) => at >= from && at <= to)]
+  return Math.max(...timestamps.slice(1).map((at, position) => at - (timestamps[position] ?? at)))
 }
 
 export const format = ({ isMet, load, machine, pause, trials, usual }: Handovers): string => {

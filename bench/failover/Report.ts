@@ -47,8 +47,8 @@ export const format = (result: Result): string => {
     "",
     ...histogram(trials.map(({ firstMillis }) => firstMillis), bounds(bound)),
     "",
-    ...whereTimeWent(trials),
-    ...circumstances(trials),
+    ...stageBreakdown(trials),
+    ...conditions(trials),
     "",
     `${isMet ? "Met" : "MISSED"}: ${bound.of} ${
       formatMillis(first[bound.of])
@@ -64,7 +64,7 @@ const bounds = ({ millis }: Bound): ReadonlyArray<number> =>
   Array.from({ length: 12 }, (_, position) => Math.round((position + 1) * millis / 10))
 
 /** The kernel frees a killed process's memory before it closes its connections, which accounts for the first stage. */
-const whereTimeWent = (trials: ReadonlyArray<Trial>): ReadonlyArray<string> => {
+const stageBreakdown = (trials: ReadonlyArray<Trial>): ReadonlyArray<string> => {
   const rows = [
     ["connections closed by the kernel", ({ goneMillis }: Trial) => goneMillis],
     ["link to the leader lost", ({ stages }: Trial) => stages.noticed],
@@ -81,7 +81,7 @@ const whereTimeWent = (trials: ReadonlyArray<Trial>): ReadonlyArray<string> => {
   ]
 }
 
-const circumstances = (trials: ReadonlyArray<Trial>): ReadonlyArray<string> => {
+const conditions = (trials: ReadonlyArray<Trial>): ReadonlyArray<string> => {
   const repeated = trials.filter(({ stages }) => stages.candidacies > 1).length
   const unknown = trials.reduce((sum, { inFlight }) => sum + inFlight.unknown, 0)
   const acknowledged = trials.reduce((sum, { inFlight }) => sum + inFlight.acknowledged, 0)

@@ -72,7 +72,7 @@ const measure = Effect.fnUntraced(
       oldLeader: leader.nodeId,
       next: after.leader.nodeId,
       terms: [term, after.term],
-      firstMillis: Math.min(...firstAnswers(writers, followers, injectedAt)) - faultAt,
+      firstMillis: Math.min(...firstResponses(writers, followers, injectedAt)) - faultAt,
       everyMillis: everyMillis - faultAt,
       inFlight: inFlightAt(writers, injectedAt),
       stages,
@@ -85,7 +85,7 @@ const measure = Effect.fnUntraced(
 )
 
 /** When each node first acknowledged a write sent after `after`, or Infinity if it has not. */
-const firstAnswers = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode>, after: number) =>
+const firstResponses = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode>, after: number) =>
   nodes.map(({ nodeId }) =>
     writes.find(({ node, sentAt, status }) => node === nodeId && sentAt >= after && status === 200)?.completedAt ??
       Infinity
@@ -95,14 +95,14 @@ const untilAcknowledged = (writers: Writers.Writers, nodes: ReadonlyArray<TestNo
   Effect.orDie(until(
     "every surviving node has acknowledged a write",
     Effect.sync(() => {
-      const last = Math.max(...firstAnswers(writers, nodes, after))
+      const last = Math.max(...firstResponses(writers, nodes, after))
       return last === Infinity ? null : last
     }),
     responseMillisMax
   ))
 
 const inFlightAt = ({ writes }: Writers.Writers, at: number): Trial["inFlight"] => {
-  const caught = writes.filter(({ completedAt, sentAt }) => sentAt < at && completedAt >= at)
-  const acknowledged = caught.filter(({ status }) => status === 200).length
-  return { acknowledged, unknown: caught.length - acknowledged }
+  const pending = writes.filter(({ completedAt, sentAt }) => sentAt < at && completedAt >= at)
+  const acknowledged = pending.filter(({ status }) => status === 200).length
+  return { acknowledged, unknown: pending.length - acknowledged }
 }

@@ -21,24 +21,24 @@ export const make = Effect.fnUntraced(function*(
     Effect.sync(() => fork(fileURLToPath(module), args, { env: { ...process.env, ...env } })),
     (child) => Effect.sync(() => void child.kill("SIGKILL"))
   )
-  yield* answerOf(child)
+  yield* responseOf(child)
   return {
     pid: child.pid ?? 0,
     ask: <Answer>(what: object) =>
       Effect.suspend(() => {
         child.send(what)
-        return answerOf(child)
+        return responseOf(child)
       }) as Effect.Effect<Answer>
   } satisfies Child as Child
 })
 
-const answerOf = (child: ChildProcess): Effect.Effect<unknown> =>
+const responseOf = (child: ChildProcess): Effect.Effect<unknown> =>
   Effect.callback((resume) => {
-    const answered = (answer: unknown) => {
+    const onResponse = (answer: unknown) => {
       child.off("exit", ended)
       resume(Effect.succeed(answer))
     }
     const ended = () => resume(Effect.die(new Error("a benchmark process exited unexpectedly")))
-    child.once("message", answered)
+    child.once("message", onResponse)
     child.once("exit", ended)
   })

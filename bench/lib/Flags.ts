@@ -4,34 +4,34 @@
 import { Effect, Option } from "effect"
 import { Flag } from "effect/cli"
 
-const whole = (name: string, most: number) =>
+const positiveInteger = (name: string, most: number) =>
   Flag.Int(name).pipe(Flag.filter((value) => value >= 1 && value <= most, () => `an integer from 1 to ${most}`))
 
-export const seconds = (byDefault: number) =>
-  whole("seconds", 3600).pipe(
-    Flag.withDescription(`Measured duration of each run (default ${byDefault})`),
-    Flag.withDefault(byDefault)
+export const seconds = (defaultValue: number) =>
+  positiveInteger("seconds", 3600).pipe(
+    Flag.withDescription(`Measured duration of each run (default ${defaultValue})`),
+    Flag.withDefault(defaultValue)
   )
 
 /** Scales a benchmark down for a quick check. */
 export const percent = (of: string) =>
-  whole("percent", 100).pipe(
+  positiveInteger("percent", 100).pipe(
     Flag.withDescription(`Percentage of the full size ${of}, for a quick check (default 100)`),
     Flag.withDefault(100)
   )
 
-export const runs = (byDefault: number) =>
-  whole("runs", 100).pipe(
-    Flag.withDescription(`Number of interleaved runs of each load (default ${byDefault})`),
-    Flag.withDefault(byDefault)
+export const runs = (defaultValue: number) =>
+  positiveInteger("runs", 100).pipe(
+    Flag.withDescription(`Number of interleaved runs of each load (default ${defaultValue})`),
+    Flag.withDefault(defaultValue)
   )
 
 /** A list such as `1,32,256`. */
-const list = (name: string, most: number, byDefault: ReadonlyArray<number>, description: string) =>
+const list = (name: string, most: number, defaultValue: ReadonlyArray<number>, description: string) =>
   Flag.String(name).pipe(
     Flag.filterMap((text) => listOf(text, most), () => `comma-separated integers from 1 to ${most}`),
-    Flag.withDescription(`${description} (default ${byDefault})`),
-    Flag.withDefault(byDefault)
+    Flag.withDescription(`${description} (default ${defaultValue})`),
+    Flag.withDefault(defaultValue)
   )
 
 const listOf = (text: string, most: number): Option.Option<ReadonlyArray<number>> => {
@@ -41,13 +41,13 @@ const listOf = (text: string, most: number): Option.Option<ReadonlyArray<number>
     : Option.none()
 }
 
-export const workers = (byDefault: ReadonlyArray<number>) =>
-  list("workers", 100_000, byDefault, "Numbers of concurrent workers")
+export const workers = (defaultValue: ReadonlyArray<number>) =>
+  list("workers", 100_000, defaultValue, "Numbers of concurrent workers")
 
-export const nodeCounts = (byDefault: ReadonlyArray<number>) => list("nodes", 9, byDefault, "Cluster sizes")
+export const nodeCounts = (defaultValue: ReadonlyArray<number>) => list("nodes", 9, defaultValue, "Cluster sizes")
 
-export const percents = (byDefault: ReadonlyArray<number>) =>
-  list("open", 200, byDefault, "Open-loop rates, in percent of the peak closed-loop throughput")
+export const percents = (defaultValue: ReadonlyArray<number>) =>
+  list("open", 200, defaultValue, "Open-loop rates, in percent of the peak closed-loop throughput")
 
 export const json = Flag.Boolean("json").pipe(
   Flag.withDescription("Print the figures of all runs as JSON"),

@@ -47,13 +47,13 @@ const busyDuring = (millis: number): Effect.Effect<number> =>
   })
 
 const windowMillis = 250
-const quietShare = 0.35
+const idleThreshold = 0.35
 const waitMillisMax = 2_000
 
 /** Waits for an idle window, up to a timeout, and returns the utilization of the last window. */
 export const quiet: Effect.Effect<number> = Effect.gen(function*() {
   let busy = 1
-  for (let waited = 0; waited < waitMillisMax && busy > quietShare; waited += windowMillis) {
+  for (let waited = 0; waited < waitMillisMax && busy > idleThreshold; waited += windowMillis) {
     busy = yield* busyDuring(windowMillis)
   }
   return busy

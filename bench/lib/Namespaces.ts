@@ -66,10 +66,11 @@ const cable = Effect.fnUntraced(function*(bridge: string, net: number, at: numbe
     site: { host, within: ["nsenter", `--net=/var/run/netns/${name}`] },
     pull: () => void ip("link", "set", name, "nomaster"),
     plug: () => void ip("link", "set", name, "master", bridge),
-    block: (to) => void ip("-n", name, "neigh", "replace", to, "lladdr", nowhere, "dev", "eth0", "nud", "permanent"),
+    block: (to) =>
+      void ip("-n", name, "neigh", "replace", to, "lladdr", unusedMacAddress, "dev", "eth0", "nud", "permanent"),
     unblock: (to) => void ip("-n", name, "neigh", "del", to, "dev", "eth0")
   } satisfies Cable
 })
 
 /** An Ethernet address that does not exist. */
-const nowhere = "02:00:00:00:00:01"
+const unusedMacAddress = "02:00:00:00:00:01"

@@ -38,16 +38,16 @@ const holdOnce = Effect.fnUntraced(function*(context: ChaosContext, locks: LockC
   const { name, owner } = identity
   const scope = yield* Scope.make()
   const start = recorder.now()
-  const isPatient = yield* Random.nextBoolean
-  const acquire = isPatient
+  const shouldWait = yield* Random.nextBoolean
+  const acquire = shouldWait
     ? locks.acquire(name, { owner, wait: yield* Random.nextIntBetween(1, waitMillisMax) })
     : locks.tryAcquire(name, { owner })
   const lock = yield* acquire.pipe(Scope.provide(scope), Effect.orElseSucceed((error): Refused => ({ refused: error })))
   const end = recorder.now()
   const operation = { ...identity, op: "acquire", token: null, start, end } as const
   // The library may first have been granted the lock in sessions that it had to abandon, at most one per lease.
-  const givenUp = 1 + Math.floor((end - start) / (0.9 * ttlMillis * 1e6))
-  for (let session = 0; session < givenUp; session += 1) recorder.note({ ...operation, result: "unknown" })
+  const abandoned = 1 + Math.floor((end - start) / (0.9 * ttlMillis * 1e6))
+  for (let session = 0; session < abandoned; session += 1) recorder.note({ ...operation, result: "unknown" })
   if ("refused" in lock) {
     if (lock.refused._tag === "LockHeld") recorder.note({ ...operation, result: "held" })
     return
@@ -74,8 +74,8 @@ interface Refused {
 /** Repeatedly checks that the lock is held. Occasionally holds it for longer than the TTL, to exercise renewals. */
 const use = Effect.fnUntraced(
   function*({ recorder }: ChaosContext, lock: Lock, held: Identity & { readonly token: number }) {
-    const looks = (yield* within(0.03)) ? 80 : yield* Random.nextIntBetween(0, 3)
-    for (let look = 0; look <= looks; look += 1) {
+    const checks = (yield* within(0.03)) ? 80 : yield* Random.nextIntBetween(0, 3)
+    for (let check = 0; check <= checks; check += 1) {
       const start = recorder.now()
       const isHeld = yield* Effect.isSuccess(lock.assertHeld)
       if (!isHeld) return

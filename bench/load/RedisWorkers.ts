@@ -15,10 +15,11 @@ const ttlMillis = 3_000
 const holdMillisMax = 60
 const responseMillisMax = 2_000
 
-const ifOurs = (action: string) => `if redis.call('get',KEYS[1])==ARGV[1] then return ${action} else return 0 end`
-const release = ifOurs("redis.call('del',KEYS[1])")
-const extend = ifOurs("redis.call('pexpire',KEYS[1],ARGV[2])")
-const tokenOf = ifOurs("redis.call('get','holdfast:token:'..KEYS[1])")
+const ifTokenMatches = (action: string) =>
+  `if redis.call('get',KEYS[1])==ARGV[1] then return ${action} else return 0 end`
+const release = ifTokenMatches("redis.call('del',KEYS[1])")
+const extend = ifTokenMatches("redis.call('pexpire',KEYS[1],ARGV[2])")
+const tokenOf = ifTokenMatches("redis.call('get','holdfast:token:'..KEYS[1])")
 
 type Send = (...command: ReadonlyArray<string>) => Effect.Effect<RedisReply>
 

@@ -23,7 +23,7 @@ export const oneOf = <A>(all: ReadonlyArray<A>): Effect.Effect<A> =>
   Effect.map(Random.nextIntBetween(0, all.length - 1), (at) => all[at]!)
 
 /** Runs one client until the run ends, opening a new session whenever one is lost. */
-const live = (
+const runClient = (
   context: ChaosContext,
   client: string,
   ttlMillis: number,
@@ -44,7 +44,7 @@ const isDue = ({ recorder }: ChaosContext, { livesUntil, ttlMillis }: Http.Sessi
   livesUntil - recorder.now() < 0.75 * ttlMillis * 1e6
 
 export const worker = (context: ChaosContext, client: string) =>
-  live(
+  runClient(
     context,
     client,
     workerTtlMillis,
@@ -81,7 +81,7 @@ const stall = Effect.fnUntraced(function*(context: ChaosContext, session: Http.S
 })
 
 export const keeper = (context: ChaosContext, client: string) =>
-  live(
+  runClient(
     context,
     client,
     keeperTtlMillis,

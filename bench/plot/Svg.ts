@@ -9,8 +9,9 @@ const escaped = (text: string): string =>
   text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll("\"", "&quot;")
 
 export const element = (name: string, attributes: Attributes, ...children: ReadonlyArray<string>): string => {
-  const told = Object.entries(attributes).map(([key, value]) => ` ${key}="${escaped(String(rounded(value)))}"`).join("")
-  return children.length === 0 ? `<${name}${told}/>` : `<${name}${told}>${children.join("")}</${name}>`
+  const serialized = Object.entries(attributes).map(([key, value]) => ` ${key}="${escaped(String(rounded(value)))}"`)
+    .join("")
+  return children.length === 0 ? `<${name}${serialized}/>` : `<${name}${serialized}>${children.join("")}</${name}>`
 }
 
 const rounded = (value: string | number) => typeof value === "number" ? Math.round(value * 10) / 10 : value

@@ -42,8 +42,8 @@ export const selfTimes = ({ nodes, samples, timeDeltas }: CpuProfile): ReadonlyA
   const ownerOf = (id: number): CallFrame => {
     const { callFrame } = byId.get(id)!
     const parent = parents.get(id)
-    const isPlaced = callFrame.url !== "" || callFrame.functionName.startsWith("(")
-    return isPlaced || parent === undefined ? callFrame : ownerOf(parent)
+    const hasLocation = callFrame.url !== "" || callFrame.functionName.startsWith("(")
+    return hasLocation || parent === undefined ? callFrame : ownerOf(parent)
   }
   const sums = new Map<string, SelfTime>()
   for (const [id, spent] of micros) {

@@ -2,8 +2,8 @@
  * Reads a CPU profile from a file and summarizes it by component and function.
  */
 import { readFileSync } from "node:fs"
+import { hottest, idle, type Share, shares } from "./Components.ts"
 import { selfTimes } from "./CpuProfile.ts"
-import { hottest, idle, type Share, shares } from "./Layers.ts"
 
 export interface Summary {
   /** The non-idle fraction of one core. */

@@ -49,13 +49,13 @@ export const measure = Effect.fnUntraced(function*(clients: number, isEncrypted:
   const { followers, leader } = yield* BenchCluster.caughtUp(nodes)
   const addresses = BenchCluster.addressesOf(nodes)
   const shown = isEncrypted ? { HOLDFAST_KEY: yield* makeKey(addresses, env) } : {}
-  const crowd = yield* Child.make(new URL("crowd/main.ts", import.meta.url), addresses, shown)
-  const joined = yield* measurePhase(crowd, nodes, clients)
+  const clientProcess = yield* Child.make(new URL("clients/main.ts", import.meta.url), addresses, shown)
+  const joined = yield* measurePhase(clientProcess, nodes, clients)
   yield* logPhase("connected", joined)
   yield* Effect.sleep(settlingMillis)
   const before = electionsOf(followers)
   yield* leader.kill("SIGKILL")
-  const returned = yield* measurePhase(crowd, followers, clients)
+  const returned = yield* measurePhase(clientProcess, followers, clients)
   // An election that starts now would still be caused by the storm.
   yield* Effect.sleep(settlingMillis)
   const elections = electionsOf(followers) - before - 1
@@ -70,13 +70,15 @@ const logPhase = (what: string, { allMillis, cpuMillis, nodesCpuMillis: [busiest
   return Console.error(`all ${what} in ${all} s: ${own} s of client CPU, ${node} s of node CPU`)
 }
 
-const measurePhase = Effect.fnUntraced(function*(crowd: Child.Child, nodes: ReadonlyArray<TestNode>, clients: number) {
-  const cpuOf = () => nodes.map((node) => (cpuMicrosOf([node.process().pid]) ?? Number.NaN) / 1000)
-  const before = cpuOf()
-  const times = yield* crowd.ask<ConnectTimes>({ clients } satisfies RunRequest)
-  const nodesCpuMillis = cpuOf().map((millis, at) => millis - before[at]!).toSorted((a, b) => b - a)
-  return { ...times, nodesCpuMillis } satisfies ConnectPhase as ConnectPhase
-})
+const measurePhase = Effect.fnUntraced(
+  function*(clientProcess: Child.Child, nodes: ReadonlyArray<TestNode>, clients: number) {
+    const cpuOf = () => nodes.map((node) => (cpuMicrosOf([node.process().pid]) ?? Number.NaN) / 1000)
+    const before = cpuOf()
+    const times = yield* clientProcess.ask<ConnectTimes>({ clients } satisfies RunRequest)
+    const nodesCpuMillis = cpuOf().map((millis, at) => millis - before[at]!).toSorted((a, b) => b - a)
+    return { ...times, nodesCpuMillis } satisfies ConnectPhase as ConnectPhase
+  }
+)
 
 const electionsOf = (nodes: ReadonlyArray<TestNode>): number =>
   nodes.reduce((sum, node) => sum + (node.said().match(/became leader of term/g)?.length ?? 0), 0)

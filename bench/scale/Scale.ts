@@ -3,7 +3,7 @@
  */
 import { Cause, Console, Effect } from "effect"
 import type { NoAnswer } from "../../test/e2e/harness/Http.ts"
-import * as Held from "./Held.ts"
+import * as HeldLocks from "./HeldLocks.ts"
 import * as LongLog from "./LongLog.ts"
 import * as ReconnectStorm from "./ReconnectStorm.ts"
 import * as Renewals from "./Renewals.ts"
@@ -21,7 +21,7 @@ export interface Options {
 
 /** Only the requested parts are present. */
 export interface Results {
-  readonly held?: Held.Results
+  readonly held?: HeldLocks.Results
   readonly log?: LongLog.Results
   readonly renewals?: ReadonlyArray<Renewals.Results>
   readonly waiters?: Waiters.Results
@@ -40,8 +40,8 @@ export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share
   const ttl = { sessions, ttlMillis: 10_000, seconds, rounds: runs }
   const length = { waiters: of(100_000), locks: of(1_000), sessions }
   const part = <A>(name: Options["parts"][number], what: Effect.Effect<A, NoAnswer>) =>
-    parts.includes(name) ? orLeftOut(name, what) : Effect.succeed(null)
-  const held = yield* part("held", Held.measure({ locks: sessions * 100, sessions, seconds, runs }))
+    parts.includes(name) ? orSkipped(name, what) : Effect.succeed(null)
+  const held = yield* part("held", HeldLocks.measure({ locks: sessions * 100, sessions, seconds, runs }))
   const log = yield* part("log", LongLog.measure(of(1_000_000)))
   const renewals = yield* Effect.forEach(
     connections,
@@ -62,7 +62,7 @@ export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share
 })
 
 /** Returns null on failure, so that the results of the other parts are kept. */
-const orLeftOut = <A>(name: string, what: Effect.Effect<A, NoAnswer>) =>
+const orSkipped = <A>(name: string, what: Effect.Effect<A, NoAnswer>) =>
   Effect.andThen(Console.error(`Scale: ${name}`), what).pipe(
     Effect.catchCause((cause) => {
       process.exitCode = 1

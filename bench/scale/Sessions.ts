@@ -8,7 +8,7 @@ import type { Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import type { BatchClient } from "./BatchClient.ts"
 
 /** Longer than any benchmark, because these sessions are not renewed. */
-export const endlessMillis = 86_400_000
+export const longTtlMillis = 86_400_000
 
 const numbers = (from: number, until: number): ReadonlyArray<number> =>
   Array.from({ length: Math.max(0, until - from) }, (_, at) => from + at)

@@ -42,7 +42,7 @@ export class WaitQueues {
           (answer, at) => this.#onOutcome(answer, from + at)
         )
         const request = from + some.length
-        if (request % roomFor === 0 || request === locks + waiters) yield* queued(request - locks)
+        if (request % requestsInFlightMax === 0 || request === locks + waiters) yield* queued(request - locks)
       }
     })
   }
@@ -104,4 +104,4 @@ interface Granted {
 }
 
 const batch = 1000
-const roomFor = 8000
+const requestsInFlightMax = 8000

@@ -9,7 +9,7 @@ import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
 import { type LockTable, makeLockTable, restoreLockTable } from "../../src/lock/LockTable.ts"
 import * as Machine from "../lib/Machine.ts"
-import { Clients } from "./Clients.ts"
+import { Clients } from "./SimulatedClients.ts"
 import { StepTimer } from "./StepTimer.ts"
 
 const collect = (): void => {
@@ -36,7 +36,7 @@ const read = async (table: LockTable): Promise<ReadonlyArray<Uint8Array>> => {
 }
 
 /** Applies ten entries after each chunk. */
-const readAmongEntries = async (clients: Clients): Promise<void> => {
+const readWithEntries = async (clients: Clients): Promise<void> => {
   const timer = new StepTimer()
   const entries = new StepTimer()
   const reader = timer.do(() => clients.table.snapshot())
@@ -69,7 +69,7 @@ const measure = async (locks: number): Promise<void> => {
   print("filled", megabytes(heapBytes() - before))
   const chunks = await read(clients.table)
   await applyAlone(clients, chunks.length * 10)
-  await readAmongEntries(clients)
+  await readWithEntries(clients)
   await restore(chunks)
   print("machine", `load ${Machine.load()}`)
 }

@@ -47,8 +47,8 @@ export class StepTimer {
     const { count, max, p50, p99 } = distribution(this.#steps.map(({ millis }) => millis))
     const [half, most, longest] = [p50, p99, max].map((millis) => millis.toFixed(2))
     const own = distribution(this.#withoutCollections()).max.toFixed(2)
-    const pieces = `${count} steps, p50 ${half}, p99 ${most}, max ${longest} ms`
-    return `${pieces} (max CPU without garbage collection ${own} ms); ${cpu} ms of CPU`
+    const stepsText = `${count} steps, p50 ${half}, p99 ${most}, max ${longest} ms`
+    return `${stepsText} (max CPU without garbage collection ${own} ms); ${cpu} ms of CPU`
   }
 
   #withoutCollections(): ReadonlyArray<number> {

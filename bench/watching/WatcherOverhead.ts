@@ -37,13 +37,13 @@ export interface Results {
 export const measure = Effect.fnUntraced(function*({ nodes: count, runs, seconds, watchers, workers }: Options) {
   const nodes = yield* BenchCluster.make(Array.from({ length: count }, () => BenchCluster.loopback))
   const { leader } = yield* BenchCluster.caughtUp(nodes)
-  const crowd = yield* Child.make(new URL("crowd/main.ts", import.meta.url), [`${leader.httpPort}`])
+  const watcherProcess = yield* Child.make(new URL("watchers/main.ts", import.meta.url), [`${leader.httpPort}`])
   const workload = yield* Workload.make(BenchCluster.addressesOf(nodes), () => BenchCluster.pidsOf(nodes))
   const load = { kind: "closed", workers, seconds, hot: false } as const
   const watched = Effect.gen(function*() {
-    yield* crowd.ask<BytesRead>({ watchers })
+    yield* watcherProcess.ask<BytesRead>({ watchers })
     const run = yield* workload.run(load)
-    return { ...run, ...(yield* crowd.ask<BytesRead>({ watchers: 0 })) }
+    return { ...run, ...(yield* watcherProcess.ask<BytesRead>({ watchers: 0 })) }
   })
   yield* Workload.warmUp(workload, warmUpSeconds)
   yield* watched

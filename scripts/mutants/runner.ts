@@ -35,7 +35,7 @@ const copied = ["src", "test", "scripts", "package.json", "tsconfig.json", "vite
 
 /** Vitest loads files itself, so the bug is injected into a copy of the project. */
 const runWithTest = async (mutant: Mutant, test: string): Promise<MutantResult> => {
-  const began = performance.now()
+  const startedAt = performance.now()
   const copy = await mkdtemp(join(tmpdir(), "holdfast-mutant-"))
   try {
     await Promise.all(copied.map((part) => cp(join(root, part), join(copy, part), { recursive: true })))
@@ -48,7 +48,7 @@ const runWithTest = async (mutant: Mutant, test: string): Promise<MutantResult> 
       () => null,
       ({ stderr = "" }: { readonly stderr?: string }) => /AssertionError.*/.exec(stderr)?.[0] ?? null
     )
-    return { mutant, found: message === null ? null : { seed: 0, message }, millis: performance.now() - began }
+    return { mutant, found: message === null ? null : { seed: 0, message }, millis: performance.now() - startedAt }
   } finally {
     await rm(copy, { recursive: true })
   }

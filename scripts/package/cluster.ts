@@ -8,7 +8,7 @@ import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
 import { type DevJson, makePlace, readDevJson, startDev } from "../../test/e2e/harness/DevCluster.ts"
 import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
-import type { Nodes } from "./uses.ts"
+import type { Nodes } from "./programs.ts"
 
 type Work = (addresses: Nodes, nodes: DevJson["nodes"]) => Promise<void>
 

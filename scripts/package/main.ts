@@ -35,9 +35,9 @@ const run = runIn(root)
 
 /** Runs a step, and prints its name and duration. */
 const step = async <A>(name: string, work: () => A | Promise<A>): Promise<A> => {
-  const begun = performance.now()
+  const startedAt = performance.now()
   const result = await work()
-  console.log(`${name}: ${((performance.now() - begun) / 1000).toFixed(0)} s`)
+  console.log(`${name}: ${((performance.now() - startedAt) / 1000).toFixed(0)} s`)
   return result
 }
 

@@ -6,7 +6,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, writeFileSync } from "node:
 import { dirname, join } from "node:path"
 import packageJson from "../../package.json" with { type: "json" }
 import { type Run, runIn } from "./Command.ts"
-import { importAll, matchesOutput, type Nodes, promiseUses, tsconfig, type Use, usesOf } from "./uses.ts"
+import { importAll, matchesOutput, type Nodes, programsOf, promisePrograms, tsconfig, type Use } from "./programs.ts"
 
 const root = join(import.meta.dirname, "../..")
 /** The TypeScript of this repository. */
@@ -27,13 +27,13 @@ export const install = (directory: string, ...packages: ReadonlyArray<string>): 
 }
 
 /** Checks that the package installs no dependencies. */
-export const assertAlone = ({ directory }: Project): void => {
+export const assertNoDependencies = ({ directory }: Project): void => {
   const installed = readdirSync(join(directory, "node_modules")).filter((name) => !name.startsWith("."))
   if (installed.join() !== "holdfast") throw new Error(`the package installs dependencies: ${installed.join(", ")}`)
 }
 
 /** Checks that importing the Effect entry without `effect` 4 suggests `holdfast/promise`. */
-export const assertAdvice = ({ run }: Project): void => {
+export const assertImportHint = ({ run }: Project): void => {
   const output = run("node", "-e", `import("holdfast").catch(({ message }) => console.log(message))`)
   if (!output.includes("else-import-holdfast/promise")) throw new Error(`unexpected error without effect 4: ${output}`)
 }
@@ -49,7 +49,7 @@ export const useAlone = ({ directory, run }: Project, nodes: Nodes): void => {
   const compilerOptions = { ...tsconfig.compilerOptions, lib: ["es2022", "esnext.disposable", "dom"], types: [] }
   // With an incompatible `effect` installed, the declarations of `holdfast/fencing` need `skipLibCheck`.
   const hasEffect = existsSync(join(directory, "node_modules/effect"))
-  const uses = promiseUses(root, nodes).filter(({ name }) => name !== "fencing" || !hasEffect)
+  const uses = promisePrograms(root, nodes).filter(({ name }) => name !== "fencing" || !hasEffect)
   use({ directory, run }, uses, [], { ...compilerOptions, skipLibCheck: false })
 }
 
@@ -57,7 +57,7 @@ export const useAlone = ({ directory, run }: Project, nodes: Nodes): void => {
 export const useWithEffect = (project: Project, nodes: Nodes): void => {
   const imported = project.run("node", "-e", importAll)
   if (imported !== "true\n") throw new Error(`an entry point exports nothing: ${imported}`)
-  const uses = usesOf(root, nodes)
+  const uses = programsOf(root, nodes)
   use(project, uses.run, uses.extra, tsconfig.compilerOptions)
 }
 

@@ -4,8 +4,8 @@
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import type { Nodes } from "./programs.ts"
 import { install, type Project } from "./projects.ts"
-import type { Nodes } from "./uses.ts"
 
 /** Each Node build is published as a platform-specific npm package. */
 const nodeOf = (name: string, version: string) => `${name}@npm:node-${process.platform}-${process.arch}@${version}`

@@ -26,13 +26,13 @@ const blocksIn = (text: string): ReadonlyArray<string> =>
 /** The programs in the manual, except those that import third-party packages. */
 export const programsOfManual = (root: string): ReadonlyArray<Example> =>
   globSync("docs/*.md", { cwd: root }).flatMap((page) =>
-    blocksIn(readFileSync(join(root, page), "utf8")).filter(isOurs).map((code, at) => ({
+    blocksIn(readFileSync(join(root, page), "utf8")).filter(hasNoThirdPartyImports).map((code, at) => ({
       name: ["manual", basename(page, ".md"), at + 1].join("-"),
       code
     }))
   )
 
-const isOurs = (code: string): boolean => {
+const hasNoThirdPartyImports = (code: string): boolean => {
   const imported = Array.from(code.matchAll(/ from "([^"]+)"/g), ([, from = ""]) => from)
   return imported.length > 0 && imported.every((from) => /^(holdfast|effect|node:)/.test(from))
 }

@@ -32,7 +32,7 @@ const {
 const notes = notesOf(read("CHANGELOG.md"), version, repository ? `${server}/${repository}/blob/${tag}` : ".")
 
 /** What prevents a release, and how to fix it. */
-const obstacle = (): string | null => {
+const releaseBlocker = (): string | null => {
   if (notes === null) {
     return `CHANGELOG.md has no section \`## ${version}\`. Rename its \`Unreleased\` section, or set the ` +
       "next version with `npm version --no-git-tag-version`."
@@ -48,7 +48,7 @@ const obstacle = (): string | null => {
   return git("tag", "--list", tag) === "" ? null : `${tag} is already released. Raise the version in package.json.`
 }
 
-const why = obstacle()
+const why = releaseBlocker()
 if (why !== null) {
   console.error(why)
   process.exit(1)

@@ -34,14 +34,14 @@ const expect = (what: string, passed: boolean, { code, output }: ScriptResult): 
 }
 
 /** Retries until the script succeeds, because a new cluster needs time to elect a leader. */
-const untilDone = async (host: Host, script: string, triesLeft = 40): Promise<ScriptResult> => {
+const retryUntilSuccess = async (host: Host, script: string, triesLeft = 40): Promise<ScriptResult> => {
   const result = await host.run(script)
   if (result.code === 0 || triesLeft === 0) return result
   await setTimeout(250)
-  return untilDone(host, script, triesLeft - 1)
+  return retryUntilSuccess(host, script, triesLeft - 1)
 }
 
-const tryAll = async (hosts: ReadonlyArray<Host>): Promise<void> => {
+const runChecks = async (hosts: ReadonlyArray<Host>): Promise<void> => {
   const [first, , , fourth] = hosts
   if (first === undefined || fourth === undefined) throw new Error("broken invariant: there are four hosts")
   const net = first.address.replace(/1$/, "")
@@ -58,7 +58,7 @@ const tryAll = async (hosts: ReadonlyArray<Host>): Promise<void> => {
     const own = startNode.replace("node1 ", `node${at + 1} `).replace(`--host ${net}1`, `--host ${host.address}`)
     host.start(`${own.trimEnd()} >node.log 2>&1`)
   }
-  const given = await untilDone(first, `set -e\n${makeKey}`)
+  const given = await retryUntilSuccess(first, `set -e\n${makeKey}`)
   if (given.code !== 0) return expect("an access key is created", false, given)
 
   copyFileSync(join(first.folder, "worker.key"), join(fourth.folder, "worker.key"))
@@ -66,14 +66,14 @@ const tryAll = async (hosts: ReadonlyArray<Host>): Promise<void> => {
   const reported = await fourth.run(runReport)
   expect("the client acquires a permitted lock", reported.output.includes("reported") && reported.code === 0, reported)
   const other = await fourth.run(runReport.replace("jobs/nightly", "deploy/prod"))
-  const isRefused = other.code === 77 && other.output.includes("worker may not acquire")
-  expect("the client is denied any other lock, with the reason", isRefused, other)
+  const isDenied = other.code === 77 && other.output.includes("worker may not acquire")
+  expect("the client is denied any other lock, with the reason", isDenied, other)
 
   // Creates state that could leak to an unauthenticated client.
   fourth.start(
     runReport.replace("run jobs/nightly -- ./report.sh", "run jobs/nightly --label marked-label -- sleep 60")
   )
-  const held = await untilDone(first, `${makeKey.split("\n")[0]}\nholdfast locks | grep marked-label`)
+  const held = await retryUntilSuccess(first, `${makeKey.split("\n")[0]}\nholdfast locks | grep marked-label`)
   expect("an operator sees the holder", held.code === 0, held)
   rmSync(join(fourth.folder, "worker.key"))
   const secrets = ["jobs/nightly", "marked-label", "node2", "node3", `${net}2`, `${net}3`, "worker"]
@@ -94,7 +94,7 @@ try {
   symlinkSync(process.execPath, join(command, "node"))
   await Effect.runPromise(Effect.scoped(Effect.gen(function*() {
     const hosts = yield* makeHosts(4, directory, command)
-    yield* Effect.promise(() => tryAll(hosts))
+    yield* Effect.promise(() => runChecks(hosts))
   })))
 } finally {
   rmSync(directory, { recursive: true })

@@ -70,11 +70,11 @@ const work = (): Promise<void> =>
     go()
   })
 
-const began = performance.now()
+const startedAt = performance.now()
 const width = Math.min(availableParallelism(), Math.ceil((to - from + 1) / chunkSeeds))
 await Promise.all(Array.from({ length: width }, work))
 
-const seconds = (performance.now() - began) / 1000
+const seconds = (performance.now() - startedAt) / 1000
 const { system, user } = process.cpuUsage()
 const cpuSeconds = (user + system) / 1e6
 const simulated = Math.round(simulatedMillis / 1000)
@@ -84,6 +84,6 @@ console.log(
     `on ${width} cores, ${Math.round(simulated / cpuSeconds)} per CPU second`
 )
 if (failures > 0) {
-  if (harness === "core") console.log("`npm run sim:look -- --seed N --shrink` shrinks a failing run and prints it")
+  if (harness === "core") console.log("`npm run sim:replay -- --seed N --shrink` shrinks a failing run and prints it")
   process.exitCode = 1
 }

@@ -4,11 +4,11 @@
  */
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { moduleComment } from "./prose.ts"
+import { functionLength } from "./functionLength.ts"
+import { moduleComment } from "./moduleHeader.ts"
 import type { Rule } from "./Rule.ts"
-import { functionLength } from "./size.ts"
 import { parse, type Source } from "./Source.ts"
-import { assertsSomething } from "./tests.ts"
+import { assertsSomething } from "./testAssertions.ts"
 
 export const rules: ReadonlyArray<Rule> = [functionLength, moduleComment, assertsSomething]
 

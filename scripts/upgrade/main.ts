@@ -18,7 +18,9 @@ import { isDeepStrictEqual } from "node:util"
 import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
 import { optionsOf } from "../CommandLine.ts"
 import { restoreBackup } from "./backup.ts"
+import { runCommands, startScript } from "./cliScripts.ts"
 import { type Fact, faultsIn } from "./Fact.ts"
+import { holdersOf, leaderOf, waitersOf } from "./httpQueries.ts"
 import { compareLogs } from "./logs.ts"
 import {
   endAll,
@@ -31,9 +33,7 @@ import {
   startProgram,
   until
 } from "./processes.ts"
-import { holdersOf, leaderOf, waitersOf } from "./queries.ts"
 import { current, install, missingReleaseReason, type Release, released } from "./release.ts"
-import { runCommands, startScript } from "./scripts.ts"
 
 const { port } = optionsOf("npm run check -- upgrade [--port FIRST]", { options: { port: { type: "string" } } }).values
 

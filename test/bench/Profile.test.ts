@@ -2,8 +2,8 @@
  * Tests the attribution of V8 profile time to functions and components.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { hottest, layerOf, shares } from "../../bench/profile/Components.ts"
 import { type CpuProfile, selfTimes } from "../../bench/profile/CpuProfile.ts"
-import { hottest, layerOf, shares } from "../../bench/profile/Layers.ts"
 
 const frame = (functionName: string, url = "") => ({ functionName, url, lineNumber: 0 })
 

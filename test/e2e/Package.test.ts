@@ -7,7 +7,7 @@ import { Context, Effect, Layer } from "effect"
 import { execFile } from "node:child_process"
 import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { importAll } from "../../scripts/package/uses.ts"
+import { importAll } from "../../scripts/package/programs.ts"
 import { version } from "../../src/config/Version.ts"
 import { tempDir } from "./harness/TestCluster.ts"
 

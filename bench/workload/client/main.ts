@@ -8,8 +8,8 @@ import { engineOf } from "../../../src/client/ClientOptions.ts"
 import { Client } from "../../../src/client/engine/Client.ts"
 import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
 import type { LoadSpec } from "../Workload.ts"
-import * as Closed from "./Closed.ts"
-import * as Open from "./Open.ts"
+import * as ClosedLoop from "./ClosedLoop.ts"
+import * as OpenLoop from "./OpenLoop.ts"
 
 const program = Effect.gen(function*() {
   const client = yield* Client
@@ -18,7 +18,7 @@ const program = Effect.gen(function*() {
   process.send?.("ready")
   while (true) {
     const request = yield* Queue.take(requests)
-    const figures = yield* request.kind === "closed" ? Closed.run(client, request) : Open.run(client, request)
+    const figures = yield* request.kind === "closed" ? ClosedLoop.run(client, request) : OpenLoop.run(client, request)
     process.send?.(figures)
   }
 })

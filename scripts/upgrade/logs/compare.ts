@@ -114,7 +114,7 @@ function* recordsOf({ earlier, current }: Both<Store>, { read }: StateMachine, r
 
 const snapshotOf = (store: Store): Uint8Array => {
   const reader = store.snapshot()
-  const pieces: Array<Uint8Array> = []
-  for (let piece = reader.next(); piece !== null; piece = reader.next()) pieces.push(piece.slice())
-  return Buffer.concat(pieces)
+  const chunks: Array<Uint8Array> = []
+  for (let chunk = reader.next(); chunk !== null; chunk = reader.next()) chunks.push(chunk.slice())
+  return Buffer.concat(chunks)
 }

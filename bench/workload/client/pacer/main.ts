@@ -8,7 +8,7 @@ import type { Due, Schedule } from "../Pacer.ts"
 
 const { perSecond, until }: Schedule = workerData
 
-const bell = new Int32Array(new SharedArrayBuffer(4))
+const sleepBuffer = new Int32Array(new SharedArrayBuffer(4))
 
 const notify = (due: Due): void => {
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- the rule applies to browser windows
@@ -17,7 +17,7 @@ const notify = (due: Due): void => {
 
 for (const due of arrivals({ from: nowMillis(), until, perSecond, random: Math.random })) {
   const left = due.dueAt - nowMillis()
-  if (left > 0) Atomics.wait(bell, 0, 0, left)
+  if (left > 0) Atomics.wait(sleepBuffer, 0, 0, left)
   notify(due)
 }
 notify({ dueAt: until, count: 0 })

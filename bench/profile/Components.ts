@@ -6,7 +6,7 @@ import type { CallFrame, SelfTime } from "./CpuProfile.ts"
 const measuring = "benchmark code"
 
 /** The first matching pattern wins. */
-const places: ReadonlyArray<readonly [layer: string, place: RegExp]> = [
+const patterns: ReadonlyArray<readonly [layer: string, place: RegExp]> = [
   ["Raft core", /\/src\/raft\//],
   ["lock table", /\/src\/lock\//],
   // A running node uses `node:fs` mainly to sync its log.
@@ -28,7 +28,7 @@ const places: ReadonlyArray<readonly [layer: string, place: RegExp]> = [
   ["Node: other", /^node:/]
 ]
 
-const itself = new Map([
+const pseudoFrames = new Map([
   ["(garbage collector)", "garbage collection"],
   ["(idle)", "idle"],
   ["(program)", "outside JavaScript (kernel, V8)"]
@@ -37,7 +37,7 @@ const itself = new Map([
 export const idle = "idle"
 
 export const layerOf = ({ functionName, url }: CallFrame): string =>
-  itself.get(functionName) ?? places.find(([, place]) => place.test(url))?.[0] ?? "other"
+  pseudoFrames.get(functionName) ?? patterns.find(([, place]) => place.test(url))?.[0] ?? "other"
 
 export interface Share {
   readonly name: string
@@ -71,12 +71,12 @@ const relative = (sums: ReadonlyArray<readonly [string, number]>): ReadonlyArray
 const nameOf = ({ functionName, lineNumber, url }: CallFrame, owner: CallFrame): string => {
   const name = functionName === "" ? "(anonymous)" : functionName
   return url === ""
-    ? `${name}, native, for ${placeOf(owner)}`
-    : `${name}, ${placeOf({ functionName, lineNumber, url })}`
+    ? `${name}, native, for ${locationOf(owner)}`
+    : `${name}, ${locationOf({ functionName, lineNumber, url })}`
 }
 
 /** The location relative to the package. */
-const placeOf = ({ lineNumber, url }: CallFrame): string =>
+const locationOf = ({ lineNumber, url }: CallFrame): string =>
   `${url.replace(/^.*\/(node_modules|src|bench)\//, (_, root) => root === "node_modules" ? "" : `${root}/`)}:${
     lineNumber + 1
   }`

@@ -7,7 +7,7 @@ import * as Child from "../../bench/lib/Child.ts"
 import * as Holdfast from "../../test/e2e/harness/Holdfast.ts"
 import { makeNodes, settled } from "../../test/e2e/harness/TestCluster.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
-import { type Counter, makeCounter, wayOf } from "./Calls.ts"
+import { codePathOf, type Counter, makeCounter } from "./CallCounts.ts"
 
 const acquires = 100
 const renewals = 15
@@ -15,11 +15,11 @@ const renewals = 15
 const renewalMillis = 333
 
 /** Infrequent heartbeats, and election timeouts that a busy machine does not trigger. */
-const quiet = ["--heartbeat-millis=500", "--election-millis-min=3000", "--election-millis-max=5000"]
+const quietFlags = ["--heartbeat-millis=500", "--election-millis-min=3000", "--election-millis-max=5000"]
 
 const startNodes = Effect.fnUntraced(function*({ env }: Counter, size: number) {
   const within = ["env", ...Object.entries(env).map(([name, value]) => `${name}=${value}`)]
-  const nodes = yield* makeNodes(size, quiet, () => within)
+  const nodes = yield* makeNodes(size, quietFlags, () => within)
   // One at a time, because coverage counting slows down startup.
   yield* Effect.forEach(nodes, ({ start }) => start, { discard: true })
   return { nodes, ...yield* settled(nodes) }
@@ -47,10 +47,10 @@ const acquireAt = (size: number) =>
       Effect.forEach(Array.from({ length: acquires }), (_, count) => acquire(at, round + count))
     yield* ask("warm")
     yield* counter.take(pids)
-    const [took] = yield* Effect.timed(ask("way"))
+    const [took] = yield* Effect.timed(ask("measured"))
     const calls = yield* counter.take(pids)
     yield* Effect.sleep(took)
-    return wayOf(calls, acquires / 2, yield* counter.take(pids))
+    return codePathOf(calls, acquires / 2, yield* counter.take(pids))
   }).pipe(Effect.scoped)
 
 const renewal = Effect.gen(function*() {
@@ -64,18 +64,18 @@ const renewal = Effect.gen(function*() {
   const idle = yield* during
   yield* holder.ask({})
   yield* counter.take(pids)
-  return wayOf(yield* during, renewals / 2, idle)
+  return codePathOf(yield* during, renewals / 2, idle)
 }).pipe(Effect.scoped)
 
 /** The whole process, from start to exit. */
 const run = Effect.gen(function*() {
   const counter = yield* makeCounter
   const { leader } = yield* startNodes(counter, 1)
-  const args = ["run", `--nodes=127.0.0.1:${leader.rpcPort}`, "way", "--", "true"]
+  const args = ["run", `--nodes=127.0.0.1:${leader.rpcPort}`, "measured", "--", "true"]
   const holdfast = yield* Holdfast.run(args, counter)
   const { code } = yield* holdfast.ended
   if (code !== 0) return yield* Effect.die(new Error(`holdfast run exited with ${code}: ${holdfast.stderr()}`))
-  return wayOf(counter.takeEnded(holdfast.pid))
+  return codePathOf(counter.takeExited(holdfast.pid))
 }).pipe(Effect.scoped)
 
 export const measure = Effect.all({

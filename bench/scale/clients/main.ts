@@ -53,19 +53,19 @@ const timed = Effect.fnUntraced(
 )
 
 const program = Effect.gen(function*() {
-  const questions = yield* Queue.unbounded<RunRequest>()
-  process.on("message", (request: RunRequest) => Queue.offerUnsafe(questions, request))
+  const requests = yield* Queue.unbounded<RunRequest>()
+  process.on("message", (request: RunRequest) => Queue.offerUnsafe(requests, request))
   process.send?.("ready")
-  const crowd: Array<Effect.Success<ReturnType<typeof join>>> = []
+  const connected: Array<Effect.Success<ReturnType<typeof join>>> = []
   while (true) {
-    const { clients } = yield* Queue.take(questions)
-    const isReturn = crowd.length > 0
-    const arrivals: ReadonlyArray<Effect.Effect<unknown, never, Scope.Scope>> = isReturn
-      ? crowd.map(({ client }, at) => acquired(client, `back/${at}`))
-      : Array.from({ length: clients }, (_, at) => Effect.map(join(at), (one) => void crowd.push(one)))
+    const { clients } = yield* Queue.take(requests)
+    const isReconnect = connected.length > 0
+    const arrivals: ReadonlyArray<Effect.Effect<unknown, never, Scope.Scope>> = isReconnect
+      ? connected.map(({ client }, at) => acquired(client, `back/${at}`))
+      : Array.from({ length: clients }, (_, at) => Effect.map(join(at), (one) => void connected.push(one)))
     // The initial connections have bounded concurrency. After the failover, all clients reconnect at once.
-    const times = yield* timed(arrivals, isReturn ? Infinity : joining)
-    const lost = crowd.filter(({ lock }) => lock.state === "lost").length
+    const times = yield* timed(arrivals, isReconnect ? Infinity : joining)
+    const lost = connected.filter(({ lock }) => lock.state === "lost").length
     process.send?.({ ...times, lost } satisfies ConnectTimes)
   }
 })

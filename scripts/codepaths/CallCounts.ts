@@ -12,7 +12,7 @@ import { until } from "../../test/e2e/harness/Until.ts"
 export type Calls = ReadonlyMap<string, ReadonlyMap<number, number>>
 
 /** The number of functions on a request's code path, by file. */
-export type Way = ReadonlyMap<string, number>
+export type CodePath = ReadonlyMap<string, number>
 
 interface Report {
   readonly result: ReadonlyArray<{
@@ -29,7 +29,7 @@ export interface Counter {
   /** The calls in these processes since the previous query. */
   readonly take: (pids: ReadonlyArray<number>) => Effect.Effect<Calls>
   /** The calls in an exited process since the previous query. */
-  readonly takeEnded: (pid: number) => Calls
+  readonly takeExited: (pid: number) => Calls
 }
 
 const preload = new URL("preload/main.ts", import.meta.url).href
@@ -58,7 +58,7 @@ export const makeCounter = Effect.map(tempDir, (directory): Counter => {
   return {
     env: { NODE_V8_COVERAGE: directory, NODE_OPTIONS: `--import=${preload}`, NODE_DISABLE_COMPILE_CACHE: "1" },
     take: (pids) => Effect.map(Effect.forEach(pids, takeOne, { concurrency: "unbounded" }), sum),
-    takeEnded: (pid) => read(pid) ?? new Map()
+    takeExited: (pid) => read(pid) ?? new Map()
   }
 })
 
@@ -87,13 +87,13 @@ const loading = 0
  * The functions called at least `atLeast` times, and clearly more often than in an idle interval of the same length.
  * That excludes timers, which may fire often while a slow machine responds.
  */
-export const wayOf = (calls: Calls, atLeast = 1, idle: Calls = new Map()): Way => {
-  const isOnWay = (file: string, place: number, count: number) =>
+export const codePathOf = (calls: Calls, atLeast = 1, idle: Calls = new Map()): CodePath => {
+  const isOnPath = (file: string, place: number, count: number) =>
     place !== loading && count >= atLeast && count > 1.3 * (idle.get(file)?.get(place) ?? 0)
   return new Map(
     [...calls].flatMap(([file, functions]) => {
-      const passed = [...functions].filter(([place, count]) => isOnWay(file, place, count)).length
-      return passed === 0 ? [] : [[file, passed] as const]
+      const called = [...functions].filter(([place, count]) => isOnPath(file, place, count)).length
+      return called === 0 ? [] : [[file, called] as const]
     })
   )
 }

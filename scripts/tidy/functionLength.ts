@@ -3,7 +3,7 @@
  * suite as one function.
  */
 import { type ArrowFunctionExpression, type Function as FunctionNode, Visitor } from "oxc-parser"
-import { namesOf } from "./calls.ts"
+import { namesOf } from "./calleeNames.ts"
 import { anywhere, type Rule } from "./Rule.ts"
 import type { Source } from "./Source.ts"
 

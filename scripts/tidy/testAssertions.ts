@@ -3,7 +3,7 @@
  * name that starts with either, or a helper in the same file that does.
  */
 import { Visitor } from "oxc-parser"
-import { namesOf } from "./calls.ts"
+import { namesOf } from "./calleeNames.ts"
 import type { Finding, Rule } from "./Rule.ts"
 import type { Source } from "./Source.ts"
 

@@ -55,7 +55,7 @@ const at = ({ http, rpc }: Nodes) => (code: string): string => {
     .replaceAll("127.0.0.1:8081", http1)
 }
 
-const effectFace = (nodes: Nodes): Use => ({
+const effectProgram = (nodes: Nodes): Use => ({
   name: "effect",
   expected: "true LockLost\n",
   code: `
@@ -75,7 +75,7 @@ const effectFace = (nodes: Nodes): Use => ({
 })
 
 /** `nodes` are RPC addresses or HTTP URLs. */
-const promiseFace = (name: string, nodes: ReadonlyArray<string>): Use => ({
+const promiseProgram = (name: string, nodes: ReadonlyArray<string>): Use => ({
   name,
   expected: "LockHeld 1 true\n",
   code: `
@@ -90,7 +90,7 @@ const promiseFace = (name: string, nodes: ReadonlyArray<string>): Use => ({
 })
 
 /** The first thing that a new user tries. */
-const obvious = (nodes: Nodes): Use => ({
+const firstProgram = (nodes: Nodes): Use => ({
   name: "obvious",
   expected: "done\n",
   code: `
@@ -180,22 +180,22 @@ const reference = (root: string, nodes: Nodes): ReadonlyArray<Use> => {
 }
 
 /** The programs for the Promise API, over both protocols. */
-export const promiseUses = (root: string, nodes: Nodes): ReadonlyArray<Use> => [
+export const promisePrograms = (root: string, nodes: Nodes): ReadonlyArray<Use> => [
   readme(root, nodes),
-  promiseFace("promise", nodes.rpc),
-  promiseFace("promise-http", nodes.http.map((address) => `http://${address}`)),
+  promiseProgram("promise", nodes.rpc),
+  promiseProgram("promise-http", nodes.http.map((address) => `http://${address}`)),
   fencing
 ]
 
 /** The programs to run, and the files that are only compiled or imported. */
-export const usesOf = (
+export const programsOf = (
   root: string,
   nodes: Nodes
 ): { readonly run: ReadonlyArray<Use>; readonly extra: ReadonlyArray<Use> } => {
   const [all, ...examples] = reference(root, nodes)
   const manual = programsOfManual(root).map((program) => ({ ...program, expected: "" }))
   return {
-    run: [...promiseUses(root, nodes), obvious(nodes), effectFace(nodes), errors(nodes), all!],
+    run: [...promisePrograms(root, nodes), firstProgram(nodes), effectProgram(nodes), errors(nodes), all!],
     extra: [...examples, ...manual]
   }
 }

@@ -1,5 +1,5 @@
 /**
- * `npm run sim:look -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]` prints the run of one
+ * `npm run sim:replay -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]` prints the run of one
  * seed as a timeline. `--shrink` first minimizes a failing scenario, `--keep` stores the scenario as a regression test,
  * and `--mutant` injects the bug whose name contains the word.
  */
@@ -12,7 +12,7 @@ import { optionsOf, usageError } from "../../CommandLine.ts"
 import { mutants } from "../../mutants/catalogue/all.ts"
 import { inject } from "../../mutants/inject.ts"
 
-const usage = "npm run sim:look -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]"
+const usage = "npm run sim:replay -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]"
 
 const { values } = optionsOf(usage, {
   options: {

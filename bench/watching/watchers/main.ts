@@ -8,7 +8,7 @@ const port = Number(process.argv[2])
 const request = "GET /v1/events?words=2 HTTP/1.1\r\nHost: bench\r\n\r\n"
 
 let bytes = 0
-const crowd = new Set<Socket>()
+const sockets = new Set<Socket>()
 
 const join = (): Promise<void> =>
   new Promise((resolve, reject) => {
@@ -23,14 +23,14 @@ const join = (): Promise<void> =>
     }
     const socket = connect({ port, host: "127.0.0.1", onread }, () => socket.write(request))
     socket.once("error", reject)
-    crowd.add(socket)
+    sockets.add(socket)
   })
 
 const resize = async ({ watchers }: WatcherCount): Promise<BytesRead> => {
   const read = { bytes }
   bytes = 0
-  for (const socket of crowd) socket.destroy()
-  crowd.clear()
+  for (const socket of sockets) socket.destroy()
+  sockets.clear()
   await Promise.all(Array.from({ length: watchers }, join))
   return read
 }
