@@ -12,7 +12,7 @@ export const optionsOf = <const Config extends ParseArgsConfig>(usage: string, c
   }
 }
 
-/** The explicit type annotation lets the compiler treat code after a call as unreachable. */
+/** Prints a usage error and exits. The explicit type lets the compiler treat code after a call as unreachable. */
 export const usageError: (usage: string, why?: string) => never = (usage, why) => {
   if (why !== undefined) console.error(why)
   console.error(`usage: ${usage}`)

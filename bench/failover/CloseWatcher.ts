@@ -8,7 +8,7 @@ import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { nowMillis } from "../lib/Now.ts"
 
 export interface CloseWatcher {
-  /** When the connection closed, or null while it is open. */
+  /** The time at which the connection closed, or null while it is open. */
   readonly at: () => number | null
 }
 

@@ -16,7 +16,7 @@ export interface Handover {
   readonly from: string
   readonly to: string
   readonly pauseMillis: number
-  /** The longest gap just before the transfer. */
+  /** The longest gap between acknowledged writes in the interval before the transfer. */
   readonly usualMillis: number
   /** The latency of the transfer request. */
   readonly answeredMillis: number
@@ -88,7 +88,7 @@ const handOver = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   } satisfies Handover as Handover
 })
 
-/** When the last of these nodes acknowledged its first write sent after `after`, or null if one has not yet. */
+/** Returns the time by which every node had acknowledged a write sent after `after`, or null if one has not yet. */
 const servedAt = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode>, after: number): number | null => {
   const firsts = nodes.map(({ nodeId }) =>
     writes.find(({ node, sentAt, status }) => node === nodeId && sentAt >= after && status === 200)?.completedAt ??

@@ -12,7 +12,7 @@ export interface LeaderFault {
   readonly description: string
   readonly sites: ReadonlyArray<Site>
   readonly inject: (leader: TestNode) => void
-  /** Returns the node to the cluster. */
+  /** Ends the fault, so that the node rejoins the cluster. */
   readonly heal: (leader: TestNode) => Effect.Effect<void>
 }
 
@@ -34,7 +34,7 @@ export const freeze: LeaderFault = {
   heal: (leader) => leader.kill("SIGCONT")
 }
 
-/** Needs network namespaces, which are removed when the scope closes. */
+/** The partition fault. It uses network namespaces, which are removed when the scope closes. */
 export const cut: Effect.Effect<LeaderFault, never, Scope.Scope> = Effect.map(Namespaces.make(3), (cables) => {
   const cableOf = ({ host }: TestNode) => {
     const cable = cables.find(({ site }) => site.host === host)

@@ -63,7 +63,9 @@ const line = (what: string, { max, min, p50, p90, p99 }: Distribution): string =
 const bounds = ({ millis }: Bound): ReadonlyArray<number> =>
   Array.from({ length: 12 }, (_, position) => Math.round((position + 1) * millis / 10))
 
-/** The kernel frees a killed process's memory before it closes its connections, which accounts for the first stage. */
+/**
+ * Formats the failover stages. In the first stage, the kernel frees the killed process's memory and closes its sockets.
+ */
 const stageBreakdown = (trials: ReadonlyArray<Trial>): ReadonlyArray<string> => {
   const rows = [
     ["connections closed by the kernel", ({ goneMillis }: Trial) => goneMillis],

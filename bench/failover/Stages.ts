@@ -4,15 +4,15 @@
  */
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 
-/** Milliseconds since the fault, or null for a stage that was not logged. */
+/** The time of each election stage in milliseconds since the fault, or null if the stage was not logged. */
 export interface Stages {
-  /** The first survivor lost its link to the leader. The link to a frozen leader stays up. */
+  /** When a surviving node first lost its connection to the leader. A frozen leader's connections stay open. */
   readonly noticed: number | null
-  /** The first pre-vote started. */
+  /** When the first pre-vote started. */
   readonly asked: number | null
-  /** The next leader was elected. */
+  /** When the next leader was elected. */
   readonly led: number | null
-  /** The number of elections started. More than one indicates a split or rejected vote. */
+  /** The number of elections started. A value above 1 indicates a split or rejected vote. */
   readonly candidacies: number
 }
 
@@ -21,7 +21,7 @@ interface Line {
   readonly message: string
 }
 
-/** The log lines of these nodes since a given time. */
+/** Returns the log lines that the nodes have written since the given time. */
 const linesSince = (nodes: ReadonlyArray<Pick<TestNode, "said">>, since: number): ReadonlyArray<Line> =>
   nodes
     .flatMap((node) => node.said().split("\n").slice(-linesMax))

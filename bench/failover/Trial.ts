@@ -18,7 +18,7 @@ export interface Trial {
   readonly oldLeader: string
   readonly next: string
   readonly terms: readonly [before: number, after: number]
-  /** The time until the first acknowledged write, and until every survivor has acknowledged one. */
+  /** The time until the first acknowledged write, and the time until every surviving node has acknowledged a write. */
   readonly firstMillis: number
   readonly everyMillis: number
   /** The outcomes of the writes that were in flight at the fault. */
@@ -26,7 +26,7 @@ export interface Trial {
   readonly stages: Stages
   /** The time until the kernel closed the leader's connections, or null if they stayed open. */
   readonly goneMillis: number | null
-  /** The uptime of the youngest survivor, and the CPU utilization before the clients started. */
+  /** The uptime of the most recently started surviving node, and the CPU utilization before the clients started. */
   readonly youngestMillis: number
   readonly busyBefore: number
   readonly writesPerSecond: number
@@ -84,7 +84,7 @@ const measure = Effect.fnUntraced(
   }
 )
 
-/** When each node first acknowledged a write sent after `after`, or Infinity if it has not. */
+/** Returns the time at which each node first acknowledged a write sent after `after`, or Infinity if it has not. */
 const firstResponses = ({ writes }: Writers.Writers, nodes: ReadonlyArray<TestNode>, after: number) =>
   nodes.map(({ nodeId }) =>
     writes.find(({ node, sentAt, status }) => node === nodeId && sentAt >= after && status === 200)?.completedAt ??

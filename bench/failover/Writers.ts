@@ -9,17 +9,17 @@ import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import * as KeepAlive from "../lib/KeepAlive.ts"
 import { nowMillis } from "../lib/Now.ts"
 
-/** Times are milliseconds on the monotonic clock. */
+/** One write request. Its times are milliseconds on the monotonic clock. */
 export interface Write {
   readonly node: string
   readonly sentAt: number
   readonly completedAt: number
-  /** Only 200 acknowledges that a quorum has the write on disk. */
+  /** The HTTP status. Only 200 means that a quorum has the write on disk. */
   readonly status: number
 }
 
 export interface Writers {
-  /** Starts another client of the node. It stops when the scope closes. */
+  /** Starts another client of the node. The client stops when the scope closes. */
   readonly start: (node: TestNode) => Effect.Effect<void>
   /** All completed writes, in order of completion. */
   readonly writes: ReadonlyArray<Write>
@@ -29,7 +29,7 @@ export interface Writers {
 
 const sessionTtlMs = 600_000
 
-/** Keeps lock names unique, because stopped clients may still hold locks. */
+/** A counter that keeps lock names unique, because stopped clients may still hold locks. */
 let generations = 0
 
 /** Creates clients for these nodes, in a new session. */

@@ -11,13 +11,13 @@ import * as Child from "../lib/Child.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import type { Measured } from "../lib/Measured.ts"
 
-/** The request to the leader process. */
+/** The request that starts a run in the floor's leader process. */
 export interface RunRequest {
   readonly workers: number
   readonly seconds: number
 }
 
-/** Its response. Latencies are in milliseconds. */
+/** The results of one run of the floor. Latencies are in milliseconds. */
 export interface Figures {
   readonly operations: number
   readonly seconds: number
@@ -32,7 +32,7 @@ export interface Floor {
   readonly run: (request: RunRequest) => Effect.Effect<Measured>
 }
 
-/** The processes and files are removed when the scope closes. */
+/** Starts the three floor processes. The processes and their files are removed when the scope closes. */
 export const make = Effect.gen(function*() {
   const directory = yield* tempDir
   const [one = 0, two = 0] = yield* freePorts(2)

@@ -27,7 +27,7 @@ const flags = {
 const oldHolders = 50
 const lanes = 64
 
-/** Longer than a node takes to start on a busy machine. */
+/** The TTL of the locks, which exceeds a node's startup time on a busy machine. */
 const ttl = "1 minute"
 
 const clientOf = (node: TestNode, ttl: "1 minute" | "1 day") =>

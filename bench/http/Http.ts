@@ -13,7 +13,7 @@ import { evaluate, type Verdict } from "../lib/Verdict.ts"
 /** The request to the load generator process. */
 export interface RunRequest {
   readonly kind: "echo" | "locks"
-  /** Connections are assigned to these round-robin. */
+  /** The HTTP ports of the servers. Connections are assigned to the ports round-robin. */
   readonly ports: ReadonlyArray<number>
   readonly connections: number
   readonly seconds: number
@@ -46,7 +46,7 @@ export const measure = Effect.fnUntraced(function*({ connections, runs, seconds 
     const before = cpuMicrosOf(name === "echo" ? [echo.pid] : pids)
     const figures = yield* load.ask<Figures>(request)
     const after = cpuMicrosOf(name === "echo" ? [echo.pid] : pids)
-    // Includes the warm-up second, which has the same rate.
+    // The CPU time includes the warm-up second, which has the same request rate.
     const requests = figures.perSecond * (seconds + 1)
     return { ...figures, cpuMicros: before === null || after === null ? null : (after - before) / requests }
   })

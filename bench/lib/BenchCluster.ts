@@ -12,9 +12,9 @@ import { until } from "../../test/e2e/harness/Until.ts"
 /** Where a node runs: on the loopback interface, or in its own network namespace. */
 export interface Site {
   readonly host: string
-  /** The address under which peers and clients reach the node, if it is not `host`. */
+  /** The address at which peers and clients reach the node, if different from `host`. */
   readonly advertisedHost?: string
-  /** The command prefix that starts a process there. */
+  /** The command prefix that starts a process in the node's network namespace. */
   readonly within: ReadonlyArray<string>
   /** Flags for this node only. */
   readonly flags?: ReadonlyArray<string>
@@ -38,7 +38,7 @@ export const withCompatPorts = Effect.fnUntraced(function*(sites: ReadonlyArray<
   return { sites: sites.map((site, at): Site => ({ ...site, flags: flagsAt(at) })), redis, etcd }
 })
 
-/** `flags` apply to all nodes. */
+/** Starts a benchmark cluster. `flags` are passed to every node. */
 export const make = Effect.fnUntraced(function*(sites: ReadonlyArray<Site>, flags: ReadonlyArray<string> = []) {
   const directory = yield* tempDir
   const ports = yield* freePorts(3 * sites.length)
@@ -66,7 +66,7 @@ export const addressesOf = (nodes: ReadonlyArray<TestNode.TestNode>): ReadonlyAr
 export const pidsOf = (nodes: ReadonlyArray<TestNode.TestNode>): ReadonlyArray<number> =>
   nodes.map((node) => node.process().pid)
 
-/** Waits until all nodes agree on a leader and have applied what it had committed at that time. */
+/** Waits until all nodes agree on a leader and have applied all entries that the leader had committed. */
 export const caughtUp = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode.TestNode>) {
   const roles = yield* settled(nodes)
   const { commitIndex } = yield* roles.leader.status

@@ -5,7 +5,9 @@
 import { readFileSync } from "node:fs"
 import { cpus } from "node:os"
 
-/** User plus system time in microseconds, or null if there is no /proc or the process has exited. */
+/**
+ * Returns a process's user plus system time in microseconds, or null if there is no /proc or the process has exited.
+ */
 const cpuMicros = (pid: number): number | null => {
   try {
     // The parenthesized name may contain spaces, so fields are counted after it. The times are fields 14 and 15.
@@ -23,7 +25,7 @@ const microsPerTick = 10_000
 export const busyMicros = (): number =>
   cpus().reduce((sum, { times: { irq, nice, sys, user } }) => sum + 1000 * (irq + nice + sys + user), 0)
 
-/** The total for these processes, or null if any is unknown. */
+/** Returns the total CPU time of the processes, or null if the time of any process is unknown. */
 export const cpuMicrosOf = (pids: ReadonlyArray<number>): number | null => {
   let sum = 0
   for (const pid of pids) {

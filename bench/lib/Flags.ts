@@ -26,7 +26,7 @@ export const runs = (defaultValue: number) =>
     Flag.withDefault(defaultValue)
   )
 
-/** A list such as `1,32,256`. */
+/** A flag that takes a comma-separated list of integers, such as `1,32,256`. */
 const list = (name: string, most: number, defaultValue: ReadonlyArray<number>, description: string) =>
   Flag.String(name).pipe(
     Flag.filterMap((text) => listOf(text, most), () => `comma-separated integers from 1 to ${most}`),

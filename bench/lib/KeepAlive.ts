@@ -10,7 +10,7 @@ export interface KeepAlive {
   readonly call: (method: string, path: string, body?: object) => Effect.Effect<Reply, NoAnswer>
 }
 
-/** The connections are closed when the scope closes. */
+/** Creates a keep-alive HTTP client. Its connections are closed when the scope closes. */
 export const make = (host: string, port: number, responseMillisMax = 15_000) =>
   Effect.map(
     Effect.acquireRelease(

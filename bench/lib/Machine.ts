@@ -50,7 +50,7 @@ const windowMillis = 250
 const idleThreshold = 0.35
 const waitMillisMax = 2_000
 
-/** Waits for an idle window, up to a timeout, and returns the utilization of the last window. */
+/** Waits until the machine is idle or a timeout elapses, and returns the last measured CPU utilization. */
 export const quiet: Effect.Effect<number> = Effect.gen(function*() {
   let busy = 1
   for (let waited = 0; waited < waitMillisMax && busy > idleThreshold; waited += windowMillis) {

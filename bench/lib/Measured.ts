@@ -36,6 +36,6 @@ export const spread = (values: ReadonlyArray<number>): Spread => {
   return { median: p50, min, max }
 }
 
-/** The ratios of paired runs of two interleaved loads, which cancel out much of the machine's varying load. */
+/** Summarizes the ratios between paired runs of two loads. Pairing cancels out most of the machine's load variation. */
 export const ratio = (of: ReadonlyArray<number>, to: ReadonlyArray<number>): Spread =>
   spread(of.map((value, run) => value / (to[run] ?? Number.NaN)))

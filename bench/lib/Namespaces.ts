@@ -10,7 +10,7 @@ export interface Cable {
   readonly site: Site
   readonly pull: () => void
   readonly plug: () => void
-  /** Silently drops all packets sent to this address, but not those received from it. */
+  /** Silently drops all packets that the node sends to the address. Incoming packets still arrive. */
   readonly block: (host: string) => void
   readonly unblock: (host: string) => void
 }

@@ -4,7 +4,7 @@
 import type { Spread, Summary } from "./Measured.ts"
 import type { Verdict } from "./Verdict.ts"
 
-/** Sizes each column to its content. Only the first is left-aligned. */
+/** Formats a text table with columns sized to their content. Only the first column is left-aligned. */
 export const table = (rows: ReadonlyArray<ReadonlyArray<string>>): string => {
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => (row[column] ?? "").length)))
   const line = (row: ReadonlyArray<string>) =>

@@ -31,7 +31,7 @@ export const etcdWorker = Effect.fnUntraced(
   }
 )
 
-/** Returns null if there is no response, in which case the outcome is unknown. */
+/** Sends one etcd request. Returns null if there is no response, in which case the outcome is unknown. */
 type Ask = <A, S>(
   path: string,
   ask: Message<unknown, S>,
@@ -57,7 +57,7 @@ const dial = Effect.fnUntraced(function*(addresses: ReadonlyArray<PortAddress>) 
 
 interface Lease {
   readonly id: bigint
-  /** The lease lasts at least its TTL from this time, in nanoseconds. */
+  /** The send time of the last successful renewal, in nanoseconds. The lease lasts at least its TTL from then. */
   renewedAt: number
 }
 
@@ -116,10 +116,10 @@ const enter = Effect.fnUntraced(function*(ask: Ask, name: string, lease: bigint,
 
 const keyOf = (name: string, lease: bigint): Buffer => Buffer.from(`${name}/${lease.toString(16)}`)
 
-/** The target of a comparison. */
+/** The `target` value with which an etcd comparison selects a key's create revision. */
 const createRevision = 1
 
-/** Occasionally stalls past its lease, then continues as if the lease were still valid. */
+/** Holds the lock. Occasionally stalls past the lease, then continues as if the lease were still valid. */
 const use = Effect.fnUntraced(
   function*({ recorder }: ChaosContext, ask: Ask, client: string, held: Grant, lease: Lease) {
     yield* Effect.sleep(yield* Random.nextIntBetween(0, (yield* within(0.02)) ? 2e3 * ttlSeconds : holdMillisMax))

@@ -8,7 +8,7 @@ import type { KeepAlive } from "../lib/KeepAlive.ts"
 import type { Recorder } from "./Recorder.ts"
 import { type Exchange, type Grant, recordResponse } from "./ResponseHistory.ts"
 
-/** What all clients of a run share. */
+/** The state that all clients of a chaos run share. */
 export interface ChaosContext {
   readonly nodes: ReadonlyArray<KeepAlive>
   readonly recorder: Recorder
@@ -22,7 +22,7 @@ export interface Session {
   readonly ttlMillis: number
   seq: number
   owners: number
-  /** The earliest possible expiry, on the recorder's clock. A successful renewal counts from when it was sent. */
+  /** The session's earliest possible expiry on the recorder's clock, counted from when the last renewal was sent. */
   livesUntil: number
   isLost: boolean
 }
@@ -38,7 +38,7 @@ export const open = Effect.fnUntraced(function*(context: ChaosContext, client: s
   return session
 })
 
-/** A renewal is recorded against the grant that the client holds. Without a grant, it is not part of the history. */
+/** Renews the session. The renewal is recorded in the history only if the client holds a lock. */
 export const renew = (context: ChaosContext, session: Session, held?: Grant) =>
   Effect.map(
     send(context, "POST", `/v1/sessions/${session.id}/renew`, {}),
@@ -56,7 +56,7 @@ export const acquire = (context: ChaosContext, session: Session, name: string, w
     )
   })
 
-/** Requests a lock and disconnects before the response. The session's state is then unknown, so it is ended. */
+/** Requests a lock and disconnects before the response. Then ends the session, because its state is unknown. */
 export const disconnect = Effect.fnUntraced(
   function*(context: ChaosContext, session: Session, name: string, afterMillis: number) {
     const { recorder } = context
@@ -92,13 +92,13 @@ export const read = (context: ChaosContext, session: Session, name: string) =>
 
 const pathOf = (name: string) => `/v1/locks/${encodeURIComponent(name)}`
 
-/** Requests are sequential, so all earlier ones are complete when the next one is numbered. */
+/** Returns the next sequence number. Requests are sequential, so all earlier requests are already complete. */
 const nextSeq = (session: Session) => {
   session.seq += 1
   return { seq: session.seq, seqDone: session.seq - 1 }
 }
 
-/** Much longer than any injected fault. */
+/** How long a request is retried. The limit is much longer than any injected fault. */
 const retryNanosMax = 60e9
 const noReply: Reply = { status: 0, body: {} }
 
@@ -122,5 +122,5 @@ const someNode = Effect.fnUntraced(function*({ nodes }: ChaosContext) {
   return node ?? (yield* Effect.die(new Error("there are no nodes")))
 })
 
-/** Overload, no leader, an unknown outcome and a missing response all lead to a retry. */
+/** Whether a response is final. Overload, no leader, an unknown outcome and a missing response are retried. */
 const isCertain = ({ status }: Reply): boolean => ![0, 429, 503, 504].includes(status)

@@ -13,7 +13,7 @@ export interface Fault {
 export class Recorder {
   readonly operations: Array<Operation> = []
   readonly faults: Array<Fault> = []
-  /** Requests that were sent more than once. */
+  /** The number of requests that were sent more than once. */
   retried = 0
   sessions = 0
   readonly #startedAt = process.hrtime.bigint()

@@ -37,7 +37,7 @@ export const redisWorker = Effect.fnUntraced(
   Effect.scoped
 )
 
-/** Stays on one node for as long as it replies. */
+/** Connects to a node, and keeps using that node for as long as it replies. */
 const dial = Effect.fnUntraced(function*(addresses: ReadonlyArray<PortAddress>) {
   let at = yield* Random.nextIntBetween(0, addresses.length - 1)
   const connect = () => {
@@ -59,7 +59,7 @@ const dial = Effect.fnUntraced(function*(addresses: ReadonlyArray<PortAddress>) 
   return send
 })
 
-/** An error reply, such as "no leader", may arrive after the command has taken effect. */
+/** Whether a reply determines the outcome. A command may have taken effect despite an error such as "no leader". */
 const isCertain = (reply: RedisReply): boolean => reply !== "" && !reply.startsWith("-")
 
 /** The guaranteed remaining lease when the reply arrives, measured from when the command was sent. */
@@ -92,7 +92,7 @@ const acquire = Effect.fnUntraced(function*({ recorder }: ChaosContext, send: Se
   return null
 })
 
-/** Occasionally stalls past its lease, then continues as if the lease were still valid. */
+/** Holds the lock. Occasionally stalls past the lease, then continues as if the lease were still valid. */
 const use = Effect.fnUntraced(function*({ recorder }: ChaosContext, send: Send, client: string, held: Grant) {
   const runScript = Effect.fnUntraced(function*(op: "release" | "renew", ...command: ReadonlyArray<string>) {
     const start = recorder.now()

@@ -71,13 +71,13 @@ const expected: Readonly<Record<LockRequest["op"], ReadonlyArray<string>>> = {
   get: []
 }
 
-/** Undefined on success. */
+/** Returns the problem type of an error response, or undefined on success. */
 const problemOf = ({ body, status }: Reply): string | undefined =>
   status >= 200 && status < 300 ? undefined : String(body["type"]).replace("/problems/", "")
 
 const describeRequest = ({ client }: Session, request: LockRequest): string => `${request.op} by ${client}`
 
-/** A session must not expire within its TTL of a successful renewal. */
+/** Records a lost session. Expiry within the TTL of a successful renewal is a violation. */
 const noteLost = (recorder: Recorder, session: Session, { end }: Exchange): void => {
   const early = (session.livesUntil - end) / 1e6
   if (early > 0) recorder.fault("lost session", `${session.client}'s session ended ${early.toFixed(1)} ms early`)
@@ -123,7 +123,7 @@ const acquired = (
   return undefined
 }
 
-/** On a retry, "not holder" may mean that the first attempt succeeded and the session has since ended. */
+/** Records a release. On a retry, "not holder" may mean that the first attempt succeeded and the session then ended. */
 const released = (
   recorder: Recorder,
   { client }: Session,
@@ -158,6 +158,6 @@ const holderOf = (holder: unknown): Omit<Grant, "name"> | undefined => {
   if (typeof holder !== "object" || holder === null) return undefined
   const { owner, token, value }: { readonly owner?: unknown; readonly token?: unknown; readonly value?: unknown } =
     holder
-  // Redis clients have no owner, but a unique value for each grant.
+  // Redis clients have no owner ID, so the unique value of each grant identifies the holder.
   return { owner: String(owner === "" ? value : owner), token: Number(token) }
 }

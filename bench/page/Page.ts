@@ -26,7 +26,7 @@ export const measure = Effect.fnUntraced(function*({ seconds, workers }: Options
   const nodes = yield* BenchCluster.make([1, 2, 3].map(() => BenchCluster.loopback))
   const { followers: [witness], leader } = yield* BenchCluster.caughtUp(nodes)
   const { page } = yield* Browser.open(`http://127.0.0.1:${witness!.httpPort}/`, 1440)
-  // Tests leave the browser open until their process exits. Here it would keep the process alive.
+  // The test harness keeps the browser open until the process exits, which would prevent this process from exiting.
   yield* Effect.addFinalizer(() => Effect.promise(async () => page.context().browser()?.close()))
   yield* Effect.promise(() => page.locator(".band.good").waitFor())
   const workload = yield* Workload.make(BenchCluster.addressesOf(nodes), () => BenchCluster.pidsOf(nodes))

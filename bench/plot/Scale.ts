@@ -21,7 +21,7 @@ export const logarithmic = (values: ReadonlyArray<number>, first: number, last: 
 
 const ticksMax = 10
 
-/** The round numbers from the largest one at or below the minimum to the smallest one at or above the maximum. */
+/** Returns the round tick values that cover the range from the minimum to the maximum. */
 const roundNumbers = (least: number, greatest: number): ReadonlyArray<number> => {
   const all: Array<number> = []
   for (let power = Math.floor(Math.log10(least)); power <= Math.ceil(Math.log10(greatest)); power++) {

@@ -18,7 +18,7 @@ const rounded = (value: string | number) => typeof value === "number" ? Math.rou
 
 export const text = (content: string, attributes: Attributes): string => element("text", attributes, escaped(content))
 
-/** Distinguishable with color vision deficiency. */
+/** The number of series colors, which are distinguishable with color vision deficiency. */
 export const colors = 6
 
 const style = `
@@ -43,7 +43,7 @@ export interface Size {
   readonly height: number
 }
 
-/** A complete image. `label` describes it for screen readers. */
+/** Builds a complete SVG image. `label` describes the image for screen readers. */
 export const picture = ({ height, width }: Size, label: string, parts: ReadonlyArray<string>): string => {
   const attributes = { xmlns: "http://www.w3.org/2000/svg", viewBox: `0 0 ${width} ${height}`, role: "img" }
   const body = [

@@ -24,15 +24,15 @@ export interface Pauses {
 }
 
 export interface Probe {
-  /** The site for a node with this probe. */
+  /** The launch settings for a node that runs with this probe. */
   readonly site: Site
-  /** The environment for any other process with this probe. */
+  /** The environment variables that load this probe into a process other than a node. */
   readonly env: Readonly<Record<string, string>>
-  /** The pauses since the previous query. */
+  /** Returns the event loop pauses since the previous query. */
   readonly pauses: Effect.Effect<Pauses>
   /** Takes a CPU profile while an effect runs, and writes it to a file. */
   readonly profiling: <A, E, R>(path: string, effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
-  /** Like `profiling`, but from the startup of a process that the effect starts. */
+  /** Takes a CPU profile of a process that the effect starts, beginning at the startup of that process. */
   readonly profilingStart: <A, E, R>(path: string, effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
 }
 
@@ -61,7 +61,7 @@ const probe = (socket: string): Probe => {
   }
 }
 
-/** If this file exists, the process starts profiling at startup. */
+/** The path of a marker file. If the file exists, the process starts profiling at startup. */
 const fromTheStart = (socket: string): string => `${socket}.profile`
 
 const ask = (path: string, request: ProbeRequest): Effect.Effect<unknown> =>

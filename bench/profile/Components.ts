@@ -5,7 +5,7 @@ import type { CallFrame, SelfTime } from "./CpuProfile.ts"
 
 const measuring = "benchmark code"
 
-/** The first matching pattern wins. */
+/** Maps source locations to components. The first matching pattern wins. */
 const patterns: ReadonlyArray<readonly [layer: string, place: RegExp]> = [
   ["Raft core", /\/src\/raft\//],
   ["lock table", /\/src\/lock\//],
@@ -45,7 +45,7 @@ export interface Share {
   readonly share: number
 }
 
-/** Sorted by descending share. */
+/** Returns each component's share of the CPU time, largest first. */
 export const shares = (times: ReadonlyArray<SelfTime>): ReadonlyArray<Share> => {
   const sums = new Map<string, number>()
   for (const { micros, owner } of times) {
@@ -75,7 +75,7 @@ const nameOf = ({ functionName, lineNumber, url }: CallFrame, owner: CallFrame):
     : `${name}, ${locationOf({ functionName, lineNumber, url })}`
 }
 
-/** The location relative to the package. */
+/** Returns a frame's source location relative to its package. */
 const locationOf = ({ lineNumber, url }: CallFrame): string =>
   `${url.replace(/^.*\/(node_modules|src|bench)\//, (_, root) => root === "node_modules" ? "" : `${root}/`)}:${
     lineNumber + 1

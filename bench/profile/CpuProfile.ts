@@ -5,7 +5,7 @@
 
 export interface CallFrame {
   readonly functionName: string
-  /** Empty for native functions and V8's own work. */
+  /** The source URL, which is empty for native functions and V8 internals. */
   readonly url: string
   readonly lineNumber: number
 }
@@ -30,7 +30,7 @@ export interface SelfTime {
   readonly micros: number
 }
 
-/** Sorted by descending time. Frames with the same function and owner are merged. */
+/** Returns the self time of each function, longest first. Frames with the same function and owner are merged. */
 export const selfTimes = ({ nodes, samples, timeDeltas }: CpuProfile): ReadonlyArray<SelfTime> => {
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const parents = new Map(nodes.flatMap(({ children = [], id }) => children.map((child) => [child, id] as const)))

@@ -28,7 +28,7 @@ export interface Profiled {
 export interface Options {
   readonly loads: ReadonlyArray<Load>
   readonly seconds: number
-  /** Where the profiles are kept, for example to show them as flame graphs. */
+  /** The directory in which the profiles are saved, for example to view them as flame graphs. */
   readonly directory: string
 }
 

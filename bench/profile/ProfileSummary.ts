@@ -6,7 +6,7 @@ import { hottest, idle, type Share, shares } from "./Components.ts"
 import { selfTimes } from "./CpuProfile.ts"
 
 export interface Summary {
-  /** The non-idle fraction of one core. */
+  /** The process's CPU utilization, as a fraction of one core. */
   readonly busy: number
   readonly layers: ReadonlyArray<Share>
   readonly functions: ReadonlyArray<Share>

@@ -6,7 +6,7 @@ import { processes, type Profiled } from "./Profile.ts"
 
 const micros = (share: number, { perSecond }: Profiled): string => (share * 1e6 / perSecond).toFixed(1)
 
-/** Microseconds per cycle, largest first. Components below 1% of the total are omitted. */
+/** Formats each component's microseconds per cycle, largest first. Components below 1% of the total are omitted. */
 export const layerRows = (profiled: Profiled): ReadonlyArray<ReadonlyArray<string>> => {
   const names = new Set(processes.flatMap((name) => profiled.of[name].layers.map((layer) => layer.name)))
   const rows = [...names].map((name) => {

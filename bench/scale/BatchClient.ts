@@ -10,7 +10,7 @@ import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 
 type Answer = Exclude<Outcome, { readonly _tag: "Leader" }>
 
-/** Builds the operations to send. Each must call `id` once, in order. */
+/** Builds the operations of a batch. The builder must call `id` once per operation, in order. */
 type Build = (id: () => number) => ReadonlyArray<Group>
 
 export interface BatchClient {
@@ -20,7 +20,7 @@ export interface BatchClient {
   readonly send: (build: Build, onOutcome: (answer: Answer, at: number) => void) => Effect.Effect<void>
 }
 
-/** The connection is closed when the scope closes. */
+/** Connects a batch client to a node. The connection is closed when the scope closes. */
 export const make = Effect.fnUntraced(function*(address: string) {
   const to = Option.getOrThrow(parseAddress(address))
   const transport = Context.get(yield* Layer.build(RpcTransport.layer([to])), ClientTransport)
@@ -34,7 +34,7 @@ export const make = Effect.fnUntraced(function*(address: string) {
       try {
         handler?.(outcome)
       } catch (error) {
-        // Raised by the next send. Throwing here would only close the link.
+        // The next send throws this error. Throwing here would only close the connection.
         failure ??= error
       }
     }
@@ -82,5 +82,5 @@ const refused = ({ problem }: Extract<Answer, { readonly _tag: "Failed" }>) =>
 
 const connectTries = 10
 
-/** A node closes connections that are idle for 30 seconds. */
+/** The keep-alive interval. A node closes connections that are idle for 30 seconds. */
 const pingMillis = 10_000

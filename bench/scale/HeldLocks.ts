@@ -26,7 +26,7 @@ export interface Results {
   readonly locks: number
   readonly sessions: number
   readonly fillSeconds: number
-  /** One value per node, leader first. */
+  /** The resident memory of each node, leader first. */
   readonly residentBytes: ReadonlyArray<number>
   /** The leader's used V8 heap. */
   readonly heapBytes: number
@@ -41,7 +41,7 @@ export interface Results {
     readonly pauses: Probe.Pauses
   }
   readonly restart: NodeProbe.Start
-  /** The profile of a second restart. */
+  /** The CPU profile of a second restart. */
   readonly restartProfile: Summary
 }
 
@@ -77,7 +77,7 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
 
 const p50Of = ({ p50Ms }: Workload.Run) => p50Ms
 
-/** With a probe in each node. */
+/** Starts a cluster with a probe in each node. */
 const cluster = Effect.gen(function*() {
   const probes = yield* Probe.make(3)
   const nodes = yield* BenchCluster.make(probes.map(({ site }) => site))
@@ -126,7 +126,7 @@ const takeSnapshot = Effect.fnUntraced(function*({ leader, probeOf }: Cluster) {
 
 const quietMillis = 3_000
 
-/** Restarts a follower, after making it take a current snapshot as the leader did. */
+/** Makes a follower take a snapshot, then restarts that follower. */
 const restart = Effect.fnUntraced(function*({ followers: [follower], leader, probeOf }: Cluster, directory: string) {
   if (follower === undefined) return yield* Effect.die(new Error("there is no follower"))
   yield* Effect.orDie(follower.request("POST", "/cluster/snapshot"))

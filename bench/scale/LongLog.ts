@@ -23,9 +23,9 @@ import * as NodeProbe from "./NodeProbe.ts"
 export interface Results {
   readonly entries: number
   readonly restart: NodeProbe.Start
-  /** The profile of a second restart. */
+  /** The CPU profile of a second restart. */
   readonly restartProfile: Summary
-  /** The restart of the same node with an empty log. */
+  /** The restart time of the same node with an empty log. */
   readonly emptyRestart: NodeProbe.Start
 }
 
@@ -81,7 +81,9 @@ const entry = (last: Position, at: number): Entry => ({
   })
 })
 
-/** One session, followed by acquire and release cycles that rotate over 1,000 locks. */
+/**
+ * Returns the command at a log position: first one session, then acquires and releases that rotate over 1,000 locks.
+ */
 const command = (at: number): LockCommand => {
   if (at === 0) return { _tag: "OpenSession", request: requestOf(at), session, ttlMs: 86_400_000, label: "bench" }
   const cycle = Math.floor((at - 1) / 2)

@@ -33,7 +33,7 @@ export const coreShare = Effect.fnUntraced(function*(node: TestNode, seconds: nu
 
 export interface Start {
   readonly millis: number
-  /** The CPU time used until then. */
+  /** The CPU time that the node used during startup. */
   readonly cpuMillis: number
 }
 

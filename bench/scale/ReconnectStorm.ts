@@ -39,7 +39,7 @@ export interface Results {
   readonly isEncrypted: boolean
   readonly joined: ConnectPhase
   readonly returned: ConnectPhase
-  /** Elections after the one that replaced the dead leader. */
+  /** The number of additional elections after the dead leader was replaced. */
   readonly elections: number
 }
 

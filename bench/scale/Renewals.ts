@@ -11,7 +11,7 @@ import * as Sessions from "./Sessions.ts"
 
 export interface Options {
   readonly sessions: number
-  /** Sessions are distributed evenly over the connections. */
+  /** The number of connections, over which the sessions are distributed evenly. */
   readonly connections: number
   readonly ttlMillis: number
   readonly seconds: number
@@ -19,16 +19,16 @@ export interface Options {
 }
 
 export interface Run {
-  /** The utilization of one core. It may exceed 1. */
+  /** The leader's CPU utilization as a fraction of one core. The value may exceed 1. */
   readonly leaderShare: number
   readonly followerShare: number
   readonly renewalsPerSecond: number
 }
 
 export interface Results extends Options {
-  /** Measured before any session was opened. */
+  /** The leader's CPU utilization before any session was opened. */
   readonly idleLeaderShare: number
-  /** Sessions that were not renewed in time. */
+  /** The number of sessions that were not renewed in time. */
   readonly ended: number
   readonly runs: ReadonlyArray<Run>
 }
@@ -85,5 +85,5 @@ const renewing = Effect.fnUntraced(
   }
 )
 
-/** Rejected renewals show up in the leader's metrics and as expired sessions. */
+/** Ignores a renewal's outcome. Rejected renewals show up in the leader's metrics and as expired sessions. */
 const ignoreOutcome = (): void => {}

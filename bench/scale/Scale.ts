@@ -19,19 +19,19 @@ export interface Options {
   readonly runs: number
 }
 
-/** Only the requested parts are present. */
+/** The results of the scale benchmark. Only the requested parts are present. */
 export interface Results {
   readonly held?: HeldLocks.Results
   readonly log?: LongLog.Results
   readonly renewals?: ReadonlyArray<Renewals.Results>
   readonly waiters?: Waiters.Results
-  /** Without a cluster key, and with one. */
+  /** The results of the reconnect storm, without TLS and with TLS. */
   readonly crowds?: ReadonlyArray<ReconnectStorm.Results>
 }
 
 export const defaults = { seconds: 3, runs: 5 }
 
-/** Few connections with many sessions each, and many connections with few. */
+/** The connection counts to test: few connections with many sessions each, and many with few sessions each. */
 const connections = [100, 2_000]
 
 export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share }: Options) {
@@ -61,7 +61,7 @@ export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share
   } satisfies Results as Results
 })
 
-/** Returns null on failure, so that the results of the other parts are kept. */
+/** Runs one part and returns null if it fails, so that the results of the other parts are kept. */
 const orSkipped = <A>(name: string, what: Effect.Effect<A, NoAnswer>) =>
   Effect.andThen(Console.error(`Scale: ${name}`), what).pipe(
     Effect.catchCause((cause) => {

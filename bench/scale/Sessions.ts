@@ -7,7 +7,7 @@ import type { SessionId } from "../../src/api/Fields.ts"
 import type { Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import type { BatchClient } from "./BatchClient.ts"
 
-/** Longer than any benchmark, because these sessions are not renewed. */
+/** A TTL that outlasts any benchmark, because these sessions are not renewed. */
 export const longTtlMillis = 86_400_000
 
 const numbers = (from: number, until: number): ReadonlyArray<number> =>

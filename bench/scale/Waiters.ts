@@ -23,7 +23,7 @@ export interface Options {
 export interface Results extends Options {
   readonly queueSeconds: number
   readonly residentBytes: number
-  /** Runs of 32 workers on other locks, before and while the waiters are queued. */
+  /** The throughput of 32 workers on other locks, measured without and with the queued waiters. */
   readonly before: ReadonlyArray<Workload.Run>
   readonly withWaiters: ReadonlyArray<Workload.Run>
   readonly handOversPerSecond: number

@@ -35,13 +35,13 @@ const read = async (table: LockTable): Promise<ReadonlyArray<Uint8Array>> => {
   return chunks
 }
 
-/** Applies ten entries after each chunk. */
+/** Reads a snapshot, and applies ten log entries after each chunk. */
 const readWithEntries = async (clients: Clients): Promise<void> => {
   const timer = new StepTimer()
   const entries = new StepTimer()
   const reader = timer.do(() => clients.table.snapshot())
   while (timer.do(reader.next) !== null) for (let left = 10; left > 0; left--) entries.do(() => clients.enter())
-  print("read among entries", `${await timer.summary()} with the entries`)
+  print("read with concurrent entries", `${await timer.summary()} with the entries`)
   print("entries meanwhile", `${await entries.summary()} with the snapshot`)
 }
 

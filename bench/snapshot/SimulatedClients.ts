@@ -74,7 +74,7 @@ const numbers = (from: number, end: number): ReadonlyArray<number> =>
 
 const nameOf = (lock: number): LockName => LockName.make(`jobs/nightly/${String(lock).padStart(7, "0")}`)
 
-/** Padded to the length of a real session hash. */
+/** The session of each client, padded to the length of a real session hash. */
 const sessions = Array.from({ length: clients }, (_, client) => SessionHash.make(`session-${client}`.padEnd(43, "x")))
 
 const opening = (client: number): LockCommand => ({

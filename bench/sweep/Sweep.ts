@@ -20,7 +20,7 @@ export interface Point {
   readonly nodes: number
   readonly workers: number
   readonly runs: ReadonlyArray<Workload.Run>
-  /** Empty unless the cluster has three nodes. */
+  /** The runs of the floor benchmark. Empty unless the cluster has three nodes. */
   readonly floor: ReadonlyArray<Measured>
 }
 

@@ -9,7 +9,7 @@ export interface ClosedLoad {
   readonly workers: number
 }
 
-/** Starts cycles at a percentage of the highest closed-loop throughput of the same round. */
+/** An open-loop load, whose rate is a percentage of the highest closed-loop throughput of the same round. */
 export interface OpenLoad {
   readonly name: string
   readonly kind: "open"
@@ -18,7 +18,7 @@ export interface OpenLoad {
 
 export type Load = ClosedLoad | OpenLoad
 
-/** Includes the hot lock load unless `only` is `own`. */
+/** Returns the closed-loop loads. The hot lock load is included unless `only` is `own`. */
 export const closedLoads = (workers: ReadonlyArray<number>, only: "all" | "own"): ReadonlyArray<ClosedLoad> => [
   ...workers.map((workers) => ({
     name: `${workers} worker${workers === 1 ? "" : "s"}`,

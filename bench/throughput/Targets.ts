@@ -6,7 +6,7 @@ import { type Measured, ratio, type Spread, spread } from "../lib/Measured.ts"
 import { type Bound, evaluate, type Verdict } from "../lib/Verdict.ts"
 import type { Run } from "../workload/Workload.ts"
 
-/** The runs of one load, and the paired runs of the floor, if it has any. */
+/** The runs of one load, and the paired runs of the floor benchmark, if any. */
 export interface PairedRuns {
   readonly runs: ReadonlyArray<Run>
   readonly floor: ReadonlyArray<Measured>
@@ -30,7 +30,7 @@ const tailOf = (load: string): Target => ({
   bound: { atMost: 3 }
 })
 
-/** Newly started nodes and client, in their fourth second under load. */
+/** The name of the load that measures a newly started cluster and client in their fourth second. */
 export const fresh = "256 workers, cold start"
 
 const targets: ReadonlyArray<Target> = [

@@ -8,7 +8,7 @@ import * as Workload from "../workload/Workload.ts"
 import type { ClosedLoad, Load, OpenLoad } from "./Load.ts"
 import { fresh, type PairedRuns } from "./Targets.ts"
 
-/** A hot lock serializes its operations, so its reference is a single worker. */
+/** The number of floor workers to compare a load with. A hot lock serializes its operations, so it gets one worker. */
 const floorWorkers = ({ kind, workers }: ClosedLoad): number => kind === "hot" ? 1 : workers
 
 export interface Options {
@@ -55,7 +55,7 @@ export const measure = Effect.fnUntraced(function*({ closed, nodes: count, open,
   return measured
 }, Effect.scoped)
 
-/** Each run starts with one second of warm-up, so the second of two one-second runs measures the fourth second. */
+/** Measures the fourth second under load, by making two runs that each have one second of warm-up and one measured. */
 const afterThreeSeconds = Effect.fnUntraced(function*({ run }: Workload.Workload) {
   const second = { kind: "closed", workers: 256, seconds: 1, hot: false } as const
   yield* run(second)

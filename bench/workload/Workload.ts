@@ -8,16 +8,16 @@ import * as Child from "../lib/Child.ts"
 import { busyMicros, cpuMicrosOf } from "../lib/CpuTime.ts"
 import type { Measured } from "../lib/Measured.ts"
 
-/** Each worker starts its next cycle when the previous one ends. */
+/** A closed-loop load: each worker starts its next cycle when the previous cycle ends. */
 export interface Closed {
   readonly kind: "closed"
   readonly workers: number
   readonly seconds: number
-  /** All workers contend for one lock. */
+  /** Whether all workers contend for one lock. */
   readonly hot: boolean
 }
 
-/** Cycles start on schedule, even if earlier ones have not finished. */
+/** An open-loop load: cycles start on schedule, even if earlier cycles have not finished. */
 export interface Open {
   readonly kind: "open"
   readonly perSecond: number
@@ -26,7 +26,7 @@ export interface Open {
 
 export type LoadSpec = Closed | Open
 
-/** The response of the process. Acquire latencies are in milliseconds. */
+/** The results that the load generator reports. Acquire latencies are in milliseconds. */
 export interface Figures {
   readonly perSecond: number
   readonly p50Ms: number
@@ -49,10 +49,10 @@ export interface Workload {
   readonly run: (request: LoadSpec) => Effect.Effect<Run>
 }
 
-/** Excluded at the start of each run, while connections open and batch sizes settle. */
+/** The unmeasured time at the start of each run, during which connections open and batch sizes settle. */
 export const warmUpMillis = 1000
 
-/** `nodes` are RPC addresses or URLs. `pids` are the processes whose CPU time is measured. */
+/** Starts the load generator. `nodes` are RPC addresses or URLs, and `pids` are the processes to measure. */
 export const make = Effect.fnUntraced(function*(
   nodes: ReadonlyArray<string>,
   pids: () => ReadonlyArray<number>,
@@ -87,7 +87,7 @@ const cpuOf = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, seconds: 
 
 const marginMillis = 50
 
-/** Warms up the JIT compiler in the nodes and the client. A single worker would take too long to do that. */
+/** Warms up the JIT compiler in the nodes and the client, using many workers to finish quickly. */
 export const warmUp = ({ run }: Workload, seconds: number) =>
   Effect.forEach(
     [4, 256, 1],

@@ -26,7 +26,7 @@ interface Report {
 export interface Counter {
   /** The environment that enables counting in a process. */
   readonly env: Readonly<Record<string, string>>
-  /** The calls in these processes since the previous query. */
+  /** Returns the calls in the given processes since the previous query. */
   readonly take: (pids: ReadonlyArray<number>) => Effect.Effect<Calls>
   /** The calls in an exited process since the previous query. */
   readonly takeExited: (pid: number) => Calls
@@ -53,7 +53,7 @@ export const makeCounter = Effect.map(tempDir, (directory): Counter => {
         process.kill(pid, "SIGUSR2")
       }),
       // A partially written report is invalid JSON, so parsing is retried.
-      Effect.orDie(until("a report of V8", Effect.try(() => read(pid))))
+      Effect.orDie(until("a V8 coverage report", Effect.try(() => read(pid))))
     )
   return {
     env: { NODE_V8_COVERAGE: directory, NODE_OPTIONS: `--import=${preload}`, NODE_DISABLE_COMPILE_CACHE: "1" },
@@ -80,7 +80,7 @@ const sum = (all: ReadonlyArray<Calls>): Calls => {
   return total
 }
 
-/** V8 counts loading a file as a call of a function at offset 0. */
+/** The offset of a pseudo-function. V8 counts loading a file as a call of a function at offset 0. */
 const loading = 0
 
 /**

@@ -36,7 +36,7 @@ const acquire = ({ httpPort }: TestNode, name: string) =>
     await response.text()
   })
 
-/** An HTTP acquire, sent to a follower if there is one, counted on all nodes. */
+/** Measures an HTTP acquire that is sent to a follower, if there is one. Functions are counted on all nodes. */
 const acquireAt = (size: number) =>
   Effect.gen(function*() {
     const counter = yield* makeCounter
@@ -67,7 +67,7 @@ const renewal = Effect.gen(function*() {
   return codePathOf(yield* during, renewals / 2, idle)
 }).pipe(Effect.scoped)
 
-/** The whole process, from start to exit. */
+/** Measures `holdfast run` from process start to exit. */
 const run = Effect.gen(function*() {
   const counter = yield* makeCounter
   const { leader } = yield* startNodes(counter, 1)

@@ -14,7 +14,7 @@ type Fixtures = ReadonlyArray<SubjectEncoding>
 export const messageFixtures = async (load: Load): Promise<Fixtures> =>
   (await Promise.all([stateMachine, peerProtocol, clientProtocol, rpcCalls].map((make) => make(load)))).flat()
 
-/** Throws if the codec drops a field from all the values that have it, because that field would not be pinned. */
+/** Records the fixtures for a schema. Throws if some field of the schema appears in none of the fixtures. */
 const recordAll = (subject: string, codec: Untyped, values: ReadonlyArray<unknown>): Fixtures => {
   const fixtures = values.map((value) => record(subject, codec, value))
   const pinned = new Set(pathsIn(fixtures.map(({ value }) => value)))
@@ -54,7 +54,10 @@ const stateMachine = async (load: Load): Promise<Fixtures> => {
   ]
 }
 
-/** An infinite TTL selects a later entry format, which no schema shows. It came with the `ttlMs` of a renewal. */
+/**
+ * Adds a variant with an infinite TTL, which selects a later entry format. Only releases whose renewals have `ttlMs`
+ * support it.
+ */
 const withoutExpiry = (command: Untyped, _: number, all: ReadonlyArray<Untyped>): ReadonlyArray<unknown> => {
   if (!all.some(({ _tag, ttlMs }) => _tag === "RenewSession" && ttlMs)) return []
   if (command._tag === "RenewSession" && command.ttlMs) return [{ ...command, ttlMs: Infinity }]
@@ -80,7 +83,7 @@ const peerProtocol = async (load: Load): Promise<Fixtures> => {
     ...samplesOf(Hello).map((hello) => ({ _tag: "Hello", hello })),
     ...samplesOf(Refusal).map((refusal) => ({ _tag: "Refusal", refusal })),
     ...messages.map((message) => ({ _tag: "Messages", messages: [message] })),
-    // Replication messages have a layout of their own when alone, and use the schema in a mixed list.
+    // A list of only replication messages uses a compact layout, and a mixed list uses the schema.
     { _tag: "Messages", messages },
     { _tag: "Ready" },
     { _tag: "KeepAlive" }

@@ -9,7 +9,7 @@ import { crc32 } from "node:zlib"
 export const samplesOf = <A = unknown>(schema: { readonly ast: SchemaAST.AST }): ReadonlyArray<A> =>
   samples(schema.ast, "value") as ReadonlyArray<A>
 
-/** Throws if there is no valid sample, so that no part of a schema is skipped silently. */
+/** Returns the samples of a schema. Throws if none is valid, so that no part of a schema is skipped silently. */
 const samples = (ast: SchemaAST.AST, field: string): ReadonlyArray<unknown> => {
   if (ast._tag === "Never") return []
   const found = candidates(ast, field)
@@ -57,7 +57,7 @@ const candidates = (ast: SchemaAST.AST, field: string): ReadonlyArray<unknown> =
   }
 }
 
-/** An open enum is a string schema that lists its known values only in its JSON Schema. */
+/** Returns the known values of an open enum, which is a string schema that lists them only in its JSON Schema. */
 const openEnumValues = (ast: SchemaAST.AST): ReadonlyArray<unknown> | undefined =>
   Schema.toJsonSchemaDocument(schemaOf(ast)).schema["enum"] as ReadonlyArray<unknown> | undefined
 

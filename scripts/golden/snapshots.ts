@@ -35,7 +35,7 @@ export const snapshotFixtures = async (load: Load): Promise<ReadonlyArray<Subjec
   return fixtures
 }
 
-/** The random logs never give a reason for a revocation. */
+/** Adds a reason to revocations, because the random logs never include one. */
 const withReason = (command: Untyped): unknown => command._tag === "Free" ? { ...command, reason: "stuck" } : command
 
 /** Instruments the snapshot writer of the release. `required` lists the fields of the schema in its records. */

@@ -10,7 +10,7 @@ import { type Encoding, toJson } from "../../test/golden/Fixture.ts"
 // oxlint-disable-next-line typescript/no-explicit-any -- the compiler cannot see the source of a release
 export type Untyped = any
 
-/** Resolves to undefined if the release does not have the module. */
+/** Loads a module of a release. Resolves to undefined if the release does not have the module. */
 export type Load = (path: string) => Promise<Untyped>
 
 export const loaderFor = (directory: string): Load => async (path) => {

@@ -8,22 +8,22 @@ import { join } from "node:path"
 export interface Mutant {
   /** A description of the bug. */
   readonly name: string
-  /** Relative to `src/`. */
+  /** The file to mutate, relative to `src/`. */
   readonly file: string
-  /** Must occur in the file exactly once. */
+  /** The text to replace, which must occur in the file exactly once. */
   readonly from: string
   readonly to: string
   /** The harness that runs this file. The default is the core harness. */
   readonly drive?: "core" | "node"
-  /** Detectable only in runs whose clients have accounts. */
+  /** Whether the bug is detectable only in runs whose clients have accounts. */
   readonly needsAccounts?: true
-  /** Detectable only in runs with Redis clients. */
+  /** Whether the bug is detectable only in runs with Redis clients. */
   readonly needsRedis?: true
-  /** Detectable only in runs with etcd clients. */
+  /** Whether the bug is detectable only in runs with etcd clients. */
   readonly needsEtcd?: true
-  /** Detectable only in runs with immediate force-releases. */
+  /** Whether the bug is detectable only in runs with immediate force-releases. */
   readonly needsTaking?: true
-  /** The test file that detects the bug, if no simulated client can. */
+  /** The test file that detects the bug, for bugs that the simulator cannot detect. */
   readonly test?: string
 }
 

@@ -33,7 +33,7 @@ export const runMutant = async (mutant: Mutant, millisMax: number): Promise<Muta
 const root = join(import.meta.dirname, "..", "..")
 const copied = ["src", "test", "scripts", "package.json", "tsconfig.json", "vitest.config.ts"]
 
-/** Vitest loads files itself, so the bug is injected into a copy of the project. */
+/** Runs a mutant's test file in a copy of the project, because Vitest bypasses the module load hook. */
 const runWithTest = async (mutant: Mutant, test: string): Promise<MutantResult> => {
   const startedAt = performance.now()
   const copy = await mkdtemp(join(tmpdir(), "holdfast-mutant-"))

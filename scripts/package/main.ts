@@ -20,10 +20,10 @@ import { compileEffects, compilePromises } from "./types.ts"
 const { values: { node = process.execPath } } = optionsOf("npm run check -- package [--node FILE]", {
   options: { node: { type: "string" } }
 })
-// The projects find Node on the PATH. The build uses its own.
+// The user projects find Node on the PATH. The build uses the repository's Node.
 process.env["PATH"] = [dirname(resolve(node)), process.env["PATH"]].join(delimiter)
 
-/** `.ci/run` packs once for all its checks. */
+/** The tarball that `.ci/run` has already packed for all its checks, if any. */
 const packed = process.env["PACKAGE_FILE"]
 
 const tools = ["--yes", "--package=publint@0.3.25", "--package=@arethetypeswrong/cli@0.18.5"]

@@ -38,7 +38,7 @@ export const tsconfig = {
   include: ["*.ts"]
 }
 
-/** As printed, except for the addresses and the name of the lock. */
+/** The README's first example, with only the addresses and the lock name changed. */
 const readme = (root: string, nodes: Nodes): Use => {
   const [, code = "", expected = ""] = /```ts\n([\s\S]*?holdfast\/promise[\s\S]*?)```[\s\S]*?\n\n```\n([\s\S]*?)```/
     .exec(readFileSync(join(root, "README.md"), "utf8")) ?? []
@@ -74,7 +74,7 @@ const effectProgram = (nodes: Nodes): Use => ({
   `
 })
 
-/** `nodes` are RPC addresses or HTTP URLs. */
+/** A program that uses the Promise API. `nodes` are RPC addresses or HTTP URLs. */
 const promiseProgram = (name: string, nodes: ReadonlyArray<string>): Use => ({
   name,
   expected: "LockHeld 1 true\n",
@@ -89,7 +89,7 @@ const promiseProgram = (name: string, nodes: ReadonlyArray<string>): Use => ({
   `
 })
 
-/** The first thing that a new user tries. */
+/** The simplest program that a new user would write. */
 const firstProgram = (nodes: Nodes): Use => ({
   name: "obvious",
   expected: "done\n",
@@ -118,7 +118,7 @@ const fencing: Use = {
   `
 }
 
-/** Checks that an error from any entry, imported or required, is an instance of that class from every other entry. */
+/** Checks that `instanceof` recognizes errors across all entry points, whether imported or required. */
 const errors = (nodes: Nodes): Use => ({
   name: "errors",
   expected: Object.keys(entries).flatMap((entry) => [`import ${entry}: true\n`, `require ${entry}: true\n`]).join(""),
@@ -165,7 +165,7 @@ const errors = (nodes: Nodes): Use => ({
   `
 })
 
-/** Runs all examples in sequence in one program. Their own output is ignored. */
+/** Runs all examples in sequence in one program. The output of the examples is ignored. */
 const reference = (root: string, nodes: Nodes): ReadonlyArray<Use> => {
   const examples = examplesOf(publicNamesOf(root)).map(({ code, name }) => ({
     name,
@@ -206,7 +206,7 @@ export const matchesOutput = ({ expected }: Use, output: string): boolean =>
 
 const withoutToken = (output: string) => output.replace(/(?<=fencing token )\d+/, "TOKEN")
 
-/** A script for `node -e` that imports every entry point, without being a file itself. */
+/** A script for `node -e` that imports every entry point. */
 export const importAll = `Promise.all(${
   JSON.stringify(Object.keys(entries))
 }.map((entry) => import(entry))).then((all) => console.log(all.every((one) => Object.keys(one).length > 0)))`

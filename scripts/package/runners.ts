@@ -9,7 +9,7 @@ import type { Project } from "./projects.ts"
 const examples = join(import.meta.dirname, "../../examples")
 const files = ["report.ts", "report.test.ts"]
 
-/** The test file itself documents the import to use with Jest. */
+/** Adapts the example test to Jest, using the import that the test file's own comment recommends. */
 const forJest = (code: string): string => {
   const [, line = ""] = /^ \* {5}(import .* from "@jest\/globals")$/m.exec(code) ?? []
   return code.replace(/^import .* from "vitest"$/m, line)

@@ -36,7 +36,7 @@ const runtimes: ReadonlyArray<readonly [command: string, ...args: ReadonlyArray<
   ["node_modules/.bin/deno", "run", "--allow-all"]
 ]
 
-/** Holds a lock and prints its token. */
+/** The body of a test program, which holds a lock and prints its token. */
 const work = ({ rpc }: Nodes) => `
   createClient({ nodes: ${JSON.stringify(rpc)} }).then(async (client) => {
     console.log("token", await client.withLock("elsewhere", ({ token }) => token))
@@ -79,7 +79,7 @@ export const runBundled = (project: Project): void => {
   }
 }
 
-/** The mode selects the format. By default, Vite does not bundle dependencies for a server. */
+/** A Vite configuration whose mode selects the format. Vite does not bundle server dependencies by default. */
 const viteConfig = `
   const endings = ${JSON.stringify(endings)}
   export default ({ mode: format }) => {

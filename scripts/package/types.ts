@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { type Project, tsc } from "./projects.ts"
 
-/** With the older `commonjs` setting, TypeScript 5 ignores `exports` and looks for files. */
+/** The `module` settings to test. With `commonjs`, TypeScript 5 ignores `exports` and looks for files. */
 const modules = ["commonjs", "node16", "node18", "nodenext", "preserve"]
 
 const options = { noEmit: true, strict: true, target: "es2022", lib: ["es2022", "dom"], types: [] }
@@ -38,13 +38,13 @@ const effects = `
 
 const typescript5 = "node_modules/typescript/bin/tsc"
 
-/** In a project without `effect`, and with every declaration checked. */
+/** Compiles a Promise API program in a project without `effect`, with all declarations checked. */
 export const compilePromises = (project: Project): void => {
   const files = { "types.cts": promises, "types.mts": promises }
   for (const compiler of [typescript5, tsc]) compile(project, compiler, files, modules, options)
 }
 
-/** `effect` ships only ES modules, and needs `skipLibCheck`. TypeScript 7 is already covered in that project. */
+/** Compiles an Effect program with TypeScript 5. `effect` ships only ES modules, and needs `skipLibCheck`. */
 export const compileEffects = (project: Project, { directory }: Project): void =>
   compile(project, join(directory, typescript5), { "types.mts": effects }, ["node16"], {
     ...options,

@@ -3,14 +3,14 @@
  * and its late write is rejected. It uses no script, so README.md can embed it.
  */
 
-/** Styles, each with the time in seconds from which it applies. */
+/** An animation track: CSS styles, each with the time in seconds from which it applies. */
 type Track = ReadonlyArray<readonly [at: number, style: string]>
 
 const seconds = 10
 
 const percent = (at: number): string => `${Number(((at / seconds) * 100).toFixed(2))}%`
 
-/** Each transition takes 0.2 seconds. Until then the previous style applies. */
+/** Builds the CSS keyframes of a track. Each transition takes 0.2 seconds. */
 const keyframes = (name: string, track: Track): string => {
   const frames = track.flatMap(([at, style], index) => {
     const before = track[index - 1]
@@ -23,7 +23,7 @@ const keyframes = (name: string, track: Track): string => {
 const shown = "opacity:1"
 const hidden = "opacity:0"
 
-/** Visible only in this interval. */
+/** A track that makes an element visible only in the given interval. */
 const during = (from: number, to: number): Track => [
   ...(from === 0 ? [] : [[0, hidden] as const]),
   [from, shown],

@@ -8,7 +8,7 @@ import { type Client, createClient } from "../../src/promise.ts"
 const names = ["jobs/invoices", "jobs/mail", "index/rebuild", "reports/nightly"]
 const workerCount = 7
 
-/** The lock stays stuck until the returned clients are closed. */
+/** Creates a lock with a long queue, which stays held until the returned clients are closed. */
 export const createStuckLock = async (nodes: ReadonlyArray<string>): Promise<ReadonlyArray<Client>> => {
   const labels = ["ci-runner-7 job 4711", "nightly-report on db-2", "ci-runner-8 job 4712", "mailer on web-2"]
   const clients = await Promise.all(labels.map((label) => createClient({ nodes, label })))

@@ -17,14 +17,14 @@ export const entries: Readonly<Record<string, string>> = {
 export interface Member {
   readonly name: string
   readonly comment: string
-  /** The source text of its type. */
+  /** The source text of the member's type. */
   readonly type: string
 }
 
 export interface PublicName {
   readonly entry: string
   readonly name: string
-  /** The file that declares it. */
+  /** The file that declares the export. */
   readonly path: string
   /** The doc comment without its leading asterisks, or an empty string. */
   readonly comment: string
@@ -56,7 +56,7 @@ const makeReader = (root: string) => {
 
 type Node = ParseResult["program"]["body"][number]
 
-/** If a value and a type share a name, prefers the one with a comment. */
+/** Finds an export's declaration. If a value and a type share a name, prefers the declaration with a comment. */
 const declared = (source: Source, name: string): Pick<PublicName, "path" | "comment" | "members"> => {
   const nodes = source.program.body.filter((node) => namesOf(node).includes(name))
   const node = nodes.find(({ start }) => commentBefore(source, start) !== "") ?? nodes[0]

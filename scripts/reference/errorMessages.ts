@@ -49,7 +49,7 @@ export const errorMessagesIn = (path: string, text: string): ReadonlyArray<Error
 
 const placeholder = "…"
 
-/** Excludes keys, and fragments of other messages. */
+/** Whether a string is a whole message, rather than a key or a fragment of another message. */
 const isSentence = (message: string): boolean => /\p{L}+ \p{L}+|^--\p{L}+: |: not found/u.test(message)
 
 /** Every string that the expression can produce. */

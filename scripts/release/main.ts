@@ -23,7 +23,7 @@ const git = (...args: ReadonlyArray<string>): string =>
 
 const { version }: { readonly version: string } = JSON.parse(read("package.json"))
 const tag = `v${version}`
-// GitHub sets these three.
+// GitHub Actions sets these environment variables.
 const {
   GITHUB_REF_NAME: pushed = tag,
   GITHUB_REPOSITORY: repository,
@@ -31,7 +31,7 @@ const {
 } = process.env
 const notes = notesOf(read("CHANGELOG.md"), version, repository ? `${server}/${repository}/blob/${tag}` : ".")
 
-/** What prevents a release, and how to fix it. */
+/** Returns a message that says what prevents the release, and how to fix it. */
 const releaseBlocker = (): string | null => {
   if (notes === null) {
     return `CHANGELOG.md has no section \`## ${version}\`. Rename its \`Unreleased\` section, or set the ` +

@@ -2,7 +2,7 @@
  * Extracts the release notes from the changelog, and makes their relative links absolute.
  */
 
-/** Returns null if the changelog has no such section. `files` is the base URL of this release's files. */
+/** Returns a version's changelog section, or null if there is none. `files` is the base URL of the release's files. */
 export const notesOf = (changelog: string, version: string, files: string): string | null => {
   const section = changelog.split(/^## /m).find((text) => text.split(/\s/, 1)[0] === version)
   if (section === undefined) return null

@@ -11,7 +11,7 @@ import { make as makeNetworks } from "../../bench/lib/Namespaces.ts"
 
 export interface ScriptResult {
   readonly code: number | null
-  /** Its stdout and stderr. */
+  /** The script's stdout and stderr. */
   readonly output: string
 }
 
@@ -26,7 +26,7 @@ export interface Host {
 
 const millisMax = 30_000
 
-/** `command` is the directory that contains `holdfast`. */
+/** Creates the simulated hosts. `command` is the directory that contains the `holdfast` executable. */
 export const makeHosts = Effect.fnUntraced(function*(
   count: number,
   directory: string,

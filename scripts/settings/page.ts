@@ -30,7 +30,7 @@ const tail = `
 <!-- Made from src/config/Settings.ts by \`npm run docs:settings\`. -->
 `
 
-/** Where a node derives the value, the sentence ends with how. */
+/** The separator in a setting's description before the explanation of a computed default. */
 const derived = "; by default "
 
 const rowOf = ({ about, allowed, fallback, key }: Setting<unknown>): string => {

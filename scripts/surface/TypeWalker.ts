@@ -99,7 +99,7 @@ export class TypeWalker {
   }
 }
 
-/** Stops generic types that expand to a new instantiation at every level. */
+/** The depth limit, which stops generic types that expand to a new instantiation at every level. */
 const depthMax = 12
 
 const isExternal = ({ declarations }: Symbol): boolean =>

@@ -11,7 +11,7 @@ import { pathToFileURL } from "node:url"
 
 type AnyParam = Param.Param<Param.ParamKind, unknown>
 
-/** `effect/cli` has no public accessor for hidden parameters. */
+/** The internal shape of a command definition. `effect/cli` has no public accessor for hidden parameters. */
 type Definition = Command.Command.Any & { readonly config: Record<"flags" | "arguments", ReadonlyArray<AnyParam>> }
 
 const subcommandsOf = ({ subcommands }: Definition) =>
@@ -28,7 +28,7 @@ export const commandEntries = async (root: string): Promise<ReadonlyArray<string
 
 type Entries = Effect.Effect<ReadonlyArray<string>, never, Command.Environment>
 
-/** A name counts the same whether it is the primary one or an alias. */
+/** Returns the entries of a command. The snapshot does not distinguish primary names from aliases. */
 const entriesOf = (parent: string, command: Definition): Entries =>
   Effect.all([command.name, ...command.alias === undefined ? [] : [command.alias]].flatMap((name) => {
     const path = `${parent} ${name}`

@@ -7,7 +7,7 @@ import { entries as entryPoints } from "../reference/PublicName.ts"
 import { TypeWalker } from "./TypeWalker.ts"
 
 interface Export {
-  /** Such as `holdfast/promise Lock`. */
+  /** The entry point and the export's name, such as `holdfast/promise Lock`. */
   readonly name: string
   readonly symbol: Symbol
 }

@@ -1,5 +1,5 @@
 /**
- * The parts of the public surface that the product has as values. No other module of this generator imports the source.
+ * Lists the public names that are available as runtime values. No other module of this generator imports the source.
  */
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Console, Effect, Layer } from "effect"
@@ -28,7 +28,7 @@ export const settings = (): ReadonlyArray<string> =>
     ...(/^one of (.*)/.exec(allowed)?.[1]?.split(", ") ?? []).map((choice) => `setting ${key} choice: ${choice}`)
   ])
 
-/** The names of these variables are computed, so they are found by observing which ones are read. */
+/** Finds the tracing environment variables by observing which are read, because their names are computed. */
 export const tracingVariables = (): ReadonlyArray<string> => {
   const entries: Array<string> = []
   const get = (_: object, name: string) => {

@@ -1,5 +1,5 @@
 /**
- * Finds the parts of the public surface that the product defines where it uses them: metrics, log fields, spans, JSON
+ * Finds the public names that are defined inline, where they are used: metrics, log fields, spans, JSON
  * output, environment variables and the routes outside the API. Running a node would reveal only the ones that the run
  * happens to reach, so this module reads the source and the types of its expressions.
  */
@@ -21,7 +21,7 @@ import { TypeWalker } from "./TypeWalker.ts"
 
 type Entries = ReadonlyArray<string>
 
-/** The simulators and the browser pages have no public names of their own. */
+/** The excluded folders. The simulators and the browser pages have no public names of their own. */
 const exclude = ["src/sim/**", "src/spec/**", "src/learn/**", "src/dashboard/**"]
 
 export const scanSource = (
@@ -74,7 +74,7 @@ const route = (node: Node): Entries => {
   return method === undefined || path === undefined ? [] : [`route ${method} ${path}`]
 }
 
-/** Only processes of the same release exchange these. */
+/** Environment variables that are not public, because only processes of the same release exchange them. */
 const internalVariables = new Set(["HOLDFAST_DEV_CONTROL", "HOLDFAST_DEV_NODES", "HOLDFAST_STARTED_IGNORING"])
 
 const variable = (node: Node): Entries => {

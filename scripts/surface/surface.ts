@@ -12,7 +12,7 @@ import { scanSource } from "./source.ts"
 
 const root = join(import.meta.dirname, "../..")
 
-/** `recorded` is the snapshot that the result will be compared with: see `exportEntries`. */
+/** Generates the current surface. `recorded` is the snapshot for comparison, which `exportEntries` needs. */
 export const currentSurface = async (recorded: Surface): Promise<Surface> => {
   const api = new API({ cwd: root })
   try {

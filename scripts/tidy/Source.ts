@@ -4,7 +4,7 @@
 import { type Comment, type ParseResult, parseSync } from "oxc-parser"
 
 export interface Source {
-  /** Relative to the root of the project, with forward slashes. */
+  /** The file's path relative to the project root, with forward slashes. */
   readonly path: string
   readonly text: string
   readonly lines: ReadonlyArray<string>

@@ -1,5 +1,6 @@
 /**
- * The names in the callee of a call, ignoring intermediate arguments: `it.each([1])("a", f)` yields `it` and `each`.
+ * Extracts the names in the callee of a call, ignoring intermediate arguments: `it.each([1])("a", f)` yields `it` and
+ * `each`.
  */
 import type { Expression } from "oxc-parser"
 

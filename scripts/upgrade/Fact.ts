@@ -1,5 +1,5 @@
 /**
- * What the test programs report, one JSON object per line, and the invariants over all their reports.
+ * The events that the test programs report as JSON lines, and the invariants that these events must satisfy.
  */
 
 export interface Fact {
@@ -12,7 +12,7 @@ export interface Fact {
   readonly detail?: string
 }
 
-/** Finds locks that were lost, rejected, held twice at once, or granted with a token that did not increase. */
+/** Finds locks that were lost, rejected, held by two clients at once, or granted with a token that did not increase. */
 export const faultsIn = (facts: ReadonlyArray<Fact>): ReadonlyArray<string> => [
   ...facts.filter(({ did }) => did === "lost" || did === "rejected").map(describe),
   ...[...Map.groupBy(facts, ({ lock }) => lock).values()].flatMap(faultsOfLock)

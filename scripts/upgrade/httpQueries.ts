@@ -12,7 +12,7 @@ const get = async ({ http }: Node, path: string) => {
 
 export const leaderOf = async (node: Node): Promise<string> => (await get(node, "/cluster/status")).leaderId
 
-/** How many clients wait for a lock; -1 if it is not held. */
+/** Returns the number of clients that wait for a lock, or -1 if the lock is not held. */
 export const waitersOf = async (node: Node, lock: string): Promise<number> => {
   const { holders, queueLength } = await get(node, `/v1/locks/${lock}?consistency=linearizable`)
   return holders.length === 0 ? -1 : queueLength

@@ -6,7 +6,7 @@ import { once } from "node:events"
 import { join } from "node:path"
 import { released, unpackSource } from "./release.ts"
 
-/** Logs per release, which take a few seconds. */
+/** The number of logs per release. Comparing them takes a few seconds. */
 const count = 200
 
 export const compareLogs = async (directory: string): Promise<void> => {

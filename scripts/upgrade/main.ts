@@ -81,7 +81,7 @@ const exerciseLocks = async (programs: ReadonlyArray<Program>, stage: string): P
   })
 }
 
-/** The programs still work, and every node reports the original holders of their long-held locks. */
+/** Verifies that the programs still work, and that every node reports the original holders of the long-held locks. */
 const verifyCluster = async (nodes: Nodes, programs: ReadonlyArray<Program>, stage: string): Promise<void> => {
   await exerciseLocks(programs, stage)
   for (const node of nodes) {
@@ -96,7 +96,7 @@ const longHeldLocks = (programs: ReadonlyArray<Program>): ReadonlyArray<string> 
   facts.filter(({ did, lock }) => did === "granted" && programs.some(({ name }) => lock?.startsWith(`kept/${name}/`)))
     .map(({ lock, token }) => `${lock} ${token}`).toSorted()
 
-/** Readdresses the leader last, as the manual recommends. */
+/** Replaces every node, the leader last, as the manual recommends. */
 const replaceAll = async (nodes: Nodes, programs: ReadonlyArray<Program>, ...releases: ReadonlyArray<Release>) => {
   const leader = await leaderOf(nodes[0])
   const inOrder = nodes.toSorted((one, other) => Number(one.nodeId === leader) - Number(other.nodeId === leader))
@@ -170,7 +170,7 @@ const end = async (programs: ReadonlyArray<Program>): Promise<void> => {
 /** Follows the manual: a cluster key for the nodes, access keys for the programs, then mandatory authentication. */
 const enableAuthentication = async (nodes: Nodes, programs: ReadonlyArray<Program>): Promise<void> => {
   await runCommand(current, "cluster-key", "new", keyFile)
-  // Inherited by both the nodes and the commands.
+  // Both the nodes and the commands inherit this environment variable.
   process.env["HOLDFAST_CLUSTER_KEY_FILE"] = keyFile
   await replaceAll(nodes, programs, current)
   const rpc = nodes.map((node) => node.rpc)

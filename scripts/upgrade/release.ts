@@ -8,7 +8,7 @@ import { promisify } from "node:util"
 
 export interface Release {
   readonly version: string
-  /** Contains the CLI, the library and their dependencies. */
+  /** The directory that contains the CLI, the library and their dependencies. */
   readonly directory: string
   /** The entry point of the Promise client. */
   readonly library: string
@@ -22,10 +22,10 @@ export interface Released {
   readonly library: string
 }
 
-/** The published package bundles its dependencies and has no `src/`. */
+/** Builds a release like the published package, which bundles its dependencies and has no `src/`. */
 const buildPackage = "npm ci --ignore-scripts --prefer-offline && npm run build && rm -r src node_modules"
 
-/** Add each new release here, oldest first. */
+/** The released versions, oldest first. Add each new release here. */
 export const released = {
   first: {
     version: "0.1.0 of 3bde2ce",
@@ -51,12 +51,12 @@ const root = join(import.meta.dirname, "../..")
 
 export const current: Release = { version: "this release", directory: root, library: "src/promise.ts" }
 
-/** Explains why the releases cannot be installed; null if they can. */
+/** Returns the reason why the releases cannot be installed, or null if they can. */
 export const missingReleaseReason = (): string | null => {
   const missing = Object.values(released).find(({ commit }) => !hasCommit(commit))
   return missing === undefined ?
     null :
-    `The upgrade is not checked: this clone does not have the commit of ${missing.version}, ` +
+    `Skipping the upgrade check: this clone does not have the commit of ${missing.version}, ` +
     `${missing.commit}. In a shallow clone \`git fetch --unshallow\` fetches it.`
 }
 
@@ -67,7 +67,9 @@ const unpack = ({ commit }: Released, directory: string, ...paths: ReadonlyArray
   execFileSync("tar", ["-x"], { cwd: directory, input: files })
 }
 
-/** Unpacks the source of a release below `parent`. It uses the current dependencies, so one process can load both. */
+/**
+ * Unpacks a release's source below `parent`. It uses the current dependencies, so one process can load both versions.
+ */
 export const unpackSource = (release: Released, parent: string): string => {
   const directory = join(parent, release.commit)
   unpack(release, directory, "package.json", "src", "test/lock")

@@ -8,7 +8,7 @@ import { createServer } from "node:net"
 import { monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks"
 import type { Pauses, ProbeRequest } from "../Probe.ts"
 
-/** The finest available resolution. The histogram records the time between ticks. */
+/** A histogram of the time between event loop ticks, at the finest available resolution. */
 const delay = monitorEventLoopDelay({ resolution: 1 })
 const session = new Session()
 let collectorMaxMs = 0

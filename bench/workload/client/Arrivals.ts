@@ -8,7 +8,7 @@ export interface Options {
   readonly from: number
   readonly until: number
   readonly perSecond: number
-  /** A number in [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly random: () => number
 }
 

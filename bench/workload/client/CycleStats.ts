@@ -65,5 +65,5 @@ export class CycleStats {
   }
 }
 
-/** Ten minutes, which exceeds any wait in a benchmark. */
+/** The highest recordable latency: ten minutes, which exceeds any wait in a benchmark. */
 const microsMax = 600_000_000

@@ -56,7 +56,10 @@ export const run = Effect.fnUntraced(function*(client: Client["Service"], { perS
   return stats.figures
 })
 
-/** More than a cluster accepts from one client. Cycles scheduled beyond this limit count as failures. */
+/**
+ * The limit of cycles in flight, which exceeds what a cluster accepts from one client. Further cycles count as
+ * failures.
+ */
 const inFlightMax = 20_000
 
 /** The time allowed for the last cycles to complete. */

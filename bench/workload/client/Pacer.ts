@@ -8,17 +8,17 @@ import { Worker } from "node:worker_threads"
 
 export interface Schedule {
   readonly perSecond: number
-  /** On the monotonic clock, in milliseconds. */
+  /** The end of the schedule, in milliseconds on the monotonic clock. */
   readonly until: number
 }
 
 export interface Due {
   readonly dueAt: number
-  /** 0 marks the end of the schedule. */
+  /** The number of cycles that are due. 0 marks the end of the schedule. */
   readonly count: number
 }
 
-/** Completes at the end of the schedule, and terminates the thread. */
+/** Runs the schedule in a worker thread. Completes at the end of the schedule, and terminates the thread. */
 export const follow = (schedule: Schedule, due: (dueAt: number, count: number) => void): Effect.Effect<void> =>
   Effect.callback((resume) => {
     const worker = new Worker(new URL("pacer/main.ts", import.meta.url), { workerData: schedule })

@@ -36,13 +36,13 @@ if (values.mutant !== undefined) {
   inject(mutant)
 }
 
-// Imported after the injection, so that they load the mutated source.
+// These modules are imported after the bug is injected, so that they load the mutated source.
 const { run } = await import("./Harness.ts")
 const { draw } = await import("../../../src/sim/Scenario.ts")
 const { shrink } = await import("../../../test/sim/Shrink.ts")
 const { Timeline } = await import("../../../src/sim/Timeline.ts")
 
-/** A run of the node harness takes about a second. */
+/** The limit of shrink attempts. A run of the node harness takes about a second. */
 const triesMax = harness === "core" ? 400 : 120
 
 const ruleOf = (one: Scenario) => Effect.map(Effect.promise(() => run(harness, one)), (broken) => broken?.rule ?? null)

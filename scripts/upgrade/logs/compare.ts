@@ -24,7 +24,7 @@ interface Fact extends Both<unknown> {
 }
 
 export interface Difference extends Fact {
-  /** The log up to the difference. */
+  /** The log entries up to the first difference. */
   readonly log: ReadonlyArray<LogEntry>
 }
 
@@ -35,7 +35,7 @@ export interface Comparison {
   readonly locks: ReadonlyArray<LockName>
 }
 
-/** The first difference; null if there is none. */
+/** Returns the first difference between the two releases, or null if there is none. */
 export const differenceIn = (log: Log, comparison: Comparison): Difference | null => {
   const entries: Array<LogEntry> = []
   for (const fact of factsOf(log, comparison, entries)) {
@@ -83,8 +83,8 @@ const forwardingOf = ({ earlier: { codec }, current }: Both<StateMachine>) => ({
 })
 
 /**
- * A current leader has clients notified of the locks that they lost. Earlier releases may skip that flag, and then do
- * not know which other locks such a client loses.
+ * A current leader sets a flag that makes nodes notify clients of lost locks. Earlier releases may ignore that flag,
+ * and then do not report which other locks such a client loses.
  */
 const withoutNotices = (settled: ReadonlyArray<Settled>): ReadonlyArray<unknown> =>
   settled.map(({ reply, request }) => ({ request, reply: { ...reply, notices: undefined, alsoEnds: undefined } }))
@@ -104,7 +104,7 @@ function* viewsOf(
   }
 }
 
-/** Each record in the snapshots of both, as decoded by one release. */
+/** Returns the records in both releases' snapshots, all decoded by the same release. */
 function* recordsOf({ earlier, current }: Both<Store>, { read }: StateMachine, reader: string): Generator<Fact> {
   const [before, after] = [read(snapshotOf(earlier)), read(snapshotOf(current))]
   for (let at = 0; at < Math.max(before.length, after.length); at++) {

@@ -31,7 +31,7 @@ const key = keyFile === undefined ? {} : { key: () => readFileSync(keyFile, "utf
 const client = await createClient({ nodes: nodes.split(","), label: program, ttl: "1 minute", ...key })
 const ending = new AbortController()
 
-/** No operation is expected to fail. A failure is reported, and the program continues. */
+/** Reports a failed operation and lets the program continue. No operation is expected to fail. */
 const reportFailure = (lock: string, work: () => Promise<void>): Promise<void> =>
   work().catch((error) => ending.signal.aborted ? undefined : report("rejected", { lock, detail: String(error) }))
 
@@ -87,7 +87,7 @@ const contend = async (name: string): Promise<void> => {
   }
 }
 
-/** Acquired repeatedly until its event arrives, which proves that the watch is established. */
+/** The marker lock is acquired repeatedly until its event arrives, which proves that the watch is established. */
 const own = `mark/begun/${program}`
 const observed = new Set<string>()
 
