@@ -51,7 +51,7 @@ describe("docs/messages.md", () => {
 
   it("the message scanner finds messages in constants, templates, conditionals and error constructors", () => {
     const text = `
-      const sentences = { full: (path: string) => \`no room in \${path}\` }
+      const messageTemplates = { full: (path: string) => \`no room in \${path}\` }
       const told = "it " + "is over"
       const program = (x: boolean) => x ? Effect.logWarning(told) : Effect.logError(\`it has \${x} failed\`)
       const error = new Refused({ message: x ? "one reason" : "another reason" })

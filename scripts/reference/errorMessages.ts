@@ -12,10 +12,10 @@ export interface ErrorMessage {
 }
 
 /** Functions whose first argument is a message. */
-const messageFunctions = new Set(["logWarning", "logError", "lost", "wrong", "unknown"])
+const messageFunctions = new Set(["logWarning", "logError", "lockLostExit", "invalidNodes", "unknownNode"])
 
 /** Constants and functions that contain or build messages. */
-const messageConstants = new Set(["sentences", "messageOf", "warningsOf", "notHeldMessage"])
+const messageConstants = new Set(["messageTemplates", "staleStoreMessage", "warningsOf", "notHeldMessage"])
 
 export const errorMessagesIn = (path: string, text: string): ReadonlyArray<ErrorMessage> => {
   const { program } = parse(path, text)

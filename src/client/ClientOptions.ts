@@ -74,11 +74,11 @@ export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidReq
 
 const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes }: ClientOptions) {
   const isList: unknown = Array.isArray(nodes) && nodes.length > 0 && nodes.every((node) => typeof node === "string")
-  if (isList !== true) return yield* wrong("must be an array of at least one address")
+  if (isList !== true) return yield* invalidNodes("must be an array of at least one address")
   const given = nodes.map((node) => node.trim())
   const urls = given.filter((node) => /^https?:/i.test(node))
   if (urls.length > 0 && urls.length < given.length) {
-    return yield* wrong("must be either all RPC addresses or all HTTP URLs")
+    return yield* invalidNodes("must be either all RPC addresses or all HTTP URLs")
   }
   yield* checkHeaders(headers)
   yield* checkCa(ca)
@@ -103,10 +103,10 @@ const keyWithoutTls = Effect.fail(
 const parseAll = <A>(nodes: ReadonlyArray<string>, read: (node: string) => Option.Option<A>) =>
   Effect.forEach(
     nodes,
-    (node) => Option.match(read(node), { onNone: () => wrong(malformedNode(node)), onSome: Effect.succeed })
+    (node) => Option.match(read(node), { onNone: () => invalidNodes(malformedNode(node)), onSome: Effect.succeed })
   )
 
-const wrong = (what: string) => Effect.fail(new InvalidRequest({ field: "nodes", detail: `\`nodes\` ${what}.` }))
+const invalidNodes = (what: string) => Effect.fail(new InvalidRequest({ field: "nodes", detail: `\`nodes\` ${what}.` }))
 
 const headersWithoutHttp = Effect.fail(
   new InvalidRequest({ field: "headers", detail: "`headers` can be used only if `nodes` are HTTP URLs." })

@@ -68,11 +68,13 @@ export class Peers {
     if (nodeId === this.#options.self) {
       return { reason: "wrong-node", message: `${nodeId} dialed a node with the same name` }
     }
-    if (Option.isNone(parseAddress(raft))) return unknown(`${nodeId} is not a peer of this node and sent no address`)
+    if (Option.isNone(parseAddress(raft))) {
+      return unknownNode(`${nodeId} is not a peer of this node and sent no address`)
+    }
     const unlisted = [...this.#entries.values()].filter(({ isListed }) => !isListed)
     return unlisted.length < unlistedMax
       ? null
-      : unknown(`${nodeId} is not a peer of this node, and too many nodes are waiting to join`)
+      : unknownNode(`${nodeId} is not a peer of this node, and too many nodes are waiting to join`)
   }
 
   /** Returns the peer that sent this hello, adding it if necessary. Check `refusalFor` first. */
@@ -122,4 +124,4 @@ const remove = (entry: Entry): void => {
   entry.peer.disconnect("removed")
 }
 
-const unknown = (message: string): Refusal => ({ reason: "unknown-node", message })
+const unknownNode = (message: string): Refusal => ({ reason: "unknown-node", message })

@@ -21,10 +21,10 @@ import { accessRequest, locksHeld, requestFromEach, truncatedList } from "../req
 const flags = { nodes: nodesFlag, json: jsonFlag }
 
 const fields = makeFields(defaults)
-const sentences = describeConstraints(defaults)
+const constraints = describeConstraints(defaults)
 
 const account = Argument.String("account").pipe(
-  Argument.filter(Schema.is(fields.account), () => sentences.account),
+  Argument.filter(Schema.is(fields.account), () => constraints.account),
   Argument.withDescription("The account, typically named after the program that uses it")
 )
 
@@ -190,7 +190,7 @@ const revoke = Command.make(
     ...flags,
     account,
     id: Argument.String("id").pipe(
-      Argument.filter(Schema.is(fields.key), () => sentences.key),
+      Argument.filter(Schema.is(fields.key), () => constraints.key),
       Argument.withDescription("A key ID from `key list` (default: the account and all its keys)"),
       Argument.optional
     ),

@@ -69,24 +69,26 @@ const exitOf = (
 ): Effect.Effect<number, ExitWith> => {
   if (outcome._tag === "CannotRun") return cannotRun(command, outcome.errno)
   if (outcome._tag === "SupervisorLost") {
-    return lost("the command's supervisor was killed, so the command was killed too")
+    return lockLostExit("the command's supervisor was killed, so the command was killed too")
   }
   if (outcome.cause !== null) {
     if (why === "silent") {
-      return lost("the command did not touch $HOLDFAST_BEAT in time and was stopped; the lock is free")
+      return lockLostExit("the command did not touch $HOLDFAST_BEAT in time and was stopped; the lock is free")
     }
-    if (why === "freed") return lost("the lock was force-released, and the command was killed: it did not exit in time")
+    if (why === "freed") {
+      return lockLostExit("the lock was force-released, and the command was killed: it did not exit in time")
+    }
     if (why === "taken") {
-      return lost(
+      return lockLostExit(
         "the lock was force-released without a grace period, and the command was stopped: another client may hold it"
       )
     }
-    return lost("the lock was lost, and the command was stopped before another client could acquire the lock")
+    return lockLostExit("the lock was lost, and the command was stopped before another client could acquire the lock")
   }
   return Effect.succeed(outcome.signal === null ? outcome.code ?? 0 : codeOf(outcome.signal))
 }
 
-const lost = (message: string) => new ExitWith({ code: codes.lost, message })
+const lockLostExit = (message: string) => new ExitWith({ code: codes.lost, message })
 
 const cannotRun = (command: string, errno: string) =>
   errno === "ENOENT"

@@ -27,14 +27,14 @@ export const describe = (deps: Dependencies, state: RaftState): string | null =>
   const awaited = Bootstrap.awaited(state, new Map())
   if (state.log.lastIndex > 0) {
     if (awaited.length === 0) return describeQuorum(deps, state)
-    return sentences.restored(awaited.map((id) => withAddress(deps, id)).join(", "))
+    return messageTemplates.restored(awaited.map((id) => withAddress(deps, id)).join(", "))
   }
   const missing = awaited.flatMap((id) => {
     const obstacle = bootstrapObstacle(deps, state, id)
     return obstacle === null ? [] : [`${withAddress(deps, id)} (${obstacle})`]
   })
-  if (missing.length > 0) return sentences.bootstrap(missing.join(", "))
-  return awaited.length + 1 < quorumOf(state) ? sentences.joining : null
+  if (missing.length > 0) return messageTemplates.bootstrap(missing.join(", "))
+  return awaited.length + 1 < quorumOf(state) ? messageTemplates.joining : null
 }
 
 /** Logs why there is no leader whenever the reason changes. The interval gives starting nodes time to connect. */
@@ -50,7 +50,7 @@ export const monitor = Effect.fnUntraced(function*(deps: Dependencies, state: ()
 
 const checkIntervalMillis = 3_000
 
-const sentences = {
+const messageTemplates = {
   bootstrap: (missing: string) =>
     `Bootstrapping a cluster needs all nodes in peers. This node is waiting for ${missing}. If one ` +
     "of them has data, start it. If it is also new and will not start, remove it from peers on all " +
@@ -86,14 +86,14 @@ const describeQuorum = ({ peers }: Dependencies, state: RaftState): string | nul
     return rejection === undefined ? [] : [`${nodeId} (${rejection.reason})`]
   })
   return rejections.length > 0
-    ? sentences.rejected(rejections.join(", "))
-    : sentences.minority(listOf(missing.map(({ nodeId }) => nodeId)), voters.length)
+    ? messageTemplates.rejected(rejections.join(", "))
+    : messageTemplates.minority(listOf(missing.map(({ nodeId }) => nodeId)), voters.length)
 }
 
 /** Describes a pending join. Returns null until the cluster is reached; the transport logs unreachable peers. */
 const describeJoin = ({ links }: RaftState): string | null => {
   const reached = [...links].flatMap(([id, { hasEntries }]) => hasEntries ? [id] : [])
-  return reached.length === 0 ? null : sentences.notAdmitted(listOf(reached))
+  return reached.length === 0 ? null : messageTemplates.notAdmitted(listOf(reached))
 }
 
 /** Returns why a peer cannot vote in the bootstrap election, or null if the peer can vote. */

@@ -93,7 +93,9 @@ export class StaleStoreDetector {
     this.#recordProgress(state)
     const mark = this.#marks.get(hello.storeId)
     const reason = mark && staleReason(mark, hello)
-    return mark && reason !== undefined ? { reason: "gone-back", message: messageOf(hello.nodeId, reason), mark } : null
+    return mark && reason !== undefined
+      ? { reason: "gone-back", message: staleStoreMessage(hello.nodeId, reason), mark }
+      : null
   }
 
   /** Checks whether this node's data directory is stale, using the high-water marks received from peers. */
@@ -105,7 +107,7 @@ export class StaleStoreDetector {
   /** Checks whether this node's data directory is behind the given high-water mark, such as one from a rejection. */
   checkSelfAgainst({ log: { lastIndex }, self }: RaftState, mark: PeerMark | undefined): NodeRefused | null {
     const reason = mark && staleReason(mark, { boots: this.#ownBoots, lastIndex })
-    return reason === undefined ? null : new NodeRefused({ by: [], message: messageOf(self, reason) })
+    return reason === undefined ? null : new NodeRefused({ by: [], message: staleStoreMessage(self, reason) })
   }
 
   /** On a leader, raises the high-water marks of the leader and its followers to their durable log positions. */
@@ -139,7 +141,7 @@ export const staleReason = (mark: PeerMark, reported: Pick<Hello, "boots" | "las
     : undefined
 }
 
-const messageOf = (nodeId: string, reason: string): string =>
+const staleStoreMessage = (nodeId: string, reason: string): string =>
   `${nodeId} has a stale data directory: ${reason}. The directory is an older copy that lacks data ` +
   "the cluster relies on. Restore the latest copy, or start the node with --rejoin, which moves " +
   "this data aside and joins as a new member"

@@ -18,7 +18,7 @@ const corruptionAdvice =
   "Restore the directory from a copy made after this node last stopped, or start the node with " +
   "--rejoin, which moves this data aside and joins as a new member"
 
-const sentences: Record<Reason, (dataDir: string, detail: string) => string> = {
+const messageTemplates: Record<Reason, (dataDir: string, detail: string) => string> = {
   "in-use": (dataDir) =>
     `The data directory ${dataDir} is in use by another process. Stop that process, or choose another directory.`,
   "not-writable": (dataDir, detail) =>
@@ -42,7 +42,7 @@ const sentences: Record<Reason, (dataDir: string, detail: string) => string> = {
 
 /** Builds a `LogStoreError`. `detail` describes the problem, and is inserted into the message. */
 export const failure = (reason: Reason, dataDir: string, detail: string, cause?: unknown): LogStoreError => {
-  const message = sentences[reason](dataDir, detail)
+  const message = messageTemplates[reason](dataDir, detail)
   return cause === undefined ? new LogStoreError({ reason, message }) : new LogStoreError({ reason, message, cause })
 }
 

@@ -7,7 +7,7 @@ import { SnapshotStoreError } from "../SnapshotStore.ts"
 
 type Reason = SnapshotStoreError["reason"]
 
-const sentences: Record<Reason, (path: string, detail: string) => string> = {
+const messageTemplates: Record<Reason, (path: string, detail: string) => string> = {
   "not-writable": (path, detail) => `${path} cannot be read or written (${detail}). Check its permissions.`,
   full: (path, detail) =>
     `The disk that holds ${path} is full (${detail}). No snapshot was written; make space available.`,
@@ -18,11 +18,11 @@ const sentences: Record<Reason, (path: string, detail: string) => string> = {
   gone: (path, detail) => `The snapshot ${detail} in ${path} has been replaced by a newer one. Use that one.`
 }
 
-const isSnapshotReason = (reason: string): reason is Reason => reason in sentences
+const isSnapshotReason = (reason: string): reason is Reason => reason in messageTemplates
 
 /** Builds a `SnapshotStoreError`. `detail` describes the problem, and is inserted into the message. */
 export const failure = (reason: Reason, path: string, detail: string, cause?: unknown): SnapshotStoreError => {
-  const message = sentences[reason](path, detail)
+  const message = messageTemplates[reason](path, detail)
   return new SnapshotStoreError(cause === undefined ? { reason, message } : { reason, message, cause })
 }
 
