@@ -50,7 +50,7 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
   const full = yield* cluster
   const since = performance.now()
   const client = yield* BatchClient.make(BenchCluster.addressesOf([full.leader])[0]!)
-  const sessions = yield* Sessions.open(client, options.sessions, Sessions.endlessMillis)
+  const sessions = yield* Sessions.open(client, options.sessions, Sessions.longTtlMillis)
   yield* Sessions.hold(client, sessions, options.locks / options.sessions)
   const fillSeconds = (performance.now() - since) / 1000
   yield* Console.error(`${options.locks} locks are held after ${fillSeconds.toFixed(1)} s`)

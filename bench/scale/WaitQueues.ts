@@ -34,7 +34,7 @@ export class WaitQueues {
   fill(queued: (count: number) => Effect.Effect<void>): Effect.Effect<void> {
     const { locks, sessions, waiters } = this.#options
     return Effect.gen({ self: this }, function*() {
-      this.#sessions = yield* Sessions.open(this.#client, sessions, Sessions.endlessMillis)
+      this.#sessions = yield* Sessions.open(this.#client, sessions, Sessions.longTtlMillis)
       for (let from = 0; from < locks + waiters; from += batch) {
         const some = Array.from({ length: Math.min(batch, locks + waiters - from) }, (_, at) => from + at)
         yield* this.#client.send(

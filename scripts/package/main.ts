@@ -12,7 +12,15 @@ import { delimiter, dirname, join, resolve } from "node:path"
 import { optionsOf } from "../CommandLine.ts"
 import { startFromEnvironment, withCluster } from "./cluster.ts"
 import { runIn } from "./Command.ts"
-import { assertAdvice, assertAlone, effectOldest, install, repositoryOf, useAlone, useWithEffect } from "./projects.ts"
+import {
+  assertImportHint,
+  assertNoDependencies,
+  effectOldest,
+  install,
+  repositoryOf,
+  useAlone,
+  useWithEffect
+} from "./projects.ts"
 import { runTestRunners } from "./runners.ts"
 import { installToolchains, oldestNode, runBundled, runOnRuntimes } from "./toolchains.ts"
 import { compileEffects, compilePromises } from "./types.ts"
@@ -48,8 +56,8 @@ try {
   // The entries for Effect programs are ES modules, as `effect` itself is.
   await step("attw", () => run("npx", ...tools, "attw", file, "--ignore-rules", "cjs-resolves-to-esm"))
   const alone = install(at("alone"), file)
-  assertAlone(alone)
-  assertAdvice(alone)
+  assertNoDependencies(alone)
+  assertImportHint(alone)
   await withCluster(alone.directory, async (nodes) => {
     await step("alone", () => useAlone(alone, nodes))
     const toolchains = await step("install runtimes and tools", () => installToolchains(at("elsewhere"), file))
@@ -68,7 +76,7 @@ try {
     await step("with each TypeScript and effect 4", () => compileEffects(newest, toolchains))
     await step("with effect 3", () => {
       const older = install(at("effect-3"), file, "effect@3")
-      assertAdvice(older)
+      assertImportHint(older)
       useAlone(older, nodes)
     })
     // Otherwise the next install would reuse the output of `npm pack` instead of building.
