@@ -132,7 +132,7 @@ const followEvents = Effect.fnUntraced(function*(
       const onEvent = (event: WatchEvent) => Effect.asVoid(Queue.offerAll(queue, cursor.advance(event)))
       const listen = Effect.gen(function*() {
         const failure = yield* listenTo(yield* probe(node), prefix, cursor.after, onEvent)
-        if (isPermanentRejection(failure)) return yield* noAnswerOf(node.url, failure)
+        if (isNotAllowed(failure) || isPermanentRejection(failure)) return yield* noAnswerOf(node.url, failure)
         cursor.ended()
         hasStarted = true
         if (Schema.isSchemaError(failure) && cursor.after !== undefined) {
