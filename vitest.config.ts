@@ -24,7 +24,7 @@ const smoke = ["test/e2e/Cluster.test.ts"]
 /** Slow tests that need the real clock. */
 const withRealTime = [
   "test/launcher.test.ts",
-  "test/cli/{access,key,scripts,runningNode,restoredKeys,history,watch,dropOld}.test.ts",
+  "test/cli/{access,accounts,key,scripts,runningNode,restoredKeys,history,watch,dropOld}.test.ts",
   "test/cli/{bench,run}/*.test.ts",
   "test/cli/daemon/YoungGeneration.test.ts",
   "test/client/{promise,AdminClient}.test.ts",
@@ -33,6 +33,7 @@ const withRealTime = [
   "test/ports/{redis,etcd}/{Differential,Etcdctl,Programs}.test.ts",
   "test/ports/http/fuzz.test.ts",
   "test/server/access/{Ports,UnauthenticatedLimits}.test.ts",
+  "test/server/identity/Ports.test.ts",
   "test/storage/*/{LogStoreSqlite,SnapshotStoreFile}*.test.ts",
   "test/transport/Transport{Tcp,Tls}*.test.ts"
 ]

@@ -147,7 +147,8 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     from: { path: "^src/", pathNot: "^src/ports/http/(LearnFile|DashboardFiles)\\.ts$" },
     to: {
       dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"],
-      pathNot: "(^|/)node_modules/(effect|@effect/platform-node|@peculiar/asn1-(schema|x509)|htm|preact|uplot)/"
+      pathNot:
+        "(^|/)node_modules/(effect|@effect/platform-node|@peculiar/asn1-(schema|x509)|htm|jose|preact|uplot|yaml)/"
     }
   },
   {

@@ -3,7 +3,7 @@
  * carry the leader's wall clock, for display only.
  */
 import { Schema } from "effect"
-import { AccountLimits } from "./AccessState.ts"
+import { AccountLimits, DeclaredAccount } from "./AccessState.ts"
 
 /** Changes only the account limits that are present. A value of 0 removes that limit. */
 const limits = Schema.optionalKey(AccountLimits)
@@ -49,9 +49,23 @@ export const AccessCommand = Schema.TaggedUnion({
   /** Enables authentication. Clients without a key get only the permissions that `anonymous` is given afterward. */
   Close: { ...sender },
   /** Disables authentication. Clients without a key are treated as in a cluster without keys. */
-  Open: { ...sender }
+  Open: { ...sender },
+  /**
+   * Creates or replaces the accounts in `put`, which keep their keys, and revokes those in `remove`. The sender has
+   * validated the command against the table whose change count was `ifChanges`, so any other table rejects it.
+   * Requires entry format 8.
+   */
+  ApplyAccounts: {
+    ...sender,
+    put: Schema.Array(DeclaredAccount),
+    remove: Schema.Array(Schema.String),
+    ifChanges: Schema.Number
+  }
 })
 export type AccessCommand = typeof AccessCommand.Type
+
+/** Whether the command requires entry format 8 and lock snapshot format 5. */
+export const needsFormat5 = ({ _tag }: AccessCommand): boolean => _tag === "ApplyAccounts"
 
 export const AccessRejectionReason = Schema.Literals([
   "no-such-account",
@@ -61,7 +75,8 @@ export const AccessRejectionReason = Schema.Literals([
   "other-rights",
   "too-many-accounts",
   "too-many-keys",
-  "too-many-rights"
+  "too-many-rights",
+  "conflict"
 ])
 export type AccessRejectionReason = typeof AccessRejectionReason.Type
 

@@ -27,14 +27,34 @@ export const AccountLimits = Schema.Struct({
 })
 export type AccountLimits = typeof AccountLimits.Type
 
+/** A workload, as an identity token names it. `issuer` is written as in the setting `oidcIssuers`. */
+export const Identity = Schema.Struct({ issuer: Schema.String, subject: Schema.String })
+export type Identity = typeof Identity.Type
+
+/** A map key that differs for any two identities. An issuer contains no space. */
+export const identityKey = ({ issuer, subject }: Identity): string => `${issuer} ${subject}`
+
+const identities = Schema.optionalKey(Schema.Array(Identity))
+
 export const Account = Schema.Struct({
   name: Schema.String,
   madeAt: Schema.Number,
   may: Schema.Array(Schema.String),
   keys: Schema.Array(Key),
-  limits: Schema.optionalKey(AccountLimits)
+  limits: Schema.optionalKey(AccountLimits),
+  /** The workloads that authenticate as this account. Requires lock snapshot format 5. */
+  identities
 })
 export type Account = typeof Account.Type
+
+/** An account as an accounts file declares it: everything except its keys. */
+export const DeclaredAccount = Schema.Struct({
+  account: Schema.String,
+  may: Schema.Array(Schema.String),
+  limits: Schema.optionalKey(AccountLimits),
+  identities
+})
+export type DeclaredAccount = typeof DeclaredAccount.Type
 
 /** An entry of the access log: one change by an administrator. */
 export const Act = Schema.Struct({
@@ -47,7 +67,9 @@ export const Act = Schema.Struct({
   /** The hashes of the keys that were created or revoked. */
   keys: Schema.Array(Schema.String),
   /** The account limits that changed. A value of 0 means that the limit was removed. */
-  limits: Schema.optionalKey(AccountLimits)
+  limits: Schema.optionalKey(AccountLimits),
+  /** The account's new identities, if it has or had any. */
+  identities
 })
 export type Act = typeof Act.Type
 
@@ -75,4 +97,5 @@ export const anonymous = "anonymous"
 
 export const accountsMax = 10_000
 export const keysMax = 8
+export const identitiesMax = 64
 export const accessLogEntriesMax = 1_000

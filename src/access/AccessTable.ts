@@ -13,7 +13,10 @@ import {
   accountsMax,
   type Act,
   anonymous,
+  type DeclaredAccount,
   empty,
+  type Identity,
+  identityKey,
   idOf,
   type Key,
   keysMax
@@ -31,6 +34,7 @@ type Of<Tag extends AccessCommand["_tag"]> = Extract<AccessCommand, { readonly _
 export class AccessTable {
   readonly #accounts = new Map<string, Account>()
   readonly #holders = new Map<string, Holder>()
+  readonly #byIdentity = new Map<string, Account>()
   readonly #permissions = new WeakMap<Account, Permissions>()
   #acts: ReadonlyArray<Act>
   #isClosed: boolean
@@ -82,6 +86,11 @@ export class AccessTable {
     return this.#holders.get(hash)
   }
 
+  /** Returns the account that an identity is mapped to. */
+  accountFor(identity: Identity): Account | undefined {
+    return this.#byIdentity.get(identityKey(identity))
+  }
+
   /** The access log entry that revoked a key, if the log still contains that entry. */
   revocationOf(hash: string): Act | undefined {
     return this.#acts.findLast(({ does, keys }) => does === "revoke" && keys.includes(hash))
@@ -113,7 +122,11 @@ export class AccessTable {
       const reply = this.apply(command, wallMillis)
       if (command._tag === "Revoke" && reply._tag === "AccessChanged") {
         const { account, by, now: isNow = false } = command
-        if (isNow || !this.#accounts.get(account)?.keys.length) revoked.push({ account, by, isNow })
+        const { identities, keys = [] } = this.#accounts.get(account) ?? {}
+        if (isNow || (keys.length === 0 && identities === undefined)) revoked.push({ account, by, isNow })
+      }
+      if (command._tag === "ApplyAccounts" && reply._tag === "AccessChanged") {
+        for (const account of command.remove) revoked.push({ account, by: command.by, isNow: false })
       }
       return { request: command.request, reply }
     })
@@ -139,6 +152,8 @@ export class AccessTable {
       case "Close":
       case "Open":
         return this.#setAuthentication(command, now)
+      case "ApplyAccounts":
+        return this.#applyAccounts(command, now)
     }
   }
 
@@ -174,6 +189,29 @@ export class AccessTable {
     return null
   }
 
+  #applyAccounts(command: Of<"ApplyAccounts">, now: number): AccessRejectionReason | null {
+    if (command.ifChanges !== this.#changes) return "conflict"
+    for (const account of command.remove) this.#revoke({ ...command, _tag: "Revoke", account, key: null }, now)
+    for (const declared of command.put) this.#declare(command, declared, now)
+    return null
+  }
+
+  #declare(command: AccessCommand, declared: DeclaredAccount, now: number): void {
+    const { account: name, identities, limits, may } = declared
+    const before = this.#accounts.get(name)
+    const { keys = [], madeAt = now } = before ?? {}
+    this.#put({ name, madeAt, may, keys, ...(limits && { limits }), ...(identities && { identities }) })
+    const cleared = Object.fromEntries(Object.keys(before?.limits ?? {}).map((limit) => [limit, 0]))
+    this.#record(command, now, {
+      does: "set-rights",
+      account: name,
+      may,
+      keys: [],
+      ...((limits ?? before?.limits) && { limits: { ...cleared, ...limits } }),
+      ...((identities ?? before?.identities) && { identities: identities ?? [] })
+    })
+  }
+
   #revoke(command: Of<"Revoke">, now: number): AccessRejectionReason | null {
     const { account: name, key } = command
     const account = this.#accounts.get(name)
@@ -199,10 +237,15 @@ export class AccessTable {
     this.#drop(this.#accounts.get(account.name), true)
     this.#accounts.set(account.name, account)
     for (const key of account.keys) this.#holders.set(key.hash, { account, key })
+    for (const identity of account.identities ?? []) this.#byIdentity.set(identityKey(identity), account)
   }
 
   #drop(account: Account | undefined, isReplaced = false): void {
     for (const { hash } of account?.keys ?? []) this.#holders.delete(hash)
+    for (const identity of account?.identities ?? []) {
+      // The same command may already have moved the identity to another account.
+      if (this.accountFor(identity) === account) this.#byIdentity.delete(identityKey(identity))
+    }
     if (account !== undefined && !isReplaced) this.#accounts.delete(account.name)
   }
 

@@ -3,11 +3,13 @@
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
-import { AccountLimits, Act } from "../access/AccessState.ts"
+import { AccountLimits, Act, DeclaredAccount, identitiesMax, Identity } from "../access/AccessState.ts"
 import type { Fields } from "./Fields.ts"
 import { openEnum } from "./OpenEnum.ts"
 import { bodyErrors, InvalidRequest, NodeTooOld, NotFound, unavailable, writeErrors } from "./Problems.ts"
 import { AccessRefused } from "./VersionedProblems.ts"
+
+const identities = Schema.optionalKey(Schema.Array(Identity))
 
 const KeyView = Schema.Struct({
   id: Schema.String,
@@ -22,7 +24,8 @@ const AccountView = Schema.Struct({
   account: Schema.String,
   may: Schema.Array(Schema.String),
   keys: Schema.Array(KeyView),
-  limits: Schema.optionalKey(AccountLimits)
+  limits: Schema.optionalKey(AccountLimits),
+  identities
 }).annotate({ identifier: "Account" })
 export type AccountView = typeof AccountView.Type
 
@@ -34,7 +37,9 @@ export const WhoAmI = Schema.Struct({
   may: Schema.Array(Schema.String),
   id: Schema.NullOr(Schema.String),
   endsAt: Schema.NullOr(Schema.String),
-  limits: Schema.optionalKey(AccountLimits)
+  limits: Schema.optionalKey(AccountLimits),
+  issuer: Schema.optionalKey(Schema.String),
+  subject: Schema.optionalKey(Schema.String)
 }).annotate({ identifier: "WhoAmI" })
 export type WhoAmI = typeof WhoAmI.Type
 
@@ -61,6 +66,36 @@ export const RightsSet = Schema.Struct({
   limits: Schema.optionalKey(AccountLimits)
 }).annotate({ identifier: "RightsSet" })
 export type RightsSet = typeof RightsSet.Type
+
+const makeApplyAccounts = (fields: Fields) =>
+  Schema.Struct({
+    accounts: Schema.Array(Schema.Struct({
+      account: fields.account,
+      may: fields.may,
+      limits: Schema.optionalKey(fields.limits),
+      identities: Schema.optionalKey(
+        Schema.Array(Schema.Struct({ issuer: fields.issuer, subject: fields.subject })).check(
+          Schema.isMaxLength(identitiesMax)
+        )
+      )
+    })),
+    prune: Schema.optionalKey(Schema.Boolean),
+    dryRun: Schema.optionalKey(Schema.Boolean)
+  }).annotate({ identifier: "ApplyAccounts" })
+export type ApplyAccounts = ReturnType<typeof makeApplyAccounts>["Type"]
+
+const declared = Schema.NullOr(DeclaredAccount.annotate({ identifier: "DeclaredAccount" }))
+
+export const AccountsApplied = Schema.Struct({
+  dryRun: Schema.Boolean,
+  changes: Schema.Array(
+    Schema.Struct({ account: Schema.String, before: declared, after: declared, revokedKeys: Schema.Int })
+      .annotate({ identifier: "AccountChange" })
+  ),
+  unlisted: Schema.Array(Schema.String),
+  unknownIssuers: Schema.Array(Schema.String)
+}).annotate({ identifier: "AccountsApplied" })
+export type AccountsApplied = typeof AccountsApplied.Type
 
 const LoggedOut = Schema.Struct({ loggedOut: Schema.Literal(true) }).annotate({ identifier: "LoggedOut" })
 
@@ -91,7 +126,8 @@ const ActView = Schema.Struct({
   may: Schema.NullOr(Schema.Array(Schema.String)),
   keys: Schema.Array(Schema.String),
   /** The account limits that changed. A value of 0 means that the limit was removed. */
-  limits: Schema.optionalKey(AccountLimits)
+  limits: Schema.optionalKey(AccountLimits),
+  identities
 }).annotate({ identifier: "Act" })
 export type ActView = typeof ActView.Type
 
@@ -116,6 +152,11 @@ export const makeAccessGroup = (fields: Fields) => {
         .annotate(OpenApi.Summary, "Log a browser out"),
       HttpApiEndpoint.get("accounts", "/access/accounts", { success: Accounts, error: InvalidRequest })
         .annotate(OpenApi.Summary, "List accounts with their permissions and keys"),
+      HttpApiEndpoint.put("applyAccounts", "/access/accounts", {
+        payload: makeApplyAccounts(fields),
+        success: AccountsApplied,
+        error: [AccessRefused, NodeTooOld, ...unavailable, ...bodyErrors]
+      }).annotate(OpenApi.Summary, "Create, update and remove accounts atomically, to match a declaration"),
       HttpApiEndpoint.post("makeKey", "/access/keys", {
         payload: makeNewKey(fields),
         success: KeyMade.pipe(HttpApiSchema.status(201)),

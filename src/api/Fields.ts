@@ -99,6 +99,10 @@ export const describeConstraints = (limits: Limits) => ({
   may: `a list of 1 to 64 permissions: ${words}; NAME may end in *`,
   expiresInMs: integerText(1, 3_650 * 86_400_000, "milliseconds"),
   limits: `an object with any of "sessions", "locks", "waiters" and "rate": each ${integerText(0, limitMax)}`,
+  issuer: "kubernetes or an https:// URL, as in the node's oidcIssuers",
+  subject: "a token's `sub` claim: 1 to 1,024 characters, without control characters or the wildcard *",
+  accounts: "a list of accounts, each with a valid `account` and `may`, and optionally `limits` and `identities`",
+  prune: "true or false",
   now: "true or false",
   raft: `the node's Raft address: host:port, or [host]:port for IPv6`,
   to: nodeName
@@ -170,6 +174,8 @@ export const makeFields = (limits: Limits) => {
     ),
     expiresInMs: described("expiresInMs", integer(1, 3_650 * 86_400_000)),
     limits: described("limits", AccountLimits),
+    issuer: described("issuer", Schema.String.check(Schema.isPattern(/^(kubernetes|https:\/\/[!-~]{1,1024})$/))),
+    subject: described("subject", Schema.String.check(Schema.isPattern(/^[^\p{Cc}*]{1,1024}$/u))),
     now: described("now", Schema.Literals(["true", "false"])),
     raft: described("raft", Address),
     to: described("to", NodeId)

@@ -67,6 +67,10 @@ export const operationDescriptions: Readonly<Record<string, Entry>> = {
   "access.logIn": { about: "For the dashboard. Send the key as a bearer token, from the browser to log in." },
   "access.logOut": { about: "The key itself stays valid." },
   "access.accounts": { about: "Keys are listed by ID. The keys themselves are not stored, so they cannot be shown." },
+  "access.applyAccounts": {
+    about: "Each listed account gets exactly these permissions, limits and identities, and keeps its keys.",
+    example: { accounts: [{ account: "worker", may: ["acquire:jobs/*"] }], dryRun: true }
+  },
   "access.makeKey": {
     about: "Only this response contains the key, so store it. Send `may` for a new account, and omit it to add a key.",
     example: { account: "worker", may: ["acquire:jobs/*"] }

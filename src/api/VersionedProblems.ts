@@ -91,7 +91,7 @@ export const isNotAllowed = (value: unknown): value is NotAllowed =>
 export class AccessRefused extends HttpApiError.Problem<AccessRefused>()("AccessRefused", kind("access-refused"), {
   detail: Schema.String,
   /** Why the change was rejected. `not-ready` means that a member is not ready for authentication to be enabled. */
-  reason: Schema.Literals([...AccessRejectionReason.literals, "not-ready"])
+  reason: Schema.Literals([...AccessRejectionReason.literals, "not-ready", "invalid-accounts"])
 }) {}
 
 // Lists every error class in this file that the package exports.

@@ -9,7 +9,7 @@ import { Effect, Stream } from "effect"
 import type { HostAndPort } from "../api/Address.ts"
 import type { WatchEvent } from "../api/Events.ts"
 import { Overloaded } from "../api/Problems.ts"
-import { isNotAllowed, type NotAllowed } from "../api/VersionedProblems.ts"
+import { isNotAllowed, type NotAllowed, Unauthenticated } from "../api/VersionedProblems.ts"
 import { connectToAny } from "./AdminClient.ts"
 import { describeRpcError, isConnectionError, NoAnswer, type NoNodeAnswers, unreachableError } from "./ClientErrors.ts"
 import { expandNodes } from "./transport/NodeResolution.ts"
@@ -51,6 +51,8 @@ export const watchEvents = Effect.fnUntraced(
       })
       cursor.ended()
       if (failure === null) return `${address}: ended the stream`
+      // The identity token of an established watch may have expired. The next connection uses the current one.
+      if (failure instanceof Unauthenticated && !isNew) return `${address}: ${failure.detail}`
       if (isNotAllowed(failure)) return yield* Effect.fail(failure)
       if (isConnectionError(failure) || failure instanceof Overloaded) return `${address}: ${describeError(failure)}`
       if (cursor.after === undefined) {

@@ -8,6 +8,7 @@ import type { NodeId } from "../raft/Membership.ts"
 import { type Cluster, clusterOf } from "./ClusterSettings.ts"
 import type { ConfigSource } from "./ConfigSource.ts"
 import { checkConstraints } from "./Constraints.ts"
+import { identityOf, type IdentitySettings } from "./IdentitySettings.ts"
 import type { Peers } from "./PeerList.ts"
 import { timings, type Values } from "./Settings.ts"
 import { SettingsError } from "./SettingsError.ts"
@@ -63,6 +64,8 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   /** The path of the cluster key file. The key itself is not part of the configuration. */
   readonly clusterKeyFile: string | null
   readonly tls: Tls
+  /** Null without `oidcIssuers`. The node then contacts no issuer and ignores identity tokens. */
+  readonly identity: IdentitySettings | null
   /** The Raft addresses of all members, including this node. A joining node may list only some of them. */
   readonly peers: Peers
   /** Whether a node with an empty log joins a cluster instead of bootstrapping one. */
@@ -132,6 +135,7 @@ const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boole
   dataDir: values.dataDir ?? `.holdfast/${nodeId}`,
   clusterKeyFile: values.clusterKeyFile,
   tls: tlsOf(values),
+  identity: values.oidcIssuers === null ? null : identityOf(values.oidcIssuers, values),
   peers,
   joins,
   timings: timingsOf(values),

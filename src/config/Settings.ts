@@ -5,6 +5,7 @@
 import { Schema } from "effect"
 import { defaultLimits as limit } from "../lock/Limits.ts"
 import { NodeId } from "../raft/Membership.ts"
+import { asymmetricAlgorithms, isHttpsUrl, isIssuer } from "./IdentitySettings.ts"
 import { choice, count, list, millis, port, type Setting, text } from "./Setting.ts"
 
 const HostName = Schema.String.check(Schema.isPattern(/^[A-Za-z0-9:._%-]+$/))
@@ -104,6 +105,53 @@ const encryption = {
     "Who may send access keys over plain HTTP: programs on this machine (loopback); anyone, because " +
       "a proxy terminates TLS (proxied); or as loopback, but a local proxy must report that it used " +
       "TLS (strict)"
+  )
+}
+
+const identity = {
+  oidcIssuers: list(
+    "oidcIssuers",
+    "a comma-separated list of kubernetes, https:// URLs and ISSUER_URL=JWKS_URL pairs",
+    "The issuers whose identity tokens this node accepts, and whose keys it downloads; by default none",
+    Schema.String.check(Schema.makeFilter(isIssuer))
+  ),
+  oidcAudiences: list(
+    "oidcAudiences",
+    "a comma-separated list of audiences",
+    "An identity token must be issued for one of these audiences; by default holdfast"
+  ),
+  oidcAlgorithms: list(
+    "oidcAlgorithms",
+    `a comma-separated list of ${asymmetricAlgorithms.join(", ")}`,
+    "The signature algorithms allowed for identity tokens; by default RS256 and ES256",
+    Schema.String.check(Schema.makeFilter((name: string) => asymmetricAlgorithms.includes(name.trim())))
+  ),
+  oidcCaFile: text(
+    "oidcCaFile",
+    Schema.NonEmptyString,
+    "a PEM file with CA certificates",
+    null,
+    "The CAs that verify the https:// issuers; by default Node's trust store"
+  ),
+  oidcKeysAgeMillisMax: millis(
+    "oidcKeysAgeMillisMax",
+    3_600_000,
+    "How long an issuer's keys stay usable after their last successful download",
+    60_000
+  ),
+  kubernetesApiUrl: text(
+    "kubernetesApiUrl",
+    Schema.String.check(Schema.makeFilter(isHttpsUrl)),
+    "an https:// URL",
+    "https://kubernetes.default.svc",
+    "The API server that provides the keys of the issuer kubernetes; unused without that issuer"
+  ),
+  kubernetesCredentialsDir: text(
+    "kubernetesCredentialsDir",
+    Schema.NonEmptyString,
+    "a directory with the files token and ca.crt",
+    "/var/run/secrets/kubernetes.io/serviceaccount",
+    "This node's own credentials for kubernetesApiUrl"
   )
 }
 
@@ -248,7 +296,16 @@ const logs = {
   )
 }
 
-export const settings = { ...node, ...encryption, ...http, ...timings, ...retention, ...limits, ...logs } satisfies {
+export const settings = {
+  ...node,
+  ...encryption,
+  ...identity,
+  ...http,
+  ...timings,
+  ...retention,
+  ...limits,
+  ...logs
+} satisfies {
   readonly [Key in string]: Setting<unknown>
 }
 
@@ -256,6 +313,7 @@ export const settings = { ...node, ...encryption, ...http, ...timings, ...retent
 export const sections: Readonly<Record<string, Readonly<Record<string, Setting<unknown>>>>> = {
   "The node and its cluster": node,
   "Encryption": encryption,
+  "Workload identity": identity,
   "HTTP": http,
   "Timing": timings,
   "Retention": retention,

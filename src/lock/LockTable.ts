@@ -132,6 +132,8 @@ export interface LockTable {
    * this log.
    */
   readonly format: FormatVersion
+  /** Raises `format`, for a feature of another state machine that shares the log and the snapshots. */
+  readonly requireFormat: (format: FormatVersion) => void
   /** Adapts a state from a backup to its new cluster: see `AfterRestore`. Call it before applying any entry. */
   readonly afterRestore: (options: RestoreOptions) => AfterRestore
 }
@@ -209,6 +211,7 @@ const tableOf = (initial: LockState): LockTable => {
     get format() {
       return state.format
     },
+    requireFormat: (format) => state.uses(format),
     afterRestore: (options) => {
       const [restored, summary] = afterRestore(state, options)
       restored.accounts.limitsOf = state.accounts.limitsOf

@@ -19,6 +19,7 @@ import { ClusterStatus } from "../server/cluster/ClusterStatus.ts"
 import { ClusterView } from "../server/cluster/ClusterView.ts"
 import { PeerHttp } from "../server/cluster/PeerHttp.ts"
 import { Events } from "../server/events/Events.ts"
+import * as JwtVerifier from "../server/identity/JwtVerifier.ts"
 import { LocalNode } from "../server/LocalNode.ts"
 import * as ClusterLocks from "../server/locks/ClusterLocks.ts"
 import * as PostRestoreDelay from "../server/locks/PostRestoreDelay.ts"
@@ -103,10 +104,11 @@ const layer = leadershipTransfer.pipe(
   Layer.provideMerge(node),
   Layer.provide(layerTraffic),
   Layer.provide(
-    fromConfig(({ clusterKeyFile, limits, tls: { authority, certificate, plainHttp } }) =>
+    fromConfig(({ clusterKeyFile, identity, limits, tls: { authority, certificate, plainHttp } }) =>
       Layer.mergeAll(
         ClusterKeys.layer(clusterKeyFile, authority),
         Certificate.layer(certificate),
+        JwtVerifier.layer(identity),
         Layer.succeed(Limits, limits),
         Layer.succeed(PlainHttp, plainHttp)
       )

@@ -48,6 +48,7 @@ export const operationNames = {
   downloadSnapshot: "downloadSnapshot",
   whoAmI: "whoAmI",
   accounts: "accounts",
+  applyAccounts: "applyAccounts",
   makeKey: "makeKey",
   setRights: "setRights",
   revoke: "revoke",

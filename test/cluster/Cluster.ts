@@ -174,6 +174,7 @@ const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], { joins
     metricsPrefixes: [],
     clusterKeyFile: null,
     tls: noTls,
+    identity: null,
     keepAliveMillis: 1,
     dataDir: "",
     peers,

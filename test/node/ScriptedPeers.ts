@@ -211,6 +211,7 @@ const config = (timings: Timings) =>
     metricsPrefixes: [],
     clusterKeyFile: null,
     tls: noTls,
+    identity: null,
     keepAliveMillis: 1,
     dataDir: "",
     peers: new Map([self, ...peers].map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at }])),

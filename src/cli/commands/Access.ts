@@ -136,7 +136,7 @@ const log = Command.make("log", flags, ({ json, nodes }) =>
 const logTable = (acts: ReadonlyArray<ActView>): string =>
   table(
     ["time", "by", "from", "action", "account", "permissions", "keys"],
-    acts.map(({ account, at, by, does, from, keys, limits, may }) => ({
+    acts.map(({ account, at, by, does, from, identities = [], keys, limits, may }) => ({
       color: "cyan" as const,
       cells: [
         at ? localTimeOf(at) : "-",
@@ -145,7 +145,7 @@ const logTable = (acts: ReadonlyArray<ActView>): string =>
         does,
         account ?? "-",
         may === null ? "-" : `${may.join(" ")}${limitsSuffix(limits)}`,
-        keys.join(" ") || "-"
+        [...keys, ...identities.map(({ subject }) => subject)].join(" ") || "-"
       ]
     })),
     styleFor(process.stdout)

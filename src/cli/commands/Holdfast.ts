@@ -36,6 +36,7 @@ const commands = {
   auth: () => import("./Access.ts").then(({ auth }) => auth),
   access: () => import("./Access.ts").then(({ access }) => access),
   key: () => import("./Key.ts").then(({ key }) => key),
+  accounts: () => import("./Accounts.ts").then(({ accounts }) => accounts),
   bench: () => import("./Bench.ts").then(({ bench }) => bench),
   simulate: () => import("./Simulate.ts").then(({ simulate }) => simulate)
 }

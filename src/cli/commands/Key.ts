@@ -16,6 +16,7 @@ import { localTimeOf } from "../output/LocalTime.ts"
 import { show, warn } from "../output/Print.ts"
 import { styleFor } from "../output/Style.ts"
 import { table } from "../output/Table.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { accessRequest, locksHeld, requestFromEach, truncatedList } from "../requests/AccessRequests.ts"
 
 const flags = { nodes: nodesFlag, json: jsonFlag }
@@ -243,12 +244,12 @@ const accountsTable = (accounts: ReadonlyArray<AccountView>): string =>
 
 const dayOf = (iso: string): string => localTimeOf(iso).slice(0, "2026-01-31".length)
 
-const identityText = ({ account, endsAt, id, limits, may }: WhoAmI): string =>
+const identityText = ({ account, endsAt, id, issuer, limits, may, subject }: WhoAmI): string =>
   account === null
     ? `Not authenticated. Permissions: ${may.join(" ")}`
     : `${account}${id === null ? "" : `, key ${id}`}${
-      endsAt === null ? "" : `, expires ${localTimeOf(endsAt)}`
-    }. Permissions: ${may.join(" ")}${limitsSuffix(limits)}`
+      subject === undefined ? "" : `, subject ${escapeForTerminal(subject)} of ${issuer}`
+    }${endsAt === null ? "" : `, expires ${localTimeOf(endsAt)}`}. Permissions: ${may.join(" ")}${limitsSuffix(limits)}`
 
 /** `holdfast key may`, the name of `holdfast key set-permissions` in release 0.1.0. */
 const may = Command.withDescription(setPermissions("may"), "Older spelling of set-permissions")

@@ -3,6 +3,7 @@
  */
 import { Effect, Layer, Logger, type Option } from "effect"
 import { Flag } from "effect/cli"
+import { isIdentityToken } from "../../access/IdentityToken.ts"
 import { forLock } from "../../access/PermissionHints.ts"
 import type { HostAndPort } from "../../api/Address.ts"
 import { type InvalidRequest, Overloaded } from "../../api/Problems.ts"
@@ -13,6 +14,7 @@ import { processLabel } from "../../client/DefaultLabel.ts"
 import { Client } from "../../client/engine/Client.ts"
 import { LeaseClock } from "../../client/LeaseClock.ts"
 import { heldMessage } from "../../client/LockMessages.ts"
+import { CurrentCredentials, withCredentials } from "../../client/transport/Credentials.ts"
 import * as RpcTransport from "../../client/transport/RpcTransport.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { failed, noCluster, notAllowed, notInTime } from "../ExitCodes.ts"
@@ -41,8 +43,12 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
 ) {
   const addresses = yield* resolveNodes(nodes, process.env)
   yield* requireReachable(addresses)
+  const lookup = yield* CurrentCredentials
+  const [credentials] = yield* Effect.orElseSucceed(lookup, () => [])
+  const transport = RpcTransport.layer(addresses)
   const client = Layer.provide(Client.layer({ label: label === "" ? processLabel() : label }), [
-    RpcTransport.layer(addresses),
+    // The command may outlast an identity token.
+    isIdentityToken(credentials?.key ?? "") ? withCredentials(transport, lookup) : transport,
     LeaseClock.layer
   ])
   return yield* checkForRestore(addresses, Effect.provide(traced(Effect.provide(use, client)), warnings))

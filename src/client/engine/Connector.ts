@@ -163,14 +163,20 @@ export class Connector {
 
   #serve(link: Link): Effect.Effect<OpenLink | null> {
     let replacement: OpenLink | null = null
-    const adopt: Adopt = (opened) => Effect.sync(() => (replacement = opened))
+    const adopt: Adopt = (opened) =>
+      Effect.suspend(() => {
+        const surplus = replacement
+        replacement = opened
+        return Effect.as(surplus?.close ?? Effect.void, opened)
+      })
     const record = (why: string) => Effect.sync(() => void this.#dispatcher.nodeErrors.set(link.address, why))
     const untilDone = Effect.raceAllFirst([
       Effect.flatMap(Effect.flip(link.ended), ({ why }) => record(why)),
       Effect.andThen(this.#switchRequested.await, record("unresponsive or without a leader")),
       sendCalls(this.#dispatcher, link),
       this.#transport.followsLeader ? this.#moveToLeader(link, adopt) : Effect.never,
-      this.#rotateKey(link, adopt)
+      this.#rotateKey(link, adopt),
+      this.#rotateToken(link, adopt)
     ])
     return Effect.map(untilDone, () => replacement)
   }
@@ -206,6 +212,12 @@ export class Connector {
         this.#dispatcher.failUnauthenticated()
       }
     })
+  }
+
+  /** Reconnects with a new identity token before the old one expires, so that waiters keep their queue positions. */
+  #rotateToken({ address, tokenReplaced = Effect.never }: Link, adopt: Adopt): Effect.Effect<void> {
+    const reconnected = Effect.eventually(Effect.andThen(tokenReplaced, this.#open(address, adopt)))
+    return Effect.andThen(reconnected, awaitOpeningSessions(this.#dispatcher))
   }
 }
 

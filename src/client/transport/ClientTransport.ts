@@ -22,6 +22,8 @@ export interface Link {
   readonly drained?: Effect.Effect<void>
   /** Whether the application's access key has changed since the connection was opened. Absent if no key was used. */
   readonly hasOtherKey?: Effect.Effect<boolean>
+  /** Succeeds when the application has a newer identity token than the one that the connection uses. */
+  readonly tokenReplaced?: Effect.Effect<void>
 }
 
 /**

@@ -2,8 +2,9 @@
  * The credentials with which a client and a node authenticate each other. They are looked up for each connection, so a
  * running program can rotate its key.
  */
-import { Context, Effect, Layer, Result, Stream } from "effect"
+import { Clock, Context, Effect, Layer, Result, Stream } from "effect"
 import * as AccessKey from "../../access/AccessKey.ts"
+import { claimedExpiryOf, isIdentityToken, tokenBytesMax } from "../../access/IdentityToken.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { CredentialsError, NoAnswer } from "../ClientErrors.ts"
 import { ClientTransport } from "./ClientTransport.ts"
@@ -15,7 +16,7 @@ export interface Credentials {
    * be valid for the host name instead.
    */
   readonly pin: string | null
-  /** The access key, which is sent only to a verified node. */
+  /** The access key or identity token, which is sent only to a verified node. */
   readonly key: string | null
   /** The cluster key as a PEM client certificate. It grants operator permissions. */
   readonly own: { readonly key: string; readonly cert: string } | null
@@ -25,7 +26,7 @@ export interface Credentials {
   readonly hint?: string
 }
 
-/** An access key, or a function that returns one for each connection. */
+/** An access key or identity token, or a function that returns one for each connection. */
 export type KeySource = string | (() => string | PromiseLike<string>)
 
 /**
@@ -39,8 +40,13 @@ export const CurrentCredentials = Context.Reference<Effect.Effect<ReadonlyArray<
   }
 )
 
-export const credentialsFromKey = (text: string): Result.Result<Credentials, string> =>
-  Result.map(AccessKey.parse(text), ({ pin }) => ({ pin, key: text.trim(), own: null }))
+export const credentialsFromKey = (text: string): Result.Result<Credentials, string> => {
+  const key = text.trim()
+  if (!isIdentityToken(key)) return Result.map(AccessKey.parse(key), ({ pin }) => ({ pin, key, own: null }))
+  return key.length <= tokenBytesMax
+    ? Result.succeed({ pin: null, key, own: null })
+    : Result.fail(`is an identity token of more than ${tokenBytesMax} bytes, which nodes reject`)
+}
 
 /** Builds the credentials lookup for the `key` and `ca` options. A malformed key fails without being quoted. */
 export const credentialsOf = (
@@ -68,26 +74,70 @@ export const withCredentials = (
 export const authenticated = (
   inner: Transport,
   lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
-): Transport => ({
-  ...inner,
-  connect: (address, onOutcomes) =>
-    Effect.gen(function*() {
-      const used = yield* Effect.mapError(lookup, ({ message: why }) => new NoAnswer({ address, why }))
-      const link = yield* Effect.provideService(
-        inner.connect(address, onOutcomes),
-        CurrentCredentials,
-        Effect.succeed(used)
-      )
-      return { ...link, hasOtherKey: hasChanged(lookup, used) }
-    }),
-  watch: (prefix) => Stream.provideService(inner.watch(prefix), CurrentCredentials, lookup)
-})
+): Transport => {
+  const mayRetry = makeTokenRetryLimit()
+  return {
+    ...inner,
+    connect: (address, onOutcomes) =>
+      Effect.gen(function*() {
+        const used = yield* Effect.mapError(lookup, ({ message: why }) => new NoAnswer({ address, why }))
+        const link = yield* Effect.provideService(
+          inner.connect(address, onOutcomes),
+          CurrentCredentials,
+          Effect.succeed(used)
+        )
+        const key = used[0]?.key ?? ""
+        if (!isIdentityToken(key)) return { ...link, hasOtherKey: hasChanged(lookup, used) }
+        const hasOtherKey = Effect.flatMap(hasChanged(lookup, used), (has) => has ? mayRetry : Effect.succeed(false))
+        return { ...link, hasOtherKey, tokenReplaced: awaitNewToken(lookup, key) }
+      }),
+    watch: (prefix) => Stream.provideService(inner.watch(prefix), CurrentCredentials, lookup)
+  }
+}
+
+const tokenRetryNanos = 10_000_000_000n
+
+/**
+ * Allows one retry with a new token in ten seconds. A `key` function may return a new token on every call, and the
+ * client must not loop if the node rejects them all.
+ */
+const makeTokenRetryLimit = (): Effect.Effect<boolean> => {
+  let retriedAt: bigint | null = null
+  return Effect.map(Clock.monotonicTimeNanos, (now) => {
+    if (retriedAt !== null && now - retriedAt < tokenRetryNanos) return false
+    retriedAt = now
+    return true
+  })
+}
 
 /** Whether the access key has changed. A failed lookup counts as a change, since the next lookup may return a key. */
 const hasChanged = (
   lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>,
   [used]: ReadonlyArray<Credentials>
 ) => Effect.match(lookup, { onFailure: () => true, onSuccess: ([current]) => current?.key !== used?.key })
+
+const tokenCheckMillisMin = 1_000
+const tokenCheckMillisMax = 3_600_000
+
+/**
+ * Succeeds when the lookup returns a replacement for this identity token. It checks whenever half of the remaining
+ * lifetime has passed, so a function that requests a new token on every call is called rarely.
+ */
+const awaitNewToken = Effect.fnUntraced(function*(
+  lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>,
+  used: string
+): Effect.fn.Return<void> {
+  const expiresAt = claimedExpiryOf(used)
+  if (expiresAt === null) return yield* Effect.never
+  while (true) {
+    const remainingMillis = expiresAt - (yield* Clock.currentTimeMillis)
+    // The node now rejects the token, and the client handles that as it does for an access key.
+    if (remainingMillis <= 0) return yield* Effect.never
+    yield* Effect.sleep(Math.min(Math.max(tokenCheckMillisMin, remainingMillis / 2), tokenCheckMillisMax))
+    const [current] = yield* Effect.orElseSucceed(lookup, () => [])
+    if (current !== undefined && current.key !== used) return
+  }
+})
 
 const fromFunction = (
   source: () => string | PromiseLike<string>,

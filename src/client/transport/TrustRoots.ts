@@ -3,10 +3,13 @@
  * or from the file named by `HOLDFAST_CA_FILE`. If there is no pin and no configured CA, Node's trust store applies.
  * The file is read for each connection, so it can be replaced without a restart.
  */
-import { Config, Effect, Option } from "effect"
+import { Config, Effect, Option, Result } from "effect"
+import { X509Certificate } from "node:crypto"
 import { readFile } from "node:fs/promises"
+import { isIdentityToken } from "../../access/IdentityToken.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { pemOf } from "../../config/ConfigFile.ts"
+import { pinOf } from "../../net/ClusterKey.ts"
 import { CredentialsError } from "../ClientErrors.ts"
 import type { Credentials } from "./Credentials.ts"
 
@@ -35,8 +38,22 @@ export const withTrustRoots = (
 
 const variants = (credentials: Credentials, authorities: { readonly ca?: string }): ReadonlyArray<Credentials> => {
   const byAuthority = { ...credentials, pin: null, ...authorities }
-  return credentials.pin === null ? [byAuthority] : [credentials, byAuthority]
+  if (credentials.pin !== null) return [credentials, byAuthority]
+  const pins = isIdentityToken(credentials.key ?? "") ? clusterPinsIn(authorities.ca ?? "") : []
+  return [...pins.map((pin) => ({ ...credentials, pin })), byAuthority]
 }
+
+/**
+ * An identity token has no pin, so the cluster's certificate, which is self-signed and not a CA, supplies it. The
+ * client can then follow the leader to an address that the certificate does not name.
+ */
+const clusterPinsIn = (pem: string): ReadonlyArray<string> =>
+  (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).flatMap((block) => {
+    const certificate = Result.getOrNull(Result.try(() => new X509Certificate(block)))
+    return certificate !== null && !certificate.ca && certificate.subject === certificate.issuer
+      ? [pinOf(certificate)]
+      : []
+  })
 
 const textOf = (path: string): Effect.Effect<string, CredentialsError> =>
   Effect.tryPromise({

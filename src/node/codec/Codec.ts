@@ -6,7 +6,7 @@
  */
 import { Schema } from "effect"
 import { SchemaBinary } from "effect/encoding"
-import { AccessAnswer, AccessCommand, AccessQuery, AccessReply } from "../../access/AccessCommand.ts"
+import { AccessAnswer, AccessCommand, AccessQuery, AccessReply, needsFormat5 } from "../../access/AccessCommand.ts"
 import { AccessState } from "../../access/AccessState.ts"
 import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
@@ -69,7 +69,7 @@ export const accessState = make(AccessState)
 export const batch = {
   encode: ({ access, commands, note }: Batch & { readonly note: Note }): Bytes => {
     writer.length = 0
-    const format = formatOf(commands, access !== undefined)
+    const format = access?.some(needsFormat5) ? 8 : formatOf(commands, access !== undefined)
     writer.byte(format)
     writer.number(note.wallMillis)
     writer.number(note.historyMax)

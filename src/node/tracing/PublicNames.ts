@@ -23,7 +23,8 @@ export const commandNames = {
   Revoke: "Revoke",
   RequireKey: "RequireKey",
   Close: "Close",
-  Open: "Open"
+  Open: "Open",
+  ApplyAccounts: "ApplyAccounts"
 } as const satisfies Record<Command["_tag"], string>
 
 /** The span attribute `holdfast.outcome` of a request that got a response. */

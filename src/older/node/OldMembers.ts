@@ -2,6 +2,7 @@
  * Keeps commands out of the log until every member can read them, because a node that cannot apply an entry must stop.
  * A permission that some member does not know is also kept out, since that member would reject the account.
  */
+import { needsFormat5 } from "../../access/AccessCommand.ts"
 import { acquireParamsOf } from "../../lock/AcquireParams.ts"
 import { formatFor } from "../../lock/LockCommand.ts"
 import type { FormatVersion } from "../../lock/snapshot/Format.ts"
@@ -30,6 +31,7 @@ const oldestByFormat = { 2: 0, 3: accessProtocolVersionMin, 4: 4, 5: 5 } as cons
 /** Returns the oldest protocol version that supports the command, or 0 if every version does. */
 const oldestFor = (command: Command): number => {
   if (!isAccess(command)) return oldestByFormat[formatFor(command)]
+  if (needsFormat5(command)) return oldestByFormat[5]
   return "may" in command && command.may?.includes("backup") ? oldestWithBackup : accessProtocolVersionMin
 }
 
@@ -78,7 +80,8 @@ export const findTooOldNode = (
   const oldest = oldestFor(command)
   if (oldest === 0) return null
   if (!isLeading(state)) return (versions.get(leader) ?? 0) < oldest ? leader : null
-  const isInLog = oldestByFormat[lockStore.format()] >= (isAccess(command) ? accessProtocolVersionMin : oldest)
+  const needed = isAccess(command) && !needsFormat5(command) ? accessProtocolVersionMin : oldest
+  const isInLog = oldestByFormat[lockStore.format()] >= needed
   const unknown = isInLog ? oldest : 0
   const isOld = ({ nodeId }: { readonly nodeId: NodeId }): boolean =>
     nodeId !== state.self && (versions.get(nodeId) ?? unknown) < oldest

@@ -1,14 +1,21 @@
 /**
- * Identifies the caller of an HTTP request by its access key or, failing that, its login cookie. A request with neither
- * is unauthenticated. Bearer tokens that are not access keys are ignored, because a proxy may have added them.
+ * Identifies the caller of an HTTP request by its access key, its login cookie or its identity token, in that order.
+ * Other bearer tokens are ignored, because a proxy may have added them.
  */
 import { Context, Effect, Layer, Result } from "effect"
 import { HttpServerRequest } from "effect/http"
 import type { IncomingMessage } from "node:http"
-import { hashOf, parse } from "../../access/AccessKey.ts"
+import { parse } from "../../access/AccessKey.ts"
 import { Authentication, cookieName, keyHeader } from "../../api/Authentication.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
-import { CurrentCaller, makeCallerOf, PlainHttp } from "../../server/access/Caller.ts"
+import {
+  type Credential,
+  credentialIn,
+  CurrentCaller,
+  makeCallerOf,
+  PlainHttp,
+  tokenOf
+} from "../../server/access/Caller.ts"
 import * as DenialMessages from "../../server/access/DenialMessages.ts"
 import { Guard } from "../../server/access/Guard.ts"
 import { Logins } from "../../server/access/Logins.ts"
@@ -32,24 +39,30 @@ const makeAuthenticate = Effect.gen(function*() {
     Effect.gen(function*() {
       const { cookies, headers, source } = yield* HttpServerRequest.HttpServerRequest
       const { authorization, [keyHeader]: alternative } = headers
-      const sent = (authorization && keyIn(authorization)) || (alternative ? hashIn(alternative) : null)
+      const sent = credentialOf(authorization, alternative)
       const cookie = cookies[cookieName]
-      const key = sent ?? (cookie === undefined ? null : yield* keyOf(cookie))
+      const credential = typeof sent === "string" || cookie === undefined ? sent : (yield* keyOf(cookie)) ?? sent
       const identity = identityOf((source as IncomingMessage).socket)
-      const protocol = key === null || identity.isEncrypted ? "direct" : forwardedProtocol(headers)
-      const base = callerOf(identity, key, protocol === "plain" || (protocol === "unknown" && plainHttp === "strict"))
-      if (protocol === "unknown" && plainHttp === "loopback" && base.isPrivate) yield* warnOfProxy
-      const caller = key === null ? { ...base, ...(authorization ? messagesFor(authorization) : noKeyMessages) } : base
+      const protocol = credential === null || identity.isEncrypted ? "direct" : forwardedProtocol(headers)
+      const wasPlaintext = protocol === "plain" || (protocol === "unknown" && plainHttp === "strict")
+      const base = callerOf(identity, credential, wasPlaintext)
+      const caller = base.key === null
+        ? { ...base, ...(authorization ? messagesFor(authorization) : noKeyMessages) }
+        : base
       yield* guard.catchUpFor(caller)
+      const isUnconfirmed = protocol === "unknown" && plainHttp === "loopback" && caller.isPrivate
+      if (isUnconfirmed && (caller.key !== null || tokenOf(caller) !== undefined)) yield* warnOfProxy
       return yield* Effect.provideService(handle, CurrentCaller, caller)
     })
 })
 
 const unknown = { isOperator: false, isPrivate: true, from: "" }
 
-const keyIn = (authorization: string): string | null => hashIn(/^Bearer +(\S+)$/i.exec(authorization)?.[1] ?? "")
-
-const hashIn = (text: string): string | null => Result.match(parse(text), { onSuccess: hashOf, onFailure: () => null })
+/** A JWT in `Authorization` may belong to a proxy, so the alternative header takes precedence over it. */
+const credentialOf = (authorization: string | undefined, alternative: string | undefined): Credential | null => {
+  const bearer = authorization ? credentialIn(/^Bearer +(\S+)$/i.exec(authorization)?.[1] ?? "") : null
+  return typeof bearer === "string" || !alternative ? bearer : credentialIn(alternative) ?? bearer
+}
 
 const noKeyMessages = { needsKey: DenialMessages.noHeader, needsAdminKey: DenialMessages.noAdminHeader }
 

@@ -157,6 +157,7 @@ const accessHandlers = (api: Api) =>
           logOut: () => Effect.as(setCookie("", 0), { loggedOut: true as const }),
           whoAmI: () => access.whoAmI,
           accounts: () => access.accounts,
+          applyAccounts: ({ payload }) => access.applyAccounts(payload),
           makeKey: ({ payload }) => access.makeKey(payload),
           setRights: ({ params: { account }, payload }) => access.setRights({ account, ...payload }),
           revoke: ({ params: { account }, query }) =>

@@ -3,6 +3,7 @@
  * transaction, watched keys and subscriptions.
  */
 import { Effect } from "effect"
+import { withCredential } from "../../server/access/Caller.ts"
 import type { Pacer } from "../Pacer.ts"
 import { checkName } from "./Client.ts"
 import type { CommandTurn } from "./CommandSequencer.ts"
@@ -301,7 +302,7 @@ export class CommandDispatcher {
     const { client } = this.#context
     this.#endTransaction()
     this.subscriptions.clear()
-    Object.assign(client, { caller: { ...client.caller, key: null }, protocol: 2, database: 0, name: "" })
+    Object.assign(client, { caller: withCredential(client.caller, null), protocol: 2, database: 0, name: "" })
     return new Status("RESET")
   }
 }

@@ -1,15 +1,14 @@
 /**
  * The Redis-compatible listener, with or without TLS. Sets up the state that connections share, and serves each one.
  */
-import { Clock, Effect, Layer, Result } from "effect"
+import { Clock, Effect, Layer } from "effect"
 import { createServer, type Socket } from "node:net"
-import * as AccessKey from "../../access/AccessKey.ts"
 import { Limits } from "../../api/Limits.ts"
 import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { readSocket } from "../../net/SocketReader.ts"
 import { identityOf, plainHost } from "../../net/TlsIdentity.ts"
-import { callerOf, makeCallerOf } from "../../server/access/Caller.ts"
+import { callerOf, credentialIn, makeCallerOf } from "../../server/access/Caller.ts"
 import { Guard } from "../../server/access/Guard.ts"
 import { DevControl } from "../../server/DevControl.ts"
 import { LocalNode } from "../../server/LocalNode.ts"
@@ -109,12 +108,13 @@ const makeConnection = (shared: Shared, limiter: ConnectionLimiter, socket: Sock
       message: rejection.text,
       from: client.caller.from
     })
+  const watchToken = makeTokenWatch(shared.guard, client, socket, () => connection.stop())
   const dispatcher = new CommandDispatcher({
     ...shared,
     client,
     onRejection,
     backend: shared.makeBackend(client),
-    authenticate: (key) => shared.authenticateClient(client, socket, key),
+    authenticate: (key) => Effect.map(shared.authenticateClient(client, socket, key), watchToken),
     needsAuthentication: () => {
       const isDenied = shared.guard.authorize(client.caller, "whoAmI") !== null
       limiter.setUnauthorized(socket, isDenied)
@@ -137,16 +137,31 @@ const makeAuthenticate = Effect.gen(function*() {
   const guard = yield* Guard
   const callerOf = yield* makeCallerOf
   return Effect.fnUntraced(function*(client: Client, socket: Socket, password: string) {
-    const key = Result.getOrUndefined(AccessKey.parse(password))
-    const caller = callerOf(identityOf(socket), key === undefined ? null : AccessKey.hashOf(key))
-    if (key !== undefined) {
+    const credential = credentialIn(password)
+    const caller = callerOf(identityOf(socket), credential)
+    if (credential !== null) {
       yield* Effect.mapError(guard.catchUpFor(caller), ({ _tag, detail }) => new Rejection("CLUSTERDOWN", _tag, detail))
     }
     // While authentication is optional, any other password is accepted, so that programs can keep their old one.
     const denied = guard.authorize(caller, "whoAmI")
     if (denied === null) return void (client.caller = caller)
-    return yield* Effect.fail(new Rejection("WRONGPASS", denied._tag, key === undefined ? notAKey : denied.detail))
+    return yield* Effect.fail(new Rejection("WRONGPASS", denied._tag, credential === null ? notAKey : denied.detail))
   })
 })
+
+/**
+ * Returns a function to call after each AUTH. It closes the connection when its identity token becomes invalid, because
+ * Redis libraries get new credentials only when they reconnect.
+ */
+const makeTokenWatch = (guard: Guard["Service"], client: Client, socket: Socket, close: () => void): () => void => {
+  let stop = () => {}
+  socket.once("close", () => stop())
+  return () => {
+    const { caller } = client
+    stop()
+    if (caller.token === undefined || socket.destroyed) return
+    stop = guard.watchPermission(caller, "whoAmI", undefined, () => client.caller === caller ? close() : undefined)
+  }
+}
 
 const notAKey = "The password must be a Holdfast access key. To create one: holdfast key new NAME --allow 'acquire:*'"

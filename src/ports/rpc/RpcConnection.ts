@@ -12,7 +12,7 @@ import { frameBodies, framed, keepAliveFrame, type StreamVersion } from "../../a
 import { closeGracefully } from "../../net/ConnectionLimiter.ts"
 import type { FramingError } from "../../net/Framing.ts"
 import { identityOf, type TlsIdentity } from "../../net/TlsIdentity.ts"
-import { type Caller, callerOf, unauthenticatedBytesMax } from "../../server/access/Caller.ts"
+import { type Caller, callerOf, type Credential, unauthenticatedBytesMax } from "../../server/access/Caller.ts"
 import type { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import type { ClientStreams, StartBatch } from "./ClientStreams.ts"
 import type { CheckedGroup } from "./OperationLimits.ts"
@@ -48,7 +48,7 @@ export class RpcConnection {
   readonly #options: RpcConnectionOptions
   readonly #parser: RpcSerialization.Parser
   readonly #identity: TlsIdentity
-  #keyHash: string | null = null
+  #credential: Credential | null = null
   #isUnauthorized = false
   #requestsInFlight = 0
   /** Bytes received since the last complete `effect/rpc` message. */
@@ -128,16 +128,16 @@ export class RpcConnection {
   }
 
   get caller(): Caller {
-    return callerOf(this.#identity, this.#keyHash)
+    return callerOf(this.#identity, this.#credential)
   }
 
   get hasRequestsInFlight(): boolean {
     return this.#requestsInFlight !== 0
   }
 
-  /** Records the hash of the access key that the client sent. */
-  setKeyHash(keyHash: string): void {
-    this.#keyHash = keyHash
+  /** Records the access key or identity token that the client sent. */
+  setCredential(credential: Credential): void {
+    this.#credential = credential
   }
 
   /** Marks the caller as having no permissions, which lowers the connection's frame size and scheduling limits. */

@@ -5,14 +5,13 @@
 import { Context, Effect, Layer, Queue, Schema, SchemaGetter, type Scope } from "effect"
 import { RpcSerialization, RpcServer } from "effect/rpc"
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
-import * as AccessKey from "../../access/AccessKey.ts"
 import { WatchEvent } from "../../api/Events.ts"
 import * as Wire from "../../api/rpc/Wire.ts"
 import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { FrameReader } from "../../net/Framing.ts"
 import { readSocket } from "../../net/SocketReader.ts"
-import { type Caller, noCredentials } from "../../server/access/Caller.ts"
+import { type Caller, credentialIn, noCredentials } from "../../server/access/Caller.ts"
 import { failWhenDenied, Guard } from "../../server/access/Guard.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import * as Port from "../Port.ts"
@@ -124,7 +123,7 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
   const { connection, id } = yield* register(listener, net)
   yield* Effect.forkScoped(connection.closeWhenIdle())
   const key = Wire.decodeKey(yield* limiter.idle.during(net, reader.next(Wire.keyPreambleFormat)))
-  if (key !== null) connection.setKeyHash(AccessKey.hashOf(yield* Effect.fromResult(AccessKey.parse(key))))
+  if (key !== null) connection.setCredential(yield* Effect.fromNullishOr(credentialIn(key)))
   const { caller } = connection
   yield* guard.catchUpFor(caller)
   const isUnauthorized = guard.authorize(caller, "whoAmI") !== null
@@ -136,7 +135,9 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
     ? connection.serveRequests(reader.remaining, (message) => handle(id, message))
     : connection.serveStream(reader.remaining, streamVersion, listener.streams)
   // A caller without permissions gets an error for each call. Disconnecting it would only cause a reconnect loop.
-  yield* Effect.raceFirst(served, isUnauthorized ? Effect.never : failWhenDenied(guard, caller, "whoAmI"))
+  // A rejected identity token is verified again only on a new connection, and may have been mapped by then.
+  const whileRejected = caller.token === undefined ? Effect.never : Effect.sleep("5 seconds")
+  yield* Effect.raceFirst(served, isUnauthorized ? whileRejected : failWhenDenied(guard, caller, "whoAmI"))
 })
 
 /** Registers a connection until its socket closes. Closing the scope closes the connection. */

@@ -7,12 +7,15 @@ import { SecureRandom } from "effect/crypto"
 import type { AccessCommand, AccessRejectionReason } from "../../access/AccessCommand.ts"
 import { type AccessKey, format, hashOf, make as makeKey } from "../../access/AccessKey.ts"
 import { type Account, type AccountLimits, type Act, anonymous, idOf } from "../../access/AccessState.ts"
+import type { AccessTable } from "../../access/AccessTable.ts"
 import type {
   AccessView,
   Accounts,
+  AccountsApplied,
   AccountView,
   ActsView,
   ActView,
+  ApplyAccounts,
   KeyMade,
   NewKey,
   RightsSet,
@@ -23,10 +26,13 @@ import { AccessRefused } from "../../api/VersionedProblems.ts"
 import type { ClusterKey } from "../../net/ClusterKey.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
+import { TokenVerifier } from "../identity/TokenVerifier.ts"
 import { nodeTooOld, orUnavailable } from "../locks/ErrorMapping.ts"
 import { wallTime } from "../WallTime.ts"
 import { awaitAccessChanges } from "./AccessSync.ts"
-import { type Caller, CurrentCaller } from "./Caller.ts"
+import { makeApplyAccounts } from "./ApplyAccounts.ts"
+import { accountOf, type Caller, CurrentCaller } from "./Caller.ts"
+import { anonymousIsUnrestricted, confusableName, tooManyAccounts } from "./DenialMessages.ts"
 import { enableAuthentication } from "./EnableAuthentication.ts"
 import { Guard } from "./Guard.ts"
 import type { UnauthenticatedCallers } from "./UnauthenticatedCallers.ts"
@@ -35,6 +41,10 @@ export class AccessAdmin extends Context.Service<AccessAdmin, {
   /** The current caller's permissions, according to this node. */
   readonly whoAmI: Effect.Effect<WhoAmI>
   readonly accounts: Effect.Effect<Accounts>
+  /** Makes the accounts match a declaration: see `ApplyAccounts.ts`. */
+  readonly applyAccounts: (
+    request: ApplyAccounts
+  ) => Effect.Effect<AccountsApplied, AccessRefused | NodeTooOld | Unavailable>
   /**
    * Creates an access key. The key appears only in the response; the cluster stores its hash. For a new account, the
    * request must specify permissions.
@@ -75,16 +85,6 @@ const keyBytes = 16
  */
 const clockSkewMillisMax = 60_000
 const defaultPermissions = ["free:*", "operate"]
-const anonymousIsUnrestricted =
-  "anonymous stands for all clients without a key. While authentication is disabled, they may do everything except " +
-  "administer keys. Enable it first: holdfast auth enable"
-
-/** Reserved names, which account lists and the access log use for callers without an account. */
-const reservedNames = ["operator", anonymous]
-const confusableName = (account: string, reserved: string): string =>
-  `${account} could be mistaken for ${reserved}, which stands for ${
-    reserved === anonymous ? "all clients without a key" : "any holder of the cluster key"
-  }. Choose another name.`
 
 const noKeys = Effect.succeed<ReadonlyArray<ClusterKey>>([])
 
@@ -99,11 +99,10 @@ const make = Effect.gen(function*() {
   const clusterKeys = yield* ClusterKeys
   const guard = yield* Guard
   const keys = clusterKeys ?? noKeys
-  const holderOf = ({ key }: Caller) => key === null ? undefined : node.access().holderOf(key)
 
   const change = Effect.fnUntraced(function*(command: Change) {
     const caller = yield* CurrentCaller
-    const by = caller.isOperator ? "operator" : holderOf(caller)?.account.name ?? anonymous
+    const by = accountOf(node.access(), caller) || anonymous
     const reply = yield* orUnavailable(
       node.changeAccess((request) => ({ ...command, request, by, from: caller.from }) as AccessCommand)
     )
@@ -114,17 +113,8 @@ const make = Effect.gen(function*() {
   })
 
   return AccessAdmin.of({
-    whoAmI: Effect.map(CurrentCaller, (caller) => {
-      const holder = holderOf(caller)
-      const account = holder?.account ?? node.access().account(anonymous)
-      return {
-        account: caller.isOperator ? "operator" : holder?.account.name ?? null,
-        may: caller.isOperator ? ["admin"] : account?.may ?? defaultPermissions,
-        id: holder === undefined ? null : idOf(holder.key),
-        endsAt: wallTime(holder?.key.endsAt ?? 0),
-        ...limitsOf(holder?.account)
-      }
-    }),
+    whoAmI: Effect.map(CurrentCaller, (caller) => whoAmI(node.access(), caller)),
+    applyAccounts: makeApplyAccounts(node, (yield* TokenVerifier).issuers, (step) => withoutNotFound(change(step))),
     accounts: Effect.sync(() => ({ accounts: node.access().state.accounts.map(viewWith(guard.lastUseOf)) })),
     makeKey: yield* makeKeyIssuer(node, keys, (command) => withoutNotFound(change(command))),
     // Restricting `anonymous` while authentication is disabled would break programs without a key.
@@ -170,10 +160,8 @@ const makeKeyIssuer = Effect.fnUntraced(function*<E>(
   })
   return Effect.fnUntraced(function*(request: NewKey) {
     const { account } = request
-    const reserved = reservedNames.find((name) => name !== account && name === account.toLowerCase())
-    if (reserved !== undefined && node.access().account(account) === undefined) {
-      return yield* new AccessRefused({ reason: "other-rights", detail: confusableName(account, reserved) })
-    }
+    const detail = node.access().account(account) === undefined ? confusableName(account) : null
+    if (detail !== null) return yield* new AccessRefused({ reason: "other-rights", detail })
     const now = clock.currentTimeMillisUnsafe()
     const { leaderNow, view } = yield* issue(request, now)
     if (request.expiresInMs === undefined || Math.abs(leaderNow - now) <= clockSkewMillisMax) return view
@@ -181,6 +169,20 @@ const makeKeyIssuer = Effect.fnUntraced(function*<E>(
     return (yield* issue(request, leaderNow)).view
   })
 })
+
+const whoAmI = (table: AccessTable, caller: Caller): WhoAmI => {
+  const name = accountOf(table, caller) || null
+  const key = caller.key === null ? undefined : table.holderOf(caller.key)?.key
+  const account = table.account(name ?? anonymous)
+  return {
+    account: name,
+    may: caller.isOperator ? ["admin"] : account?.may ?? defaultPermissions,
+    id: key === undefined ? null : idOf(key),
+    endsAt: wallTime(key?.endsAt ?? caller.token?.expiresAt ?? 0),
+    ...name !== null && limitsOf(account),
+    ...caller.token?.identity
+  }
+}
 
 const makeKeyCommand = (
   key: AccessKey,
@@ -219,18 +221,20 @@ const accessLogEntryView = ({ at, keys, ...act }: Act): ActView => ({
   keys: keys.map((hash) => idOf({ hash }))
 })
 
-const viewWith = (lastUseOf: Guard["Service"]["lastUseOf"]) => ({ keys, limits, may, name }: Account): AccountView => ({
-  account: name,
-  may,
-  ...(limits && { limits }),
-  keys: keys.map((key) => ({
-    id: idOf(key),
-    madeAt: wallTime(key.madeAt),
-    endsAt: wallTime(key.endsAt ?? 0),
-    pin: key.pin ?? null,
-    lastUsedAt: wallTime(lastUseOf(key.hash) ?? 0)
-  }))
-})
+const viewWith =
+  (lastUseOf: Guard["Service"]["lastUseOf"]) => ({ identities, keys, limits, may, name }: Account): AccountView => ({
+    account: name,
+    may,
+    ...(limits && { limits }),
+    ...(identities && { identities }),
+    keys: keys.map((key) => ({
+      id: idOf(key),
+      madeAt: wallTime(key.madeAt),
+      endsAt: wallTime(key.endsAt ?? 0),
+      pin: key.pin ?? null,
+      lastUsedAt: wallTime(lastUseOf(key.hash) ?? 0)
+    }))
+  })
 
 const toProblem = (reason: AccessRejectionReason, command: Change): AccessRefused | NotFound => {
   const account = "account" in command ? command.account : anonymous
@@ -255,8 +259,9 @@ const details: Record<Exclude<AccessRejectionReason, "no-such-account" | "no-suc
         : `${account} is a new account: specify its permissions, for example --allow 'acquire:jobs/*'.`,
     "other-rights": (account) =>
       `${account} has different permissions. To change them: holdfast key set-permissions ${account} PERMISSION…`,
+    "conflict": () => "The accounts were changed concurrently, so nothing was applied. Retry.",
     "known-key": () => "This key already exists.",
-    "too-many-accounts": () => "The cluster has reached its limit of 10,000 accounts. Revoke an unused one.",
+    "too-many-accounts": () => tooManyAccounts,
     "too-many-keys": (account) => `${account} has reached its limit of 8 keys. Revoke an unused one.`,
     "too-many-rights": () => "An account can have at most 64 permissions."
   }

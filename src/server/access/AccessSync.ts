@@ -5,8 +5,9 @@
 import { Clock, Deferred, Effect, FiberSet } from "effect"
 import { NoLeader, type Overloaded } from "../../api/Problems.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
+import { TokenVerifier } from "../identity/TokenVerifier.ts"
 import { orUnreadable } from "../locks/ErrorMapping.ts"
-import type { Caller } from "./Caller.ts"
+import { type Caller, tokenOf } from "./Caller.ts"
 
 const queryIntervalMillis = 100
 const pollMillis = 10
@@ -61,6 +62,7 @@ const makeCatchUp = Effect.gen(function*() {
 export const makeAccessSync = Effect.fnUntraced(function*(hasKey: boolean) {
   const { access, status } = yield* RaftNode
   const catchUp = yield* makeCatchUp
+  const verifier = yield* TokenVerifier
   let isCurrent = !hasKey
   // The first log entry records whether the cluster was bootstrapped with authentication.
   const catchUpOnce = Effect.zipWith(catchUp, status, (hasCaughtUp, { lastApplied }) => {
@@ -68,9 +70,18 @@ export const makeAccessSync = Effect.fnUntraced(function*(hasKey: boolean) {
     return isCurrent
   })
   const isBehind = Effect.fail(new NoLeader({ detail: "This node is still behind its cluster." }))
-  const syncFor = ({ isOperator, key }: Caller): Effect.Effect<void, NoLeader | Overloaded> => {
-    if (isOperator || (key === null ? isCurrent : access().holderOf(key) !== undefined)) return Effect.void
-    return Effect.flatMap(key === null ? catchUpOnce : catchUp, (hasCaughtUp) => hasCaughtUp ? Effect.void : isBehind)
+  const orBehind = (hasCaughtUp: boolean) => hasCaughtUp ? Effect.void : isBehind
+  const syncForKey = (key: string | null): Effect.Effect<void, NoLeader | Overloaded> => {
+    if (key === null ? isCurrent : access().holderOf(key) !== undefined) return Effect.void
+    return Effect.flatMap(key === null ? catchUpOnce : catchUp, orBehind)
+  }
+  const syncFor = (caller: Caller): Effect.Effect<void, NoLeader | Overloaded> => {
+    if (caller.isOperator) return Effect.void
+    if (caller.token === undefined) return syncForKey(caller.key)
+    return Effect.flatMap(
+      caller.token.verify(verifier, access, Effect.flatMap(catchUp, orBehind)),
+      () => tokenOf(caller) === undefined ? syncForKey(null) : Effect.void
+    )
   }
   return { isCurrent: () => isCurrent, syncFor }
 })

@@ -3,7 +3,7 @@
  * permission, on any port. An entry records the caller, the operation, its target and its outcome, and is retained with
  * the rest of the log. Denied requests are logged at a limited rate.
  *
- * No entry contains an access key or a session ID.
+ * No entry contains an access key, an identity token or a session ID.
  */
 import { Clock, Effect, Exit, FiberSet, References } from "effect"
 import { anonymous, idOf } from "../../access/AccessState.ts"
@@ -11,7 +11,7 @@ import type { AccessTable } from "../../access/AccessTable.ts"
 import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import { countDenial, type DenialReason, Traffic } from "../metrics/TrafficCounters.ts"
 import { operationNames, permissionNames, problemNames, type ProblemTag } from "../PublicNames.ts"
-import { type Caller, CurrentCaller } from "./Caller.ts"
+import { type Caller, CurrentCaller, tokenOf } from "./Caller.ts"
 import { type Operation, required, type Requirement } from "./RequiredPermissions.ts"
 
 /**
@@ -33,6 +33,9 @@ interface CallerFields {
   readonly account: string
   /** The ID of the caller's access key. */
   readonly key?: string
+  /** From an identity token with a valid signature. */
+  readonly issuer?: string
+  readonly subject?: string
   readonly from: string
 }
 
@@ -50,8 +53,11 @@ const isAudited = (operation: Operation): boolean =>
   auditedPermissions.has(required[operation]) && !readOnlyOperations.has(operation)
 
 /** The log fields that identify a caller. A revoked key is still attributed to its account. */
-export const callerFields = (access: AccessTable, { from, isOperator, key }: Caller): CallerFields => {
+export const callerFields = (access: AccessTable, caller: Caller): CallerFields => {
+  const { from, isOperator, key } = caller
   if (isOperator) return { account: "operator", from }
+  const token = tokenOf(caller)
+  if (token !== undefined) return { account: token.account ?? "unknown", ...token.identity, from }
   if (key === null) return { account: anonymous, from }
   const account = access.holderOf(key)?.account.name ?? access.revocationOf(key)?.account ?? "unknown"
   return { account, key: idOf({ hash: key }), from }
@@ -145,7 +151,7 @@ export const makeDenialLog = Effect.fnUntraced(function*(access: () => AccessTab
   }
 })
 
-const reasonOf = ({ key }: Caller, _tag: NotAllowed["_tag"]): DenialReason => {
+const reasonOf = (caller: Caller, _tag: NotAllowed["_tag"]): DenialReason => {
   if (_tag === "Forbidden") return "no-right"
-  return key === null ? "no-key" : "bad-key"
+  return caller.key === null && tokenOf(caller) === undefined ? "no-key" : "bad-key"
 }

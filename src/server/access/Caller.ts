@@ -2,17 +2,22 @@
  * A caller's credentials, independent of the protocol. Every operation looks up the account and its permissions again,
  * so revoking a key takes effect immediately.
  */
-import { Context, Effect } from "effect"
+import { Context, Effect, Result } from "effect"
+import * as AccessKey from "../../access/AccessKey.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
+import { isIdentityToken } from "../../access/IdentityToken.ts"
 import type { Tls } from "../../config/TlsSettings.ts"
 import type { TlsIdentity } from "../../net/TlsIdentity.ts"
+import { PresentedToken } from "../identity/PresentedToken.ts"
 
 export interface Caller {
   /** The hash of the caller's access key (see `AccessKey.hashOf`), or null if the caller sent no key. */
   readonly key: string | null
+  /** The identity token that the caller sent instead of a key. It is invalid until `Guard.catchUpFor` has run. */
+  readonly token?: PresentedToken | undefined
   /** Whether the caller has authenticated with the cluster key. */
   readonly isOperator: boolean
-  /** Whether the key was safe from eavesdropping in transit. */
+  /** Whether the key or token was safe from eavesdropping in transit. */
   readonly isPrivate: boolean
   /** The caller's address, for the logs. */
   readonly from: string
@@ -24,23 +29,50 @@ export interface Caller {
 
 export const noCredentials: Caller = { key: null, isOperator: false, isPrivate: false, from: "" }
 
+/** The hash of an access key, or an identity token. */
+export type Credential = string | PresentedToken
+
+/** Parses a password, bearer token or key preamble. Returns null if it is neither an access key nor a JWT. */
+export const credentialIn = (text: string): Credential | null => {
+  const key = AccessKey.parse(text)
+  if (Result.isSuccess(key)) return AccessKey.hashOf(key.success)
+  return isIdentityToken(text.trim()) ? new PresentedToken(text.trim()) : null
+}
+
+/** Replaces the caller's key or token. */
+export const withCredential = (caller: Caller, credential: Credential | null): Caller =>
+  credential instanceof PresentedToken
+    ? { ...caller, key: null, token: credential }
+    : { ...caller, key: credential, token: undefined }
+
+/** The caller's identity token, unless it is from an unknown issuer and so counts as no credentials. */
+export const tokenOf = ({ token }: Caller): PresentedToken | undefined =>
+  token?.ignoredBecause === null ? token : undefined
+
 /**
- * Builds a `Caller` from a connection's TLS identity and the access key that the client sent. A loopback connection
+ * Builds a `Caller` from a connection's TLS identity and the credential that the client sent. A loopback connection
  * counts as private, unless a local proxy reports that it received the request in plaintext.
  */
 export const callerOf = (
   { from, isEncrypted, isOperator }: TlsIdentity,
-  key: string | null,
+  credential: Credential | null,
   wasPlaintext = false
-): Caller => ({ key, isOperator, isPrivate: isEncrypted || (isOnThisMachine(from) && !wasPlaintext), from })
+): Caller => {
+  const isPrivate = isEncrypted || (isOnThisMachine(from) && !wasPlaintext)
+  return credential instanceof PresentedToken
+    ? { key: null, isOperator, isPrivate, from, token: credential }
+    : { key: credential, isOperator, isPrivate, from }
+}
 
 export const isOnThisMachine = (from: string): boolean => /^(::1|(::ffff:)?127\.\d+\.\d+\.\d+)$/.test(from)
 
-/** Returns the account that owns the caller's sessions: its account name, `operator`, or null if it has no key. */
-export const accountOf = (access: AccessTable, { isOperator, key }: Caller): string | null => {
-  if (isOperator) return "operator"
-  // A key that this node does not know yet maps to the empty account name, which has no sessions.
-  return key === null ? null : access.holderOf(key)?.account.name ?? ""
+/** Returns the account that owns the caller's sessions: its account name, `operator`, or null without credentials. */
+export const accountOf = (access: AccessTable, caller: Caller): string | null => {
+  if (caller.isOperator) return "operator"
+  // A key or identity that this node does not know maps to the empty account name, which has no sessions.
+  if (caller.key !== null) return access.holderOf(caller.key)?.account.name ?? ""
+  const token = tokenOf(caller)
+  return token === undefined ? null : token.account ?? ""
 }
 
 /** The `plainHttp` setting: which clients may send access keys without TLS. */

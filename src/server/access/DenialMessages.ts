@@ -1,7 +1,7 @@
 /**
  * The messages for denied requests. Each gives the cause and the remedy.
  */
-import type { Act } from "../../access/AccessState.ts"
+import { type Act, anonymous } from "../../access/AccessState.ts"
 import { permissionFor, placeholderPermission, quoted } from "../../access/PermissionHints.ts"
 import { type ClusterPermission, includes, type LockPermission } from "../../access/Permissions.ts"
 import { wallTime } from "../WallTime.ts"
@@ -37,6 +37,9 @@ export const sentInPlaintext =
   "this key was sent over an unencrypted connection and must be replaced: create a new one with holdfast key new, " +
   "and revoke this one. If a proxy in front of the node terminates TLS, start the node with --plain-http proxied"
 
+export const tokenInPlaintext = "this identity token was sent over an unencrypted connection: use TLS. If a proxy in " +
+  "front of the node terminates TLS, start the node with --plain-http proxied"
+
 export const unknownKey = "the cluster does not know this key. holdfast key list shows the valid keys"
 
 export const revoked = ({ account, at, by }: Act): string =>
@@ -46,6 +49,23 @@ export const expired = (account: string, at: number): string =>
   `this key of ${account} expired on ${dayOf(at)}. An operator can create a new one with: holdfast key new ${account}`
 
 const dayOf = (at: number): string => wallTime(at)?.slice(0, 10) ?? "an unknown day"
+
+export const anonymousIsUnrestricted =
+  "anonymous stands for all clients without a key. While authentication is disabled, they may do everything except " +
+  "administer keys. Enable it first: holdfast auth enable"
+
+export const tooManyAccounts = "The cluster has reached its limit of 10,000 accounts. Revoke an unused one."
+
+/** Account lists and the access log use these names for callers without an account. */
+const reservedNames = ["operator", anonymous]
+
+/** Returns the error for a new account whose name differs from a reserved name only in case, or else null. */
+export const confusableName = (account: string): string | null => {
+  const reserved = reservedNames.find((name) => name !== account && name === account.toLowerCase())
+  if (reserved === undefined) return null
+  const meaning = reserved === anonymous ? "all clients without a key" : "any holder of the cluster key"
+  return `${account} could be mistaken for ${reserved}, which stands for ${meaning}. Choose another name.`
+}
 
 const lockActions: Readonly<Record<LockPermission, string>> = {
   look: "read",

@@ -54,7 +54,10 @@ export class Guard extends Context.Service<Guard, {
    * all callers are unauthenticated.
    */
   readonly strangers: () => UnauthenticatedCallers | null
-  /** If the caller's key is unknown to this node, waits until the node has learned of all keys issued so far. */
+  /**
+   * Must run before a caller's first operation. Verifies its identity token, if any. If this node does not know the key
+   * or the identity, waits until it has all access changes made so far.
+   */
   readonly catchUpFor: (caller: Caller) => Effect.Effect<void, NoLeader | Overloaded>
 }>()("server/access/Guard") {
   static readonly layer = Layer.effect(Guard, Effect.suspend(() => make))
@@ -86,7 +89,7 @@ const make = Effect.gen(function*() {
     const principal = resolve(caller)
     const { _tag } = principal
     if (_tag === "Guest" || _tag === "Anonymous") unauthenticated?.record(caller.from, operation, name)
-    else if (_tag === "Account") recordUse(caller.key!)
+    else if (_tag === "Account" && caller.key !== null) recordUse(caller.key)
     return denialFor(principal, access(), operation, name, caller)
   }
   return Guard.of({
@@ -114,7 +117,7 @@ const denialFor = (
   table: AccessTable,
   operation: Operation,
   name: string | undefined,
-  { needsAdminKey, needsKey }: Caller
+  { needsAdminKey, needsKey, token }: Caller
 ): NotAllowed | null => {
   const permission = required[operation]
   switch (principal._tag) {
@@ -130,14 +133,18 @@ const denialFor = (
     default: {
       // Otherwise any client could issue keys that stay valid once authentication is enabled.
       if (isForAdministrators(operation)) {
-        return new Unauthenticated({ detail: needsAdminKey ?? needsKey ?? DenialMessages.noAdminKey })
+        return new Unauthenticated({
+          detail: token?.ignoredBecause ?? needsAdminKey ?? needsKey ?? DenialMessages.noAdminKey
+        })
       }
       if (principal._tag === "Guest") return null
       const { account } = principal
       const isAllowed = account !== undefined &&
         missingPermission(table.permissionsOf(account), permission === "own" ? "some acquire" : permission, name) ===
           null
-      return isAllowed ? null : new Unauthenticated({ detail: needsKey ?? DenialMessages.noKey })
+      return isAllowed
+        ? null
+        : new Unauthenticated({ detail: token?.ignoredBecause ?? needsKey ?? DenialMessages.noKey })
     }
   }
 }

@@ -106,6 +106,12 @@ const guardView = (protect: Protect, view: ClusterView["Service"]): ClusterView[
 const guardAccess = (protect: Protect, access: AccessAdmin["Service"]): AccessAdmin["Service"] => ({
   whoAmI: protect("whoAmI", access.whoAmI),
   accounts: protect("accounts", access.accounts),
+  applyAccounts: (request) =>
+    protect("applyAccounts", access.applyAccounts(request), (applied) => ({
+      dryRun: request.dryRun ?? false,
+      prune: request.prune ?? false,
+      ...(applied && { changes: applied.changes })
+    })),
   // The response contains the key itself, which must not be logged.
   makeKey: (key) =>
     protect("makeKey", access.makeKey(key), (made) => ({ ...key, ...(made && { id: made.id, endsAt: made.endsAt }) })),

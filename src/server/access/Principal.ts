@@ -5,14 +5,15 @@
  * | --- | --- | --- |
  * | the cluster key | `Operator` | all |
  * | a valid access key | `Account` | those of its account |
- * | an expired, revoked or unknown key, or one sent in plaintext | `InvalidKey` | none |
+ * | a valid identity token that is mapped to an account | `Account` | those of that account |
+ * | an expired, revoked or unknown key or token, or one sent in plaintext | `InvalidKey` | none |
  * | none, and authentication is disabled | `Guest` | all except access administration |
  * | none, and authentication is enabled | `Anonymous` | those of the account `anonymous`, if it exists |
  */
 import { type Account, anonymous } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import { Permissions } from "../../access/Permissions.ts"
-import type { Caller } from "./Caller.ts"
+import { type Caller, tokenOf } from "./Caller.ts"
 import * as DenialMessages from "./DenialMessages.ts"
 
 export type Principal =
@@ -26,16 +27,22 @@ interface AccessContext {
   readonly table: AccessTable
   /** Whether callers without a key are admitted. */
   readonly isOpen: boolean
-  /** This node's clock, which decides whether a key has expired. */
+  /** This node's clock, which decides whether a key or token has expired. */
   readonly now: () => number
 }
 
 export const principalOf = (
-  { isOperator, isPrivate, key }: Caller,
+  caller: Caller,
   { isOpen, now, table }: AccessContext
 ): Principal => {
+  const { isOperator, isPrivate, key } = caller
   if (isOperator) return operator
   if (key === null) {
+    const token = tokenOf(caller)
+    if (token !== undefined) {
+      const resolved = isPrivate ? token.resolve(table, now()) : DenialMessages.tokenInPlaintext
+      return typeof resolved === "string" ? invalidKey(resolved) : { _tag: "Account", account: resolved }
+    }
     const account = table.account(anonymous)
     return isOpen && account === undefined ? guest : { _tag: "Anonymous", account }
   }

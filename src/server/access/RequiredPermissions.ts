@@ -59,6 +59,7 @@ export const required = {
   downloadSnapshot: "backup",
   whoAmI: "known",
   accounts: "admin",
+  applyAccounts: "admin",
   makeKey: "admin",
   setRights: "admin",
   revoke: "admin",

@@ -6,6 +6,7 @@ import { Clock, Effect, FiberSet } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
+import type { PresentedToken } from "../identity/PresentedToken.ts"
 import type { Caller } from "./Caller.ts"
 import type { Operation } from "./RequiredPermissions.ts"
 
@@ -13,6 +14,7 @@ interface Watch {
   readonly check: () => NotAllowed | null
   readonly onDenied: (denial: NotAllowed) => void
   readonly endsAt: number
+  readonly token: PresentedToken | undefined
   /** The access table's change count at the last check. */
   checkedAt: number
 }
@@ -37,7 +39,7 @@ export const makeRevocationWatcher = Effect.fnUntraced(function*(
       const now = clock.currentTimeMillisUnsafe()
       // A cluster without keys denies nothing. There may be very many waiters, and permissions rarely change.
       for (const watch of changes === 0 ? [] : watches.keys()) {
-        if (watch.checkedAt === changes && now < watch.endsAt) continue
+        if (watch.checkedAt === changes && now < watch.endsAt && watch.token?.isSigningKeyWithdrawn !== true) continue
         watch.checkedAt = changes
         const denial = watch.check()
         if (denial !== null) watch.onDenied(denial)
@@ -56,7 +58,8 @@ export const makeRevocationWatcher = Effect.fnUntraced(function*(
       onDenied: (denial) => {
         if (watches.delete(watch)) onDenied(denial)
       },
-      endsAt: (caller.key === null ? null : access().holderOf(caller.key)?.key.endsAt) ?? Infinity,
+      endsAt: (caller.key === null ? caller.token?.expiresAt : access().holderOf(caller.key)?.key.endsAt) ?? Infinity,
+      token: caller.token,
       checkedAt: -1
     }
     watches.set(watch, true)

@@ -97,6 +97,23 @@ describe("A command that was added after release 0.1.0", () => {
     assert.strictEqual(from(leader(), { n2: 3, n3: 3 })({ ...givesBackup, may: ["admin"] }), null)
   })
 
+  it("an accounts file is applied only if every member is known to support entry format 8", () => {
+    const apply: AccessCommand = {
+      _tag: "ApplyAccounts",
+      request: "",
+      by: "",
+      from: "",
+      put: [],
+      remove: [],
+      ifChanges: 0
+    }
+    assert.strictEqual(from(leader(), { n2: 5, n3: 5 })(apply), null)
+    assert.strictEqual(from(leader(), { n2: 5, n3: 4 }, 4)(apply), "n3")
+    assert.strictEqual(from(leader(), { n2: 5 }, 4)(apply), "n3")
+    assert.strictEqual(from(leader(), { n2: 5 }, 5)(apply), null)
+    assert.strictEqual(from(follower(), { n2: 4 })(apply), "n2")
+  })
+
   it("a follower forwards a new command only to a leader that can read it", () => {
     assert.deepStrictEqual(news.map(from(follower(), { n2: 2 })), ["n2", "n2"])
     assert.deepStrictEqual(news.map(from(follower(), { n2: 3, n3: 2 })), [null, null])

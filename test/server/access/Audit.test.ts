@@ -12,6 +12,8 @@ import { ClusterAdmin } from "../../../src/server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
 import { ClusterView } from "../../../src/server/cluster/ClusterView.ts"
 import { Events, makeEvents } from "../../../src/server/events/Events.ts"
+import { PresentedToken } from "../../../src/server/identity/PresentedToken.ts"
+import { TokenVerifier } from "../../../src/server/identity/TokenVerifier.ts"
 import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { Metrics } from "../../../src/server/metrics/Metrics.ts"
@@ -61,6 +63,28 @@ const annOf = (...may: ReadonlyArray<string>) =>
   )
 
 describe("The audit log", () => {
+  it.effect("names the issuer and subject of an identity token, and never contains the token", () =>
+    Effect.gen(function*() {
+      const identity = { issuer: "kubernetes", subject: "system:serviceaccount:ops:ann" }
+      const verified = { _tag: "Verified", ...identity, expiresAt: 1e12, signingKey: { isWithdrawn: false } } as const
+      const caller: Caller = { ...ann, key: null, token: new PresentedToken("eyJ.secret.token") }
+      const lines = yield* linesOf(Effect.gen(function*() {
+        const put = [{ account: "ann", may: ["operate"], identities: [identity] }]
+        yield* change({ _tag: "ApplyAccounts", put, remove: [], ifChanges: 0 })
+        yield* (yield* Guard).catchUpFor(caller)
+        yield* as(caller)((yield* ClusterAdmin).takeSnapshot)
+        yield* Effect.flip(as(caller)((yield* AccessAdmin).applyAccounts({ accounts: [] })))
+      })).pipe(Effect.provideService(TokenVerifier, { issuers: [], verify: () => Effect.succeed(verified) }))
+      assert.deepStrictEqual(
+        lines.map(({ account, does, issuer, outcome, subject }) => ({ does, outcome, account, issuer, subject })),
+        [
+          { does: "takeSnapshot", outcome: "done", account: "ann", ...identity },
+          { does: "applyAccounts", outcome: "Forbidden", account: "ann", ...identity }
+        ]
+      )
+      assert.notInclude(JSON.stringify(lines), "secret")
+    }))
+
   it.effect("has one entry for each privileged operation, and none for reads", () =>
     Effect.gen(function*() {
       const secrets: Array<string> = []

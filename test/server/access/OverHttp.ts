@@ -60,6 +60,7 @@ const endpointsWith = (session: string): Readonly<Record<Endpoint, Case>> => ({
   "access.logIn": ["whoAmI"],
   "access.logOut": [null],
   "access.accounts": ["accounts"],
+  "access.applyAccounts": ["applyAccounts", { accounts: [] }],
   "access.makeKey": ["makeKey", { account: "new", may: ["see"] }],
   "access.setRights": ["setRights", { may: ["see"] }],
   "access.revoke": ["revoke"],

@@ -90,6 +90,7 @@ const after = (state: AccessState, command: AccessCommand): AccessState => {
     return { isClosed: command._tag === "Close", accounts }
   }
   if (command._tag === "RequireKey") return state
+  if (command._tag === "ApplyAccounts") throw new Error("the simulator generates no ApplyAccounts command")
   const { account: name } = command
   const known = accounts.get(name) ?? { may: [], keys: [], limits: {} }
   if (command._tag === "Revoke") {

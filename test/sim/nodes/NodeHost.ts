@@ -207,6 +207,7 @@ export class NodeHost implements ObservedNode {
       metricsPrefixes: [],
       clusterKeyFile: null,
       tls: noTls,
+      identity: null,
       keepAliveMillis: 1,
       dataDir: "",
       // A joining node lists all potential leaders. A spare that does not join lists more than the initial voters.

@@ -1,0 +1,165 @@
+/**
+ * Parses an accounts file: YAML or JSON, in any encoding and with any line endings that editors use. It reports all
+ * errors at once, each with its line.
+ */
+import { Result, Schema } from "effect"
+import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from "yaml"
+import { AccountLimits, type DeclaredAccount, identitiesMax, type Identity } from "../../access/AccessState.ts"
+import { conflictsIn } from "../../access/AccountPlan.ts"
+import { checked, permissionsMax } from "../../access/Permissions.ts"
+import { describeConstraints, makeFields } from "../../api/Fields.ts"
+import { defaults } from "../../api/Limits.ts"
+import { textOf } from "../../config/ConfigFile.ts"
+import { nearestOf } from "../../config/SpellingSuggestion.ts"
+
+export interface FileError {
+  /** Starts at 1. */
+  readonly line: number
+  readonly message: string
+}
+
+type Path = ReadonlyArray<string | number>
+
+/** Records an error at a place in the document. */
+type Report = (path: Path, message: string) => void
+
+export const parse = (bytes: Uint8Array): Result.Result<ReadonlyArray<DeclaredAccount>, ReadonlyArray<FileError>> => {
+  const text = textOf(bytes)
+  if (Result.isFailure(text)) {
+    return Result.fail([{ line: undecodableLine(bytes), message: `the accounts file ${text.failure}` }])
+  }
+  const lineCounter = new LineCounter()
+  // With `stringKeys`, the account 007 does not become 7.
+  const options = { lineCounter, merge: true, prettyErrors: false, stringKeys: true }
+  const document = parseDocument(text.success.replace(/\r\n?/g, "\n"), options)
+  const errors: Array<FileError> = []
+  const reportAt = (offset: number, message: string) => {
+    errors.push({ line: Math.max(1, lineCounter.linePos(offset).line), message })
+  }
+  for (const { code, message, pos: [offset] } of [...document.errors, ...document.warnings]) {
+    reportAt(offset, code === "MULTIPLE_DOCS" ? "the file must contain only one YAML document" : message)
+  }
+  const content = errors.length > 0 ? undefined : contentOf(document, reportAt)
+  const accounts = errors.length > 0
+    ? []
+    : readFile(content, (path, message) => reportAt(offsetOf(document, path), message))
+  return errors.length === 0 ? Result.succeed(accounts) : Result.fail(errors.toSorted((a, b) => a.line - b.line))
+}
+
+const undecodableLine = (bytes: Uint8Array): number =>
+  new TextDecoder().decode(bytes).split("\uFFFD")[0]!.split(/\r\n?|\n/).length
+
+/** The library detects an alias without an anchor only here. An unquoted value that starts with `*` is an alias. */
+const contentOf = (document: Document, reportAt: (offset: number, message: string) => void): unknown => {
+  visit(document, {
+    Alias: (_, alias) => {
+      if (alias.resolve(document) !== undefined) return
+      reportAt(alias.range?.[0] ?? 0, `*${alias.source} refers to no anchor: quote a value that starts with *`)
+    }
+  })
+  return Result.getOrElse(Result.try((): unknown => document.toJS({ maxAliasCount: 10_000 })), (error) => {
+    if (!String(error).includes("Unresolved alias")) reportAt(0, String(error))
+  })
+}
+
+/** The position of the key or list item at this path, or of its nearest ancestor in the text. */
+const offsetOf = (document: Document, path: Path): number => {
+  if (path.length === 0) return 0
+  const parent = document.getIn(path.slice(0, -1), true)
+  const node = isMap(parent)
+    ? parent.items.find(({ key }) => isScalar(key) && key.value === path.at(-1))?.key
+    : isSeq(parent) && parent.items[Number(path.at(-1))]
+  return (isNode(node) ? node.range?.[0] : undefined) ?? offsetOf(document, path.slice(0, -1))
+}
+
+const fields = makeFields(defaults)
+const sentences = describeConstraints(defaults)
+
+const readFile = (content: unknown, report: Report): ReadonlyArray<DeclaredAccount> => {
+  const { accounts } = readMap(content, [], ["accounts"], report)
+  // An empty or truncated file must not be mistaken for a request to remove every account.
+  if (!isRecord(accounts)) {
+    report(["accounts"], "`accounts` must be a map from names to accounts; write `accounts: {}` for none")
+    return []
+  }
+  const declared = Object.entries(accounts).map(([name, value]) => readAccount(name, value, report))
+  for (const { account, identity = 0, message } of conflictsIn(declared)) {
+    report(["accounts", account, "identities", identity], message)
+  }
+  return declared
+}
+
+const readAccount = (account: string, value: unknown, report: Report): DeclaredAccount => {
+  const path = ["accounts", account]
+  if (!Schema.is(fields.account)(account)) report(path, `${JSON.stringify(account)} must be ${sentences.account}`)
+  const { identities, limits, permissions } = readMap(value, path, ["permissions", "limits", "identities"], report)
+  return {
+    account,
+    may: readList(permissions, [...path, "permissions"], [1, permissionsMax], report, readPermission),
+    limits: readLimits(limits, [...path, "limits"], report),
+    identities: readList(identities, [...path, "identities"], [0, identitiesMax], report, readIdentity)
+  }
+}
+
+const readPermission = (value: unknown, path: Path, report: Report): string => {
+  if (typeof value !== "string") report(path, "a permission must be a string without a space after the colon")
+  else Result.mapError(checked(value), (message) => report(path, message))
+  return String(value)
+}
+
+const readLimits = (value: unknown, path: Path, report: Report): AccountLimits => {
+  const limits = readMap(value, path, Object.keys(AccountLimits.fields), report)
+  for (const [name, max] of Object.entries(limits)) {
+    if (Schema.is(fields.limits)({ [name]: max })) continue
+    report([...path, name], `\`${name}\` must be a whole number from 0 (unlimited) to 1000000000, without quotes`)
+  }
+  return limits
+}
+
+const readIdentity = (value: unknown, path: Path, report: Report): Identity => {
+  const identity = readMap(value, path, ["issuer", "subject"], report)
+  const read = (name: keyof Identity): string => {
+    const text = identity[name]
+    if (Schema.is(fields[name])(text)) return text
+    report([...path, name], `\`${name}\` must be ${sentences[name]}${typeof text === "number" ? ": quote it" : ""}`)
+    // Unique, so that it causes no further error.
+    return path.join(".")
+  }
+  return { issuer: read("issuer"), subject: read("subject") }
+}
+
+/** An absent value counts as an empty map. */
+const readMap = (value: unknown, path: Path, known: ReadonlyArray<string>, report: Report): Record<string, unknown> => {
+  const expected = known.map((name) => `\`${name}\``).join(", ")
+  if (!isRecord(value)) {
+    if (value !== undefined && value !== null) report(path, `expected a map with ${expected}`)
+    return {}
+  }
+  for (const name of Object.keys(value).filter((name) => !known.includes(name))) {
+    const nearest = nearestOf(name, known)
+    report(
+      [...path, name],
+      `unknown field \`${name}\`: ${nearest ? `did you mean \`${nearest}\`?` : `use ${expected}`}`
+    )
+  }
+  return value
+}
+
+/** An absent value counts as an empty list. */
+const readList = <A>(
+  value: unknown,
+  path: Path,
+  [min, max]: readonly [number, number],
+  report: Report,
+  readItem: (item: unknown, path: Path, report: Report) => A
+): ReadonlyArray<A> => {
+  const items = value ?? []
+  if (Array.isArray(items) && items.length >= min && items.length <= max) {
+    return items.map((item, at) => readItem(item, [...path, at], report))
+  }
+  report(path, `\`${path.at(-1)}\` must be a list of ${min} to ${max} items`)
+  return []
+}
+
+const isRecord = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype

@@ -1,0 +1,94 @@
+/**
+ * `holdfast accounts`: applies a file of accounts, permissions, limits and identities, and exports such a file.
+ */
+import { Console, Effect, Result } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { HttpClientError } from "effect/http"
+import type { Buffer } from "node:buffer"
+import { readFile } from "node:fs/promises"
+import { buffer } from "node:stream/consumers"
+import { stringify } from "yaml"
+import { TooLarge } from "../../api/Problems.ts"
+import { describeReadError } from "../../config/KeyFileErrors.ts"
+import { diffOf } from "../accounts/AccountsDiff.ts"
+import { parse } from "../accounts/AccountsFile.ts"
+import { ExitWith } from "../CommandErrors.ts"
+import { failed } from "../ExitCodes.ts"
+import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
+import { show, warn } from "../output/Print.ts"
+import { styleFor } from "../output/Style.ts"
+import { escapeForTerminal } from "../output/TerminalEscape.ts"
+import { accessRequest } from "../requests/AccessRequests.ts"
+
+const apply = Command.make(
+  "apply",
+  {
+    nodes: nodesFlag,
+    json: jsonFlag,
+    file: Argument.String("file").pipe(Argument.withDescription("A YAML or JSON file of accounts, or - for stdin")),
+    dryRun: Flag.Boolean("dry-run").pipe(
+      Flag.withDescription("Show the differences and change nothing"),
+      Flag.withDefault(false)
+    ),
+    prune: Flag.Boolean("prune").pipe(
+      Flag.withDescription("Remove the accounts that are not in the file, and revoke their keys"),
+      Flag.withDefault(false)
+    )
+  },
+  ({ dryRun, file, json, nodes, prune }) =>
+    Effect.gen(function*() {
+      const payload = { accounts: yield* readAccounts(file), dryRun, prune }
+      const applied = yield* accessRequest(
+        nodes,
+        (client) => Effect.mapError(client.access.applyAccounts({ payload }), explained)
+      )
+      yield* show(json, applied, diffOf(applied, styleFor(process.stdout)))
+      for (const issuer of applied.unknownIssuers) {
+        yield* warn(
+          `the issuer ${escapeForTerminal(issuer)} is not in the node's oidcIssuers, so its tokens are rejected`
+        )
+      }
+    })
+).pipe(Command.withDescription("Create and update accounts from a file, all at once or not at all"))
+
+const readAccounts = Effect.fnUntraced(function*(file: string) {
+  const name = file === "-" ? "stdin" : file
+  const bytes = yield* Effect.tryPromise({
+    try: (): Promise<Buffer> => file === "-" ? buffer(process.stdin) : readFile(file),
+    catch: (thrown) =>
+      new ExitWith({
+        code: failed,
+        message: `the accounts file ${name} cannot be read: ${describeReadError(file, thrown)}`
+      })
+  })
+  const parsed = parse(bytes)
+  if (Result.isSuccess(parsed)) return parsed.success
+  for (const { line, message } of parsed.failure) yield* Console.error(escapeForTerminal(`${name}:${line}: ${message}`))
+  return yield* new ExitWith({ code: failed, message: `the accounts file ${name} is invalid. Nothing was changed` })
+})
+
+const explained = (error: unknown): unknown => {
+  const fail = (cause: string) => new ExitWith({ code: failed, message: `cannot apply the accounts: ${cause}` })
+  if (error instanceof TooLarge) return fail("they exceed the node's bodyBytesMax: raise that setting")
+  const status = HttpClientError.isHttpClientError(error) ? error.response?.status : undefined
+  return status === 404 || status === 405
+    ? fail("the node runs a release that does not support accounts files: upgrade all nodes first")
+    : error
+}
+
+const exportAll = Command.make(
+  "export",
+  { nodes: nodesFlag },
+  ({ nodes }) =>
+    Effect.flatMap(accessRequest(nodes, (client) => client.access.accounts()), ({ accounts }) => {
+      const entries = accounts.map(({ account, identities, limits, may }) =>
+        [account, { permissions: may, limits, identities }] as const
+      )
+      return Console.log(stringify({ accounts: new Map(entries) }, { lineWidth: 0 }).trimEnd())
+    })
+).pipe(Command.withDescription("Print the current accounts as a file for `accounts apply`, without their keys"))
+
+export const accounts = Command.make("accounts").pipe(
+  Command.withDescription("Manage accounts declaratively, with a file"),
+  Command.withSubcommands([apply, exportAll])
+)

@@ -1,0 +1,86 @@
+/**
+ * Applies a declaration of accounts. The node compares it with the current accounts and proposes the differences as one
+ * command, which takes effect only if no other change came first. If there are no differences, it writes nothing.
+ */
+import { Effect } from "effect"
+import { accountsMax, anonymous, type DeclaredAccount, identityKey } from "../../access/AccessState.ts"
+import type { AccessTable } from "../../access/AccessTable.ts"
+import { type AccountPlan, conflictsIn, planFor } from "../../access/AccountPlan.ts"
+import type { AccountsApplied, ApplyAccounts } from "../../api/Access.ts"
+import { NoLeader, type Unreadable } from "../../api/Problems.ts"
+import { AccessRefused } from "../../api/VersionedProblems.ts"
+import type { RaftNode } from "../../node/RaftNode.ts"
+import { orUnreadable } from "../locks/ErrorMapping.ts"
+import { awaitAccessChanges } from "./AccessSync.ts"
+import { accountOf, type Caller, CurrentCaller } from "./Caller.ts"
+import { anonymousIsUnrestricted, confusableName, tooManyAccounts } from "./DenialMessages.ts"
+
+interface Step {
+  readonly _tag: "ApplyAccounts"
+  readonly put: ReadonlyArray<DeclaredAccount>
+  readonly remove: ReadonlyArray<string>
+  readonly ifChanges: number
+}
+
+const retriesMax = 3
+
+/** `change` runs one command, and completes when this node has applied it. `issuers` are those that it trusts. */
+export const makeApplyAccounts = <E>(
+  node: Pick<RaftNode["Service"], "access" | "accessChanges">,
+  issuers: ReadonlyArray<string>,
+  change: (step: Step) => Effect.Effect<void, E>
+): (request: ApplyAccounts) => Effect.Effect<AccountsApplied, E | AccessRefused | Unreadable> =>
+  Effect.fnUntraced(
+    function*({ accounts, dryRun = false, prune = false }: ApplyAccounts) {
+      const table = yield* currentTable(node)
+      const caller = yield* CurrentCaller
+      const plan = planFor(table.state.accounts, accounts, prune)
+      const obstacle = obstacleTo(plan, accounts, table) ?? lockoutBy(plan, caller, table)
+      if (obstacle !== undefined) {
+        return yield* new AccessRefused({ reason: "invalid-accounts", detail: `${obstacle} Nothing was changed.` })
+      }
+      const { changes, unlisted } = plan
+      if (!dryRun && changes.length > 0) {
+        const put = changes.flatMap(({ after }) => after ?? [])
+        const remove = changes.flatMap(({ account, after }) => after === null ? [account] : [])
+        yield* change({ _tag: "ApplyAccounts", put, remove, ifChanges: table.changes })
+      }
+      const named = new Set(accounts.flatMap(({ identities = [] }) => identities.map(({ issuer }) => issuer)))
+      const unknownIssuers = [...named].filter((issuer) => !issuers.includes(issuer))
+      return { dryRun, changes, unlisted: unlisted.map(({ name }) => name), unknownIssuers }
+    },
+    Effect.retry({ times: retriesMax, while: (error) => error instanceof AccessRefused && error.reason === "conflict" })
+  )
+
+/** A plan from a stale table could report that there is nothing to do. */
+const currentTable = Effect.fnUntraced(function*(node: Pick<RaftNode["Service"], "access" | "accessChanges">) {
+  const changes = yield* orUnreadable(node.accessChanges)
+  yield* awaitAccessChanges(node, changes)
+  if (node.access().changes >= changes) return node.access()
+  return yield* new NoLeader({ detail: "This node is still behind its cluster." })
+})
+
+const obstacleTo = (
+  { changes, unlisted }: AccountPlan,
+  declared: ReadonlyArray<DeclaredAccount>,
+  table: AccessTable
+): string | undefined => {
+  const [conflict] = conflictsIn(declared, unlisted)
+  if (conflict !== undefined) return `Account ${conflict.account}: ${conflict.message}.`
+  if (declared.length + unlisted.length > accountsMax) return tooManyAccounts
+  if (!table.isClosed && declared.some(({ account }) => account === anonymous)) return `${anonymousIsUnrestricted}.`
+  return changes.flatMap(({ account, before }) => before === null ? confusableName(account) ?? [] : [])[0]
+}
+
+/** The caller must be able to undo its change. The cluster key needs no account, so it can apply anything. */
+const lockoutBy = ({ changes }: AccountPlan, caller: Caller, table: AccessTable): string | undefined => {
+  const own = accountOf(table, caller)
+  const change = caller.isOperator ? undefined : changes.find(({ account }) => account === own)
+  if (change === undefined) return undefined
+  const identity = caller.token?.identity
+  const { identities = [], may = [] } = change.after ?? {}
+  const isMapped = identity === undefined || identities.map(identityKey).includes(identityKey(identity))
+  return isMapped && may.includes("admin")
+    ? undefined
+    : `This would remove your own admin access, as the account ${own}. Use the cluster key or another account.`
+}

@@ -1,0 +1,141 @@
+/**
+ * Downloads an issuer's signing keys over verified TLS. It contacts only the hosts in the node's settings: it follows
+ * no redirect, and no URL in a token or on another host.
+ */
+import { Effect, Schema } from "effect"
+import { Buffer } from "node:buffer"
+import { readFile } from "node:fs/promises"
+import { get } from "node:https"
+import { isIP, type Socket } from "node:net"
+import { join } from "node:path"
+import { pemOf } from "../../config/ConfigFile.ts"
+import type { Issuer } from "../../config/IdentitySettings.ts"
+import { describeReadError } from "../../config/KeyFileErrors.ts"
+import * as Tls from "../../net/Tls.ts"
+
+/** A JSON Web Key (RFC 7517). */
+export type Jwk = Readonly<Record<string, unknown>>
+
+export interface PublishedKeys {
+  /** The `iss` claim of the issuer's tokens. */
+  readonly iss: string
+  readonly keys: ReadonlyArray<Jwk>
+}
+
+const timeoutMillis = 5_000
+const responseBytesMax = 1024 * 1024
+
+const Discovery = Schema.Struct({ issuer: Schema.String, jwks_uri: Schema.String })
+const KeySet = Schema.Struct({ keys: Schema.Array(Schema.Record(Schema.String, Schema.Unknown)) })
+
+const discoveryPath = "/.well-known/openid-configuration"
+
+/** Fails with the reason. Files are read for each download, because Kubernetes replaces them. */
+export const fetchKeys = (issuer: Issuer): Effect.Effect<PublishedKeys, string> =>
+  Effect.timeoutOrElse(issuer._tag === "Kubernetes" ? fromKubernetes(issuer) : fromOidc(issuer), {
+    duration: timeoutMillis,
+    orElse: () => Effect.fail(`no response within ${timeoutMillis / 1_000} s`)
+  })
+
+/**
+ * Both documents come from the API server. Its issuer URL and `jwks_uri` often name hosts that a pod cannot reach, and
+ * the node's own token must not be sent to them.
+ */
+const fromKubernetes = Effect.fnUntraced(
+  function*({ apiUrl, credentialsDir }: Extract<Issuer, { _tag: "Kubernetes" }>) {
+    const ca = yield* readText(join(credentialsDir, "ca.crt"))
+    const bearer = (yield* readText(join(credentialsDir, "token"))).trim()
+    const { issuer } = yield* getJson(below(apiUrl, discoveryPath), Discovery, { ca, bearer })
+    return { iss: issuer, keys: yield* getKeys(below(apiUrl, "/openid/v1/jwks"), { ca, bearer }) }
+  }
+)
+
+const fromOidc = Effect.fnUntraced(function*({ caFile, keysUrl, name }: Extract<Issuer, { _tag: "Oidc" }>) {
+  const options = caFile === null ? {} : { ca: yield* readText(caFile) }
+  return { iss: name, keys: yield* getKeys(keysUrl ?? (yield* discoverKeysUrl(name, options)), options) }
+})
+
+const discoverKeysUrl = Effect.fnUntraced(function*(name: string, options: RequestOptions) {
+  const { issuer, jwks_uri: keysUrl } = yield* getJson(below(name, discoveryPath), Discovery, options)
+  if (issuer !== name) return yield* Effect.fail(`its discovery document names another issuer, ${quoted(issuer)}`)
+  if (URL.parse(keysUrl)?.origin === new URL(name).origin) return keysUrl
+  return yield* Effect.fail(
+    `its keys are on another host. To trust that host, write the issuer in oidcIssuers as ${
+      quoted(`${name}=${keysUrl}`)
+    }`
+  )
+})
+
+/** An empty set counts as a failure, so that a faulty response does not invalidate every token. */
+const getKeys = (url: string, options: RequestOptions): Effect.Effect<ReadonlyArray<Jwk>, string> =>
+  getJson(url, KeySet, options).pipe(
+    Effect.map(({ keys }) => keys.filter(({ use = "sig" }) => use === "sig")),
+    Effect.filterOrFail((keys) => keys.length > 0, () => `${url} lists no signing key`)
+  )
+
+interface RequestOptions {
+  /** In PEM. Default: Node's trust store. */
+  readonly ca?: string
+  readonly bearer?: string
+}
+
+const getJson = <A>(url: string, schema: Schema.Codec<A>, options: RequestOptions): Effect.Effect<A, string> =>
+  Effect.acquireRelease(dial(new URL(url), options), (tls) => Effect.sync(() => tls.destroy()), { interruptible: true })
+    .pipe(
+      Effect.flatMap((tls) => getText(url, tls, options)),
+      Effect.scoped,
+      Effect.mapError(({ message }) => `${url}: ${message}`),
+      Effect.flatMap((text) =>
+        Effect.mapError(
+          Schema.decodeEffect(Schema.fromJsonString(schema))(text),
+          () => `${url} did not return the expected JSON document`
+        )
+      )
+    )
+
+const dial = ({ hostname, port }: URL, { ca }: RequestOptions): Effect.Effect<Socket, Error> => {
+  const host = hostname.replace(/^\[|\]$/g, "")
+  return Tls.dial({
+    host,
+    port: Number(port || 443),
+    // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
+    rejectUnauthorized: true,
+    ...isIP(host) === 0 && { servername: host },
+    ...ca !== undefined && { ca, allowPartialTrustChain: true }
+  }, () => null)
+}
+
+const getText = (url: string, tls: Socket, { bearer }: RequestOptions): Effect.Effect<string, Error> =>
+  Effect.callback((resume) => {
+    const fail = (error: Error) => resume(Effect.fail(error))
+    // Without `Accept`: the Kubernetes API server responds with 406 unless the header names its exact media type.
+    const headers = { "user-agent": "holdfast", ...bearer !== undefined && { authorization: `Bearer ${bearer}` } }
+    try {
+      get(url, { headers, defaultPort: 443, createConnection: () => tls }, (response) => {
+        const chunks: Array<Buffer> = []
+        let bytes = 0
+        response.on("error", fail).on("end", () => resume(Effect.succeed(Buffer.concat(chunks).toString())))
+        if (response.statusCode !== 200) return fail(new Error(`HTTP status ${response.statusCode}`))
+        response.on("data", (chunk: Buffer) => {
+          bytes += chunk.length
+          if (bytes <= responseBytesMax) chunks.push(chunk)
+          else fail(new Error(`the response is larger than ${responseBytesMax} bytes`))
+        })
+      }).on("error", fail)
+    } catch (error) {
+      // The token file contains a character that is invalid in a header.
+      fail(error as Error)
+    }
+  })
+
+/** An empty CA file is an error, because TLS would fall back to Node's trust store. */
+const readText = (path: string): Effect.Effect<string, string> =>
+  Effect.tryPromise({
+    try: () => readFile(path).then(pemOf),
+    catch: (thrown) => `${path} cannot be read: ${describeReadError(path, thrown)}`
+  }).pipe(Effect.filterOrFail((text) => text.trim() !== "", () => `${path} is empty`))
+
+const below = (base: string, path: string): string => base.replace(/\/$/, "") + path
+
+/** Quotes and shortens text that another party controls. */
+export const quoted = (text: string): string => JSON.stringify(text.slice(0, 300))

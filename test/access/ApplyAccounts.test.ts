@@ -1,0 +1,117 @@
+/** Declared accounts in the replicated state: the plan, the command, and the formats that it requires. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import type { AccessCommand } from "../../src/access/AccessCommand.ts"
+import type { DeclaredAccount } from "../../src/access/AccessState.ts"
+import { AccessTable } from "../../src/access/AccessTable.ts"
+import { conflictsIn, planFor } from "../../src/access/AccountPlan.ts"
+import { LockStore } from "../../src/node/LockStore.ts"
+import type { Entry } from "../../src/raft/Entry.ts"
+
+const sender = { request: "n/b/1", by: "ann", from: "" }
+const pod = { issuer: "kubernetes", subject: "pod" }
+const worker: DeclaredAccount = { account: "worker", may: ["see", "look:*"], limits: { rate: 5 }, identities: [pod] }
+const makeKey: AccessCommand = { _tag: "MakeKey", ...sender, account: "worker", may: null, hash: "k", endsAt: null }
+
+const applying = (ifChanges: number, put: ReadonlyArray<DeclaredAccount>, ...remove: Array<string>): AccessCommand => ({
+  _tag: "ApplyAccounts",
+  ...sender,
+  put,
+  remove,
+  ifChanges
+})
+
+const withWorker = (): AccessTable => {
+  const table = new AccessTable()
+  table.applyAll([applying(0, [worker]), makeKey], 7)
+  return table
+}
+
+describe("The plan", () => {
+  it("is empty for a declaration that differs only in order, repetition and limits of 0", () => {
+    const same = { ...worker, may: ["look:*", "see", "see"], limits: { locks: 0, rate: 5 } }
+    assert.deepStrictEqual(planFor(withWorker().state.accounts, [same], true), { changes: [], unlisted: [] })
+  })
+
+  it.each([{ may: ["see"] }, { limits: {} }, { limits: { rate: 6 } }, { identities: [] }])(
+    "lists an account that is declared with %j instead",
+    (other) => assert.lengthOf(planFor(withWorker().state.accounts, [{ ...worker, ...other }], false).changes, 1)
+  )
+
+  it("removes an undeclared account only with prune", () => {
+    const { accounts } = withWorker().state
+    assert.deepStrictEqual(planFor(accounts, [], false), { changes: [], unlisted: accounts })
+    assert.deepStrictEqual(planFor(accounts, [], true).changes, [{
+      account: "worker",
+      before: worker,
+      after: null,
+      revokedKeys: 1
+    }])
+  })
+
+  it("has a conflict only if an account that is kept has the same issuer and subject", () => {
+    const { accounts } = withWorker().state
+    assert.include(conflictsIn([{ ...worker, account: "new" }], accounts)[0]?.message, "mapped to the account worker")
+    assert.isEmpty(conflictsIn([{ account: "new", may: [], identities: [{ ...pod, issuer: "https://a" }] }], accounts))
+  })
+})
+
+describe("The ApplyAccounts command", () => {
+  it("replaces permissions, limits and identities, keeps keys, and logs what it cleared", () => {
+    const table = withWorker()
+    table.apply(applying(2, [{ account: "worker", may: ["admin"] }]), 9)
+    assert.deepStrictEqual(table.holderOf("k")?.account, {
+      name: "worker",
+      madeAt: 7,
+      may: ["admin"],
+      keys: [{ hash: "k", madeAt: 7, endsAt: null }]
+    })
+    assert.isUndefined(table.accountFor(pod))
+    assert.deepInclude(table.state.acts.at(-1), { does: "set-rights", limits: { rate: 0 }, identities: [] })
+  })
+
+  it("changes nothing if another change came first", () => {
+    const table = withWorker()
+    const before = table.digest()
+    const { replies, revoked } = table.applyAll([applying(1, [], "worker")], 9)
+    assert.deepStrictEqual([replies[0]?.reply, revoked], [{ _tag: "AccessRefused", reason: "conflict" }, []])
+    assert.strictEqual(table.digest(), before)
+  })
+
+  it("moves an identity to an account that is listed before its former one", () => {
+    const table = withWorker()
+    table.apply(applying(2, [{ ...worker, account: "new" }, { account: "worker", may: ["see"] }]), 9)
+    assert.strictEqual(table.accountFor(pod)?.name, "new")
+  })
+
+  it("revokes the keys, identities and sessions of a removed account", () => {
+    const table = withWorker()
+    const { revoked } = table.applyAll([applying(2, [], "worker")], 9)
+    assert.deepStrictEqual(revoked, [{ account: "worker", by: "ann", isNow: false }])
+    assert.deepStrictEqual([table.holderOf("k"), table.accountFor(pod)], [undefined, undefined])
+  })
+
+  it("gives an account identities that keep its sessions alive when its last key is revoked", () => {
+    const { replies, revoked } = withWorker().applyAll([{ _tag: "Revoke", ...sender, account: "worker", key: "k" }], 9)
+    assert.deepStrictEqual([replies[0]?.reply._tag, revoked], ["AccessChanged", []])
+  })
+
+  it("raises the entry and snapshot formats at its first use, and its mappings survive a snapshot", () => {
+    const newStore = () => Effect.runSync(Effect.provide(LockStore, LockStore.layer, { local: true }))
+    const store = newStore()
+    const commit = (command: AccessCommand) => {
+      // A copy, so that the store decodes it as a follower would.
+      const bytes = store.encode([command], { wallMillis: 7, historyMax: 10 }).slice()
+      store.apply({ index: 1, term: 1, time: 0, payload: { _tag: "Command", bytes } } as Entry)
+      return [bytes[0], store.format()]
+    }
+    assert.deepStrictEqual(commit({ _tag: "Close", ...sender }), [5, 3])
+    assert.deepStrictEqual(commit(applying(1, [worker])), [8, 5])
+    const [restored, snapshot] = [newStore(), store.snapshot()]
+    const loader = restored.restoring()
+    for (let block = snapshot.next(); block !== null; block = snapshot.next()) loader.add(block)
+    loader.install()
+    assert.deepStrictEqual([restored.format(), restored.access().accountFor(pod)?.name], [5, "worker"])
+    assert.strictEqual(restored.access().digest(), store.access().digest())
+  })
+})

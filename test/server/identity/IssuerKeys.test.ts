@@ -1,0 +1,89 @@
+/** When an issuer's keys are downloaded, and how long they stay usable. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Logger } from "effect"
+import { TestClock } from "effect/testing"
+import { IssuerKeys } from "../../../src/server/identity/IssuerKeys.ts"
+
+const start = Effect.gen(function*() {
+  const issuer = { kids: ["a"], isDown: false, downloads: 0, logs: [] as Array<string> }
+  const fetch = Effect.suspend(() => {
+    issuer.downloads += 1
+    return issuer.isDown ? Effect.fail("down") : Effect.succeed({ iss: "i", keys: issuer.kids.map((kid) => ({ kid })) })
+  })
+  const logger = Logger.layer([Logger.make(({ logLevel }) => void issuer.logs.push(logLevel))])
+  const keys = yield* Effect.provide(IssuerKeys.make({ name: "i", fetch, ageMillisMax: 3_600_000 }), logger)
+  const find = (kid?: string) =>
+    Effect.match(keys.find(kid), { onSuccess: (key) => key === null ? "unknown" : "found", onFailure: () => "retry" })
+  assert.strictEqual(yield* find("a"), "found")
+  return { issuer, keys, find }
+})
+
+it.effect("Known keys are served from the cache, which is refreshed every five minutes", () =>
+  Effect.gen(function*() {
+    const { find, issuer } = yield* start
+    yield* TestClock.adjust("299 seconds")
+    assert.deepStrictEqual([yield* find("a"), issuer.downloads], ["found", 1])
+    yield* TestClock.adjust("1 second")
+    assert.strictEqual(issuer.downloads, 2)
+  }))
+
+it.effect("A new key is found at its first use, and concurrent callers share the download", () =>
+  Effect.gen(function*() {
+    const { find, issuer } = yield* start
+    yield* TestClock.adjust("10 seconds")
+    issuer.kids = ["b", "a"]
+    assert.deepStrictEqual(yield* Effect.all([find("b"), find("b")], { concurrency: 2 }), ["found", "found"])
+    assert.strictEqual(issuer.downloads, 2)
+  }))
+
+it.effect("Any number of unknown key IDs causes at most one download in ten seconds", () =>
+  Effect.gen(function*() {
+    const { find, issuer } = yield* start
+    for (let at = 0; at < 590; at++) {
+      assert.notStrictEqual(yield* find(`invented-${at}`), "found")
+      yield* TestClock.adjust("100 millis")
+    }
+    assert.strictEqual(issuer.downloads, 6)
+  }))
+
+it.effect("A key ID is reported as unknown only after a download that looked for it, and until then as retryable", () =>
+  Effect.gen(function*() {
+    const { find } = yield* start
+    assert.strictEqual(yield* find("b"), "retry")
+    yield* TestClock.adjust("10 seconds")
+    assert.deepStrictEqual([yield* find("b"), yield* find("b"), yield* find("c")], ["unknown", "unknown", "retry"])
+  }))
+
+it.effect("During an outage, keys stay usable until their maximum age, and the node warns once", () =>
+  Effect.gen(function*() {
+    const { find, issuer } = yield* start
+    issuer.isDown = true
+    yield* TestClock.adjust("3599 seconds")
+    assert.deepStrictEqual([yield* find("a"), yield* find("b")], ["found", "retry"])
+    yield* TestClock.adjust("1 second")
+    assert.strictEqual(yield* find("a"), "retry")
+    issuer.isDown = false
+    yield* TestClock.adjust("10 seconds")
+    assert.strictEqual(yield* find("a"), "found")
+    assert.deepStrictEqual(issuer.logs, ["Info", "Warn", "Info"])
+  }))
+
+it.effect("A key that a download no longer contains is marked as withdrawn, and the others are not", () =>
+  Effect.gen(function*() {
+    const { issuer, keys } = yield* start
+    issuer.kids = ["a", "b"]
+    yield* TestClock.adjust("5 minutes")
+    const [a, b] = [yield* keys.find("a"), yield* keys.find("b")]
+    issuer.kids = ["b"]
+    yield* TestClock.adjust("5 minutes")
+    assert.deepStrictEqual([a?.isWithdrawn, b?.isWithdrawn], [true, false])
+  }))
+
+it.effect("A token without a key ID matches only if the issuer has a single key", () =>
+  Effect.gen(function*() {
+    const { find, issuer } = yield* start
+    assert.strictEqual(yield* find(), "found")
+    issuer.kids = ["a", "b"]
+    yield* TestClock.adjust("310 seconds")
+    assert.strictEqual(yield* find(), "unknown")
+  }))
