@@ -11,13 +11,13 @@ import { rules } from "../scripts/layers/rules.ts"
 
 const root = join(import.meta.dirname, "..")
 
-interface Plant {
+interface ForbiddenImport {
   readonly rule: string
   readonly from: string
   readonly source: string
 }
 
-const plants: ReadonlyArray<Plant> = [
+const forbiddenImports: ReadonlyArray<ForbiddenImport> = [
   { rule: "layer-data", from: "src/data/Up.ts", source: `import type { Target } from "../lock/Target.ts"` },
   { rule: "layer-net", from: "src/net/Up.ts", source: `import { target } from "../node/Target.ts"` },
   { rule: "layer-raft", from: "src/raft/ByName.ts", source: `export { target } from "../lock/Target.ts"` },
@@ -61,7 +61,7 @@ const targets = ["raft", "lock", "node", "api", "client", "server", "cli", "sim"
   name
 ) => `src/${name}/Target.ts`)
 
-const withPlants = async (): Promise<Cruise> => {
+const cruiseWithViolations = async (): Promise<Cruise> => {
   const copy = mkdtempSync(join(tmpdir(), "holdfast-layers-"))
   try {
     cpSync(join(root, "src"), join(copy, "src"), { recursive: true })
@@ -76,7 +76,7 @@ const withPlants = async (): Promise<Cruise> => {
     // A cycle of type imports is allowed, because two records may refer to each other.
     write("src/node/Lease.ts", `import type { Holder } from "./Holder.ts"`)
     write("src/node/Holder.ts", `import type { Lease } from "./Lease.ts"`)
-    for (const { from, source } of plants) write(from, source)
+    for (const { from, source } of forbiddenImports) write(from, source)
     return await cruiseSources(copy)
   } finally {
     rmSync(copy, { recursive: true, force: true })
@@ -84,23 +84,26 @@ const withPlants = async (): Promise<Cruise> => {
 }
 
 describe("the layer check", () => {
-  let planted: Cruise
+  let result: Cruise
   beforeAll(async () => {
-    planted = await withPlants()
+    result = await cruiseWithViolations()
   })
 
-  it.each(plants)("the layer check reports $rule in $from", ({ from, rule }) => {
-    const found = planted.violations.filter((violation) => violation.from === from).map((violation) => violation.rule)
+  it.each(forbiddenImports)("the layer check reports $rule in $from", ({ from, rule }) => {
+    const found = result.violations.filter((violation) => violation.from === from).map((violation) => violation.rule)
     assert.include(found, rule)
   })
 
   it("every layer rule has an injected violation", () => {
-    assert.sameMembers([...new Set(plants.map((plant) => plant.rule))], rules.map((rule) => rule.name ?? ""))
+    assert.sameMembers(
+      [...new Set(forbiddenImports.map((forbidden) => forbidden.rule))],
+      rules.map((rule) => rule.name ?? "")
+    )
   })
 
   it("the layer check reads all real source files and finds no violation in them", () => {
-    const guilty = new Set(plants.map((plant) => plant.from))
-    assert.deepStrictEqual(planted.violations.filter((violation) => !guilty.has(violation.from)), [])
-    assert.includeMembers([...planted.modules], globSync("src/**/*.ts", { cwd: root }))
+    const injected = new Set(forbiddenImports.map((forbidden) => forbidden.from))
+    assert.deepStrictEqual(result.violations.filter((violation) => !injected.has(violation.from)), [])
+    assert.includeMembers([...result.modules], globSync("src/**/*.ts", { cwd: root }))
   })
 })

@@ -19,7 +19,7 @@ const run = (perSecond: number, p50Ms = 1, p99Ms = 2): Run => ({
   busyShare: 1
 })
 
-const judged = (load: string, paired: PairedRuns) => verdicts(new Map([[load, paired]])).map(({ isMet }) => isMet)
+const targetsMet = (load: string, paired: PairedRuns) => verdicts(new Map([[load, paired]])).map(({ isMet }) => isMet)
 
 const floor = [run(100)]
 
@@ -37,26 +37,26 @@ describe("a summary", () => {
 
 describe("a target", () => {
   it("a throughput target counts two operations per uncontended cycle, and one per handoff", () => {
-    assert.deepStrictEqual(judged("32 workers", { runs: [run(20)], floor }), [true, true])
-    assert.deepStrictEqual(judged("32 workers", { runs: [run(19.9)], floor }), [false, true])
-    assert.deepStrictEqual(judged("hot, 32 workers", { runs: [run(50)], floor }), [true])
-    assert.deepStrictEqual(judged("hot, 32 workers", { runs: [run(49.9)], floor }), [false])
+    assert.deepStrictEqual(targetsMet("32 workers", { runs: [run(20)], floor }), [true, true])
+    assert.deepStrictEqual(targetsMet("32 workers", { runs: [run(19.9)], floor }), [false, true])
+    assert.deepStrictEqual(targetsMet("hot, 32 workers", { runs: [run(50)], floor }), [true])
+    assert.deepStrictEqual(targetsMet("hot, 32 workers", { runs: [run(49.9)], floor }), [false])
   })
 
   it("a latency target is evaluated separately for p50 and p99", () => {
     const floor = [run(1, 1, 1)]
-    assert.deepStrictEqual(judged("1 worker", { runs: [run(1, 1.6, 3.1)], floor }), [true, false])
-    assert.deepStrictEqual(judged("1 worker", { runs: [run(1, 1.7, 3)], floor }), [false, true])
+    assert.deepStrictEqual(targetsMet("1 worker", { runs: [run(1, 1.6, 3.1)], floor }), [true, false])
+    assert.deepStrictEqual(targetsMet("1 worker", { runs: [run(1, 1.7, 3)], floor }), [false, true])
   })
 
   it("the tail latency target compares p99 with p50 of the same run", () => {
-    assert.deepStrictEqual(judged("1024 workers", { runs: [run(1, 20, 60)], floor }), [true])
-    assert.deepStrictEqual(judged("1024 workers", { runs: [run(1, 20, 61)], floor }), [false])
+    assert.deepStrictEqual(targetsMet("1024 workers", { runs: [run(1, 20, 60)], floor }), [true])
+    assert.deepStrictEqual(targetsMet("1024 workers", { runs: [run(1, 20, 61)], floor }), [false])
   })
 
   it("the cold start target compares fresh nodes with the same nodes after warm-up", () => {
     const [warm, cold] = [{ runs: [run(100)], floor }, { runs: [run(89)], floor: [] }]
-    const judgedCold = verdicts(new Map([["256 workers", warm], [fresh, cold]])).at(-1)
-    assert.deepStrictEqual([judgedCold?.ratio.median, judgedCold?.isMet], [0.89, false])
+    const coldVerdict = verdicts(new Map([["256 workers", warm], [fresh, cold]])).at(-1)
+    assert.deepStrictEqual([coldVerdict?.ratio.median, coldVerdict?.isMet], [0.89, false])
   })
 })

@@ -144,19 +144,19 @@ describe("A restored backup", () => {
 })
 
 describe("A first leader of release 0.1.0 that crashed before it replicated its bootstrap entry", () => {
-  const vain = Effect.fnUntraced(function*(voters: (others: ReadonlyArray<NodeId>) => Array<NodeId>) {
+  const withAbandonedBootstrap = Effect.fnUntraced(function*(voters: (others: ReadonlyArray<NodeId>) => Array<NodeId>) {
     const cluster = yield* stopped()
     const [id, ...others] = cluster.ids as [NodeId, NodeId, NodeId]
     const voted = [id, ...voters(others)]
-    cluster.disk(id).foundedBy("vain", voted, others.filter((other) => !voted.includes(other)))
-    for (const other of others) cluster.disk(other).foundedBy("real", others, [id])
+    cluster.disk(id).bootstrappedBy("vain", voted, others.filter((other) => !voted.includes(other)))
+    for (const other of others) cluster.disk(other).bootstrappedBy("real", others, [id])
     const ends = yield* watched(cluster, cluster.ids.map((one) => [one, [...cluster.ids]]))
     return { cluster, id, ends }
   })
 
   for (const votes of [0, 1, 2]) {
     clusterTest(`a node with a stale bootstrap entry joins the real cluster (${votes} other votes)`, function*() {
-      const { cluster, ends, id } = yield* vain((others) => others.slice(0, votes))
+      const { cluster, ends, id } = yield* withAbandonedBootstrap((others) => others.slice(0, votes))
       yield* cluster.elect
       yield* TestClock.adjust("10 seconds")
       assert.lengthOf([...ends], 0)
@@ -189,7 +189,7 @@ describe("The only member of a cluster", () => {
       yield* cluster.crash(id)
       yield* cluster.start(id)
     }
-    cluster.disk(foreign!).founded("elsewhere")
+    cluster.disk(foreign!).bootstrapped("elsewhere")
     yield* cluster.start(foreign!)
     yield* TestClock.adjust(1_000)
     const last = yield* cluster.elect

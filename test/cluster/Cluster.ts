@@ -97,12 +97,12 @@ const makeDisk = (nodeId: NodeId) => {
       }
     },
     /** Stores the log of a cluster of only this node. */
-    founded: (cluster: string) => {
+    bootstrapped: (cluster: string) => {
       const empty = LogStoreMemory.emptyContents(nodeId, StoreId.make(`store-of-${cluster}`))
       log.contents = withFirstEntry(empty, cluster, [{ nodeId, storeId: empty.storeId }])
     },
     /** Stores the first entry of a cluster that only a majority bootstrapped, as release 0.1.0 did. */
-    foundedBy: (cluster: string, voted: ReadonlyArray<NodeId>, others: ReadonlyArray<NodeId>) => {
+    bootstrappedBy: (cluster: string, voted: ReadonlyArray<NodeId>, others: ReadonlyArray<NodeId>) => {
       const recorded = voted.map((id) => ({ nodeId: id, storeId: StoreId.make(`store-of-${id}`) }))
       const unknown = others.map((id) => ({ nodeId: id, storeId: null }))
       log.contents = withFirstEntry(log.contents!, cluster, [...recorded, ...unknown])

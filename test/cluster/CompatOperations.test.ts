@@ -20,7 +20,7 @@ const perform = ({ locks }: { readonly locks: Locks["Service"] }, operation: Ses
     return () => forget()
   }))
 
-const forEver = {
+const withoutExpiry = {
   _tag: "Acquire",
   lock: "cron",
   owner: "",
@@ -36,7 +36,7 @@ describe("A compatibility port", () => {
       const cluster = yield* makeCluster(3)
       const first = yield* cluster.elect
       const [one, other] = cluster.others(first)
-      const granted = yield* perform(cluster.at(one!), forEver)
+      const granted = yield* perform(cluster.at(one!), withoutExpiry)
       assert.deepInclude(granted, { _tag: "Granted", expires: "never" })
       yield* cluster.crash(first)
       yield* cluster.elect
@@ -66,7 +66,9 @@ describe("A compatibility port", () => {
       (at: number) => at === 2 ? { oldest: 2, newest: 3 } : { oldest: 2, newest: 4 }
     )
     yield* cluster.elect
-    const refused = yield* Effect.flip(perform(cluster.at(cluster.ids[0]!), forEver) as Effect.Effect<never, unknown>)
+    const refused = yield* Effect.flip(
+      perform(cluster.at(cluster.ids[0]!), withoutExpiry) as Effect.Effect<never, unknown>
+    )
     const detail = "node3 runs a release that does not support this: upgrade it first. Nothing was done."
     assert.deepInclude(refused, { _tag: "NodeTooOld", node: "node3", detail })
     const view = yield* during(cluster.at(cluster.ids[0]!).locks.get("cron", "linearizable"))
@@ -81,7 +83,7 @@ describe("A compatibility port", () => {
     yield* cluster.start(one!)
     yield* cluster.start(two!)
     yield* cluster.elect
-    const refused = yield* Effect.flip(perform(cluster.at(one!), forEver) as Effect.Effect<never, unknown>)
+    const refused = yield* Effect.flip(perform(cluster.at(one!), withoutExpiry) as Effect.Effect<never, unknown>)
     assert.deepInclude(refused, { _tag: "NodeTooOld", node: "node3" })
     assert.match((refused as { readonly detail: string }).detail, /not connected .* holdfast members remove node3/)
   })

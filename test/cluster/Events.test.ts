@@ -10,7 +10,7 @@ import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 const start: Position = { index: 0, n: 0 }
 
-const told = ({ events }: RaftNode["Service"]) => events.read(start, 1000).events
+const eventsOf = ({ events }: RaftNode["Service"]) => events.read(start, 1000).events
 
 /** Formats an event without the term's leader, which only the nodes that took part in that term know. */
 const line = ({ happening, position }: PositionedEvent) =>
@@ -26,7 +26,7 @@ describe("A cluster's events", () => {
     yield* during(locks.acquire("gate", { ...wanted, ttlMs: 1000 }))
     yield* during(SessionApi.release(locks, "door", { session, token }))
     yield* TestClock.adjust(2000)
-    const [first, ...others] = cluster.ids.map((id) => told(cluster.at(id).node))
+    const [first, ...others] = cluster.ids.map((id) => eventsOf(cluster.at(id).node))
     assert.deepStrictEqual(first!.map(line).map((text) => text.replace(/^\d+\./, ".")), [
       ".1 term 1",
       ".1 granted door 1",
@@ -40,7 +40,7 @@ describe("A cluster's events", () => {
     yield* cluster.crash(again!)
     yield* cluster.start(again!)
     yield* TestClock.adjust(1000)
-    assert.deepStrictEqual(told(cluster.at(again!).node).map(line), first!.map(line))
+    assert.deepStrictEqual(eventsOf(cluster.at(again!).node).map(line), first!.map(line))
   })
 
   clusterTest("event IDs are the same on a node that a snapshot has moved to a later term", function*() {
@@ -61,7 +61,7 @@ describe("A cluster's events", () => {
     assert.strictEqual(missing, "snapshot")
     assert.include(events.map(line).at(-1), "granted gate 41")
     const since = events[0]!.position.index
-    assert.deepStrictEqual(events, told(node).filter(({ position }) => position.index >= since))
+    assert.deepStrictEqual(events, eventsOf(node).filter(({ position }) => position.index >= since))
   })
 
   clusterTest("the event log reports a new leader, and a gap where a snapshot replaced older events", function*() {

@@ -28,15 +28,15 @@ describe("A lock's history", () => {
       for (let count = 0; count < 40; count++) yield* during(locks.openSession({ ttlMs: 5000, label: "" }))
       yield* cluster.start(late!)
       yield* TestClock.adjust(3000)
-      const told = yield* Effect.forEach(cluster.ids, (id) => cluster.at(id).locks.history("door", "stale"))
-      const [first, second] = told[0]!.history
+      const responses = yield* Effect.forEach(cluster.ids, (id) => cluster.at(id).locks.history("door", "stale"))
+      const [first, second] = responses[0]!.history
       assert.deepInclude(first!, { label: "bob", token: 2, endedAt: null, ended: null })
       assert.deepInclude(second!, { label: "ann", token: 1, ended: "released" })
       const [grantedAt, endedAt] = [Date.parse(second!.grantedAt!), Date.parse(second!.endedAt!)]
       assert.isTrue(grantedAt >= since && grantedAt <= since + 100, second!.grantedAt!)
       assert.isTrue(endedAt - grantedAt >= 3000 && endedAt - grantedAt <= 3100, second!.endedAt!)
-      const words = told.map(({ history }) => history.map((hold) => ({ ...hold, heldMs: 0 })))
-      for (const other of words) assert.deepStrictEqual(other, words[0])
+      const histories = responses.map(({ history }) => history.map((hold) => ({ ...hold, heldMs: 0 })))
+      for (const other of histories) assert.deepStrictEqual(other, histories[0])
     }
   )
 })

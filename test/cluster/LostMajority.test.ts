@@ -13,7 +13,7 @@ import { serverDefaults } from "../support/ServerDefaults.ts"
 import { makeLogs } from "../transport/Logs.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
-const wayOut = /permanently lost.*, see "A majority is lost" in docs\/operate\.md\.$/
+const recoveryHint = /permanently lost.*, see "A majority is lost" in docs\/operate\.md\.$/
 
 /** A three-node cluster that has granted a lock and then lost two disks. */
 const lostTwo = Effect.gen(function*() {
@@ -44,21 +44,21 @@ const adminOf = (node: RaftNode["Service"]) =>
 describe("A cluster that has lost two of three disks", () => {
   clusterTest("the surviving node reports the missing nodes and points to the recovery procedure", function*() {
     const { left, lost, waitsFor } = yield* lostTwo
-    const words = yield* waitsFor(left)
-    assert.include(words, `Missing: ${lost.toSorted().join(", ")}. A leader needs a majority of the 3 voters`)
-    assert.match(words, wayOut)
+    const report = yield* waitsFor(left)
+    assert.include(report, `Missing: ${lost.toSorted().join(", ")}. A leader needs a majority of the 3 voters`)
+    assert.match(report, recoveryHint)
   })
 
   clusterTest("failed requests name the missing nodes and point to the recovery procedure", function*() {
     const { cluster, left, lost: [first] } = yield* lostTwo
     const read = yield* Effect.flip(during(cluster.at(left).locks.get("job", "linearizable")))
     assert.match(read.detail, /^The cluster has had no leader for too long, and this read requires one\. /)
-    assert.match(read.detail, wayOut)
+    assert.match(read.detail, recoveryHint)
     assert.include(read.detail, first)
     const admin = yield* adminOf(cluster.at(left).node)
     const change = yield* Effect.flip(during(admin.removeMember(first)))
     assert.match(String(change), /has had no leader for too long\. Nothing was done\. Missing: /)
-    assert.match(String(change), wayOut)
+    assert.match(String(change), recoveryHint)
   })
 
   clusterTest("a node with a new disk still counts as missing, and reports why it is not admitted", function*() {
@@ -68,10 +68,10 @@ describe("A cluster that has lost two of three disks", () => {
       yield* cluster.join(first)
       yield* TestClock.adjust("1 minute")
       assert.include(yield* waitsFor(left), first)
-      const words = yield* waitsFor(first)
-      assert.include(words, `is asking to join the cluster of ${left}`)
-      assert.match(words, wayOut)
-      assert.lengthOf(logs.lines.filter(({ level, message }) => level === "WARN" && message === words), 1)
+      const report = yield* waitsFor(first)
+      assert.include(report, `is asking to join the cluster of ${left}`)
+      assert.match(report, recoveryHint)
+      assert.lengthOf(logs.lines.filter(({ level, message }) => level === "WARN" && message === report), 1)
     }))
   })
 

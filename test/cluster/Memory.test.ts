@@ -10,7 +10,7 @@ import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 /** Gives every node a memory limit of this many bytes. */
-const withRoom = (bytes: number) => Effect.provideService(MemoryLimit, bytes)
+const withMemoryLimit = (bytes: number) => Effect.provideService(MemoryLimit, bytes)
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
@@ -30,10 +30,10 @@ const fill = Effect.fnUntraced(function*(cluster: Cluster, asked: NodeId) {
 
 describe("A cluster at its memory limit", () => {
   clusterTest("the cluster enforces the smallest memory limit of any voter, on every node", function*() {
-    const cluster = yield* withRoom(100_000)(makeCluster(3))
+    const cluster = yield* withMemoryLimit(100_000)(makeCluster(3))
     const [small] = cluster.others(yield* cluster.elect)
     yield* cluster.crash(small!)
-    yield* withRoom(20_000)(cluster.start(small!))
+    yield* withMemoryLimit(20_000)(cluster.start(small!))
     yield* pass(100)
     const leader = yield* cluster.elect
     const { held, refusal } = yield* fill(cluster, cluster.others(leader)[0]!)
@@ -50,7 +50,7 @@ describe("A cluster at its memory limit", () => {
   })
 
   clusterTest("a full cluster still serves renewals, reads and releases, which free memory", function*() {
-    const cluster = yield* withRoom(20_000)(makeCluster(3))
+    const cluster = yield* withMemoryLimit(20_000)(makeCluster(3))
     const { locks } = cluster.at(yield* cluster.elect)
     const { held } = yield* fill(cluster, cluster.ids[0]!)
     const [first, second] = held
@@ -63,10 +63,10 @@ describe("A cluster at its memory limit", () => {
   })
 
   clusterTest("a cluster can restart with a memory limit below its usage, and then be emptied", function*() {
-    const cluster = yield* withRoom(20_000)(makeCluster(3))
+    const cluster = yield* withMemoryLimit(20_000)(makeCluster(3))
     const { held } = yield* fill(cluster, yield* cluster.elect)
     for (const id of cluster.ids) yield* cluster.crash(id)
-    for (const id of cluster.ids) yield* withRoom(5_000)(cluster.start(id))
+    for (const id of cluster.ids) yield* withMemoryLimit(5_000)(cluster.start(id))
     const { locks } = cluster.at(yield* cluster.elect)
     yield* pass(100)
     assert.strictEqual((yield* during(Effect.flip(locks.acquire("another", wanted))))._tag, "Overloaded")

@@ -13,70 +13,70 @@ import { clusterTest, makeCluster } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
-interface Life {
+interface NodeSetup {
   readonly disk: "empty" | "old" | "restored"
   readonly joins: boolean
   readonly lists: ReadonlyArray<NodeId>
 }
 
-interface Mixture {
+interface Combination {
   readonly cluster: Cluster
   readonly rng: Rng
-  readonly lives: Map<NodeId, Life>
+  readonly setups: Map<NodeId, NodeSetup>
   /** The members of each bootstrapped cluster. */
-  readonly founded: Map<string, ReadonlyArray<NodeId>>
+  readonly bootstrapped: Map<string, ReadonlyArray<NodeId>>
 }
 
-const mixtureOf = Effect.fnUntraced(function*(seed: number) {
+const combinationOf = Effect.fnUntraced(function*(seed: number) {
   const rng = new Rng(seed)
   const cluster = yield* makeCluster(3)
-  const lives = new Map<NodeId, Life>()
+  const setups = new Map<NodeId, NodeSetup>()
   const disks = rng.pick([["empty"], ["empty", "empty", "old"], ["empty", "restored"]] as const)
   for (const id of cluster.ids) {
     yield* cluster.crash(id)
     const disk = rng.pick(disks)
-    if (disk === "old") cluster.disk(id).founded(`old-${id}`)
+    if (disk === "old") cluster.disk(id).bootstrapped(`old-${id}`)
     if (disk === "restored") yield* cluster.disk(id).restored(makeLockTable())
-    lives.set(id, { disk, joins: false, lists: cluster.ids })
+    setups.set(id, { disk, joins: false, lists: cluster.ids })
   }
-  return { cluster, rng, lives, founded: new Map() } satisfies Mixture as Mixture
+  return { cluster, rng, setups, bootstrapped: new Map() } satisfies Combination as Combination
 })
 
 /** Starts a node with its own peer list, sometimes with --join. */
-const start = Effect.fnUntraced(function*({ cluster, lives, rng }: Mixture, id: NodeId) {
-  const { disk } = lives.get(id)!
+const start = Effect.fnUntraced(function*({ cluster, setups, rng }: Combination, id: NodeId) {
+  const { disk } = setups.get(id)!
   const lists = rng.chance(0.7) ? cluster.ids : cluster.ids.filter((other) => other === id || rng.chance(0.3))
   const joins = disk === "empty" && lists.length > 1 && rng.chance(0.4)
-  lives.set(id, { disk, joins, lists })
+  setups.set(id, { disk, joins, lists })
   if (joins) yield* cluster.join(id, lists)
   else yield* cluster.start(id, ourVersions, lists)
 })
 
 /** Checks the clusters that were bootstrapped since the last check. */
-const lookForNew = ({ cluster, founded, lives }: Mixture): void => {
+const checkNewClusters = ({ cluster, bootstrapped, setups }: Combination): void => {
   for (const id of cluster.ids) {
     const [first] = cluster.disk(id).stored().entries
     if (first?.index !== 1 || first.payload._tag !== "Config") continue
     const { clusterId, members: all } = first.payload.membership
-    if (clusterId.startsWith("old-") || founded.has(clusterId)) continue
+    if (clusterId.startsWith("old-") || bootstrapped.has(clusterId)) continue
     const members = all.map(({ nodeId }) => nodeId)
-    const twice = [...founded.values()].flat().filter((one) => members.includes(one))
+    const twice = [...bootstrapped.values()].flat().filter((one) => members.includes(one))
     assert.deepStrictEqual(twice, [], "nodes belong to two clusters")
-    const listed = members.flatMap((one) => lives.get(one)!.lists)
-    const old = listed.filter((other) => lives.get(other)!.disk !== "empty")
+    const listed = members.flatMap((one) => setups.get(one)!.lists)
+    const old = listed.filter((other) => setups.get(other)!.disk !== "empty")
     assert.deepStrictEqual(old, [], "a cluster bootstrapped although listed nodes have data")
-    founded.set(clusterId, members)
+    bootstrapped.set(clusterId, members)
   }
 }
 
 /** Counts the restored nodes that are leaders, and asserts that all other nodes in their peer lists are joining. */
-const lookForCopies = Effect.fnUntraced(function*({ cluster, lives }: Mixture) {
+const checkRestoredLeaders = Effect.fnUntraced(function*({ cluster, setups }: Combination) {
   let leaders = 0
   for (const id of cluster.ids) {
-    const { disk, lists } = lives.get(id)!
+    const { disk, lists } = setups.get(id)!
     if (disk !== "restored" || !cluster.isUp(id)) continue
     if ((yield* cluster.at(id).node.status).role !== "Leader") continue
-    const others = lists.filter((other) => other !== id && !lives.get(other)!.joins)
+    const others = lists.filter((other) => other !== id && !setups.get(other)!.joins)
     assert.deepStrictEqual(others, [], "a restored node leads although listed nodes are not joining")
     leaders += 1
   }
@@ -85,29 +85,29 @@ const lookForCopies = Effect.fnUntraced(function*({ cluster, lives }: Mixture) {
 
 /** Runs one combination, and returns its outcome. */
 const run = Effect.fnUntraced(function*(seed: number) {
-  const mixture = yield* mixtureOf(seed)
-  const { cluster, founded, lives, rng } = mixture
+  const combination = yield* combinationOf(seed)
+  const { cluster, bootstrapped, setups, rng } = combination
   const { ids } = cluster
   let copies = 0
   const pass = Effect.fnUntraced(function*(millis: number) {
     yield* TestClock.adjust(millis)
-    lookForNew(mixture)
-    copies += yield* lookForCopies(mixture)
+    checkNewClusters(combination)
+    copies += yield* checkRestoredLeaders(combination)
   })
   for (const id of rng.pick([ids, ids.toReversed(), [ids[1]!, ids[2]!, ids[0]!]])) {
-    if (rng.chance(0.8)) yield* start(mixture, id)
+    if (rng.chance(0.8)) yield* start(combination, id)
     yield* pass(rng.between(0, 1500))
   }
   for (let steps = 0; steps < 6; steps++) {
     yield* pass(700)
     const id = rng.pick(ids)
-    const isUnused = cluster.disk(id).stored().entries.length === 0 && lives.get(id)!.disk === "empty"
+    const isUnused = cluster.disk(id).stored().entries.length === 0 && setups.get(id)!.disk === "empty"
     if (!rng.chance(0.4) || !isUnused) continue
     if (cluster.isUp(id)) yield* cluster.crash(id)
-    yield* start(mixture, id)
+    yield* start(combination, id)
   }
   for (const id of ids) if (cluster.isUp(id)) yield* cluster.crash(id)
-  return copies > 0 ? "restored" : founded.size > 0 ? "bootstrapped" : "no cluster"
+  return copies > 0 ? "restored" : bootstrapped.size > 0 ? "bootstrapped" : "no cluster"
 })
 
 describe("Nodes with arbitrary disks and peer lists", () => {

@@ -22,7 +22,7 @@ const lasting = { ...wanted, ttlMs: 86_400_000 }
 const below = (limit: number) => Random.nextIntBetween(0, limit - 1)
 
 /** Injects or heals one more link or disk fault. */
-const meddle = Effect.fnUntraced(function*({ disk, ids, network }: Cluster) {
+const injectFault = Effect.fnUntraced(function*({ disk, ids, network }: Cluster) {
   const at = yield* below(ids.length)
   const [one, other] = [ids[at]!, ids[(at + 1) % ids.length]!]
   const verbs = [
@@ -52,29 +52,31 @@ const cutAll = ({ ids, network }: Cluster) =>
  * Clients send requests to every running node during the faults. A fault-free period follows that is longer than any
  * wait. One interval has no possible leader, so every history includes rejections.
  */
-const history = Effect.fnUntraced(function*<E, R>(cluster: Cluster, happen: Effect.Effect<void, E, R>, client: Client) {
-  for (let step = 0; step < 250; step++) {
-    if (step === 100) yield* Effect.andThen(heal(cluster), cutAll(cluster))
-    if (step === 200) yield* heal(cluster)
-    if ((step < 100 || step > 200) && (yield* below(8)) === 0) yield* happen
-    for (const id of cluster.ids) {
-      if (!cluster.isUp(id) || (yield* below(5)) > 0) continue
-      yield* Effect.forkChild(client(id, `${step} at ${id}`), { startImmediately: true })
+const history = Effect.fnUntraced(
+  function*<E, R>(cluster: Cluster, nextFault: Effect.Effect<void, E, R>, client: Client) {
+    for (let step = 0; step < 250; step++) {
+      if (step === 100) yield* Effect.andThen(heal(cluster), cutAll(cluster))
+      if (step === 200) yield* heal(cluster)
+      if ((step < 100 || step > 200) && (yield* below(8)) === 0) yield* nextFault
+      for (const id of cluster.ids) {
+        if (!cluster.isUp(id) || (yield* below(5)) > 0) continue
+        yield* Effect.forkChild(client(id, `${step} at ${id}`), { startImmediately: true })
+      }
+      yield* TestClock.adjust(yield* below(60))
     }
-    yield* TestClock.adjust(yield* below(60))
+    yield* heal(cluster)
+    yield* TestClock.adjust(60_000)
   }
-  yield* heal(cluster)
-  yield* TestClock.adjust(60_000)
-})
+)
 
 /** The results of acquires for uncontended locks: a token, an error, or no response yet. */
-type Told = Map<string, number | string | null>
+type Results = Map<string, number | string | null>
 
-const crashOrStart = Effect.fnUntraced(function*(cluster: Cluster, told: Told) {
+const crashOrStart = Effect.fnUntraced(function*(cluster: Cluster, results: Results) {
   const id = cluster.ids[yield* below(cluster.ids.length)]!
   if (!cluster.isUp(id)) return yield* cluster.start(id)
   yield* cluster.crash(id)
-  for (const [name, what] of told) if (what === null && name.endsWith(id)) told.set(name, "OutcomeUnknown")
+  for (const [name, what] of results) if (what === null && name.endsWith(id)) results.set(name, "OutcomeUnknown")
 })
 
 describe("The responses that callers received", () => {
@@ -83,23 +85,26 @@ describe("The responses that callers received", () => {
       const cluster = yield* makeCluster(3)
       const { locks } = cluster.at(yield* cluster.elect)
       const { session } = yield* during(locks.openSession({ ttlMs: 86_400_000, label: "" }))
-      const told: Told = new Map()
-      const happen = Effect.flatMap(below(3), (one) => one === 0 ? crashOrStart(cluster, told) : meddle(cluster))
-      yield* history(cluster, happen, (asked, name) => {
-        told.set(name, null)
+      const results: Results = new Map()
+      const nextFault = Effect.flatMap(
+        below(3),
+        (one) => one === 0 ? crashOrStart(cluster, results) : injectFault(cluster)
+      )
+      yield* history(cluster, nextFault, (asked, name) => {
+        results.set(name, null)
         return cluster.at(asked).locks.acquire(name, { ...lasting, session }).pipe(
           Effect.match({ onFailure: ({ _tag }) => _tag, onSuccess: ({ token }) => token }),
-          Effect.map((what) => void told.set(name, what))
+          Effect.map((what) => void results.set(name, what))
         )
       })
       const found = yield* tokens(cluster)
       assert.strictEqual(new Set(found.values()).size, found.size, "no token is given twice")
-      for (const [name, what] of told) {
+      for (const [name, what] of results) {
         assert.isNotNull(what, `${name} is answered`)
         if (what === "OutcomeUnknown") continue
         assert.strictEqual(found.get(name), isToken(what) ? what : undefined, `${name}: ${what}`)
       }
-      const all = [...told.values()]
+      const all = [...results.values()]
       for (const isSeen of [isToken, isRefusal]) assert.isAbove(all.filter(isSeen).length, 3)
     })
   }
@@ -117,7 +122,7 @@ const tokens = Effect.fnUntraced(function*(cluster: Cluster) {
 })
 
 /** Requests the lock, disconnects after a while, and releases any grant, retrying if necessary. */
-const impatient = (cluster: Cluster, door: Door): Client =>
+const impatient = (cluster: Cluster, usage: Usage): Client =>
   Effect.fnUntraced(function*(asked) {
     const { locks } = cluster.at(asked)
     const waitMs = (yield* Random.nextBoolean) ? 0 : 3_600_000
@@ -125,21 +130,21 @@ const impatient = (cluster: Cluster, door: Door): Client =>
       Effect.timeoutOption(yield* below(1500))
     )
     const grant = Option.getOrNull(Option.flatten(answer))
-    if (Option.isNone(answer)) door.hangUps += 1
+    if (Option.isNone(answer)) usage.disconnects += 1
     if (grant === null) return
-    door.inside += 1
-    door.visits += 1
-    assert.strictEqual(door.inside, 1, "nobody else is inside")
+    usage.inside += 1
+    usage.visits += 1
+    assert.strictEqual(usage.inside, 1, "nobody else is inside")
     yield* Effect.sleep(yield* below(30))
-    door.inside -= 1
+    usage.inside -= 1
     const release = SessionApi.release(locks, "door", { session: grant.session, token: grant.token })
     yield* release.pipe(Effect.catchTag("NotHolder", () => Effect.void), Effect.retry({ times: 100 }), Effect.orDie)
   })
 
-interface Door {
+interface Usage {
   inside: number
   visits: number
-  hangUps: number
+  disconnects: number
 }
 
 describe("A lock whose callers disconnect", () => {
@@ -147,12 +152,12 @@ describe("A lock whose callers disconnect", () => {
     clusterTest(`a lock has at most one holder and never leaks when callers disconnect (seed ${seed})`, function*() {
       const cluster = yield* makeCluster(3)
       yield* cluster.elect
-      const door: Door = { inside: 0, visits: 0, hangUps: 0 }
-      yield* history(cluster, meddle(cluster), impatient(cluster, door))
+      const usage: Usage = { inside: 0, visits: 0, disconnects: 0 }
+      yield* history(cluster, injectFault(cluster), impatient(cluster, usage))
       const { locks } = cluster.at(yield* cluster.elect)
       const { holders, queueLength } = yield* during(locks.get("door", "linearizable"))
-      assert.deepStrictEqual([holders, queueLength, door.inside], [[], 0, 0])
-      assert.isAbove(Math.min(door.visits, door.hangUps), 3)
+      assert.deepStrictEqual([holders, queueLength, usage.inside], [[], 0, 0])
+      assert.isAbove(Math.min(usage.visits, usage.disconnects), 3)
     })
   }
 })

@@ -14,10 +14,10 @@ import { clusterTest, during, makeCluster, pass } from "./Cluster.ts"
 const hasKey = Effect.succeed([])
 
 /** The response of a node with a cluster key to an unauthenticated request to list all locks. */
-const toldBy = Effect.fnUntraced(function*(node: RaftNode["Service"]) {
-  const ground = Layer.mergeAll(Layer.succeed(RaftNode, node), Layer.succeed(ClusterKeys, hasKey))
+const responseOf = Effect.fnUntraced(function*(node: RaftNode["Service"]) {
+  const dependencies = Layer.mergeAll(Layer.succeed(RaftNode, node), Layer.succeed(ClusterKeys, hasKey))
   const guard = Context.get(
-    yield* Layer.build(Layer.provide(Layer.provide(Guard.layer, ground), serverDefaults)),
+    yield* Layer.build(Layer.provide(Layer.provide(Guard.layer, dependencies), serverDefaults)),
     Guard
   )
   return guard.authorize(noCredentials, "list", "*")?._tag ?? "allowed"
@@ -38,13 +38,13 @@ describe("Required authentication", () => {
     const [first] = cluster.ids
     yield* Effect.provideService(cluster.start(first!), ClusterKeys, hasKey)
     yield* pass(1_000)
-    assert.strictEqual(yield* toldBy(cluster.at(first!).node), "Unauthenticated")
+    assert.strictEqual(yield* responseOf(cluster.at(first!).node), "Unauthenticated")
   })
 
   clusterTest("authentication is enforced by a joining node before it has the state", function*() {
     const cluster = yield* closed
     const id = yield* cluster.join("node4")
-    assert.strictEqual(yield* toldBy(cluster.at(id).node), "Unauthenticated")
+    assert.strictEqual(yield* responseOf(cluster.at(id).node), "Unauthenticated")
   })
 
   clusterTest("a leader counts as requiring the cluster key only after it has persisted that entry", function*() {

@@ -18,12 +18,12 @@ const worker = withKey("worker")
 
 /** The services that a node's clients use. */
 const portsOf = Effect.fnUntraced(function*({ locks, node }: Pick<Running, "locks" | "node">) {
-  const ground = Layer.mergeAll(
+  const dependencies = Layer.mergeAll(
     Layer.succeed(RaftNode, node),
     Layer.succeed(Locks, locks),
     Layer.succeed(ClusterKeys, Effect.succeed([]))
   )
-  const context = yield* Layer.build(Layer.provide(Layer.provideMerge(Guard.layer, ground), serverDefaults))
+  const context = yield* Layer.build(Layer.provide(Layer.provideMerge(Guard.layer, dependencies), serverDefaults))
   return { guard: Context.get(context, Guard), locks: yield* Effect.provide(GuardedLocks.make, context) }
 })
 

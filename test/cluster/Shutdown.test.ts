@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 /** Starts a request and advances the clock, so that the request is in flight. */
-const underWay = <E>(effect: Effect.Effect<unknown, E>) =>
+const inFlight = <E>(effect: Effect.Effect<unknown, E>) =>
   Effect.tap(Effect.forkChild(Effect.flip(effect), { startImmediately: true }), TestClock.adjust(100))
 
 const atOnce = Effect.fnUntraced(function*<A, E>(fiber: Fiber.Fiber<A, E>) {
@@ -22,7 +22,7 @@ describe("A stopping node", () => {
     const cluster = yield* makeCluster(3)
     const { locks } = cluster.at(yield* cluster.elect)
     yield* during(locks.acquire("door", wanted))
-    const waiter = yield* underWay(locks.acquire("door", { ...wanted, waitMs: 60_000 }))
+    const waiter = yield* inFlight(locks.acquire("door", { ...wanted, waitMs: 60_000 }))
     yield* locks.drain
     assert.strictEqual((yield* atOnce(waiter))._tag, "OutcomeUnknown")
   })
@@ -34,10 +34,10 @@ describe("A stopping node", () => {
     yield* cluster.crash(two!)
     const { locks } = cluster.at(three!)
     const reads = [
-      yield* underWay(locks.get("door", "linearizable")),
-      yield* underWay(locks.check("door", 1)),
-      yield* underWay(locks.list({ limit: 10, consistency: "linearizable" })),
-      yield* underWay(locks.sessions({ limit: 10, consistency: "linearizable" }))
+      yield* inFlight(locks.get("door", "linearizable")),
+      yield* inFlight(locks.check("door", 1)),
+      yield* inFlight(locks.list({ limit: 10, consistency: "linearizable" })),
+      yield* inFlight(locks.sessions({ limit: 10, consistency: "linearizable" }))
     ]
     yield* locks.drain
     for (const read of reads) assert.strictEqual((yield* atOnce(read))._tag, "NoLeader")
@@ -59,8 +59,8 @@ describe("A stopping node", () => {
     const { locks } = cluster.at(asked!)
     yield* during(locks.acquire("door", { ...wanted, ttlMs: 60_000 }))
     const { session } = yield* during(locks.openSession({ ttlMs: 60_000, label: "own" }))
-    yield* underWay(locks.acquire("door", { ...wanted, session, waitMs: 60_000 }))
-    yield* underWay(locks.acquire("door", { ...wanted, ttlMs: 60_000, waitMs: 60_000 }))
+    yield* inFlight(locks.acquire("door", { ...wanted, session, waitMs: 60_000 }))
+    yield* inFlight(locks.acquire("door", { ...wanted, ttlMs: 60_000, waitMs: 60_000 }))
     assert.strictEqual((yield* during(locks.get("door", "linearizable"))).queueLength, 2)
     yield* locks.drain
     yield* TestClock.adjust(100)

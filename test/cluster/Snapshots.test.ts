@@ -122,7 +122,7 @@ describe("A snapshot from a different cluster than the log", () => {
     const [mixed] = cluster.others(leader)
     yield* work(cluster, leader, 40)
     yield* cluster.crash(mixed!)
-    cluster.disk(mixed!).founded("another")
+    cluster.disk(mixed!).bootstrapped("another")
     const { message } = yield* Effect.flip(cluster.start(mixed!))
     assert.match(message, /^The log in .* belongs to cluster another, but the snapshot belongs to cluster .*--rejoin/)
   })

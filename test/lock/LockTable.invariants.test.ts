@@ -6,7 +6,7 @@ import type { LockCommand } from "../../src/lock/LockCommand.ts"
 import type { Settled } from "../../src/lock/LockReply.ts"
 import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
 import { type Entry, History, lockNames, Player } from "./support/History.ts"
-import { endOutlasting } from "./support/restoredGrants.ts"
+import { endSurvivingSessions } from "./support/restoredGrants.ts"
 
 interface Step {
   readonly table: LockTable
@@ -16,13 +16,13 @@ interface Step {
 }
 
 /** Applies a history and reports each step: first the passage of time, then each command separately. */
-const play = (history: ReadonlyArray<Entry>, look: (step: Step) => void): LockTable => {
+const play = (history: ReadonlyArray<Entry>, onStep: (step: Step) => void): LockTable => {
   const table = makeLockTable()
   const player = new Player()
   const step = (commands: ReadonlyArray<LockCommand>): void => {
     const settled = table.apply(player.time, commands)
     player.learn(settled)
-    look({ table, time: player.time, commands, settled })
+    onStep({ table, time: player.time, commands, settled })
   }
   step(player.opening())
   for (const entry of history) {
@@ -121,7 +121,7 @@ describe("Lock table invariants over random histories", () => {
       assert.isAtLeast(table.bytes(), 0)
       end = time
     })
-    endOutlasting(table)
+    endSurvivingSessions(table)
     // Sessions end first, and their lock-delays later.
     for (let round = 1; round <= 3; round++) table.apply(end + round * 100_000_000, [])
     assert.strictEqual(table.bytes(), 0)
@@ -160,7 +160,7 @@ describe("Lock table invariants over random histories", () => {
 
   it.prop("only the clock and the counters remain after all sessions have ended", histories, ({ history }) => {
     const table = play(history, () => {})
-    endOutlasting(table)
+    endSurvivingSessions(table)
     table.apply(table.time + 10_000, [])
     table.apply(table.time + 10_000, [])
     assert.strictEqual(table.nextDeadline(), undefined)

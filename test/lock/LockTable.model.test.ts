@@ -11,7 +11,7 @@ import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
 import { LockSpec } from "../../src/spec/LockSpec.ts"
 import { open, token } from "./support/commands.ts"
 import { account, type Entry, History, lockNames, Player, Revocations, withAccounts } from "./support/History.ts"
-import { nothing, plants } from "./support/injectedBugs.ts"
+import { injectedBugs, noBug } from "./support/injectedBugs.ts"
 
 const readerDelay = 3
 
@@ -35,7 +35,7 @@ const Start = Arbitrary.schema(Schema.Literals(["new", "restored"]))
 const compareAccounts = (
   history: ReadonlyArray<Entry>,
   revocations: ReadonlyArray<number | string>,
-  spoil = (revoked: ReadonlyArray<Revoked>): ReadonlyArray<Revoked> => revoked
+  corrupt = (revoked: ReadonlyArray<Revoked>): ReadonlyArray<Revoked> => revoked
 ): ReadonlySet<string> => {
   const limitsOf = (name: string) => name === account ? { sessions: 6, locks: 14, waiters: 8 } : {}
   const [table, spec] = [makeLockTable(), new LockSpec(undefined, limitsOf)]
@@ -43,23 +43,23 @@ const compareAccounts = (
   const player = new Player()
   const opening = withAccounts(player.opening())
   assertSame(table.apply(0, opening), spec.apply(0, opening))
-  const told = new Set<string>()
+  const replyKinds = new Set<string>()
   history.forEach((entry, at) => {
     const commands = withAccounts(player.commands(entry))
     const does = revocations[at]
     const revoked = typeof does === "string" ? [{ account, by: "operator", isNow: does === "revoked now" }] : []
-    const answered = table.apply(player.time, commands, undefined, spoil(revoked))
+    const answered = table.apply(player.time, commands, undefined, corrupt(revoked))
     assertSame(answered, spec.apply(player.time, commands, revoked))
     assertSameViews(table, spec, player.time + readerDelay)
     player.learn(answered)
-    for (const { reply } of answered) told.add(reply._tag === "LimitReached" ? reply.limit : reply._tag)
+    for (const { reply } of answered) replyKinds.add(reply._tag === "LimitReached" ? reply.limit : reply._tag)
   })
-  return told
+  return replyKinds
 }
 
-const compare = (history: ReadonlyArray<Entry>, start: keyof typeof starts, plant = nothing): void => {
+const compare = (history: ReadonlyArray<Entry>, start: keyof typeof starts, inject = noBug): void => {
   const [table, spec] = starts[start]()
-  const apply = plant(table)
+  const apply = inject(table)
   const player = new Player()
   const settled: ReadonlyArray<unknown> = spec.apply(0, player.opening())
   assertSame(apply(0, player.opening()), settled)
@@ -91,8 +91,8 @@ describe("The lock table and its specification, over random histories", () => {
     Effect.gen(function*() {
       const histories = yield* Arbitrary.sampleEffect(History, { count: 100, size: 60, seed: 3 })
       const revocations = yield* Arbitrary.sampleEffect(Revocations, { count: 100, size: 60, seed: 3 })
-      const compareAll = (spoil?: (revoked: ReadonlyArray<Revoked>) => ReadonlyArray<Revoked>) =>
-        new Set(histories.flatMap((history, at) => [...compareAccounts(history, revocations[at]!, spoil)]))
+      const compareAll = (corrupt?: (revoked: ReadonlyArray<Revoked>) => ReadonlyArray<Revoked>) =>
+        new Set(histories.flatMap((history, at) => [...compareAccounts(history, revocations[at]!, corrupt)]))
       assert.includeMembers([...compareAll()], ["sessions", "locks", "waiters", "EndsOthers"])
       assert.throws(() => compareAll(() => []), /^expected/)
       assert.throws(() => compareAll((all) => all.map((one) => ({ ...one, isNow: true }))), /^expected/)
@@ -107,13 +107,13 @@ describe("The lock table and its specification, over random histories", () => {
       for (const tag of reachable) assert.isAtLeast(seen.get(tag) ?? 0, 10, tag)
     }))
 
-  it.effect.each(Object.entries(plants))(
+  it.effect.each(Object.entries(injectedBugs))(
     "the comparison with the specification fails exactly when a bug is injected: %s",
-    ([, plant]) =>
+    ([, inject]) =>
       Effect.gen(function*() {
         const histories = yield* Arbitrary.sampleEffect(History, { count: 100, size: 60, seed: 2 })
-        const compareAll = () => histories.forEach((history) => compare(history, "new", plant))
-        if (plant === nothing) compareAll()
+        const compareAll = () => histories.forEach((history) => compare(history, "new", inject))
+        if (inject === noBug) compareAll()
         else assert.throws(compareAll, /^expected .* to (deeply )?equal/s)
       })
   )

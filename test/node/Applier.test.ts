@@ -14,7 +14,7 @@ import { layer, peers, timings, Wire } from "./ScriptedPeers.ts"
 const [two] = peers
 const term = Term.make(2)
 
-const alone = layer(timings)
+const nodeLayer = layer(timings)
 
 const appended = (matchIndex: number) =>
   RaftMessage.cases.Appended.make({ term, matchIndex: LogIndex.make(matchIndex), round: 0 })
@@ -56,5 +56,5 @@ describe("A leader", () => {
       yield* wire.receive(two, appended(first + 1))
       yield* TestClock.adjust(0)
       assert.deepStrictEqual(answers.slice(1), [{ to: "second", storedTo: first + 1 }])
-    }).pipe(Effect.provide(alone)))
+    }).pipe(Effect.provide(nodeLayer)))
 })

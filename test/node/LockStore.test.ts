@@ -35,7 +35,7 @@ describe("A lock store", () => {
       const reader = from.snapshot()
       applyTo(from, 2, acquire("b", "ann", { lock: "after" }))
       const restoring = to.restoring()
-      for (const piece of piecesOf(reader)) restoring.add(piece)
+      for (const chunk of piecesOf(reader)) restoring.add(chunk)
       restoring.install()
       assert.deepStrictEqual([tokenOf(to, "before"), tokenOf(to, "after")], [1, null])
       const { settled } = applyTo(to, 2, acquire("b", "ann", { lock: "after" }))
@@ -47,8 +47,8 @@ describe("A lock store", () => {
       const [from, to] = yield* stores
       const versionOf = (store: LockStore["Service"]) => piecesOf(store.snapshot())[0]![4]
       assert.deepStrictEqual([versionOf(from), from.format()], [2, 2])
-      const asked = { request: "a/b/1", by: "operator", from: "::1" }
-      const make = { _tag: "MakeKey", ...asked, account: "ann", may: ["see"], hash: "aa", endsAt: null } as const
+      const origin = { request: "a/b/1", by: "operator", from: "::1" }
+      const make = { _tag: "MakeKey", ...origin, account: "ann", may: ["see"], hash: "aa", endsAt: null } as const
       const bytes = from.encode([open("ann", 1_000), make], { wallMillis: 5, historyMax: 0 })
       assert.strictEqual(bytes[0], 5)
       // Applies the entry like a follower, which has not encoded it.
@@ -57,7 +57,7 @@ describe("A lock store", () => {
       assert.deepStrictEqual(access, [{ request: "a/b/1", reply: { _tag: "AccessChanged", changes: 1 } }])
       assert.deepStrictEqual([versionOf(from), from.format(), from.hasSessions()], [3, 3, true])
       const restoring = to.restoring()
-      for (const piece of piecesOf(from.snapshot())) restoring.add(piece)
+      for (const chunk of piecesOf(from.snapshot())) restoring.add(chunk)
       restoring.install()
       assert.strictEqual(to.access().digest(), from.access().digest())
       assert.strictEqual(to.access().holderOf("aa")?.account.name, "ann")
@@ -68,12 +68,12 @@ describe("A lock store", () => {
       const [from, to] = yield* stores
       applyTo(from, 1, open("ann", 1_000), acquire("a", "ann", { lock: "theirs" }))
       applyTo(to, 1, open("bob", 1_000), acquire("b", "bob", { lock: "ours" }))
-      const [piece] = piecesOf(from.snapshot())
+      const [chunk] = piecesOf(from.snapshot())
       const restoring = to.restoring()
-      restoring.add(piece!.subarray(0, -1))
+      restoring.add(chunk!.subarray(0, -1))
       assert.throws(restoring.install, "the snapshot of the lock state cannot be read: it is truncated")
       assert.strictEqual(tokenOf(to, "ours"), 1)
-      restoring.add(piece!.subarray(-1))
+      restoring.add(chunk!.subarray(-1))
       assert.strictEqual(tokenOf(to, "ours"), 1)
       restoring.install()
       assert.deepStrictEqual([tokenOf(to, "ours"), tokenOf(to, "theirs")], [null, 1])
@@ -86,7 +86,7 @@ describe("A lock store", () => {
       const whole = piecesOf(to.snapshot())
       const reader = to.snapshot()
       const restoring = to.restoring()
-      for (const piece of piecesOf(from.snapshot())) restoring.add(piece)
+      for (const chunk of piecesOf(from.snapshot())) restoring.add(chunk)
       restoring.install()
       assert.deepStrictEqual(piecesOf(reader), whole)
       assert.isFalse(to.hasSessions())

@@ -15,7 +15,7 @@ import { electionMillis, layer, peers, timings, Wire } from "./ScriptedPeers.ts"
 
 const [two, three] = peers
 
-const alone = layer(timings)
+const nodeLayer = layer(timings)
 
 const vote = (preVote: boolean) => RaftMessage.cases.Vote.make({ term: Term.make(2), preVote, granted: true })
 
@@ -38,12 +38,12 @@ describe("A defect in a role's fiber", () => {
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       const join = yield* Effect.forkChild(Effect.exit(node.join))
-      wire.breakDown()
+      wire.breakConnection()
       yield* TestClock.adjust(100)
       assert.isDefined(join.pollUnsafe(), "the node has stopped")
       const exit = yield* Fiber.join(join)
       assert.isTrue(Exit.isFailure(exit) && Cause.pretty(exit.cause).includes("the connection is broken"))
-    }).pipe(Effect.provide(alone)))
+    }).pipe(Effect.provide(nodeLayer)))
 })
 
 describe("An InstallSnapshot message without a preceding transfer", () => {
@@ -59,7 +59,7 @@ describe("An InstallSnapshot message without a preceding transfer", () => {
       yield* TestClock.adjust(10)
       assert.isUndefined(join.pollUnsafe(), "the node has not stopped")
       assert.strictEqual((yield* node.status).commitIndex, commitIndex)
-    }).pipe(Effect.provide(alone)))
+    }).pipe(Effect.provide(nodeLayer)))
 })
 
 describe("A peer that reuses another node's request id", () => {
@@ -79,17 +79,21 @@ describe("A peer that reuses another node's request id", () => {
     it.effect(`a caller still gets its reply when a peer reuses the caller's request ID (${how})`, () =>
       Effect.gen(function*() {
         const { node, wire } = yield* lead
-        const says = wire.say(three, { _tag: "Propose", request: name, command: Codec.command.encode(end) })
-        if (name !== request) yield* says
+        const forward = wire.receiveMessage(three, {
+          _tag: "Propose",
+          request: name,
+          command: Codec.command.encode(end)
+        })
+        if (name !== request) yield* forward
         const caller = yield* Effect.forkChild(node.submit(open), { startImmediately: true })
-        if (name === request) yield* says
+        if (name === request) yield* forward
         yield* TestClock.adjust(0)
         const matchIndex = LogIndex.make((yield* node.status).lastLogIndex)
         yield* wire.receive(two, RaftMessage.cases.Appended.make({ term: Term.make(2), matchIndex, round: 0 }))
         yield* TestClock.adjust(0)
         assert.isDefined(caller.pollUnsafe(), "the caller has its answer")
         assert.strictEqual((yield* Fiber.join(caller))._tag, "SessionOpened")
-      }).pipe(Effect.provide(alone)))
+      }).pipe(Effect.provide(nodeLayer)))
   }
 })
 
@@ -107,7 +111,7 @@ describe("A forwarded command", () => {
   it.effect("a leader executes a forwarded command once, even if it is resent after the response", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
-      yield* wire.say(three, propose(2))
+      yield* wire.receiveMessage(three, propose(2))
       yield* TestClock.adjust(0)
       const { lastLogIndex } = yield* node.status
       yield* wire.receive(
@@ -115,29 +119,29 @@ describe("A forwarded command", () => {
         RaftMessage.cases.Appended.make({ term: Term.make(2), matchIndex: lastLogIndex, round: 0 })
       )
       yield* TestClock.adjust(0)
-      assert.deepStrictEqual(wire.told().map(({ message }) => message._tag), ["Answer"])
+      assert.deepStrictEqual(wire.takeMessages().map(({ message }) => message._tag), ["Answer"])
       for (const copy of [propose(2), propose()]) {
-        yield* wire.say(three, copy)
+        yield* wire.receiveMessage(three, copy)
         yield* TestClock.adjust(0)
         assert.strictEqual((yield* node.status).lastLogIndex, lastLogIndex)
       }
-      assert.deepStrictEqual(wire.told(), [])
-    }).pipe(Effect.provide(alone)))
+      assert.deepStrictEqual(wire.takeMessages(), [])
+    }).pipe(Effect.provide(nodeLayer)))
 
   it.effect("a leader rejects a command forwarded for an earlier term, and accepts it for the current term", () =>
     Effect.gen(function*() {
       const { node, wire } = yield* lead
       const { lastLogIndex } = yield* node.status
-      yield* wire.say(three, propose(1))
+      yield* wire.receiveMessage(three, propose(1))
       yield* TestClock.adjust(0)
-      assert.deepStrictEqual(wire.told().map(({ message }) => message), [
+      assert.deepStrictEqual(wire.takeMessages().map(({ message }) => message), [
         { _tag: "Refuse", request, reason: "not-leader" }
       ])
       assert.strictEqual((yield* node.status).lastLogIndex, lastLogIndex)
-      yield* wire.say(three, propose(2))
+      yield* wire.receiveMessage(three, propose(2))
       yield* TestClock.adjust(0)
       assert.strictEqual((yield* node.status).lastLogIndex, lastLogIndex + 1)
-    }).pipe(Effect.provide(alone)))
+    }).pipe(Effect.provide(nodeLayer)))
 })
 
 describe("A peer message with an undecodable body", () => {
@@ -147,15 +151,15 @@ describe("A peer message with an undecodable body", () => {
       const garbage = new Uint8Array([255, 1, 2, 3])
       const tick = Codec.command.encode({ _tag: "Tick" })
       const { lastLogIndex } = yield* node.status
-      yield* wire.say(three, { _tag: "Propose", request: "a", command: garbage })
-      yield* wire.say(three, { _tag: "Propose", request: "b", command: tick })
-      yield* wire.say(three, { _tag: "Query", request: "c", query: garbage })
-      yield* wire.say(three, { _tag: "Answer", request: "d", answer: garbage })
+      yield* wire.receiveMessage(three, { _tag: "Propose", request: "a", command: garbage })
+      yield* wire.receiveMessage(three, { _tag: "Propose", request: "b", command: tick })
+      yield* wire.receiveMessage(three, { _tag: "Query", request: "c", query: garbage })
+      yield* wire.receiveMessage(three, { _tag: "Answer", request: "d", answer: garbage })
       yield* TestClock.adjust(100)
-      assert.deepStrictEqual(wire.told(), [])
+      assert.deepStrictEqual(wire.takeMessages(), [])
       const status = yield* node.status
       assert.deepStrictEqual([status.role, status.lastLogIndex], ["Leader", lastLogIndex])
-    }).pipe(Effect.provide(alone)))
+    }).pipe(Effect.provide(nodeLayer)))
 })
 
 const entries = (term: number, from: number, count: number): RaftMessage =>
@@ -186,7 +190,7 @@ describe("A follower whose disk hangs", () => {
       assert.deepStrictEqual([yield* answersTo(0), yield* answersTo(0)], [["Appended"], ["Appended"]])
       wire.hang()
       assert.deepStrictEqual([yield* answersTo(1), yield* answersTo(0)], [[], []])
-    }).pipe(Effect.provide(alone)))
+    }).pipe(Effect.provide(nodeLayer)))
 })
 
 describe("A follower that receives entries and conflicting replacements in one turn", () => {
@@ -205,5 +209,5 @@ describe("A follower that receives entries and conflicting replacements in one t
         message._tag === "Appended" ? [{ to, term: message.term, matchIndex: message.matchIndex }] : []
       )
       assert.deepEqual<unknown>(acknowledged, [{ to: three, term: 2, matchIndex: 2 }])
-    }).pipe(Effect.provide(alone)))
+    }).pipe(Effect.provide(nodeLayer)))
 })

@@ -36,15 +36,15 @@ export class Wire extends Context.Service<Wire, {
   readonly connect: (peer: NodeId) => Effect.Effect<void>
   readonly disconnect: (peer: NodeId) => Effect.Effect<void>
   /**
-   * `say` delivers a non-Raft message to the node. `told` returns the non-Raft messages that the node has sent since
-   * the last call.
+   * `receiveMessage` delivers a non-Raft message to the node. `takeMessages` returns the non-Raft messages that the
+   * node has sent since the last call.
    */
-  readonly say: (from: NodeId, message: PeerMessage) => Effect.Effect<void>
-  readonly told: () => ReadonlyArray<{ readonly to: NodeId; readonly message: PeerMessage }>
+  readonly receiveMessage: (from: NodeId, message: PeerMessage) => Effect.Effect<void>
+  readonly takeMessages: () => ReadonlyArray<{ readonly to: NodeId; readonly message: PeerMessage }>
   /** The last log index on the node's disk. */
   readonly storedTo: () => number
   /** Makes every later `send` die with a defect. */
-  readonly breakDown: () => void
+  readonly breakConnection: () => void
   /** Makes every later write to the node's disk hang forever. */
   readonly hang: () => void
 }>()("test/Wire") {}
@@ -53,7 +53,7 @@ interface State {
   hardState: HardState
   entries: ReadonlyArray<Entry>
   sent: Array<Sent>
-  told: Array<{ readonly to: NodeId; readonly message: PeerMessage }>
+  takeMessages: Array<{ readonly to: NodeId; readonly message: PeerMessage }>
   isBroken: boolean
   isHanging: boolean
   options: OpenOptions | null
@@ -98,7 +98,7 @@ export const layer = (timings: Timings) =>
       hardState: { term: Term.make(1), votedFor: null },
       entries: [bootstrapEntry],
       sent: [],
-      told: [],
+      takeMessages: [],
       isBroken: false,
       isHanging: false,
       options: null
@@ -136,10 +136,10 @@ const transport = (state: State) => {
     const stored = { hardState: state.hardState, lastIndex: state.entries.length }
     for (const message of messages) {
       if (message._tag === "Raft") state.sent.push({ to, message: message.message, stored })
-      else state.told.push({ to, message })
+      else state.takeMessages.push({ to, message })
     }
   }
-  const say = (to: NodeId, messages: ReadonlyArray<PeerMessage>) => Effect.sync(() => record(to, messages))
+  const receiveMessage = (to: NodeId, messages: ReadonlyArray<PeerMessage>) => Effect.sync(() => record(to, messages))
   // A broken connection accepts nothing, so a waiting sender notices at once.
   const write = (to: ReadonlyArray<NodeId>, messages: ReadonlyArray<PeerMessage>) => {
     if (state.isBroken) return to
@@ -147,12 +147,14 @@ const transport = (state: State) => {
     return []
   }
   const send = (to: NodeId, messages: ReadonlyArray<PeerMessage>) =>
-    Effect.suspend(() => state.isBroken ? Effect.die(new Error("the connection is broken")) : say(to, messages))
+    Effect.suspend(() =>
+      state.isBroken ? Effect.die(new Error("the connection is broken")) : receiveMessage(to, messages)
+    )
   return Layer.succeed(Transport, {
     open: (options) =>
       Effect.sync(() => {
         state.options = options
-        return { offer: say, send, write, setPeers: () => Effect.void }
+        return { offer: receiveMessage, send, write, setPeers: () => Effect.void }
       })
   })
 }
@@ -162,10 +164,10 @@ const wire = (state: State) => {
   return Layer.succeed(Wire, {
     take: () => state.sent.splice(0),
     receive: (peer, message) => deliver(TransportEvent.Received({ peer, messages: [{ _tag: "Raft", message }] })),
-    say: (peer, message) => deliver(TransportEvent.Received({ peer, messages: [message] })),
-    told: () => state.told.splice(0),
+    receiveMessage: (peer, message) => deliver(TransportEvent.Received({ peer, messages: [message] })),
+    takeMessages: () => state.takeMessages.splice(0),
     storedTo: () => state.entries.length,
-    breakDown: () => {
+    breakConnection: () => {
       state.isBroken = true
     },
     hang: () => {

@@ -8,7 +8,7 @@ import { Snapshot } from "../../src/raft/Snapshot.ts"
 const json = Schema.toCodecJson(Snapshot)
 const decode = Schema.decodeUnknownOption(json)
 
-const told = {
+const metadata = {
   index: 9,
   term: 3,
   time: 40,
@@ -18,13 +18,13 @@ const told = {
 
 describe("Snapshot metadata", () => {
   it("snapshot metadata survives a JSON round trip", () => {
-    const snapshot = Option.getOrThrow(decode(told))
-    assert.deepStrictEqual(JSON.parse(JSON.stringify(Schema.encodeSync(json)(snapshot))), told)
+    const snapshot = Option.getOrThrow(decode(metadata))
+    assert.deepStrictEqual(JSON.parse(JSON.stringify(Schema.encodeSync(json)(snapshot))), metadata)
   })
 
-  for (const field of Object.keys(told)) {
+  for (const field of Object.keys(metadata)) {
     it(`snapshot metadata is invalid without its ${field}`, () => {
-      assert.isTrue(Option.isNone(decode({ ...told, [field]: undefined })))
+      assert.isTrue(Option.isNone(decode({ ...metadata, [field]: undefined })))
     })
   }
 })

@@ -34,8 +34,8 @@ import {
 /** Returns a leader of term 2 whose opening entry, at index 2, is committed. */
 const leading = (options: NodeOptions = {}): RaftState.Leading => {
   const state = leader({ log: [1], ...options })
-  const heard = ["n2", ...options.voters === 4 ? ["n3"] : []].map((id) => from(id, appended({ term: 2, match: 2 })))
-  const led = play(state, synced(state), ...heard).state
+  const acks = ["n2", ...options.voters === 4 ? ["n3"] : []].map((id) => from(id, appended({ term: 2, match: 2 })))
+  const led = play(state, synced(state), ...acks).state
   if (!RaftState.isLeading(led)) throw new Error("does not lead")
   return led
 }
@@ -87,9 +87,9 @@ describe("A leader's count of uncommitted data", () => {
 describe("A leader that removes itself", () => {
   it("a leader that removes itself does not step down when only entries before its removal are committed", () => {
     const state = play(leading({ voters: 4 }), proposed(1), removeRequested("n1")).state
-    const heard = play(state, from("n2", appended({ term: 2, match: 3 })), from("n3", appended({ term: 2, match: 3 })))
-    assert.strictEqual(heard.state.commitIndex as number, 3)
-    assert.isTrue(RaftState.isLeading(heard.state))
+    const acks = play(state, from("n2", appended({ term: 2, match: 3 })), from("n3", appended({ term: 2, match: 3 })))
+    assert.strictEqual(acks.state.commitIndex as number, 3)
+    assert.isTrue(RaftState.isLeading(acks.state))
   })
 })
 
@@ -97,13 +97,13 @@ describe("A follower that has been removed", () => {
   const removed = play(leading({ voters: 4 }), removeRequested("n4")).state
 
   it("a removed follower is tracked until its removal is committed, even if it has the entry", () => {
-    const told = play(removed, from("n4", appended({ term: 2, match: 3 }))).state
-    assert.isDefined(progressOf(told, "n4"))
+    const notified = play(removed, from("n4", appended({ term: 2, match: 3 }))).state
+    assert.isDefined(progressOf(notified, "n4"))
   })
 
   it("a removed follower is tracked until it has the removal entry, even if the entry is committed", () => {
-    const heard = ["n2", "n3"].map((id) => from(id, appended({ term: 2, match: 3 })))
-    const committed = play(removed, synced(removed), ...heard)
+    const acks = ["n2", "n3"].map((id) => from(id, appended({ term: 2, match: 3 })))
+    const committed = play(removed, synced(removed), ...acks)
     assert.strictEqual(committed.state.commitIndex as number, 3)
     assert.isDefined(progressOf(play(committed.state, from("n4", appended({ term: 2, match: 2 }))).state, "n4"))
     assert.isUndefined(progressOf(play(committed.state, from("n4", appended({ term: 2, match: 3 }))).state, "n4"))
@@ -138,9 +138,9 @@ describe("A learner", () => {
 
 describe("A learner that has caught up", () => {
   const votersAfter = (state: RaftState.RaftState, learner: string) => {
-    const heard = RaftState.membersOf(state).map(({ nodeId }) => nodeId).filter((id) => state.links.has(id))
+    const acks = RaftState.membersOf(state).map(({ nodeId }) => nodeId).filter((id) => state.links.has(id))
       .map((id) => from(id, appended({ term: 2, match: 2 })))
-    const after = play(state, synced(state), ...heard, quorumChecked(2), ...heard, quorumChecked(2)).state
+    const after = play(state, synced(state), ...acks, quorumChecked(2), ...acks, quorumChecked(2)).state
     return RaftState.memberOf(after, NodeId.make(learner))?.voter
   }
 
@@ -165,9 +165,9 @@ describe("A transfer", () => {
   })
 
   it("a leadership transfer without a target picks the voter with the most entries, even if it is listed last", () => {
-    const heard = [["n2", 2], ["n3", 3], ["n4", 4], ["n5", 1]] as const
+    const acks = [["n2", 2], ["n3", 3], ["n4", 4], ["n5", 1]] as const
     const written = play(leading({ voters: 5 }), proposed(1), proposed(2)).state
-    const state = play(written, ...heard.map(([id, match]) => from(id, appended({ term: 2, match })))).state
+    const state = play(written, ...acks.map(([id, match]) => from(id, appended({ term: 2, match })))).state
     assert.deepInclude(sent(play(state, transferRequested(null)), "n4"), timeoutNow({ term: 2 }))
   })
 })

@@ -19,12 +19,12 @@ import {
   synced
 } from "./support/build.ts"
 
-const heard = (match: number, ...ids: ReadonlyArray<string>) => ids.map((id) => from(id, appended({ term: 2, match })))
+const acks = (match: number, ...ids: ReadonlyArray<string>) => ids.map((id) => from(id, appended({ term: 2, match })))
 
 /** Returns a leader of term 2 whose opening entry, at index 2, is committed. */
 const leading = (options: NodeOptions = {}) => {
   const state = leader({ log: [1], ...options })
-  return play(state, synced(state), ...heard(2, "n2")).state
+  return play(state, synced(state), ...acks(2, "n2")).state
 }
 
 const joins = (id: string, store = `store-${id}`): Event =>
@@ -56,7 +56,7 @@ describe("An unknown node that joins", () => {
   it("a joining node is admitted after the previous membership change commits", () => {
     const state = play(leading(), joins("n4")).state
     assert.deepStrictEqual(appendedBy(state, joins("n5")), [])
-    assert.deepStrictEqual(appendedBy(state, joins("n5"), synced(state), ...heard(3, "n2")), [
+    assert.deepStrictEqual(appendedBy(state, joins("n5"), synced(state), ...acks(3, "n2")), [
       `${members} +n4=store-n4 +n5=store-n5`
     ])
   })
@@ -64,18 +64,18 @@ describe("An unknown node that joins", () => {
   it("a joining node is admitted only after an entry of the leader's term commits", () => {
     const state = leader({ log: [1] })
     assert.deepStrictEqual(appendedBy(state, joins("n4")), [])
-    assert.deepStrictEqual(appendedBy(state, joins("n4"), synced(state), ...heard(2, "n2")), [
+    assert.deepStrictEqual(appendedBy(state, joins("n4"), synced(state), ...acks(2, "n2")), [
       `${members} +n4=store-n4`
     ])
   })
 
   it("a joining node is not readmitted over the same connection after it has been removed", () => {
     const state = play(leading(), joins("n4")).state
-    const inside = play(state, synced(state), ...heard(3, "n2")).state
+    const inside = play(state, synced(state), ...acks(3, "n2")).state
     const removed = play(inside, removeRequested("n4")).state
-    assert.deepStrictEqual(appendedBy(removed, synced(removed), ...heard(4, "n2")), [])
+    assert.deepStrictEqual(appendedBy(removed, synced(removed), ...acks(4, "n2")), [])
     assert.deepStrictEqual(
-      appendedBy(play(removed, synced(removed), ...heard(4, "n2")).state, joins("n4", "store-2")),
+      appendedBy(play(removed, synced(removed), ...acks(4, "n2")).state, joins("n4", "store-2")),
       [
         `${members} +n4=store-2`
       ]
@@ -92,8 +92,8 @@ describe("A member that joins on another disk", () => {
 
   it("a member with a new disk does not count toward a quorum until it is a voter again", () => {
     const state = play(leading(), ...back).state
-    assert.deepStrictEqual(only(play(state, synced(state), ...heard(3, "n3")), "Commit"), [])
-    assert.lengthOf(only(play(state, synced(state), ...heard(3, "n2")), "Commit"), 1)
+    assert.deepStrictEqual(only(play(state, synced(state), ...acks(3, "n3")), "Commit"), [])
+    assert.lengthOf(only(play(state, synced(state), ...acks(3, "n2")), "Commit"), 1)
   })
 
   it("a member with a new disk does not rejoin if the remaining voters could not commit without the old voter", () => {
@@ -109,7 +109,7 @@ describe("A member that joins on another disk", () => {
 describe("A member that an operator added with a mistyped address", () => {
   it("a mistyped member address is corrected when that member connects", () => {
     const state = play(leading(), addRequested("n4")).state
-    const committed = play(state, synced(state), ...heard(3, "n2")).state
+    const committed = play(state, synced(state), ...acks(3, "n2")).state
     const comes = connected("n4", { hasEntries: false, joins: "right:9081" })
     const [entry] = only(play(committed, comes), "PersistEntries").flatMap(({ entries }) => entries)
     const members = entry?.payload._tag === "Config" ? entry.payload.membership.members : []

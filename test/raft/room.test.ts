@@ -29,10 +29,10 @@ describe("Capacity for proposals", () => {
 
   it("a leader accepts proposals again once some entries of its own term commit", () => {
     const state = full()
-    const heard = (match: number) => play(state, synced(state), from("n2", appended({ term: 2, match }))).state
-    assert.isFalse(hasRoom(heard(3)))
-    assert.isTrue(hasRoom(heard(5)))
-    const all = heard(8)
+    const afterMessage = (match: number) => play(state, synced(state), from("n2", appended({ term: 2, match }))).state
+    assert.isFalse(hasRoom(afterMessage(3)))
+    assert.isTrue(hasRoom(afterMessage(5)))
+    const all = afterMessage(8)
     assert.strictEqual(all.role._tag === "Leader" && all.role.uncommittedBytes, 0)
   })
 

@@ -59,7 +59,7 @@ describe("Votes and recorded store IDs", () => {
 })
 
 describe("Store IDs in the bootstrap entry", () => {
-  const foundedBy = (voters: number, ...events: ReadonlyArray<ReturnType<typeof from>>) => {
+  const bootstrappedBy = (voters: number, ...events: ReadonlyArray<ReturnType<typeof from>>) => {
     const asked = play(node({ voters }), timedOut(node({ voters }))).state
     const preVotes = namesOf(voters).slice(1).map((name) => from(name, vote({ term: 1, preVote: true })))
     const { state } = play(asked, ...preVotes, ...events)
@@ -71,7 +71,7 @@ describe("Store IDs in the bootstrap entry", () => {
 
   it("the bootstrap entry records the store IDs of the electing voters and of connected joining nodes", () => {
     const joins = connected("n3", { hasEntries: false, joins: "n3:9081", store: "store-new" })
-    assert.deepStrictEqual(foundedBy(3, disconnected("n3"), joins, ...voted("n2")), {
+    assert.deepStrictEqual(bootstrappedBy(3, disconnected("n3"), joins, ...voted("n2")), {
       n1: storeOf("n1"),
       n2: storeOf("n2"),
       n3: "store-new"
@@ -79,7 +79,7 @@ describe("Store IDs in the bootstrap entry", () => {
   })
 
   it("the bootstrap entry records a voter that disconnected after voting, so that the entry can commit", () => {
-    assert.deepStrictEqual(foundedBy(3, ...voted("n2"), disconnected("n2"), ...voted("n3")), {
+    assert.deepStrictEqual(bootstrappedBy(3, ...voted("n2"), disconnected("n2"), ...voted("n3")), {
       n1: storeOf("n1"),
       n2: storeOf("n2"),
       n3: storeOf("n3")
@@ -88,7 +88,7 @@ describe("Store IDs in the bootstrap entry", () => {
 
   it("the bootstrap entry records the store that voted, not an empty disk that has since replaced it", () => {
     const replaced = [disconnected("n2"), connected("n2", { store: "store-new", hasEntries: false })]
-    assert.strictEqual(foundedBy(3, ...voted("n2"), ...replaced, ...voted("n3"))["n2"], storeOf("n2"))
+    assert.strictEqual(bootstrappedBy(3, ...voted("n2"), ...replaced, ...voted("n3"))["n2"], storeOf("n2"))
   })
 })
 
@@ -185,11 +185,11 @@ describe("Acknowledgments and recorded store IDs", () => {
 
 describe("A truncated membership entry (dissertation §4.1)", () => {
   it("the membership follows the log when a membership entry is overwritten", () => {
-    const [founding] = entriesOf([1], { recorded: ["n1", "n2"] })
+    const [bootstrapEntry] = entriesOf([1], { recorded: ["n1", "n2"] })
     const [other] = entriesOf([2], { recorded: ["n2", "n3"] })
     const follower = play(
       node({ self: "n3" }),
-      from("n1", appendEntries({ term: 1, prev: [0, 0], entries: [founding!] }))
+      from("n1", appendEntries({ term: 1, prev: [0, 0], entries: [bootstrapEntry!] }))
     )
     assert.isNull(storesOf(follower.state)["n3"])
     const { state } = play(follower.state, from("n2", appendEntries({ term: 2, prev: [0, 0], entries: [other!] })))

@@ -33,7 +33,7 @@ const messages = [
   rejected({ term, prev: 1, hint: [0, 0] })
 ]
 
-const isHeardWithALink: ReadonlySet<string> = new Set(["AppendEntries", "InstallSnapshot", "RequestVote"])
+const acceptedWhenConnected: ReadonlySet<string> = new Set(["AppendEntries", "InstallSnapshot", "RequestVote"])
 
 describe("A connected non-member", () => {
   const follower = play(node({ log: [1, 1] }), connected("n9")).state
@@ -42,11 +42,11 @@ describe("A connected non-member", () => {
     "a pre-candidate": play(follower, timedOut(follower)).state,
     "a leader": play(leader({ log: [1, 1] }), connected("n9")).state
   }
-  const unheard = [...messages, timeoutNow({ term: 1 }), requestVote({ term, last: [2, 1] })].filter((message) =>
-    !isHeardWithALink.has(message._tag) || (message._tag === "RequestVote" && message.lastLogIndex === 2)
+  const ignored = [...messages, timeoutNow({ term: 1 }), requestVote({ term, last: [2, 1] })].filter((message) =>
+    !acceptedWhenConnected.has(message._tag) || (message._tag === "RequestVote" && message.lastLogIndex === 2)
   )
-  for (const [whom, state] of Object.entries(states)) {
-    it.each(unheard)(`a non-member's $_tag of term $term does not affect ${whom}`, (message) => {
+  for (const [receiver, state] of Object.entries(states)) {
+    it.each(ignored)(`a non-member's $_tag of term $term does not affect ${receiver}`, (message) => {
       assert.deepStrictEqual(play(state, from("n9", message)), { state, actions: [] })
     })
   }

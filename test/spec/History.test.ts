@@ -7,11 +7,11 @@ import { execFileSync, spawnSync } from "node:child_process"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { check } from "./history/Check.ts"
-import { disbelieved } from "./history/Core.ts"
+import { ignored } from "./history/Core.ts"
 import { type Operation, parseHistory } from "./history/Operation.ts"
 import { hasOrder } from "./support/EveryOrder.ts"
 import { recorded } from "./support/Recorded.ts"
-import { scribbled } from "./support/Scribbled.ts"
+import { randomHistory } from "./support/Scribbled.ts"
 
 const root = join(import.meta.dirname, "../..")
 const folder = join(import.meta.dirname, "history")
@@ -47,7 +47,7 @@ describe("Non-linearizable histories", () => {
     op === "acquire" && result === "ok" &&
     history.some((one) => one.op === "release" && one.result === "ok" && one.token === token && one.start > end + 10)
   )
-  const planted: ReadonlyArray<readonly [string, (grant: Operation) => Operation]> = [
+  const injected: ReadonlyArray<readonly [string, (grant: Operation) => Operation]> = [
     ["a second grant", (grant) => ({ ...grant, owner: "other", token: grant.token! + 0.5 })],
     ["a read that shows a held lock as free", (grant) => ({ ...grant, op: "get", token: null })],
     ["a read of another holder", (grant) => ({ ...grant, op: "get", token: grant.token! - 1 })],
@@ -55,9 +55,9 @@ describe("Non-linearizable histories", () => {
     ["a successful release by a non-holder", (grant) => ({ ...grant, op: "release", owner: "other" })]
   ]
 
-  it.each(planted)("the checker rejects and identifies %s among 2,000 operations", (_, plant) => {
+  it.each(injected)("the checker rejects and identifies %s among 2,000 operations", (_, inject) => {
     const grant = held[Math.floor(held.length / 2)]!
-    const bad = plant({ ...grant, client: "injected", start: grant.end + 1, end: grant.end + 2 })
+    const bad = inject({ ...grant, client: "injected", start: grant.end + 1, end: grant.end + 2 })
     const { faults } = check([...history, bad])
     assert.deepStrictEqual(faults.filter(({ rule }) => rule === "no order").map(({ lock }) => lock), [grant.name])
     for (const { operations } of faults) {
@@ -71,14 +71,14 @@ describe("the checker and an exhaustive search", () => {
   it("the checker agrees with an exhaustive search on short random histories", () => {
     const seeds = Array.from({ length: 2_000 }, (_, seed) => seed)
     const withOrder = seeds.filter((seed) => {
-      const history = scribbled(seed)
+      const history = randomHistory(seed)
       const { faults } = check(history)
       const fault = faults.find(({ rule }) => rule === "no order")
       assert.strictEqual(fault === undefined, hasOrder(history), `seed ${seed}`)
       if (fault === undefined) return true
       // The reported operations have no valid order, regardless of the other operations' outcomes.
-      const told = history.flatMap((one) => fault.operations.includes(one) ? one : disbelieved(one))
-      assert.isFalse(hasOrder(told), `seed ${seed}`)
+      const reduced = history.flatMap((one) => fault.operations.includes(one) ? one : ignored(one))
+      assert.isFalse(hasOrder(reduced), `seed ${seed}`)
       return false
     })
     assert.isAbove(withOrder.length, 600)

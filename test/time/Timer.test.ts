@@ -8,12 +8,12 @@ import * as Timer from "../../src/time/Timer.ts"
 
 /** A timer, and how many times it has fired. */
 const counted = Effect.gen(function*() {
-  let rings = 0
-  const alarm = yield* Timer.make(Effect.sync(() => {
-    rings += 1
+  let firings = 0
+  const timer = yield* Timer.make(Effect.sync(() => {
+    firings += 1
   }))
-  const after = (millis: number) => Effect.map(TestClock.adjust(millis), () => rings)
-  return { ...alarm, after }
+  const after = (millis: number) => Effect.map(TestClock.adjust(millis), () => firings)
+  return { ...timer, after }
 })
 
 describe("A timer", () => {

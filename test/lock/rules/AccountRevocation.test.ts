@@ -15,25 +15,25 @@ const tableWith = (...commands: ReadonlyArray<LockCommand>) => {
   return table
 }
 
-const told = (settled: ReturnType<ReturnType<typeof makeLockTable>["apply"]>) =>
+const summarize = (settled: ReturnType<ReturnType<typeof makeLockTable>["apply"]>) =>
   settled.map(({ reply, request }) => `${request}: ${reply._tag}`)
 
 describe("A revoked account", () => {
   it("a revoked account gets no lock from a command that was authorized before the revocation", () => {
     const table = tableWith(...withAccounts([open("ann", 1_000)]))
-    assert.deepStrictEqual(told(table.apply(1, [acquire("a", "ann")], undefined, revoked)), ["a: SessionExpired"])
-    assert.deepStrictEqual(told(table.apply(2, [acquire("b", "ann")])), ["b: SessionExpired"])
+    assert.deepStrictEqual(summarize(table.apply(1, [acquire("a", "ann")], undefined, revoked)), ["a: SessionExpired"])
+    assert.deepStrictEqual(summarize(table.apply(2, [acquire("b", "ann")])), ["b: SessionExpired"])
   })
 
   it("revoking an account fails all its waiters, even if several share one implicit session", () => {
     const minted = { mint: { ttlMs: 500, label: "m", account } }
     const waiting = [queue("first", "m", minted), queue("second", "m", { owner: "another" })]
     const table = tableWith(open("bob", 1_000), acquire("held", "bob"), ...waiting)
-    assert.sameMembers([...told(table.apply(1, [], undefined, revoked))], [
+    assert.sameMembers([...summarize(table.apply(1, [], undefined, revoked))], [
       "first: SessionExpired",
       "second: SessionExpired"
     ])
-    assert.deepStrictEqual(told(table.apply(2, [mint("next", "n")])), ["next: LockHeld"])
+    assert.deepStrictEqual(summarize(table.apply(2, [mint("next", "n")])), ["next: LockHeld"])
     assert.strictEqual(table.totals().waiting, 0)
   })
 })

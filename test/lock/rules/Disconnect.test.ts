@@ -47,8 +47,8 @@ describe("Abandoning an attempt after a disconnect", () => {
     const story = new Story({ ann: 9_000 })
     const attempt = acquire("a", "ann")
     story.at(1, attempt)
-    const misled = abandon("x", attempt)
-    assert.deepStrictEqual(story.at(2, { ...misled, lock: name("other") }, { ...misled, owner: "o" }), [
+    const mismatched = abandon("x", attempt)
+    assert.deepStrictEqual(story.at(2, { ...mismatched, lock: name("other") }, { ...mismatched, owner: "o" }), [
       "x: not withdrawn",
       "x: not withdrawn"
     ])
@@ -83,7 +83,7 @@ describe("Abandoning an attempt after a disconnect", () => {
 })
 
 describe("Several attempts that received the same grant", () => {
-  const told = (count: number, seq: (nth: number) => number = () => 1) => {
+  const withAttempts = (count: number, seq: (nth: number) => number = () => 1) => {
     const story = new Story({ ann: 9_000, bob: 9_000 })
     const attempts = Array.from({ length: count }, (_, i) => acquire(`a${i}`, "ann", { seq: seq(i) }))
     story.at(1, ...attempts)
@@ -93,7 +93,7 @@ describe("Several attempts that received the same grant", () => {
   it.each([0, 1])(
     "abandoning attempt %i keeps the grant for the other attempt",
     (nth) => {
-      const { attempts, story } = told(2)
+      const { attempts, story } = withAttempts(2)
       assert.deepStrictEqual(story.at(2, abandon("x", attempts[nth]!)), ["x: not withdrawn"])
       assert.deepStrictEqual(story.look(), "held by ann#1")
       assert.deepStrictEqual(story.at(3, acquire("c", "ann", { seq: 1 })), ["c: granted #1 for 8997"])
@@ -111,7 +111,7 @@ describe("Several attempts that received the same grant", () => {
   it.each([[0, 1], [1, 0]])(
     "abandoning all of them in the order %i, %i frees the lock and stores no outcome",
     (one, other) => {
-      const { attempts, story } = told(2, (nth) => nth + 1)
+      const { attempts, story } = withAttempts(2, (nth) => nth + 1)
       story.at(2, abandon("x", attempts[one]!))
       assert.deepStrictEqual(story.at(3, abandon("y", attempts[other]!)), ["y: withdrawn"])
       assert.include(story.table.digest(), `"outcomes":[]`)
@@ -120,20 +120,20 @@ describe("Several attempts that received the same grant", () => {
   )
 
   it("a duplicate Abandon does not release a grant that another attempt also received", () => {
-    const { attempts, story } = told(2)
+    const { attempts, story } = withAttempts(2)
     const abandoned = abandon("x", attempts[0]!)
     assert.deepStrictEqual(story.at(2, abandoned, abandoned), ["x: not withdrawn", "x: not withdrawn"])
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
   it("a duplicated attempt needs only one Abandon", () => {
-    const { attempts, story } = told(2)
+    const { attempts, story } = withAttempts(2)
     story.at(2, attempts[0]!, attempts[0]!, abandon("x", attempts[1]!))
     assert.deepStrictEqual(story.at(3, abandon("y", attempts[0]!)), ["y: withdrawn"])
   })
 
   it("a grant that too many attempts received is kept even if all of them are abandoned", () => {
-    const { attempts, story } = told(12)
+    const { attempts, story } = withAttempts(12)
     story.at(2, ...attempts.map((attempt) => abandon("x", attempt)))
     assert.deepStrictEqual(story.look(), "held by ann#1")
     assert.deepStrictEqual(story.at(3, release("r", "ann", 1)), ["r: Released"])

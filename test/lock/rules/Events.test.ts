@@ -7,7 +7,7 @@ import type { LockEvent } from "../../../src/lock/LockEvent.ts"
 import { abandon, acquire, end, free, mint, queue, release, setValue, tick, token } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
-const words = ({ kind, label, lock, millis, queueLength, reason, token }: LockEvent): string =>
+const formatEvent = ({ kind, label, lock, millis, queueLength, reason, token }: LockEvent): string =>
   [kind, `${lock}${token === null ? "" : `#${token}`}`, label, reason, `${millis}`, `${queueLength} wait`].filter(
     Boolean
   )
@@ -16,7 +16,7 @@ const words = ({ kind, label, lock, millis, queueLength, reason, token }: LockEv
 /** Applies one entry and returns its events. */
 const at = (story: Story, time: number, ...commands: ReadonlyArray<LockCommand>) => {
   story.at(time, ...commands)
-  return story.table.takeEvents().map(words)
+  return story.table.takeEvents().map(formatEvent)
 }
 
 const sessions = { ann: 1_000, bob: 9_000, cy: 9_000 }

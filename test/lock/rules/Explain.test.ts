@@ -8,7 +8,7 @@ import { Story } from "../support/Story.ts"
 const sessions = { ann: 900_000, bob: 900_000, cy: 900_000, dee: 900_000 }
 
 /** A lock with three past holds of 10, 20 and 30 ms. */
-const experienced = () => {
+const withPastHolds = () => {
   const story = new Story(sessions)
   for (const [token, start, held] of [[1, 100, 10], [2, 200, 20], [3, 300, 30]] as const) {
     story.table.apply(start, [acquire("a", "ann")], { wallMillis: start, historyMax: 100 })
@@ -86,21 +86,21 @@ describe("explain", () => {
 
 describe("A wait estimate", () => {
   it("a wait estimate adds the median hold time for each holder or waiter ahead", () => {
-    const story = experienced()
+    const story = withPastHolds()
     story.at(1_000, acquire("a", "ann"), queue("b", "bob"), queue("c", "cy"))
     assert.deepStrictEqual(waits(story), [20, 40])
     assert.deepInclude(explain(story), { typicalHoldMs: 20, holdsSeen: 3, waitMs: 60 })
   })
 
   it("the current holder's remaining time is estimated only from past holds that lasted longer", () => {
-    const story = experienced()
+    const story = withPastHolds()
     story.at(1_000, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(waits(story, 1_015), [15])
     assert.deepStrictEqual(waits(story, 1_025), [5])
   })
 
   it("a wait estimate is null if there is no past hold, or none as long as the current hold", () => {
-    const story = experienced()
+    const story = withPastHolds()
     story.at(1_000, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(waits(story, 1_030), [null])
     assert.strictEqual(explain(story, 1_030).waitMs, null)
@@ -110,11 +110,11 @@ describe("A wait estimate", () => {
   })
 
   it("a wait estimate accounts for shared waiters and for multiple permits", () => {
-    const story = experienced()
+    const story = withPastHolds()
     const shared = { mode: "shared" } as const
     story.at(1_000, acquire("a", "ann"), queue("b", "bob", shared), queue("c", "cy", shared), queue("d", "dee"))
     assert.deepStrictEqual(waits(story), [20, 20, 40])
-    const wide = experienced()
+    const wide = withPastHolds()
     const two = { permits: 2 }
     wide.at(1_000, acquire("a", "ann", two), queue("b", "bob", two), queue("c", "cy", two), queue("d", "dee", two))
     assert.deepStrictEqual(waits(wide), [20, 20])
@@ -122,7 +122,7 @@ describe("A wait estimate", () => {
   })
 
   it("a wait estimate skips waiters that will time out before their turn", () => {
-    const story = experienced()
+    const story = withPastHolds()
     story.at(1_000, acquire("a", "ann"), acquire("b", "bob", { waitMs: 5 }), queue("c", "cy"))
     assert.deepStrictEqual(waits(story), [20, 20])
   })

@@ -10,11 +10,11 @@ import { bytesOf, restored } from "../support/snapshots.ts"
 const ttlMs = 1_000
 
 /** A table that rewrites each command before applying it, as the leader does. */
-const leading = (hears: boolean) => {
+const leading = (supportsNotices: boolean) => {
   const table = makeLockTable()
   const apply = (time: number, ...commands: ReadonlyArray<LockCommand>) =>
     table.apply(time, commands.map((command) => table.prepareForLog(command, false))).map(({ reply }) => reply)
-  apply(0, { ...open("ann", ttlMs), ...(hears && { notices: true }) })
+  apply(0, { ...open("ann", ttlMs), ...(supportsNotices && { notices: true }) })
   apply(0, acquire("a", "ann", { lock: "a" }), acquire("b", "ann", { lock: "b" }))
   return { table, apply }
 }

@@ -97,8 +97,11 @@ describe("A minimum hold", () => {
     const story = left({ lockDelayMs: 60_000 })
     const dry = story.table.apply(5_000, [free("dry", "l", { dryRun: true })])
     assert.deepInclude(dry[0]?.reply, { _tag: "Freed", endsInMs: 0, alsoEnds: [] })
-    const told = { tells: true, hearing: [] }
-    assert.deepStrictEqual(story.at(5_000, free("f", "l", told)), ["f: Freed", `b: granted #2 for ${2 * hour - 5_000}`])
+    const noticeOptions = { tells: true, hearing: [] }
+    assert.deepStrictEqual(story.at(5_000, free("f", "l", noticeOptions)), [
+      "f: Freed",
+      `b: granted #2 for ${2 * hour - 5_000}`
+    ])
     assert.strictEqual(story.table.totals().sessions, 1)
     const other = left()
     other.at(5_000, open("cy", hour), queue("c", "cy", { takeBackMs: 30_000 }))

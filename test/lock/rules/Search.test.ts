@@ -15,7 +15,7 @@ const ask = (story: Story, query: Partial<SearchQuery>): SearchResult =>
 const namesOf = ({ found }: SearchResult): ReadonlyArray<string> => found.map(({ lock }) => lock.name)
 
 /** ann holds two locks and waits for a third; bob and cyd wait for her locks. */
-const tangled = () => {
+const withWaitChains = () => {
   const story = new Story({ ann: 10_000, bob: 10_000, cyd: 10_000, dan: 10_000 })
   story.at(10, acquire("1", "dan", { lock: "deploy/production" }))
   story.at(20, acquire("2", "ann", { lock: "reports/nightly" }), acquire("3", "ann", { lock: "reports/weekly" }))
@@ -26,7 +26,7 @@ const tangled = () => {
 
 describe("A lock search", () => {
   it("a search filters by a substring of the name, of the holder, or of both", () => {
-    const story = tangled()
+    const story = withWaitChains()
     assert.deepStrictEqual(namesOf(ask(story, { contains: "/nig" })), ["reports/nightly"])
     assert.deepStrictEqual(namesOf(ask(story, { holder: "an" })), [
       "deploy/production",
@@ -43,11 +43,11 @@ describe("A lock search", () => {
     ["held", ["deploy/production", "reports/nightly", "reports/weekly"]],
     ["holder", ["reports/nightly", "reports/weekly", "deploy/production"]]
   ])("a search sorted by %s returns %j", (order, expected) => {
-    assert.deepStrictEqual(namesOf(ask(tangled(), { order })), expected)
+    assert.deepStrictEqual(namesOf(ask(withWaitChains(), { order })), expected)
   })
 
   it("a search sorts by longest wait after the first waiter has left the queue", () => {
-    const story = tangled()
+    const story = withWaitChains()
     story.at(50, release("7", "ann", 2, { lock: "reports/nightly" }))
     assert.deepStrictEqual(namesOf(ask(story, { order: "waited" })), ["deploy/production", "reports/nightly"])
     assert.deepStrictEqual(ask(story, { order: "waited" }).found.map(({ lock }) => lock.longestWaitMs), [10, 10])
@@ -60,10 +60,10 @@ describe("A lock search", () => {
   })
 
   it("a search sorts by longest wait after a snapshot is restored", () => {
-    const { table } = tangled()
+    const { table } = withWaitChains()
     const reader = table.snapshot()
     const restoring = restoreLockTable()
-    for (let piece = reader.next(); piece !== null; piece = reader.next()) restoring.add(piece)
+    for (let chunk = reader.next(); chunk !== null; chunk = reader.next()) restoring.add(chunk)
     const query = { ...everything, order: "waited" } as const
     assert.deepStrictEqual(restoring.finish().search(query, 50), table.search(query, 50))
   })
@@ -71,9 +71,12 @@ describe("A lock search", () => {
   it("a search returns only locks that match `within`, in every sort order", () => {
     const within = ["reports/weekly", "deploy/*"]
     for (const order of ["name", "held", "holder"] as const) {
-      assert.sameMembers([...namesOf(ask(tangled(), { order, within }))], ["deploy/production", "reports/weekly"])
+      assert.sameMembers([...namesOf(ask(withWaitChains(), { order, within }))], [
+        "deploy/production",
+        "reports/weekly"
+      ])
     }
-    assert.deepStrictEqual(namesOf(ask(tangled(), { order: "waiting", within })), ["deploy/production"])
+    assert.deepStrictEqual(namesOf(ask(withWaitChains(), { order: "waiting", within })), ["deploy/production"])
   })
 
   it("a search scans a bounded number of locks per query, and returns each lock once", () => {
@@ -99,7 +102,7 @@ describe("A lock search", () => {
 
 describe("The wait-for chain of a lock", () => {
   it("a wait-for chain leads from a lock's holder to a client that is not waiting", () => {
-    const story = tangled()
+    const story = withWaitChains()
     story.at(50, queue("7", "dan", { lock: "disk" }))
     const [nightly] = ask(story, { contains: "nightly" }).found
     assert.deepStrictEqual(nightly?.lock.waitingOn, [
@@ -110,7 +113,7 @@ describe("The wait-for chain of a lock", () => {
   })
 
   it("no wait-for chain is inferred for a session with many locks, unless the acquire declares `holding`", () => {
-    const story = tangled()
+    const story = withWaitChains()
     const many = Array.from({ length: 80 }, (_, at) => acquire(`m${at}`, "bob", { lock: `many/${at}` }))
     story.at(50, ...many, queue("7", "bob", { lock: "reports/weekly" }))
     const stepsOf = (lock: string) => story.table.explain(name(lock), 50).waitingOn?.map((step): string => step.name)

@@ -15,13 +15,13 @@ const goldenTable = (entries = golden.entries) => {
   return table
 }
 
-const piecesOfLength = (bytes: Uint8Array, length: number): Array<Uint8Array> =>
+const chunksOfLength = (bytes: Uint8Array, length: number): Array<Uint8Array> =>
   Array.from({ length: Math.ceil(bytes.length / length) }, (_, i) => bytes.subarray(i * length, (i + 1) * length))
 
 /** Returns the reason why the given bytes are rejected, or undefined if they are a valid snapshot. */
-const faultOf = (...pieces: ReadonlyArray<Uint8Array>): string | undefined => {
+const faultOf = (...chunks: ReadonlyArray<Uint8Array>): string | undefined => {
   try {
-    restored(pieces)
+    restored(chunks)
     return undefined
   } catch (error) {
     if (!(error instanceof MalformedSnapshot)) throw error
@@ -44,8 +44,8 @@ describe("Snapshot format 2", () => {
     const reader = goldenTable().snapshot(1)
     const memories = new Set<ArrayBufferLike>()
     let count = 0
-    for (let piece = reader.next(); piece !== null; piece = reader.next()) {
-      memories.add(piece.buffer)
+    for (let chunk = reader.next(); chunk !== null; chunk = reader.next()) {
+      memories.add(chunk.buffer)
       count++
     }
     assert.isAbove(count, 10)
@@ -55,7 +55,7 @@ describe("Snapshot format 2", () => {
   it("the golden snapshot decodes correctly at any chunk size", () => {
     const digest = goldenTable().digest()
     for (const length of [1, 2, 7, 100, golden.bytes.length]) {
-      assert.strictEqual(restored(piecesOfLength(golden.bytes, length)).digest(), digest)
+      assert.strictEqual(restored(chunksOfLength(golden.bytes, length)).digest(), digest)
     }
   })
 
@@ -87,7 +87,7 @@ describe("Snapshot format 2", () => {
     assert.deepStrictEqual([bytes[4], golden.bytes[4]], [3, 2])
     for (const length of [1, 7, bytes.length]) {
       const restoring = restoreLockTable()
-      for (const piece of piecesOfLength(bytes, length)) restoring.add(piece)
+      for (const chunk of chunksOfLength(bytes, length)) restoring.add(chunk)
       const table = restoring.finish()
       assert.strictEqual(table.digest(), goldenTable().digest())
       assert.deepStrictEqual(restoring.parts().map(({ bytes, name }) => [name, `${Buffer.from(bytes)}`]), [
@@ -104,10 +104,10 @@ describe("Snapshot format 2", () => {
     const lock = "\u0416".repeat(512)
     const acquires = Array.from({ length: 2_000 }, (_, seq) => acquire(`a${seq}`, "ann", { lock, mode: "shared", seq }))
     table.apply(1, [open("ann", 60_000), acquire("a", "ann", { lock, owner: "o" }), ...acquires])
-    const pieces = piecesOf(table.snapshot())
-    assert.isAbove(pieces.length, 5)
-    for (const piece of pieces) assert.isAtMost(piece.length, 262_144)
-    assert.strictEqual(restored(pieces).digest(), table.digest())
+    const chunks = piecesOf(table.snapshot())
+    assert.isAbove(chunks.length, 5)
+    for (const chunk of chunks) assert.isAtMost(chunk.length, 262_144)
+    assert.strictEqual(restored(chunks).digest(), table.digest())
   })
 })
 
@@ -161,7 +161,7 @@ describe("A corrupt lock snapshot", () => {
   // Each mutated snapshot has a valid checksum, as if the writer had a bug.
   it("restoring a snapshot rejects an impossible state with a valid checksum, and names the fault", () => {
     const faults = new Set<string | undefined>()
-    for (const bytes of [golden.bytes, bytesOf(goldenTable(golden.entries.slice(0, 4))), bytesOf(twins())]) {
+    for (const bytes of [golden.bytes, bytesOf(goldenTable(golden.entries.slice(0, 4))), bytesOf(nearDuplicates())]) {
       for (let at = 9; at < bytes.length - 4; at++) {
         for (const value of [0, 0xff, bytes[at]! ^ 3, bytes[at]! ^ 4]) {
           faults.add(faultOf(sealed(withByte(bytes, at, value)))?.replace(/-?\d\S*/g, "N"))
@@ -179,7 +179,7 @@ const sealed = (bytes: Buffer): Buffer => {
 }
 
 /** Two records of each kind, which differ only in the two lowest bits of one character. */
-const twins = () => {
+const nearDuplicates = () => {
   const table = makeLockTable()
   const claims = ["a", "b"].map((lock) => acquire(lock, "a", { lock }))
   const owners = ["a", "b"].map((owner) => acquire(owner, "a", { lock: "d", owner, permits: 2 }))

@@ -13,11 +13,11 @@ import { type Entry, History, Player } from "../support/History.ts"
 import { bytesOf, piecesOf, restored } from "../support/snapshots.ts"
 
 /** A snapshot that is being read. */
-class Reading {
+class IncrementalReader {
   /** A snapshot of the same state, read all at once. */
   readonly #expected: Buffer
   readonly #reader: SnapshotReader
-  readonly #pieces: Array<Uint8Array> = []
+  readonly #chunks: Array<Uint8Array> = []
 
   /** `blockBytes` is small, so that each chunk contains only one or a few records. */
   constructor(table: LockTable, blockBytes: number) {
@@ -28,12 +28,12 @@ class Reading {
   /** Reads up to `count` chunks. At the end of the snapshot, compares the bytes and returns true. */
   read(count: number): boolean {
     for (let left = count; left > 0; left--) {
-      const piece = this.#reader.next()
-      if (piece === null) {
-        assert.isTrue(Buffer.concat(this.#pieces).equals(this.#expected))
+      const chunk = this.#reader.next()
+      if (chunk === null) {
+        assert.isTrue(Buffer.concat(this.#chunks).equals(this.#expected))
         return true
       }
-      this.#pieces.push(piece.slice())
+      this.#chunks.push(chunk.slice())
     }
     return false
   }
@@ -63,7 +63,7 @@ const revokedBy = ([first]: ReadonlyArray<LockCommand>) =>
   first?._tag === "Free" && first.withinMs > 0 ? [{ account: "worker", by: "ops", isNow: first.withinMs > 50 }] : []
 
 /** Assigns an account to some clients. */
-const inHands = (command: LockCommand): LockCommand => {
+const withAccount = (command: LockCommand): LockCommand => {
   if (command._tag === "OpenSession") return command.session === "ann" ? { ...command, account: "worker" } : command
   if (command._tag !== "Acquire" || command.mint === undefined) return command
   return { ...command, mint: { ...command.mint, account: command.session.slice(-1) } }
@@ -75,7 +75,7 @@ const play = (table: LockTable, history: ReadonlyArray<Entry>, step: (apply: (to
   const enter = (commands: ReadonlyArray<LockCommand>) =>
     step((to) => {
       to.limit(limitsOf)
-      const settled = to.apply(player.time, commands.map(inHands), {
+      const settled = to.apply(player.time, commands.map(withAccount), {
         wallMillis: 1_800_000_000_000 + player.time,
         historyMax: 7
       }, revokedBy(commands))
@@ -93,7 +93,7 @@ describe("Snapshots of random histories", () => {
   it.prop("a snapshot is byte-identical when entries are applied while it is read", given, ({ history, seed }) => {
     const chance = numbers(seed)
     const table = startingTable(seed % 2 === 0)
-    const begin = () => new Reading(table, 1 + Math.floor(chance() * 60))
+    const begin = () => new IncrementalReader(table, 1 + Math.floor(chance() * 60))
     let reading = begin()
     play(table, history, (apply) => {
       apply(table)

@@ -7,25 +7,25 @@ import { Arbitrary, Schema } from "effect"
 import { type LockTable, makeLockTable } from "../../../src/lock/LockTable.ts"
 import { open, queue } from "../support/commands.ts"
 import { type Entry, History, lockNames, Player } from "../support/History.ts"
-import { endOutlasting } from "../support/restoredGrants.ts"
+import { endSurvivingSessions } from "../support/restoredGrants.ts"
 import { bytesOf, restored } from "../support/snapshots.ts"
 
 /** Applies a history to a table that is restored from its own snapshot before every entry. */
 const play = (
   history: ReadonlyArray<Entry>,
-  look: (table: LockTable, time: number, isTimeAlone: boolean) => void
+  onStep: (table: LockTable, time: number, isTimeAlone: boolean) => void
 ): LockTable => {
   let table = makeLockTable()
   const player = new Player()
   player.learn(table.apply(0, player.opening()))
-  look(table, 0, false)
+  onStep(table, 0, false)
   for (const entry of history) {
     const commands = player.commands(entry)
     table = restored([bytesOf(table)])
     table.apply(player.time, [])
-    look(table, player.time, true)
+    onStep(table, player.time, true)
     player.learn(table.apply(player.time, commands))
-    look(table, player.time, false)
+    onStep(table, player.time, false)
   }
   return table
 }
@@ -87,7 +87,7 @@ describe("Leases in random histories with restores", () => {
     { history: History, delay: Delay },
     ({ delay, history }) => {
       const old = play(history, () => {})
-      endOutlasting(old)
+      endSurvivingSessions(old)
       const backup = restored([bytesOf(old)])
       const began = old.time + delay
       const { grantsAfterMillis } = backup.afterRestore({ time: began, tokensAbove: 0, grantNow: false })

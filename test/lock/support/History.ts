@@ -205,8 +205,8 @@ export class Player {
     const grant = back(this.#grants, nth)
     const named = grant === undefined ? {} : { token: grant.token }
     // Entries of earlier releases end a grant without a notice.
-    const told = nth === 0.2 ? {} : { tells: true }
-    const options = { withinMs: within, wholeSession: whole, dryRun: dry, ...named, ...told }
+    const noticeOptions = nth === 0.2 ? {} : { tells: true }
+    const options = { withinMs: within, wholeSession: whole, dryRun: dry, ...named, ...noticeOptions }
     return free(request, grant?.acquire.lock ?? lock, options)
   }
 

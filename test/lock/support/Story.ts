@@ -26,9 +26,9 @@ export class Story {
   }
 }
 
-const line = ({ reply, request }: Settled): string => `${request}: ${wordsOf(reply)}`
+const line = ({ reply, request }: Settled): string => `${request}: ${formatReply(reply)}`
 
-const wordsOf = (reply: LockReply): string => {
+const formatReply = (reply: LockReply): string => {
   switch (reply._tag) {
     case "Granted": {
       const hold = reply.holdEndsInMs === undefined ? "" : `, hold ends in ${reply.holdEndsInMs}`

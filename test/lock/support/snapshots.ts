@@ -4,15 +4,15 @@
 import { type LockTable, restoreLockTable, type SnapshotReader } from "../../../src/lock/LockTable.ts"
 
 export const piecesOf = (reader: SnapshotReader): Array<Uint8Array> => {
-  const pieces: Array<Uint8Array> = []
-  for (let piece = reader.next(); piece !== null; piece = reader.next()) pieces.push(piece.slice())
-  return pieces
+  const chunks: Array<Uint8Array> = []
+  for (let chunk = reader.next(); chunk !== null; chunk = reader.next()) chunks.push(chunk.slice())
+  return chunks
 }
 
 export const bytesOf = (table: LockTable): Buffer => Buffer.concat(piecesOf(table.snapshot()))
 
-export const restored = (pieces: Iterable<Uint8Array>): LockTable => {
+export const restored = (chunks: Iterable<Uint8Array>): LockTable => {
   const restoring = restoreLockTable()
-  for (const piece of pieces) restoring.add(piece)
+  for (const chunk of chunks) restoring.add(chunk)
   return restoring.finish()
 }

@@ -48,12 +48,12 @@ const free = { _tag: "Free", request: requestOf(7), lock: bare.lock, withinMs: 8
 
 const note = { wallMillis: 1_700_000_000_123, historyMax: 10_000 }
 
-const again = (batch: Parameters<typeof Codec.batch.encode>[0]) => Codec.batch.decode(Codec.batch.encode(batch))
+const roundTrip = (batch: Parameters<typeof Codec.batch.encode>[0]) => Codec.batch.decode(Codec.batch.encode(batch))
 
 describe("The log entry codec", () => {
   it("a batch of commands survives an encode/decode round trip", () => {
-    assert.deepStrictEqual(again({ commands, note }), { commands, note })
-    assert.deepStrictEqual(again({ commands: [], note }), { commands: [], note })
+    assert.deepStrictEqual(roundTrip({ commands, note }), { commands, note })
+    assert.deepStrictEqual(roundTrip({ commands: [], note }), { commands: [], note })
   })
 
   it("request IDs survive a round trip, whether or not they end in a sequence number", () => {
@@ -77,7 +77,7 @@ describe("The log entry codec", () => {
       request: RequestId.make(name),
       session: one
     }))
-    assert.deepStrictEqual(again({ commands: renewals, note }).commands, renewals)
+    assert.deepStrictEqual(roundTrip({ commands: renewals, note }).commands, renewals)
   })
 
   it("an entry stores a repeated session hash and request ID prefix only once", () => {
@@ -92,14 +92,14 @@ describe("The log entry codec", () => {
   })
 
   it("an entry uses format 4 only if a command needs a feature that release 0.1.0 lacks", () => {
-    const news = [
+    const newerCommands = [
       { ...bare, wish: { ...plain, permits: 9, take: 2, resize: true, takeBackMs: 0 } },
       { ...bare, wish: { ...plain, holding: [{ name: "b", token: 2 ** 40 }] } },
       { _tag: "Free", request: requestOf(7), lock: bare.lock, withinMs: 0, by: "ops" },
       { ...free, token, reason: "é", wholeSession: true }
     ] satisfies ReadonlyArray<LockCommand>
     assert.strictEqual(Codec.batch.encode({ commands, note })[0], 3)
-    for (const one of news) {
+    for (const one of newerCommands) {
       const bytes = Codec.batch.encode({ commands: [bare, one], note })
       assert.strictEqual(bytes[0], 4)
       assert.deepStrictEqual(Codec.batch.decode(bytes).commands, [bare, one])

@@ -108,11 +108,11 @@ describe("A peer with a member's name and a different store", () => {
 
 describe("A bootstrap entry from the first release, which needed only a majority", () => {
   const other = ClusterId.make("other")
-  const founder = node({ log: [1] })
+  const firstLeader = node({ log: [1] })
 
   it("a lone, uncommitted bootstrap entry does not determine the cluster ID", () => {
-    assert.isNull(admissionOf().describeSelf(founder).clusterId)
-    assert.strictEqual(reasonOf(founder, hello("n2", { clusterId: other })), "admitted")
+    assert.isNull(admissionOf().describeSelf(firstLeader).clusterId)
+    assert.strictEqual(reasonOf(firstLeader, hello("n2", { clusterId: other })), "admitted")
     assert.strictEqual(reasonOf(follower, hello("n2", { clusterId: null, lastIndex: 1 })), "admitted")
   })
 
@@ -138,9 +138,9 @@ describe("A member that returns with a new store", () => {
     const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
     const removing = play(state, removeRequested("n3")).state
     const gone = play(removing, synced(removing), from("n2", appended({ term: leading.term, match: 4 }))).state
-    const asking = { joins: true, hasEntries: false, clusterId: null, lastIndex: 0 }
-    assert.strictEqual(reasonOf(gone, hello("n3", asking)), "removed")
-    assert.strictEqual(reasonOf(gone, hello("n3", { ...asking, storeId })), "admitted")
+    const joinRequest = { joins: true, hasEntries: false, clusterId: null, lastIndex: 0 }
+    assert.strictEqual(reasonOf(gone, hello("n3", joinRequest)), "removed")
+    assert.strictEqual(reasonOf(gone, hello("n3", { ...joinRequest, storeId })), "admitted")
   })
 })
 

@@ -17,7 +17,7 @@ import { layer, peers, timings, Wire } from "../ScriptedPeers.ts"
 const [two, three] = peers
 const term = Term.make(2)
 
-const alone = layer(timings)
+const nodeLayer = layer(timings)
 
 const vote = (preVote: boolean) => RaftMessage.cases.Vote.make({ term, preVote, granted: true })
 
@@ -59,7 +59,7 @@ describe("A delayed renewal that finds the inbox full", () => {
       yield* fillInbox
       yield* TestClock.adjust(paceMillis)
       assert.deepStrictEqual(outcomes, [])
-    }).pipe(Effect.provide(alone)))
+    }).pipe(Effect.provide(nodeLayer)))
 
   it.effect("a delayed renewal gets no outcome if its caller has disconnected", () =>
     Effect.gen(function*() {
@@ -70,7 +70,7 @@ describe("A delayed renewal that finds the inbox full", () => {
       yield* fillInbox
       yield* TestClock.adjust(paceMillis)
       assert.deepStrictEqual(outcomes, [])
-    }).pipe(Effect.provide(alone)))
+    }).pipe(Effect.provide(nodeLayer)))
 
   it.effect("a delayed renewal that was never sent fails as overloaded when the inbox is full", () =>
     Effect.gen(function*() {
@@ -80,5 +80,5 @@ describe("A delayed renewal that finds the inbox full", () => {
       yield* fillInbox
       yield* TestClock.adjust(paceMillis)
       assert.deepStrictEqual(outcomes, [{ failure: "overloaded" }])
-    }).pipe(Effect.provide(alone)))
+    }).pipe(Effect.provide(nodeLayer)))
 })

@@ -26,8 +26,8 @@ const start = (log: Partial<Recovered>, snapshot: readonly [index: number, term:
     const disk = LogStoreMemory.makeDisk()
     disk.contents = { ...LogStoreMemory.emptyContents(n1, StoreId.make("store")), ...log }
     const restored = yield* Effect.gen(function*() {
-      const pieces = piecesOf(makeLockTable().snapshot())
-      yield* (yield* SnapshotStore).write(snapshotAt(...snapshot), Stream.fromIterable(pieces))
+      const chunks = piecesOf(makeLockTable().snapshot())
+      yield* (yield* SnapshotStore).write(snapshotAt(...snapshot), Stream.fromIterable(chunks))
       return yield* StartupRecovery.restore
     }).pipe(
       Effect.provide([LockStore.layer, LogStoreMemory.layer({ nodeId: n1, disk }), SnapshotStoreMemory.layer()]),

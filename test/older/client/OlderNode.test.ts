@@ -17,7 +17,7 @@ const leader = framed(BatchCodec.outcomes.encode([{ _tag: "Leader", address: nul
 
 /** A fake node of release 0.1.0, which closes connections that do not start with that release's preamble. */
 const olderNode = Effect.gen(function*() {
-  const heard: Array<Group> = []
+  const received: Array<Group> = []
   const server = yield* Effect.acquireRelease(
     Effect.callback<Server>((resume) => {
       const server = createServer((socket) => {
@@ -26,7 +26,7 @@ const olderNode = Effect.gen(function*() {
           if (Buffer.compare(first.subarray(0, 8), streamPreamble(1)) !== 0) return socket.destroySoon()
           socket.write(leader)
           const bodies = frameBodies(1_000_000, Effect.succeed)(Stream.scoped(Stream.fromPull(readSocket(socket))))
-          const record = (body: Uint8Array) => Effect.sync(() => heard.push(...BatchCodec.batch.decode(body)))
+          const record = (body: Uint8Array) => Effect.sync(() => received.push(...BatchCodec.batch.decode(body)))
           Effect.runFork(Stream.runForEach(bodies, record))
         }).on("error", () => {})
       })
@@ -34,7 +34,7 @@ const olderNode = Effect.gen(function*() {
     }),
     (server) => Effect.sync(() => server.close())
   )
-  return { heard, port: (server.address() as { readonly port: number }).port }
+  return { received, port: (server.address() as { readonly port: number }).port }
 })
 
 const acquire: Acquire = { _tag: "Acquire", id: 2, seq: 1, lock: "a", owner: "", waitMs: 0 }
@@ -42,11 +42,11 @@ const acquire: Acquire = { _tag: "Acquire", id: 2, seq: 1, lock: "a", owner: "",
 describe("A client with a node of release 0.1.0", () => {
   it.live("the client uses protocol version 1 with an old node, and rejects unsupported requests locally", () =>
     Effect.gen(function*() {
-      const { heard, port } = yield* olderNode
+      const { received, port } = yield* olderNode
       const transport = yield* Layer.build(RpcTransport.layer([{ host: "127.0.0.1", port }]))
-      const told: Array<Outcome> = []
+      const outcomes: Array<Outcome> = []
       const address = `127.0.0.1:${port}`
-      const link = yield* Context.get(transport, ClientTransport).connect(address, (all) => told.push(...all))
+      const link = yield* Context.get(transport, ClientTransport).connect(address, (all) => outcomes.push(...all))
       yield* link.send([{
         operations: [
           { _tag: "OpenSession", id: 1, ttlMs: 5000, label: "", notices: true },
@@ -54,11 +54,11 @@ describe("A client with a node of release 0.1.0", () => {
           { ...acquire, id: 3, take: 2 }
         ]
       }])
-      yield* until(() => heard.length > 0)
-      assert.deepStrictEqual(heard, [{
+      yield* until(() => received.length > 0)
+      assert.deepStrictEqual(received, [{
         operations: [{ _tag: "OpenSession", id: 1, ttlMs: 5000, label: "" }, acquire]
       }])
-      const refused = told.find(({ _tag }) => _tag === "Failed")
+      const refused = outcomes.find(({ _tag }) => _tag === "Failed")
       assert.strictEqual(refused?._tag === "Failed" ? refused.id : refused, 3)
       const problem = refused?._tag === "Failed" ? refused.problem : null
       assert.strictEqual(problem?._tag, "NodeTooOld")

@@ -34,9 +34,9 @@ const old: ReadonlyArray<LockCommand> = [
   acquire("a", "ann", { permits: 3, value: "v" }),
   acquire("a", "ann", { take: 1, resize: false, holding: [] })
 ]
-const news = [free, acquire("a", "ann", { wish: { ...plain, permits: 2, take: 2 } })]
+const newerCommands = [free, acquire("a", "ann", { wish: { ...plain, permits: 2, take: 2 } })]
 
-const givesBackup: AccessCommand = {
+const grantBackup: AccessCommand = {
   _tag: "SetRights",
   request: "n1/boot/2",
   by: "operator",
@@ -58,8 +58,8 @@ const from =
 
 describe("A command that was added after release 0.1.0", () => {
   it("a leader accepts a new command only if all members can read it", () => {
-    assert.deepStrictEqual(news.map(from(leader(), { n2: 3, n3: 3 })), [null, null])
-    assert.deepStrictEqual(news.map(from(leader(), { n2: 3, n3: 2 })), ["n3", "n3"])
+    assert.deepStrictEqual(newerCommands.map(from(leader(), { n2: 3, n3: 3 })), [null, null])
+    assert.deepStrictEqual(newerCommands.map(from(leader(), { n2: 3, n3: 2 })), ["n3", "n3"])
     assert.deepStrictEqual(old.map(from(leader(), { n2: 2 })), old.map(() => null))
   })
 
@@ -91,10 +91,10 @@ describe("A command that was added after release 0.1.0", () => {
   })
 
   it("the backup permission can be granted only if all members support it", () => {
-    assert.strictEqual(from(leader(), { n2: 4, n3: 4 })(givesBackup), null)
-    assert.strictEqual(from(leader(), { n2: 4, n3: 3 }, 3)(givesBackup), "n3")
-    assert.strictEqual(from(follower(), { n2: 3 })(givesBackup), "n2")
-    assert.strictEqual(from(leader(), { n2: 3, n3: 3 })({ ...givesBackup, may: ["admin"] }), null)
+    assert.strictEqual(from(leader(), { n2: 4, n3: 4 })(grantBackup), null)
+    assert.strictEqual(from(leader(), { n2: 4, n3: 3 }, 3)(grantBackup), "n3")
+    assert.strictEqual(from(follower(), { n2: 3 })(grantBackup), "n2")
+    assert.strictEqual(from(leader(), { n2: 3, n3: 3 })({ ...grantBackup, may: ["admin"] }), null)
   })
 
   it("an accounts file is applied only if every member is known to support entry format 8", () => {
@@ -115,8 +115,8 @@ describe("A command that was added after release 0.1.0", () => {
   })
 
   it("a follower forwards a new command only to a leader that can read it", () => {
-    assert.deepStrictEqual(news.map(from(follower(), { n2: 2 })), ["n2", "n2"])
-    assert.deepStrictEqual(news.map(from(follower(), { n2: 3, n3: 2 })), [null, null])
+    assert.deepStrictEqual(newerCommands.map(from(follower(), { n2: 2 })), ["n2", "n2"])
+    assert.deepStrictEqual(newerCommands.map(from(follower(), { n2: 3, n3: 2 })), [null, null])
     assert.deepStrictEqual(old.map(from(follower(), { n2: 2 })), old.map(() => null))
   })
 })

@@ -27,9 +27,9 @@ const ask = (preVote: boolean) => from("n3", requestVote({ term: 2, last: [1, 1]
 
 describe("dissertation §4.2.3, disruptive servers", () => {
   it("A server within the minimum election timeout of hearing from a current leader does not update its term.", () => {
-    const heard = follower()
-    const asked = play(heard, ask(false))
-    assert.strictEqual(asked.state, heard)
+    const afterMessage = follower()
+    const asked = play(afterMessage, ask(false))
+    assert.strictEqual(asked.state, afterMessage)
     assert.deepStrictEqual(asked.actions, [])
   })
 
@@ -40,8 +40,8 @@ describe("dissertation §4.2.3, disruptive servers", () => {
 
   it("a message from the leader restarts the period in which votes are denied", () => {
     const before = follower()
-    const heard = play(before, from("n1", appendEntries({ term: 1, prev: [1, 1] })), leaderSilent(before)).state
-    assert.deepStrictEqual(play(heard, ask(false)).actions, [])
+    const afterMessage = play(before, from("n1", appendEntries({ term: 1, prev: [1, 1] })), leaderSilent(before)).state
+    assert.deepStrictEqual(play(afterMessage, ask(false)).actions, [])
   })
 
   it("a vote request of the current term gets a response, because it is not disruptive", () => {

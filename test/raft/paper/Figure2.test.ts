@@ -131,8 +131,8 @@ describe("Figure 2, Rules for servers, followers (§5.2)", () => {
 
   it("If election timeout elapses without receiving AppendEntries or granting vote: convert to candidate", () => {
     assert.strictEqual(play(follower(), timedOut(follower())).state.role._tag, "PreCandidate")
-    const heard = play(follower(), from("n1", appendEntries({ term: 2, prev: [2, 1] }))).state
-    assert.strictEqual(play(heard, timedOut(follower())).state, heard)
+    const afterMessage = play(follower(), from("n1", appendEntries({ term: 2, prev: [2, 1] }))).state
+    assert.strictEqual(play(afterMessage, timedOut(follower())).state, afterMessage)
   })
 })
 

@@ -40,9 +40,9 @@ describe("§5.2 Leader election", () => {
     const state = follower()
     const before = timedOut(state)
     for (const message of [appendEntries({ term: 1, prev: [1, 1] }), requestVote({ term: 2, last: [1, 1] })]) {
-      const heard = play(state, from("n2", message))
-      assert.strictEqual(only(heard, "ArmElectionTimer").at(-1)?.after, "timeout")
-      assert.strictEqual(play(heard.state, before).state, heard.state, "the earlier timer must be stale")
+      const afterMessage = play(state, from("n2", message))
+      assert.strictEqual(only(afterMessage, "ArmElectionTimer").at(-1)?.after, "timeout")
+      assert.strictEqual(play(afterMessage.state, before).state, afterMessage.state, "the earlier timer must be stale")
     }
   })
 
@@ -203,8 +203,8 @@ describe("§5.2 Leader election", () => {
   })
 
   it("A candidate that learns of a newer term keeps its timer, so a node that cannot win delays no other.", () => {
-    const told = play(candidate(3), from("n2", vote({ term: 5, granted: false })))
-    assert.deepStrictEqual(only(told, "ArmElectionTimer"), [])
+    const notified = play(candidate(3), from("n2", vote({ term: 5, granted: false })))
+    assert.deepStrictEqual(only(notified, "ArmElectionTimer"), [])
   })
 
   it("A learner does not start an election.", () => {

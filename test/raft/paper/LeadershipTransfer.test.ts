@@ -30,7 +30,7 @@ import {
 const leading = (options: NodeOptions = {}) =>
   play(leader({ log: [1], ...options }), from("n2", appended({ term: 2, match: 2 }))).state
 
-const told = timeoutNow({ term: 2 })
+const timeoutNowMessage = timeoutNow({ term: 2 })
 
 describe("dissertation §3.10, leadership transfer", () => {
   it("1. The prior leader stops accepting new client requests.", () => {
@@ -45,17 +45,17 @@ describe("dissertation §3.10, leadership transfer", () => {
     const asked = play(leading(), transferRequested("n3"))
     assert.deepStrictEqual(sent(asked), [])
     const partly = play(asked.state, from("n3", appended({ term: 2, match: 1 })))
-    assert.notDeepInclude(sent(partly), told)
-    assert.deepInclude(sent(play(partly.state, from("n3", appended({ term: 2, match: 2 })))), told)
+    assert.notDeepInclude(sent(partly), timeoutNowMessage)
+    assert.deepInclude(sent(play(partly.state, from("n3", appended({ term: 2, match: 2 })))), timeoutNowMessage)
   })
 
   it("3. The prior leader sends a TimeoutNow request to the target server.", () => {
-    assert.deepStrictEqual(sent(play(leading(), transferRequested("n2"))), [told])
+    assert.deepStrictEqual(sent(play(leading(), transferRequested("n2"))), [timeoutNowMessage])
   })
 
   it("the leader resends TimeoutNow on each response while it still leads, in case the first was lost", () => {
     const { state } = play(leading(), transferRequested("n2"))
-    assert.deepStrictEqual(sent(play(state, from("n2", appended({ term: 2, match: 2 }))), "n2"), [told])
+    assert.deepStrictEqual(sent(play(state, from("n2", appended({ term: 2, match: 2 }))), "n2"), [timeoutNowMessage])
     assert.deepStrictEqual(sent(play(state, from("n3", appended({ term: 2, match: 2 }))), "n3"), [])
   })
 
@@ -68,16 +68,18 @@ describe("dissertation §3.10, leadership transfer", () => {
   })
 
   it("TimeoutNow is ignored by a node in a later term, by a non-voter and by a candidate", () => {
-    const tell = from("n1", timeoutNow({ term: 1 }))
-    assert.deepStrictEqual(sent(play(node({ self: "n2", log: [1], term: 2 }), tell)), [])
-    assert.deepStrictEqual(sent(play(node({ self: "n4", log: [1], learners: 1 }), tell)), [])
-    const candidate = play(node({ self: "n2", log: [1] }), tell).state
+    const timeoutNowEvent = from("n1", timeoutNow({ term: 1 }))
+    assert.deepStrictEqual(sent(play(node({ self: "n2", log: [1], term: 2 }), timeoutNowEvent)), [])
+    assert.deepStrictEqual(sent(play(node({ self: "n4", log: [1], learners: 1 }), timeoutNowEvent)), [])
+    const candidate = play(node({ self: "n2", log: [1] }), timeoutNowEvent).state
     assert.deepStrictEqual(sent(play(candidate, from("n1", timeoutNow({ term: 2 })))), [])
   })
 
   it("§4.2.3: servers in contact with the leader still grant a vote that the leader initiated", () => {
-    const heard = play(node({ self: "n3", log: [1] }), from("n1", appendEntries({ term: 1, prev: [1, 1] }))).state
-    const ask = (transfer: boolean) => sent(play(heard, from("n2", requestVote({ term: 2, last: [1, 1], transfer }))))
+    const afterMessage =
+      play(node({ self: "n3", log: [1] }), from("n1", appendEntries({ term: 1, prev: [1, 1] }))).state
+    const ask = (transfer: boolean) =>
+      sent(play(afterMessage, from("n2", requestVote({ term: 2, last: [1, 1], transfer }))))
     assert.deepStrictEqual(ask(true), [vote({ term: 2 })])
     assert.deepStrictEqual(ask(false), [])
   })
@@ -90,13 +92,14 @@ describe("dissertation §3.10, leadership transfer", () => {
   })
 
   it("After about an election timeout, the prior leader aborts the transfer and accepts client requests.", () => {
-    const spoken = (state: ReturnType<typeof leading>) => play(state, from("n3", appended({ term: 2, match: 1 }))).state
-    const once = spoken(play(leading(), transferRequested("n3"), quorumChecked(2)).state)
+    const afterResponse = (state: ReturnType<typeof leading>) =>
+      play(state, from("n3", appended({ term: 2, match: 1 }))).state
+    const once = afterResponse(play(leading(), transferRequested("n3"), quorumChecked(2)).state)
     assert.isTrue(Transfer.isRunning(once))
-    const twice = spoken(play(once, quorumChecked(2)).state)
+    const twice = afterResponse(play(once, quorumChecked(2)).state)
     assert.isFalse(Transfer.isRunning(twice))
     assert.lengthOf(only(play(twice, proposed(1)), "PersistEntries"), 1)
-    assert.notDeepInclude(sent(play(twice, from("n3", appended({ term: 2, match: 2 })))), told)
+    assert.notDeepInclude(sent(play(twice, from("n3", appended({ term: 2, match: 2 })))), timeoutNowMessage)
   })
 
   it("the leader aborts the transfer immediately when the target disconnects", () => {
@@ -128,8 +131,8 @@ describe("A transfer", () => {
 
   it("a transfer without a target picks the most up-to-date voter", () => {
     const chosen = play(leading({ voters: 5, learners: 1 }), from("n4", appended({ term: 2, match: 1 })))
-    assert.deepStrictEqual(sent(play(chosen.state, transferRequested(null))), [told])
-    assert.deepStrictEqual(sent(play(chosen.state, transferRequested(null)), "n2"), [told])
+    assert.deepStrictEqual(sent(play(chosen.state, transferRequested(null))), [timeoutNowMessage])
+    assert.deepStrictEqual(sent(play(chosen.state, transferRequested(null)), "n2"), [timeoutNowMessage])
     assert.strictEqual(refusalOf(null, leader({ log: [1], voters: 1, learners: 1 })), "unreachable")
   })
 
@@ -142,6 +145,6 @@ describe("A transfer", () => {
     const { state } = play(leading(), proposed(1), transferRequested("n2"))
     const answered = play(state, synced(state), from("n2", appended({ term: 2, match: 3 })))
     assert.deepStrictEqual(only(answered, "Commit").map(({ index }) => index as number), [2, 3])
-    assert.deepInclude(sent(answered, "n2"), told)
+    assert.deepInclude(sent(answered, "n2"), timeoutNowMessage)
   })
 })

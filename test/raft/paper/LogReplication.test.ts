@@ -61,8 +61,8 @@ describe("§5.3 Log replication", () => {
     const beat = play(lost, Event.HeartbeatDue({ term: lost.term }))
     // A heartbeat refers to the latest entry that was sent, so it reveals a loss.
     assertHas(sent(beat, "n2")[0], { prevLogIndex: 3 })
-    const told = play(beat.state, from("n2", rejected({ term: 2, prev: 3, hint: [2, 2] })))
-    assert.deepStrictEqual(indexesOf(sent(told, "n2")), [[3]])
+    const notified = play(beat.state, from("n2", rejected({ term: 2, prev: 3, hint: [2, 2] })))
+    assert.deepStrictEqual(indexesOf(sent(notified, "n2")), [[3]])
   })
 
   it("A log entry is committed once the leader has replicated it on a majority of the servers.", () => {
@@ -93,9 +93,9 @@ describe("§5.3 Log replication", () => {
 
   it("Once a follower learns that a log entry is committed, it applies the entry (in log order).", () => {
     const follower = node({ self: "n2", log: [1, 1, 1] })
-    const told = play(follower, from("n1", appendEntries({ term: 1, prev: [3, 1], commit: 2 })))
-    assert.deepStrictEqual(only(told, "Commit").map(({ index }) => Number(index)), [2])
-    const again = play(told.state, from("n1", appendEntries({ term: 1, prev: [3, 1], commit: 1 })))
+    const notified = play(follower, from("n1", appendEntries({ term: 1, prev: [3, 1], commit: 2 })))
+    assert.deepStrictEqual(only(notified, "Commit").map(({ index }) => Number(index)), [2])
+    const again = play(notified.state, from("n1", appendEntries({ term: 1, prev: [3, 1], commit: 1 })))
     assert.strictEqual(again.state.commitIndex, 2, "the commit index never decreases")
   })
 
@@ -130,9 +130,9 @@ describe("§5.3 Log replication", () => {
 
   it("Whenever AppendEntries returns successfully, the logs are identical up through the new entries.", () => {
     const follower = node({ self: "n2", log: [1, 1, 2, 2], term: 3 })
-    const told = play(follower, from("n1", appendEntries({ term: 3, prev: [2, 1], commit: 4 })))
-    assert.deepStrictEqual(sent(told, "n1"), [appended({ term: 3, match: 2 })])
-    assert.strictEqual(told.state.commitIndex, 2)
+    const notified = play(follower, from("n1", appendEntries({ term: 3, prev: [2, 1], commit: 4 })))
+    assert.deepStrictEqual(sent(notified, "n1"), [appended({ term: 3, match: 2 })])
+    assert.strictEqual(notified.state.commitIndex, 2)
   })
 
   it("When a leader first comes to power, all nextIndex values are just after the last one in its log.", () => {

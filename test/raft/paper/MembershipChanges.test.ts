@@ -71,8 +71,8 @@ describe("dissertation §4.1, safety", () => {
 
   it("A majority of the new configuration is required: a removed server does not count.", () => {
     const removed = play(leading(), removeRequested("n3")).state
-    const heard = play(removed, synced(removed), from("n3", appended({ term: 2, match: 3 })))
-    assert.deepStrictEqual(only(heard, "Commit"), [])
+    const afterMessage = play(removed, synced(removed), from("n3", appended({ term: 2, match: 3 })))
+    assert.deepStrictEqual(only(afterMessage, "Commit"), [])
   })
 
   it("Further changes wait until the previous membership change is committed.", () => {
@@ -139,8 +139,8 @@ describe("dissertation §4.2.1, catching up new servers", () => {
   it("A new server joins as a non-voting member: it receives the log and is not counted.", () => {
     const added = play(leading(), connected("n4"), addRequested("n4"))
     assert.lengthOf(sent(added, "n4"), 1)
-    const heard = play(added.state, synced(added.state), from("n4", appended({ term: 2, match: 3 })))
-    assert.deepStrictEqual(only(heard, "Commit"), [])
+    const afterMessage = play(added.state, synced(added.state), from("n4", appended({ term: 2, match: 3 })))
+    assert.deepStrictEqual(only(afterMessage, "Commit"), [])
   })
 
   it("A learner becomes a voter once its last catch-up round was shorter than an election timeout.", () => {
@@ -202,9 +202,9 @@ describe("dissertation §4.2.3, disruptive servers", () => {
   }
 
   it("A removed server is sent its removal entry and that entry's commit, and then nothing more.", () => {
-    const told = play(removed(), from("n3", appended({ term: 2, match: 3 })))
-    assert.deepStrictEqual(sent(told, "n3"), [appendEntries({ term: 2, prev: [3, 2], commit: 3 })])
-    const later = play(told.state, addRequested("n4"))
+    const notified = play(removed(), from("n3", appended({ term: 2, match: 3 })))
+    assert.deepStrictEqual(sent(notified, "n3"), [appendEntries({ term: 2, prev: [3, 2], commit: 3 })])
+    const later = play(notified.state, addRequested("n4"))
     assert.deepStrictEqual(sent(later, "n3"), [])
   })
 
@@ -229,9 +229,9 @@ describe("dissertation §4.2.3, disruptive servers", () => {
     assert.include(tagsOf(play(behind, asked)), "SendSnapshot")
     const state = play(play(behind, synced(behind)).state, from("n2", appended({ term: 2, match: 5 }))).state
     const removing = play(state, removeRequested("n3")).state
-    const told = play(removing, asked)
-    assert.notInclude(tagsOf(told), "SendSnapshot")
-    assert.deepStrictEqual(sent(play(told.state, Event.HeartbeatDue({ term: told.state.term })), "n3"), [])
+    const notified = play(removing, asked)
+    assert.notInclude(tagsOf(notified), "SendSnapshot")
+    assert.deepStrictEqual(sent(play(notified.state, Event.HeartbeatDue({ term: notified.state.term })), "n3"), [])
     assert.isAbove(sent(play(removing, Event.HeartbeatDue({ term: removing.term })), "n3").length, 0)
   })
 

@@ -75,7 +75,7 @@ describe("§8 and dissertation §6.4, read-only queries", () => {
 
 describe("dissertation §6.2, routing requests to the leader", () => {
   const due = (state: RaftState) => Event.QuorumCheckDue({ term: state.term })
-  const heard = (state: RaftState, ...names: ReadonlyArray<string>) =>
+  const afterMessage = (state: RaftState, ...names: ReadonlyArray<string>) =>
     play(state, ...names.map((name) => from(name, appended({ term: 2, match: 0 })))).state
 
   it("A leader in Raft steps down if an election timeout elapses without a successful round of heartbeats.", () => {
@@ -91,7 +91,7 @@ describe("dissertation §6.2, routing requests to the leader", () => {
 
   it("the quorum check needs responses from a majority of the cluster", () => {
     const state = leader({ log: [1], voters: 5, learners: 1 })
-    const roles = (...names: ReadonlyArray<string>) => play(heard(state, ...names), due(state)).state.role._tag
+    const roles = (...names: ReadonlyArray<string>) => play(afterMessage(state, ...names), due(state)).state.role._tag
     assert.strictEqual(roles("n2", "n3"), "Leader")
     assert.strictEqual(roles("n2"), "Follower")
     assert.strictEqual(roles("n2", "n6"), "Follower", "a learner does not count toward the majority")
@@ -99,7 +99,7 @@ describe("dissertation §6.2, routing requests to the leader", () => {
   })
 
   it("the quorum check counts only responses from the current election timeout", () => {
-    const first = play(heard(leader({ log: [1] }), "n2"), due(leader({ log: [1] }))).state
+    const first = play(afterMessage(leader({ log: [1] }), "n2"), due(leader({ log: [1] }))).state
     assert.strictEqual(first.role._tag, "Leader")
     assert.strictEqual(play(first, due(first)).state.role._tag, "Follower")
   })

@@ -165,8 +165,8 @@ export class Cluster {
   }
 
   /** Delivers the messages now in flight, but not the messages that they trigger. */
-  deliver(isMeant: (envelope: Envelope) => boolean = () => true): ReadonlyArray<Envelope> {
-    const delivered = this.wire.filter((envelope) => isMeant(envelope) && !this.isWaiting(envelope.to))
+  deliver(isSelected: (envelope: Envelope) => boolean = () => true): ReadonlyArray<Envelope> {
+    const delivered = this.wire.filter((envelope) => isSelected(envelope) && !this.isWaiting(envelope.to))
     this.wire = this.wire.filter((envelope) => !delivered.includes(envelope))
     for (const { from, message, to } of delivered) {
       if (this.isUp(to)) this.feed(to, Event.Received({ from: NodeId.make(from), message }))
@@ -175,14 +175,14 @@ export class Cluster {
   }
 
   /** Delivers until no message is in flight. */
-  settle(isMeant: (envelope: Envelope) => boolean = () => true): void {
-    for (let rounds = 0; this.deliver(isMeant).length > 0; rounds++) {
+  settle(isSelected: (envelope: Envelope) => boolean = () => true): void {
+    for (let rounds = 0; this.deliver(isSelected).length > 0; rounds++) {
       if (rounds > 1000) throw new Error("the nodes answer each other without end")
     }
   }
 
-  drop(isMeant: (envelope: Envelope) => boolean): ReadonlyArray<Envelope> {
-    const dropped = this.wire.filter((envelope) => isMeant(envelope))
+  drop(isSelected: (envelope: Envelope) => boolean): ReadonlyArray<Envelope> {
+    const dropped = this.wire.filter((envelope) => isSelected(envelope))
     this.wire = this.wire.filter((envelope) => !dropped.includes(envelope))
     return dropped
   }

@@ -7,7 +7,7 @@ import { NodeId, StoreId } from "../../../src/raft/Membership.ts"
 import { defaultSettings } from "../../../src/raft/RaftState.ts"
 import { namesOf } from "./build.ts"
 import { Cluster, type Envelope } from "./Cluster.ts"
-import { actionInWords, messageInWords, roleInWords, roleOf } from "./words.ts"
+import { formatAction, formatMessage, formatRoleChange, roleOf } from "./words.ts"
 
 type Command = (...words: ReadonlyArray<string>) => void
 
@@ -60,11 +60,13 @@ export class Transcript {
     mend: (name, ...words) => this.#pairs(name!, words, (a, b) => this.#cluster.mend(a, b)),
     /** Applies to the messages now in flight, or with `first` to the first of them. */
     deliver: (first, ...words) =>
-      void (first === "first" ? this.#deliver(meant(words), 1) : this.#deliver(meant(first ? [first, ...words] : []))),
+      void (first === "first"
+        ? this.#deliver(filterOf(words), 1)
+        : this.#deliver(filterOf(first ? [first, ...words] : []))),
     /** Also delivers all resulting messages. With `quietly`, prints only their count. */
-    settle: (...words) => this.#settle(meant(words.filter((word) => word !== "quietly")), words.includes("quietly")),
+    settle: (...words) => this.#settle(filterOf(words.filter((word) => word !== "quietly")), words.includes("quietly")),
     drop: (...words) => {
-      for (const envelope of this.#cluster.drop(meant(words))) this.#print(`${route(envelope)} is lost`)
+      for (const envelope of this.#cluster.drop(filterOf(words))) this.#print(`${route(envelope)} is lost`)
     },
     state: () => {
       for (const name of this.#cluster.names) this.#print(`${name} ${this.#stateOf(name)}`)
@@ -91,15 +93,15 @@ export class Transcript {
       settings: keepsNothing,
       logs: Object.fromEntries(logs),
       observer: (before, after, actions) => {
-        const lines = [...roleInWords(before, after), ...actions.map(actionInWords)]
+        const lines = [...formatRoleChange(before, after), ...actions.map(formatAction)]
         for (const line of lines) this.#print(`${after.self} ${line}`)
       }
     })
   }
 
-  #deliver(isMeant: (envelope: Envelope) => boolean, countMax = Infinity): number {
+  #deliver(isSelected: (envelope: Envelope) => boolean, countMax = Infinity): number {
     const isReady = ({ to }: Envelope) => !this.#cluster.isWaiting(to)
-    const envelopes = this.#cluster.wire.filter((envelope) => isMeant(envelope) && isReady(envelope))
+    const envelopes = this.#cluster.wire.filter((envelope) => isSelected(envelope) && isReady(envelope))
     for (const envelope of envelopes.filter((_, at) => at < countMax)) {
       if (!isReady(envelope)) continue
       this.#print(route(envelope))
@@ -110,10 +112,10 @@ export class Transcript {
     return envelopes.length
   }
 
-  #settle(isMeant: (envelope: Envelope) => boolean, isQuiet: boolean): void {
+  #settle(isSelected: (envelope: Envelope) => boolean, isQuiet: boolean): void {
     let count = 0
     while (true) {
-      const delivered = this.#deliver(isMeant)
+      const delivered = this.#deliver(isSelected)
       if (delivered === 0) break
       count += delivered
     }
@@ -142,10 +144,10 @@ export class Transcript {
 const keepsNothing = { ...defaultSettings, retainedEntries: 0 }
 
 /** Message filters: `n1->n2`, `n1->` (from n1), `->n2` or `n2` (to n2). No filter matches everything. */
-const meant = (words: ReadonlyArray<string>) => (envelope: Envelope): boolean =>
+const filterOf = (words: ReadonlyArray<string>) => (envelope: Envelope): boolean =>
   words.length === 0 || words.some((word) => {
     const [from, to] = word.includes("->") ? word.split("->") : ["", word]
     return (!from || envelope.from === from) && (!to || envelope.to === to)
   })
 
-const route = ({ from, message, to }: Envelope): string => `${from}->${to} ${messageInWords(message)}`
+const route = ({ from, message, to }: Envelope): string => `${from}->${to} ${formatMessage(message)}`

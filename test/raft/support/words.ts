@@ -8,7 +8,7 @@ import type { Member } from "../../../src/raft/Membership.ts"
 import type { RaftMessage } from "../../../src/raft/RaftMessage.ts"
 import { leaderOf, type RaftState } from "../../../src/raft/RaftState.ts"
 
-export const messageInWords = (message: RaftMessage): string => {
+export const formatMessage = (message: RaftMessage): string => {
   switch (message._tag) {
     case "RequestVote":
       return `RequestVote${kind(message)} term=${message.term} last=${message.lastLogIndex}/${message.lastLogTerm}`
@@ -33,18 +33,18 @@ export const messageInWords = (message: RaftMessage): string => {
   }
 }
 
-export const actionInWords = (action: Action): string => {
+export const formatAction = (action: Action): string => {
   switch (action._tag) {
     case "PersistHardState":
       return `persist term=${action.hardState.term} vote=${action.hardState.votedFor ?? "none"}`
     case "PersistEntries":
       return `persist ${action.entries.map((entry) => `${place(entry)} ${payload(entry)}`).join(", ")}`
     case "Send":
-      return `send ${action.to}: ${messageInWords(action.message)}`
+      return `send ${action.to}: ${formatMessage(action.message)}`
     case "SendAfterSync":
-      return `send ${action.to} when synced: ${messageInWords(action.message)}`
+      return `send ${action.to} when synced: ${formatMessage(action.message)}`
     case "SendSnapshot":
-      return `send ${action.to} a snapshot: ${messageInWords(action.message)}`
+      return `send ${action.to} a snapshot: ${formatMessage(action.message)}`
     case "InstallSnapshot":
       return `install the snapshot of ${place(action.snapshot)}, ${action.keepsLog ? "keep" : "drop"} the log`
     case "CompactLog":
@@ -59,7 +59,7 @@ export const actionInWords = (action: Action): string => {
 }
 
 /** Describes a step's change of role or leader, if any. */
-export const roleInWords = (before: RaftState, after: RaftState): ReadonlyArray<string> => {
+export const formatRoleChange = (before: RaftState, after: RaftState): ReadonlyArray<string> => {
   const [was, is] = [roleOf(before), roleOf(after)]
   return was === is ? [] : [`${is}`]
 }
@@ -82,11 +82,11 @@ const payload = ({ payload }: Entry): string => {
     case "Config":
       return `Config[${payload.membership.members.map(nameOf).join(" ")}]`
     case "Command":
-      return commandInWords(payload.bytes)
+      return formatCommand(payload.bytes)
   }
 }
 
-const commandInWords = (bytes: Uint8Array): string => {
+const formatCommand = (bytes: Uint8Array): string => {
   const text = new TextDecoder().decode(bytes)
   return /^[ -~]+$/.test(text) ? `"${text}"` : "Command"
 }

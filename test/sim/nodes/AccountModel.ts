@@ -41,7 +41,7 @@ export class AccountModel {
   readonly limitsOf = (name: string): Limits => this.#latest.accounts.get(name)?.limits ?? {}
 
   /** Records that the cluster was bootstrapped with a cluster key. */
-  founded(): void {
+  bootstrapped(): void {
     this.#states[0] = { isClosed: true, accounts: new Map() }
   }
 

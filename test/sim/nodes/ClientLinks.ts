@@ -119,7 +119,7 @@ export class ClientLinks {
       this.#connections.add(connection)
       yield* Effect.addFinalizer(() => Effect.sync(() => this.#connections.delete(connection)))
       const responses = yield* Queue.unbounded<Uint8Array, Cause.Done>()
-      const operate = yield* running.conversations.open({
+      const operate = yield* running.clientStreams.open({
         caller,
         send: (outcomes) => void Queue.offerUnsafe(responses, outcomes.slice()),
         ended: () => void Queue.endUnsafe(responses)

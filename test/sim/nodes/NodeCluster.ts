@@ -68,14 +68,16 @@ export class NodeCluster {
     this.#recorder = recorder
     this.#fork = (effect) => Effect.forkIn(effect, scope)
     const ids = Array.from({ length: scenario.voters + sparesOf(scenario) }, (_, at) => NodeId.make(`node${at + 1}`))
-    const founds = (at: number) => at < scenario.voters
-    const peers = new Map(ids.map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at, founds: founds(at) }]))
+    const isInitialVoter = (at: number) => at < scenario.voters
+    const peers = new Map(
+      ids.map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at, isInitialVoter: isInitialVoter(at) }])
+    )
     this.hosts = ids.map((id, at) => {
       const own = rng.fork()
       const place = {
         id,
         at,
-        joins: !founds(at) && !scenario.hasLongLists,
+        joins: !isInitialVoter(at) && !scenario.hasLongLists,
         disk: new NodeDisk(id, rng.fork(), scenario.syncMillisMax),
         clock: new SimClock(clock, drawRate(scenario, own), drawWallOff(own))
       }
@@ -185,16 +187,16 @@ export class NodeCluster {
   }
 
   mayRemove({ id }: NodeHost): boolean {
-    return this.#isFounded && hasAllStores(this.#world, id)
+    return this.#isBootstrapped && hasAllStores(this.#world, id)
   }
 
-  get #isFounded(): boolean {
+  get #isBootstrapped(): boolean {
     return this.#world.configs.length > 0
   }
 
   /** No disk may be lost before the bootstrap is committed, because its empty replacement could not know of it. */
   #mayLose(host: NodeHost): boolean {
-    return this.#isFounded && mayLose(this.#world, host)
+    return this.#isBootstrapped && mayLose(this.#world, host)
   }
 
   /** Crashes the node, and wipes or corrupts its disk. */

@@ -35,7 +35,7 @@ import type { ViolationLog } from "./ViolationLog.ts"
 export interface Running {
   readonly node: RaftNode["Service"]
   readonly locks: Locks["Service"]
-  readonly conversations: ClientStreams["Service"]
+  readonly clientStreams: ClientStreams["Service"]
   readonly auth: ClientAuth["Service"]
   readonly scope: Scope.Closeable
 }
@@ -43,7 +43,7 @@ export interface Running {
 export interface HostContext {
   readonly network: MemoryNetwork["Service"]
   /** The current or last address of each node. A node reads this when it starts. */
-  readonly peers: Map<NodeId, { readonly host: string; readonly port: number; readonly founds: boolean }>
+  readonly peers: Map<NodeId, { readonly host: string; readonly port: number; readonly isInitialVoter: boolean }>
   readonly oracle: Oracle
   readonly turnObserver: TurnObserver
   readonly violations: ViolationLog
@@ -128,7 +128,7 @@ export class NodeHost implements ObservedNode {
   #move(): void {
     const { peers, scenario: { moveRate = 0 } } = this.#context
     const place = peers.get(this.id)!
-    if (place.founds && this.#moves.chance(moveRate)) peers.set(this.id, { ...place, port: place.port + 100 })
+    if (place.isInitialVoter && this.#moves.chance(moveRate)) peers.set(this.id, { ...place, port: place.port + 100 })
   }
 
   #start(): Effect.Effect<void> {
@@ -151,7 +151,7 @@ export class NodeHost implements ObservedNode {
       this.running = {
         node: of(RaftNode),
         locks: of(Locks),
-        conversations: of(ClientStreams),
+        clientStreams: of(ClientStreams),
         auth: of(ClientAuth),
         scope
       }
@@ -211,7 +211,11 @@ export class NodeHost implements ObservedNode {
       keepAliveMillis: 1,
       dataDir: "",
       // A joining node lists all potential leaders. A spare that does not join lists more than the initial voters.
-      peers: new Map([...peers].filter(([, { founds }]) => founds || this.joins || !peers.get(this.id)!.founds)),
+      peers: new Map(
+        [...peers].filter(([, { isInitialVoter }]) =>
+          isInitialVoter || this.joins || !peers.get(this.id)!.isInitialVoter
+        )
+      ),
       joins: this.joins,
       timings: { ...timings, clockStepMillisMax: timings.electionMillisMin, leaderWaitMillis: 2000 },
       snapshots: { entries, bytesMin: 1, retainedEntries },

@@ -102,7 +102,7 @@ export class Oracle {
     const { settled } = known
     if (this.#history.length !== entry.index - 1) throw new Error(`${node} applies ${entry.index} over a gap`)
     this.#history.push(known)
-    if (isSecureBootstrap(entry)) this.accountModel.founded()
+    if (isSecureBootstrap(entry)) this.accountModel.bootstrapped()
     const { access: changes = [], commands }: Codec.Batch = entry.payload._tag === "Command"
       ? Codec.batch.decode(entry.payload.bytes)
       : { commands: [], note: undefined }

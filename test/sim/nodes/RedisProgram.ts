@@ -39,14 +39,14 @@ const pair: ReadonlyArray<string> = ["redis/a", "redis/b"]
 const single = "redis/c"
 
 /** An acquire that ended in an error or a timeout, and may still have been granted. */
-interface Doubt {
+interface UncertainAcquire {
   readonly lock: string
   readonly value: string
 }
 
 interface Attempt extends SessionlessContext {
   readonly value: string
-  readonly doubts: Array<Doubt>
+  readonly uncertain: Array<UncertainAcquire>
 }
 
 /** Acquires, extends and releases one lock of the pair after another, until the run ends. */
@@ -63,14 +63,14 @@ const repeatAttempts = (
 ) =>
   Effect.gen(function*() {
     const { host, isClosing, rng } = context
-    const doubts: Array<Doubt> = []
+    const uncertain: Array<UncertainAcquire> = []
     for (let count = 1; !isClosing(); count++) {
       yield* Effect.sleep(Math.ceil(rng.next() * thinkMillisMax) + 10)
-      yield* use({ ...context, doubts, value: `${host.name}/${count}` })
+      yield* use({ ...context, uncertain, value: `${host.name}/${count}` })
     }
     // Only doubtful acquires are released, so a grant behind a "not acquired" reply remains and fails the run.
     yield* Effect.sleep(lateMillis)
-    for (const { lock, value } of doubts) yield* release({ ...context, doubts, value }, lock)
+    for (const { lock, value } of uncertain) yield* release({ ...context, uncertain, value }, lock)
   }).pipe(Effect.provideService(Clock.Clock, context.host.clock.clock))
 
 /** The maximum delay after which a command may still take effect. */
@@ -78,10 +78,10 @@ const lateMillis = 3000
 
 /** Runs the acquire script, and returns the fencing token, or 0 if the lock was not acquired. */
 const tryAcquire = Effect.fnUntraced(function*(attempt: Attempt, names: ReadonlyArray<string>, ttl: number | null) {
-  const { doubts, value } = attempt
+  const { uncertain, value } = attempt
   const reply = yield* send(attempt, "EVAL", acquireScript, `${names.length}`, ...names, value, `${ttl ?? ""}`)
   if (reply !== noReply) return Number(reply)
-  doubts.push({ lock: names[0]!, value })
+  uncertain.push({ lock: names[0]!, value })
   return 0
 })
 
@@ -109,14 +109,14 @@ const leaseEnd = ({ host }: Attempt, sentAt: number, ttl: number | null): number
   ttl === null ? Infinity : sentAt + 0.9 * ttl / host.clock.rate
 
 const useSingle = Effect.fnUntraced(function*(attempt: Attempt) {
-  const { doubts, host, now, rng, violations, scenario: { clients: { ttlMillis } }, value } = attempt
-  const [doubtsBefore, until] = [doubts.length, leaseEnd(attempt, now(), ttlMillis)]
+  const { uncertain, host, now, rng, violations, scenario: { clients: { ttlMillis } }, value } = attempt
+  const [uncertainBefore, until] = [uncertain.length, leaseEnd(attempt, now(), ttlMillis)]
   const token = yield* tryAcquire(attempt, [single], ttlMillis)
   if (token > 0) {
     const holding = hold(attempt, single, token, () => until)
     yield* Effect.sleep(Math.ceil(rng.next() * 50))
     holding.isOver = true
-  } else if (doubts.length === doubtsBefore) {
+  } else if (uncertain.length === uncertainBefore) {
     yield* Effect.sleep(Math.ceil(rng.next() * 50))
     const holder = yield* send(attempt, "GET", single)
     if (holder === value) violations.report(`${host.name} holds ${single} after the reply "not acquired"`)
@@ -126,15 +126,23 @@ const useSingle = Effect.fnUntraced(function*(attempt: Attempt) {
 })
 
 const usePair = Effect.fnUntraced(function*(attempt: Attempt) {
-  const { doubts, holdings, host, now, rng, violations, scenario: { clients: { holdMillisMax, ttlMillis } }, value } =
-    attempt
+  const {
+    uncertain,
+    holdings,
+    host,
+    now,
+    rng,
+    violations,
+    scenario: { clients: { holdMillisMax, ttlMillis } },
+    value
+  } = attempt
   const names = rng.chance(0.5) ? pair : pair.toReversed()
   const [own = "", other = ""] = names
   const ttl = rng.chance(0.3) ? null : ttlMillis
   let until = leaseEnd(attempt, now(), ttl)
-  const doubtsBefore = doubts.length
+  const uncertainBefore = uncertain.length
   const token = yield* tryAcquire(attempt, names, ttl)
-  if (token === 0) return doubts.length > doubtsBefore ? yield* Effect.asVoid(release(attempt, own)) : undefined
+  if (token === 0) return uncertain.length > uncertainBefore ? yield* Effect.asVoid(release(attempt, own)) : undefined
   const holding = hold(attempt, own, token, () => until)
   const [rival] = holdings.holdersOf(LockName.make(other))
   if (until > now() && rival !== undefined) violations.report(`${host.name} holds ${own} while ${rival} holds ${other}`)

@@ -35,9 +35,9 @@ export const coreOf = (
   // Only operations that started before these ended can explain them.
   const horizon = suspects.reduce((latest, { end }) => Math.max(latest, end), 0)
   const relevant = operations.filter(({ start }) => start <= horizon)
-  const searchBelieving = (believed: ReadonlyArray<Operation>): Search => {
-    const all = new Set(believed)
-    const part = relevant.flatMap((operation) => all.has(operation) ? operation : disbelieved(operation))
+  const searchWith = (included: ReadonlyArray<Operation>): Search => {
+    const all = new Set(included)
+    const part = relevant.flatMap((operation) => all.has(operation) ? operation : ignored(operation))
     return search(preparedHistory(part, leaseMsDefault), statesMax)
   }
   let core: ReadonlyArray<Operation> = suspects
@@ -46,24 +46,24 @@ export const coreOf = (
   for (let length = Math.ceil(core.length / 2); length >= 1; length = length === 1 ? 0 : Math.ceil(length / 2)) {
     for (let end = core.length; end > 0 && searches < searchesMax; end = Math.min(end - length, core.length)) {
       const smaller = core.toSpliced(Math.max(0, end - length), Math.min(end, length))
-      const result = searchBelieving(smaller)
+      const result = searchWith(smaller)
       searches += 1
       if (result.found !== "no order") continue
       core = smaller
       last = result
     }
   }
-  return told(relevant, core, last)
+  return toCore(relevant, core, last)
 }
 
 /** Returns the form that an operation takes when it is ignored: unchanged, with an unknown outcome, or omitted. */
-export const disbelieved = (operation: Operation): ReadonlyArray<Operation> => {
+export const ignored = (operation: Operation): ReadonlyArray<Operation> => {
   const isChange = operation.op === "acquire" || operation.op === "release" || operation.ttlMs !== undefined
   if (operation.result === "unknown" || operation.result === "fail") return [operation]
   return isChange && operation.result === "ok" ? [{ ...operation, result: "unknown" }] : []
 }
 
-const told = (
+const toCore = (
   relevant: ReadonlyArray<Operation>,
   core: ReadonlyArray<Operation>,
   { order, state }: Search & { readonly found: "no order" }

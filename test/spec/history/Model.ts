@@ -21,11 +21,11 @@ export interface State {
   readonly released: ReadonlyArray<number>
 }
 
-export const nobody = 0
+export const noHolder = 0
 /** A holder whose acquire has an unknown outcome. Its client may disconnect, so the grant may end at any time. */
-const somebody = -1
+const unknownHolder = -1
 
-export const initial: State = { time: 0, holder: nobody, until: 0, lastToken: 0, anonymous: 0, released: [] }
+export const initial: State = { time: 0, holder: noHolder, until: 0, lastToken: 0, anonymous: 0, released: [] }
 
 /** The possible states after an event. Empty if the event cannot come next. */
 export const step = (history: PreparedHistory, state: State, event: Event): ReadonlyArray<State> =>
@@ -55,7 +55,7 @@ const after = (history: PreparedHistory, state: State, event: Event): ReadonlyAr
     case "see free":
       return freed(history, state)
     case "see taken":
-      return state.holder === nobody ? takenBySomebody(history, state) : [state]
+      return state.holder === noHolder ? takenByUnknown(history, state) : [state]
     case "see other":
       return isHolder ? freed(history, state) : [state]
   }
@@ -63,17 +63,17 @@ const after = (history: PreparedHistory, state: State, event: Event): ReadonlyAr
 
 const released = ({ releasedTwice }: PreparedHistory, state: State): State => ({
   ...state,
-  holder: nobody,
+  holder: noHolder,
   until: 0,
   released: releasedTwice.has(state.holder) ? [...state.released, state.holder] : state.released
 })
 
 /** Frees the lock, because a release with an unknown outcome took effect or the lease ended. */
 const freed = (history: PreparedHistory, state: State): ReadonlyArray<State> => {
-  if (state.holder === nobody) return [state]
-  if (state.holder === somebody) return [{ ...state, holder: nobody }]
+  if (state.holder === noHolder) return [state]
+  if (state.holder === unknownHolder) return [{ ...state, holder: noHolder }]
   const until = Math.min(state.until, history.mayEndAt.get(state.holder) ?? Infinity)
-  const expired = { ...state, holder: nobody, until: 0, time: Math.max(state.time, until) }
+  const expired = { ...state, holder: noHolder, until: 0, time: Math.max(state.time, until) }
   const asked = history.mayBeReleased.get(state.holder)
   if (asked === undefined) return [expired]
   const done = released(history, { ...state, time: Math.max(state.time, asked) })
@@ -86,14 +86,14 @@ const freed = (history: PreparedHistory, state: State): ReadonlyArray<State> => 
  * Assigns the lock to an acquire of unknown outcome. All such acquires sent so far are interchangeable, so the first is
  * used.
  */
-const takenBySomebody = ({ anonymous, doubtful }: PreparedHistory, state: State): ReadonlyArray<State> => {
+const takenByUnknown = ({ anonymous, doubtful }: PreparedHistory, state: State): ReadonlyArray<State> => {
   const since = doubtful.reduce(
     (first, { start, token }) => token > state.lastToken ? Math.min(first, start) : first,
     Infinity
   )
-  if (since <= state.time) return [{ ...state, holder: somebody }]
+  if (since <= state.time) return [{ ...state, holder: unknownHolder }]
   const sent = anonymous[state.anonymous] ?? Infinity
   if (since === Infinity && sent === Infinity) return []
-  const taken = { ...state, time: Math.max(state.time, Math.min(since, sent)), holder: somebody }
+  const taken = { ...state, time: Math.max(state.time, Math.min(since, sent)), holder: unknownHolder }
   return [sent < since ? { ...taken, anonymous: state.anonymous + 1 } : taken]
 }

@@ -63,7 +63,7 @@ const parseOperation = (line: unknown): Operation => {
   const op = kindOf(fields["op"])
   const result = results[op].find((one) => one === fields["result"])
   if (result === undefined) {
-    throw new Error(`result of ${op} is ${say(fields["result"])}, not ${results[op].join(", ")}`)
+    throw new Error(`result of ${op} is ${formatValue(fields["result"])}, not ${results[op].join(", ")}`)
   }
   const start = numberOf(fields, "start")
   const end = numberOf(fields, "end")
@@ -87,7 +87,7 @@ const parseOperation = (line: unknown): Operation => {
 
 const kindOf = (value: unknown): Kind => {
   if (value === "acquire" || value === "release" || value === "renew" || value === "get") return value
-  throw new Error(`op is ${say(value)}, not acquire, release, renew or get`)
+  throw new Error(`op is ${formatValue(value)}, not acquire, release, renew or get`)
 }
 
 type Fields = Readonly<Record<string, unknown>>
@@ -96,16 +96,16 @@ const textOf = (fields: Fields, name: string): string => {
   const value = fields[name]
   if (typeof value === "string") return value
   if (typeof value === "number") return String(value)
-  throw new Error(`${name} is ${say(value)}, not a string`)
+  throw new Error(`${name} is ${formatValue(value)}, not a string`)
 }
 
 const numberOf = (fields: Fields, name: string): number => {
   const value = fields[name]
   if (typeof value === "number" && Number.isFinite(value) && value >= 0) return value
-  throw new Error(`${name} is ${say(value)}, not a non-negative number`)
+  throw new Error(`${name} is ${formatValue(value)}, not a non-negative number`)
 }
 
 const optional = (fields: Fields, name: "leaseMs" | "ttlMs" | "waitMs") =>
   fields[name] === undefined || fields[name] === null ? {} : { [name]: numberOf(fields, name) }
 
-const say = (value: unknown): string => value === undefined ? "missing" : JSON.stringify(value)
+const formatValue = (value: unknown): string => value === undefined ? "missing" : JSON.stringify(value)

@@ -109,10 +109,10 @@ class Tokens {
     for (const { op, owner, result, token } of operations) {
       if (op === "acquire" && result === "ok") this.#note(owner, token!)
     }
-    const untold = operations.filter(({ op, result }) => op === "acquire" && result === "unknown")
+    const unknownAcquires = operations.filter(({ op, result }) => op === "acquire" && result === "unknown")
     for (const { op, owner, result, start, token } of operations) {
       if (op === "acquire" || result !== "ok" || token === null || this.#owners.has(token)) continue
-      const candidates = untold.filter((one) => !this.#seen.has(one) && (one.token ?? token) === token)
+      const candidates = unknownAcquires.filter((one) => !this.#seen.has(one) && (one.token ?? token) === token)
       const acquire = candidates.find((one) =>
         one.owner === owner || (!this.#isHolders(op, owner) && one.start <= start)
       )

@@ -3,7 +3,7 @@
  */
 import type { Fault, Verdict } from "./Check.ts"
 import type { Core } from "./Core.ts"
-import { nobody, type State } from "./Model.ts"
+import { noHolder, type State } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 
 const faultsShownMax = 10
@@ -56,7 +56,7 @@ const formatCore = ({ about, operations, order, state }: Core): ReadonlyArray<st
 }
 
 const formatState = ({ holder, lastToken, until }: State): string => {
-  if (holder === nobody) {
+  if (holder === noHolder) {
     return lastToken === 0
       ? "the lock has never been held"
       : `the lock is free, and the last token was ${lastToken}`

@@ -26,7 +26,7 @@ interface Candidate {
 }
 
 export const search = (history: PreparedHistory, statesMax = 3_000_000): Search => {
-  const left = new Left(history.events)
+  const left = new RemainingEvents(history.events)
   const visited = new Visited()
   const choices: Array<Choice> = []
   let state = initial
@@ -51,7 +51,7 @@ export const search = (history: PreparedHistory, statesMax = 3_000_000): Search 
 const orderShownMax = 12
 
 /** Backtracks to the latest choice that has untried candidates, and takes its next candidate. */
-const advance = (choices: Array<Choice>, left: Left, visited: Visited): State | undefined => {
+const advance = (choices: Array<Choice>, left: RemainingEvents, visited: Visited): State | undefined => {
   for (let choice = choices.at(-1); choice !== undefined; choice = choices.at(-1)) {
     if (choice.taken >= 0) left.putBack(choice.taken)
     choice.taken = -1
@@ -74,7 +74,7 @@ const orderOf = (history: PreparedHistory, choices: ReadonlyArray<Choice>): Read
  * The events that can come next, because no other remaining event ended before their start. Those without an effect are
  * tried first.
  */
-const candidatesOf = (history: PreparedHistory, left: Left, state: State): ReadonlyArray<Candidate> => {
+const candidatesOf = (history: PreparedHistory, left: RemainingEvents, state: State): ReadonlyArray<Candidate> => {
   const firstEnd = left.firstEnd()
   const candidates: Array<Candidate> = []
   for (const at of left.startedBy(firstEnd)) {
@@ -89,7 +89,7 @@ const candidatesOf = (history: PreparedHistory, left: Left, state: State): Reado
 }
 
 /** The events not yet ordered, as a linked list by start time. Each can be removed and restored. */
-class Left {
+class RemainingEvents {
   readonly #events: ReadonlyArray<Event>
   readonly #next: Int32Array
   readonly #previous: Int32Array
@@ -167,7 +167,7 @@ class Visited {
       this.#states.set(key, [state])
       return true
     }
-    if (seen.some((one) => isAsGood(one, state))) return false
+    if (seen.some((one) => dominates(one, state))) return false
     seen.push(state)
     return true
   }
@@ -177,5 +177,5 @@ class Visited {
  * Whether state `one` dominates state `other`: it is no later, its lease ends no later, and it has used no more
  * acquires of unknown outcome.
  */
-const isAsGood = (one: State, other: State): boolean =>
+const dominates = (one: State, other: State): boolean =>
   one.time <= other.time && one.until <= other.until && one.anonymous <= other.anonymous

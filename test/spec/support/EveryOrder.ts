@@ -31,7 +31,7 @@ const nextOf = (state: State, operations: ReadonlyArray<Operation>): ReadonlyArr
     const time = Math.max(state.time, operation.start)
     if (operation.result !== "unknown" && time > operation.end) return []
     const rest = { ...state, time, left: state.left.filter((one) => one !== operation) }
-    return operation.result === "unknown" ? perhaps(rest, operation, operations) : surely(rest, operation)
+    return operation.result === "unknown" ? applyUnknown(rest, operation, operations) : applyKnown(rest, operation)
   })
   return state.holder === undefined ? next : [...next, over({ ...state, time: Math.max(state.time, state.until) })]
 }
@@ -40,7 +40,7 @@ const over = (state: State): State => ({ ...state, holder: undefined })
 
 const lease = ({ leaseMs = Infinity }: Operation): number => leaseMs * 1e6
 
-const surely = (state: State, operation: Operation): ReadonlyArray<State> => {
+const applyKnown = (state: State, operation: Operation): ReadonlyArray<State> => {
   const { op, owner, result, token } = operation
   const isHolder = state.holder?.owner === owner && state.holder.token === token
   if (result === "not_holder") return isHolder ? [] : [state]
@@ -62,7 +62,7 @@ const surely = (state: State, operation: Operation): ReadonlyArray<State> => {
   }
 }
 
-const perhaps = (
+const applyUnknown = (
   state: State,
   { op, owner, token, ttlMs }: Operation,
   all: ReadonlyArray<Operation>

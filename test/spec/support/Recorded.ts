@@ -168,10 +168,10 @@ class Recorder {
   ): void {
     const end = Math.round((time + this.#numbers.next()) * 1e6)
     const isLost = this.#numbers.isWithin(this.#load.lost)
-    const { leaseMs: _, ...told } = operation
+    const { leaseMs: _, ...withoutLease } = operation
     this.#history.push(
       isLost
-        ? { ...told, token: operation.op === "acquire" ? null : operation.token, result: "unknown", end }
+        ? { ...withoutLease, token: operation.op === "acquire" ? null : operation.token, result: "unknown", end }
         : { ...operation, result, end }
     )
     client.asked = undefined

@@ -4,7 +4,7 @@
 import type { Operation } from "../history/Operation.ts"
 import { Numbers } from "./Numbers.ts"
 
-export const scribbled = (seed: number): ReadonlyArray<Operation> => {
+export const randomHistory = (seed: number): ReadonlyArray<Operation> => {
   const numbers = new Numbers(seed)
   const owners = ["p", "q", "r"].slice(0, 1 + numbers.below(3)).map((owner, at) => ({ owner, token: at + 1 }))
   // Occasionally make the tokens decrease.

@@ -4,13 +4,13 @@
 import { Effect, Queue, type Scope } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
 import { createInterface } from "node:readline"
-import type { Said } from "./child.main.ts"
+import type { ChildReport } from "./child.main.ts"
 
 export interface Child {
   /** The next line of output; undefined once the process has exited. */
-  readonly next: Effect.Effect<Said | undefined>
+  readonly next: Effect.Effect<ChildReport | undefined>
   /** All remaining output. */
-  readonly rest: Effect.Effect<ReadonlyArray<Said>>
+  readonly rest: Effect.Effect<ReadonlyArray<ChildReport>>
   readonly kill: Effect.Effect<void>
 }
 
@@ -23,19 +23,19 @@ const script = new URL("./child.main.ts", import.meta.url).pathname
 export const startChild = (
   dataDir: string,
   mode: "hold" | "write" | "fill",
-  circumstances = `exec "$@"`
+  shellWrapper = `exec "$@"`
 ): Effect.Effect<Child, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const said = yield* Queue.unbounded<Said | undefined>()
+    const output = yield* Queue.unbounded<ChildReport | undefined>()
     const command = [process.execPath, "--no-warnings", script, dataDir, mode]
     const child = yield* Effect.acquireRelease(
-      Effect.sync(() => spawn("sh", ["-c", circumstances, "sh", ...command], { stdio: ["pipe", "pipe", "inherit"] })),
+      Effect.sync(() => spawn("sh", ["-c", shellWrapper, "sh", ...command], { stdio: ["pipe", "pipe", "inherit"] })),
       killAndWait
     )
     const lines = createInterface({ input: child.stdout })
-    lines.on("line", (line) => Queue.offerUnsafe(said, JSON.parse(line) as Said))
-    lines.on("close", () => Queue.offerUnsafe(said, undefined))
-    return { next: Queue.take(said), rest: takeRest(said), kill: killAndWait(child) }
+    lines.on("line", (line) => Queue.offerUnsafe(output, JSON.parse(line) as ChildReport))
+    lines.on("close", () => Queue.offerUnsafe(output, undefined))
+    return { next: Queue.take(output), rest: takeRest(output), kill: killAndWait(child) }
   })
 
 const killAndWait = (child: ChildProcess) =>
@@ -45,8 +45,8 @@ const killAndWait = (child: ChildProcess) =>
     child.kill("SIGKILL")
   })
 
-const takeRest = Effect.fnUntraced(function*(said: Queue.Dequeue<Said | undefined>) {
-  const all: Array<Said> = []
-  for (let next = yield* Queue.take(said); next !== undefined; next = yield* Queue.take(said)) all.push(next)
+const takeRest = Effect.fnUntraced(function*(output: Queue.Dequeue<ChildReport | undefined>) {
+  const all: Array<ChildReport> = []
+  for (let next = yield* Queue.take(output); next !== undefined; next = yield* Queue.take(output)) all.push(next)
   return all
 })

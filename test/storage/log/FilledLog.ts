@@ -56,7 +56,7 @@ export const copyOf = Effect.fnUntraced(function*(which: "closed" | "crashed") {
 export const reopen = (dataDir: string) =>
   Effect.scoped(Effect.map(openSqlite(dataDir, n1), ({ recovered }) => recovered))
 
-export const expectRefusal = Effect.fnUntraced(function*(dataDir: string, reason: string, message: string) {
+export const expectOpenFailure = Effect.fnUntraced(function*(dataDir: string, reason: string, message: string) {
   const first = yield* Effect.flip(reopen(dataDir))
   assert.strictEqual(first.reason, reason, first.message)
   assert.include(first.message, message)
@@ -66,7 +66,7 @@ export const expectRefusal = Effect.fnUntraced(function*(dataDir: string, reason
 })
 
 /** Flips one bit of a file, at a position given in ten-thousandths of its length, and opens the log. */
-export const expectNoticedOrHarmless = Effect.fnUntraced(function*(dataDir: string, name: string, at: Place) {
+export const expectDetectedOrHarmless = Effect.fnUntraced(function*(dataDir: string, name: string, at: Place) {
   const path = join(dataDir, name)
   flip(path, Math.floor(readFileSync(path).length * at.place / 10_000), 1 << at.bit)
   const result = yield* Effect.result(reopen(dataDir))

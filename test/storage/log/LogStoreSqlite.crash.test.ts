@@ -9,7 +9,15 @@ import { join } from "node:path"
 import { StoreId } from "../../../src/raft/Membership.ts"
 import * as Watermark from "../../../src/storage/log/Watermark.ts"
 import { cut, flip, logFile } from "./Damage.ts"
-import { anyPlace, copyOf, expectNoticedOrHarmless, expectRefusal, filled, FilledDirs, reopen } from "./FilledLog.ts"
+import {
+  anyPlace,
+  copyOf,
+  expectDetectedOrHarmless,
+  expectOpenFailure,
+  filled,
+  FilledDirs,
+  reopen
+} from "./FilledLog.ts"
 import { modelOf } from "./Model.ts"
 
 const wal = (dataDir: string) => `${logFile(dataDir)}-wal`
@@ -49,7 +57,7 @@ layer(FilledDirs.layer)("A log after a crash", (it) => {
       Effect.gen(function*() {
         const dataDir = yield* copyOf("crashed")
         damage(dataDir)
-        yield* expectRefusal(dataDir, "corrupt", message)
+        yield* expectOpenFailure(dataDir, "corrupt", message)
       })
   )
 
@@ -87,7 +95,7 @@ layer(FilledDirs.layer)("A log after a crash", (it) => {
     anyPlace,
     (at) =>
       Effect.scoped(Effect.gen(function*() {
-        yield* expectNoticedOrHarmless(yield* copyOf("crashed"), "log.sqlite-wal", at)
+        yield* expectDetectedOrHarmless(yield* copyOf("crashed"), "log.sqlite-wal", at)
       })),
     { arbitrary: { runs: 60 } }
   )

@@ -9,7 +9,7 @@ import type { Entry } from "../../../src/raft/Entry.ts"
 import { checksumOfEntry, checksumOfHardState, checksumOfStart, encodeEntry } from "../../../src/storage/log/Row.ts"
 import { cut, edit, flip, logFile } from "./Damage.ts"
 import { entryAt, hardStateOf, placeOf } from "./Entries.ts"
-import { anyPlace, copyOf, expectNoticedOrHarmless, expectRefusal, FilledDirs, n1 } from "./FilledLog.ts"
+import { anyPlace, copyOf, expectDetectedOrHarmless, expectOpenFailure, FilledDirs, n1 } from "./FilledLog.ts"
 
 /** Replaces a row by another one with a correct checksum. */
 const forge = (index: number, entry: Entry, sequence: number) =>
@@ -104,16 +104,16 @@ const files: ReadonlyArray<Damage> = [
   ["missing", (dataDir) => rmSync(logFile(dataDir)), "log.sqlite is missing, but"]
 ]
 
-const expectNoticed = Effect.fnUntraced(function*([, damage, message]: Damage) {
+const expectDetected = Effect.fnUntraced(function*([, damage, message]: Damage) {
   const dataDir = yield* copyOf("closed")
   damage(dataDir)
-  yield* expectRefusal(dataDir, "corrupt", message)
+  yield* expectOpenFailure(dataDir, "corrupt", message)
 })
 
 layer(FilledDirs.layer)("A closed log", (it) => {
-  it.effect.each(rows)("a log with %s is rejected as corrupt", expectNoticed)
-  it.effect.each(forgeries)("a log with %s is rejected as corrupt despite valid checksums", expectNoticed)
-  it.effect.each(files)("a log file that is %s is rejected as corrupt", expectNoticed)
+  it.effect.each(rows)("a log with %s is rejected as corrupt", expectDetected)
+  it.effect.each(forgeries)("a log with %s is rejected as corrupt despite valid checksums", expectDetected)
+  it.effect.each(files)("a log file that is %s is rejected as corrupt", expectDetected)
 
   it.effect.each(
     [
@@ -126,7 +126,7 @@ layer(FilledDirs.layer)("A closed log", (it) => {
     Effect.gen(function*() {
       const dataDir = yield* copyOf("closed")
       damage(dataDir)
-      yield* expectRefusal(dataDir, "unsupported-version", message)
+      yield* expectOpenFailure(dataDir, "unsupported-version", message)
     }))
 
   it.effect.prop(
@@ -134,7 +134,7 @@ layer(FilledDirs.layer)("A closed log", (it) => {
     anyPlace,
     (at) =>
       Effect.scoped(Effect.gen(function*() {
-        yield* expectNoticedOrHarmless(yield* copyOf("closed"), "log.sqlite", at)
+        yield* expectDetectedOrHarmless(yield* copyOf("closed"), "log.sqlite", at)
       })),
     { arbitrary: { runs: 60 } }
   )

@@ -26,7 +26,7 @@ const failing = (code: string, syscall: string) =>
   Object.assign(new Error(`${code}: on demand, ${syscall}`), { code, syscall })
 
 /** Returns an EDQUOT error as Node throws it, without a symbolic code. */
-const quotaUsedUp = () => {
+const quotaExceeded = () => {
   const errno = -constants.errno.EDQUOT
   return Object.assign(new Error(`Unknown system error ${errno}, write`), { errno, syscall: "write" })
 }
@@ -49,7 +49,7 @@ describe("A write that fails", () => {
       const store = yield* openSqlite(dataDir, n1)
       failCommits()
       vi.spyOn(fs, "writeSync").mockImplementation(() => {
-        throw quotaUsedUp()
+        throw quotaExceeded()
       })
       syncBuiltinESMExports()
       const error = yield* Effect.flip(store.write(write))
@@ -85,7 +85,7 @@ it.effect("a snapshot write fails as full if the disk quota is exceeded", () =>
   Effect.gen(function*() {
     const file = yield* Effect.flatMap(SnapshotStoreFile.makeDisk(yield* tempDir), ({ open }) => open("a"))
     const handle = yield* Effect.promise(() => fs.promises.open(file.path, "r"))
-    vi.spyOn(Object.getPrototypeOf(handle), "write").mockRejectedValue(quotaUsedUp())
+    vi.spyOn(Object.getPrototypeOf(handle), "write").mockRejectedValue(quotaExceeded())
     yield* Effect.promise(() => handle.close())
     assert.strictEqual((yield* Effect.flip(file.append(new Uint8Array(1)))).reason, "full")
     yield* file.close

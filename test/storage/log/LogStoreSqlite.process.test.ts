@@ -7,26 +7,26 @@ import { spawnSync } from "node:child_process"
 import { chmodSync } from "node:fs"
 import { join } from "node:path"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import type { Said } from "./child.main.ts"
+import type { ChildReport } from "./child.main.ts"
 import { type Child, startChild } from "./Child.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 import { commandOf } from "./Entries.ts"
 
 const n1 = NodeId.make("n1")
 
-const lastAcknowledged = (said: ReadonlyArray<Said>) =>
-  said.reduce((last, line) => "acknowledged" in line ? line.acknowledged : last, 0)
+const lastAcknowledged = (output: ReadonlyArray<ChildReport>) =>
+  output.reduce((last, line) => "acknowledged" in line ? line.acknowledged : last, 0)
 
 /** Waits until the child has acknowledged an entry, kills it, and returns the last entry that it acknowledged. */
 const killAfter = Effect.fnUntraced(function*(child: Child, index: number) {
-  const heard: Array<Said> = []
-  while (lastAcknowledged(heard) < index) {
-    const said = yield* child.next
-    assert.isDefined(said)
-    heard.push(said)
+  const received: Array<ChildReport> = []
+  while (lastAcknowledged(received) < index) {
+    const output = yield* child.next
+    assert.isDefined(output)
+    received.push(output)
   }
   yield* child.kill
-  return lastAcknowledged([...heard, ...yield* child.rest])
+  return lastAcknowledged([...received, ...yield* child.rest])
 })
 
 describe("A process with a log", () => {
@@ -89,10 +89,10 @@ describe("A process with a log", () => {
     Effect.gen(function*() {
       const dataDir = join(yield* tempDir, "data")
       const child = yield* startChild(dataDir, "fill", `trap "" XFSZ; ulimit -f 600; exec "$@"`)
-      const said = yield* child.rest
-      const last = lastAcknowledged(said)
+      const output = yield* child.rest
+      const last = lastAcknowledged(output)
       assert.isAtLeast(last, 1)
-      assert.deepStrictEqual(said.slice(last + 1), [{ failed: "io" }, { failed: "io" }])
+      assert.deepStrictEqual(output.slice(last + 1), [{ failed: "io" }, { failed: "io" }])
       // Opening the log writes to it, so the limit must no longer apply.
       const { recovered } = yield* openSqlite(dataDir, n1)
       assert.lengthOf(recovered.entries, last)
@@ -110,10 +110,10 @@ describe("A process with a log", () => {
       Effect.gen(function*() {
         const dataDir = join(yield* tempDir, "disk", "data")
         const child = yield* startChild(dataDir, "fill", `exec unshare -Urm sh -c '${onSmallDisk}' sh "$@"`)
-        const said = yield* child.rest
-        const last = said.findIndex((line) => "failed" in line) - 1
+        const output = yield* child.rest
+        const last = output.findIndex((line) => "failed" in line) - 1
         assert.isAtLeast(last, 1)
-        assert.deepStrictEqual(said.slice(last + 1), [{ failed: "full" }, { acknowledged: last + 1 }, {
+        assert.deepStrictEqual(output.slice(last + 1), [{ failed: "full" }, { acknowledged: last + 1 }, {
           opened: last + 1
         }])
       })

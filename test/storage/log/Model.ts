@@ -28,7 +28,7 @@ export const nextModel = (model: Model, { compactTo, entries, hardState, reset }
 
 const upTo = (maximum: number) => Schema.Int.check(Schema.isBetween({ minimum: 0, maximum }))
 
-const Wish = Schema.Struct({
+const WriteSpec = Schema.Struct({
   /** How much the node's term increases. */
   rise: upTo(2),
   /** The candidate that gets the vote, if the vote is still free. */
@@ -43,28 +43,28 @@ const Wish = Schema.Struct({
   retain: Schema.NullOr(upTo(9))
 })
 
-export type Script = ReadonlyArray<typeof Wish.Type>
+export type Script = ReadonlyArray<typeof WriteSpec.Type>
 
-export const AnyScript = Arbitrary.array(Arbitrary.schema(Wish), { minLength: 0, maxLength: 12 })
+export const AnyScript = Arbitrary.array(Arbitrary.schema(WriteSpec), { minLength: 0, maxLength: 12 })
 
-export const writeOf = (model: Model, wish: typeof Wish.Type): LogWrite => {
+export const writeOf = (model: Model, spec: typeof WriteSpec.Type): LogWrite => {
   const { hardState } = model
-  const term = hardState.term + wish.rise
-  const canVote = wish.rise > 0 || hardState.votedFor === null
-  const vote = wish.vote === null ? null : NodeId.make(wish.vote)
-  const isNew = wish.rise > 0 || (canVote && vote !== null)
+  const term = hardState.term + spec.rise
+  const canVote = spec.rise > 0 || hardState.votedFor === null
+  const vote = spec.vote === null ? null : NodeId.make(spec.vote)
+  const isNew = spec.rise > 0 || (canVote && vote !== null)
   const last = model.entries.at(-1) ?? model.start
-  const reset = wish.skip === null ? null : resetTo(model, last.index + wish.skip, { term, time: last.time })
-  const kept = reset ?? model.entries.at(-1 - wish.cut) ?? model.start
-  const added = wish.sizes.map((size, offset): Entry =>
-    commandOf(kept.index + 1 + offset, new Uint8Array(size).fill(offset), { term, time: kept.time + wish.wait })
+  const reset = spec.skip === null ? null : resetTo(model, last.index + spec.skip, { term, time: last.time })
+  const kept = reset ?? model.entries.at(-1 - spec.cut) ?? model.start
+  const added = spec.sizes.map((size, offset): Entry =>
+    commandOf(kept.index + 1 + offset, new Uint8Array(size).fill(offset), { term, time: kept.time + spec.wait })
   )
   const end = added.at(-1) ?? reset ?? last
   return {
     hardState: isNew ? hardStateOf(term, canVote ? vote : hardState.votedFor) : null,
     reset,
     entries: added,
-    compactTo: wish.retain === null ? null : LogIndex.make(Math.max(0, end.index - wish.retain))
+    compactTo: spec.retain === null ? null : LogIndex.make(Math.max(0, end.index - spec.retain))
   }
 }
 

@@ -13,11 +13,11 @@ import { openSqlite, tempDir } from "./Directory.ts"
 /** Moves the data aside, and returns the logged warning. */
 const rejoin = (dataDir: string) =>
   Effect.gen(function*() {
-    const said: Array<string> = []
-    const logger = Logger.make<unknown, void>(({ logLevel, message }) => said.push(`${logLevel}: ${String(message)}`))
+    const logged: Array<string> = []
+    const logger = Logger.make<unknown, void>(({ logLevel, message }) => logged.push(`${logLevel}: ${String(message)}`))
     yield* setAsideOnce(dataDir).pipe(Effect.provide([NodeServices.layer, Logger.layer([logger])]))
-    assert.lengthOf(said, 1)
-    return said[0] ?? ""
+    assert.lengthOf(logged, 1)
+    return logged[0] ?? ""
   })
 
 const storeIdIn = (dataDir: string) =>
@@ -29,8 +29,8 @@ describe("A node that rejoins", () => {
       const dataDir = yield* tempDir
       const before = yield* storeIdIn(dataDir)
       const log = readFileSync(join(dataDir, "log.sqlite"))
-      const said = yield* rejoin(dataDir)
-      assert.match(said, /^Warn: --rejoin: moved this node's data to \S+\/set-aside-1; joining as a new/)
+      const logged = yield* rejoin(dataDir)
+      assert.match(logged, /^Warn: --rejoin: moved this node's data to \S+\/set-aside-1; joining as a new/)
       assert.deepEqual(readFileSync(join(dataDir, "set-aside-1", "log.sqlite")), log)
       assert.isFalse(existsSync(join(dataDir, "log.sqlite")))
       assert.notStrictEqual(yield* storeIdIn(dataDir), before)

@@ -11,20 +11,20 @@ import type { LogStore, LogStoreError } from "../../../src/storage/LogStore.ts"
 import { openSqlite } from "./Directory.ts"
 import { commandOf, hardStateOf } from "./Entries.ts"
 
-export type Said =
+export type ChildReport =
   | { readonly opened: number }
   | { readonly acknowledged: number }
   | { readonly failed: string }
 
-const say = (said: Said) => writeSync(1, `${JSON.stringify(said)}\n`)
+const print = (output: ChildReport) => writeSync(1, `${JSON.stringify(output)}\n`)
 
-const sayFailed = ({ reason }: LogStoreError) => Effect.sync(() => say({ failed: reason }))
+const printFailure = ({ reason }: LogStoreError) => Effect.sync(() => print({ failed: reason }))
 
 const [, , dataDir = "", mode] = process.argv
 
 const open = Effect.tap(
   openSqlite(dataDir, NodeId.make("n1")),
-  ({ recovered }) => Effect.sync(() => say({ opened: recovered.entries.length }))
+  ({ recovered }) => Effect.sync(() => print({ opened: recovered.entries.length }))
 )
 
 const writeNext = (store: LogStore["Service"], index: number, bytes: number) =>
@@ -32,31 +32,31 @@ const writeNext = (store: LogStore["Service"], index: number, bytes: number) =>
     hardState: index === 1 ? hardStateOf(1, null) : null,
     entries: [commandOf(index, new Uint8Array(bytes).fill(index))]
   }).pipe(
-    Effect.andThen(Effect.sync(() => say({ acknowledged: index })))
+    Effect.andThen(Effect.sync(() => print({ acknowledged: index })))
   )
 
 const writeUntilItFails = Effect.fnUntraced(function*(store: LogStore["Service"], bytes: number) {
   let index = store.recovered.entries.length
   const failure = yield* Effect.flip(Effect.forever(Effect.suspend(() => writeNext(store, ++index, bytes))))
-  say({ failed: failure.reason })
+  print({ failed: failure.reason })
   return index
 })
 
 const fill = Effect.fnUntraced(function*(store: LogStore["Service"]) {
   const index = yield* writeUntilItFails(store, 50_000)
   rmSync(`${dataDir}.ballast`, { force: true })
-  yield* Effect.catchTag(writeNext(store, index, 50_000), "LogStoreError", sayFailed)
+  yield* Effect.catchTag(writeNext(store, index, 50_000), "LogStoreError", printFailure)
 })
 
 /** Waits until the parent process has exited. */
-const untilAlone = Effect.callback<void>((resume) => {
+const untilParentExits = Effect.callback<void>((resume) => {
   process.stdin.on("end", () => resume(Effect.void)).resume()
 })
 
 const run = Effect.gen(function*() {
-  if (mode === "hold") return yield* Effect.andThen(open, untilAlone)
+  if (mode === "hold") return yield* Effect.andThen(open, untilParentExits)
   if (mode === "write") return yield* Effect.flatMap(open, (store) => writeUntilItFails(store, 300))
   return yield* Effect.flatMap(open, fill)
 })
 
-await Effect.runPromise(Effect.scoped(Effect.catchTag(run, "LogStoreError", sayFailed)))
+await Effect.runPromise(Effect.scoped(Effect.catchTag(run, "LogStoreError", printFailure)))

@@ -43,7 +43,7 @@ const receiveAll = Effect.fnUntraced(function*(store: Store, from: Store, stored
  * Repeats `work` on a store that holds snapshot 3, crashing one step later each time, until the work completes. Returns
  * the index of the snapshot that survived each run.
  */
-const stopEverywhere = Effect.fnUntraced(function*(
+const crashAtEveryStep = Effect.fnUntraced(function*(
   end: (disk: SnapshotStoreMemory.MemoryDisk) => void,
   work: (store: Store) => Effect.Effect<unknown, unknown>
 ) {
@@ -58,13 +58,13 @@ const stopEverywhere = Effect.fnUntraced(function*(
     }))
     end(disk)
     disk.trouble = Effect.void
-    found.push(yield* Effect.scoped(Effect.flatMap(open(disk), expectWhole)))
+    found.push(yield* Effect.scoped(Effect.flatMap(open(disk), expectIntact)))
     if (isDone) assert.strictEqual(found.at(-1), 7)
   }
   return found
 })
 
-const expectWhole = Effect.fnUntraced(function*(store: Store) {
+const expectIntact = Effect.fnUntraced(function*(store: Store) {
   const index = store.latest()?.snapshot.index ?? assert.fail("no snapshot is left")
   assert.deepStrictEqual(yield* loaded(store), blocksOf(index))
   yield* writeAt(store, 9)
@@ -77,7 +77,7 @@ describe("The latest snapshot", () => {
     "the old or the new snapshot is intact if %s at any step of a write",
     ([, end]) =>
       Effect.gen(function*() {
-        const found = yield* stopEverywhere(end, (store) => writeAt(store, 7))
+        const found = yield* crashAtEveryStep(end, (store) => writeAt(store, 7))
         assert.isAtLeast(found.length, 8)
         assert.deepStrictEqual(found, found.toSorted())
         assert.deepStrictEqual([...new Set(found)], [3, 7])
@@ -90,7 +90,7 @@ describe("The latest snapshot", () => {
       Effect.gen(function*() {
         const from = yield* open(SnapshotStoreMemory.makeDisk())
         const stored = yield* writeAt(from, 7)
-        const found = yield* stopEverywhere(end, (store) =>
+        const found = yield* crashAtEveryStep(end, (store) =>
           Effect.gen(function*() {
             const receiving = yield* store.receive(stored)
             while (receiving.offset() < stored.bytes) {
@@ -109,7 +109,7 @@ describe("The latest snapshot", () => {
     Effect.gen(function*() {
       const indexOn = (disk: SnapshotStoreMemory.MemoryDisk) =>
         Effect.scoped(Effect.map(open(disk), (store) => store.latest()?.snapshot.index))
-      const found = yield* stopEverywhere(
+      const found = yield* crashAtEveryStep(
         (disk) => {
           disk.trouble = Effect.void
           const before = Effect.runSync(indexOn(disk))

@@ -41,7 +41,7 @@ const watchSyncs = Effect.map(methodsOfFiles, (methods) => {
 })
 
 /** Limits each read and write to this many bytes, as a nearly full disk may. */
-const bitByBit = (bytesMax: number) =>
+const limitTransferSize = (bytesMax: number) =>
   Effect.map(methodsOfFiles, (methods) => {
     const { read, write } = methods
     vi.spyOn(methods, "read").mockImplementation(function(this: FileHandle, bytes, at, length, offset) {
@@ -56,11 +56,11 @@ describe("A snapshot on a disk with short reads and writes", () => {
   it.effect("a snapshot is stored and read intact despite short reads and writes", () =>
     Effect.gen(function*() {
       const fixture = yield* fileFixture
-      yield* bitByBit(7)
+      yield* limitTransferSize(7)
       const stored = yield* use(fixture, (store) => writeAt(store, 3))
       vi.restoreAllMocks()
       assert.deepStrictEqual(yield* use(fixture, loaded), blocksOf(3))
-      yield* bitByBit(7)
+      yield* limitTransferSize(7)
       assert.deepStrictEqual(yield* use(fixture, loaded), blocksOf(3))
       assert.lengthOf(yield* use(fixture, (store) => store.read(stored, 5, 50)), 50)
     }))

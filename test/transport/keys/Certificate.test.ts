@@ -76,10 +76,10 @@ describe("A node whose certificate changes", () => {
       const states = yield* FileStates
       const now = yield* watch(certificateFiles({ certFile, keyFile }))
       writeFileSync(certFile, second.certificate)
-      yield* afterAWhile(() => states.get("certificate")?.isRefused === true)
+      yield* advanceUntil(() => states.get("certificate")?.isRefused === true)
       assert.strictEqual(now().chain, first.certificate)
       writeFileSync(keyFile, second.privateKey)
-      yield* afterAWhile(() => now().chain === second.certificate)
+      yield* advanceUntil(() => now().chain === second.certificate)
       assert.isFalse(states.get("certificate")?.isRefused)
     }).pipe(Effect.provideService(FileStates, new Map()), makeLogs().keep))
 
@@ -102,11 +102,11 @@ describe("A node whose certificate changes", () => {
 })
 
 /**
- * Advances the test clock by the reload interval until `isSo` holds. Files are read in real time, so each step also
- * waits briefly.
+ * Advances the test clock by the reload interval until `condition` holds. Files are read in real time, so each step
+ * also waits briefly.
  */
-const afterAWhile = Effect.fnUntraced(function*(isSo: () => boolean) {
-  while (!isSo()) {
+const advanceUntil = Effect.fnUntraced(function*(condition: () => boolean) {
+  while (!condition()) {
     yield* TestClock.adjust("10 seconds")
     yield* Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 5)))
   }

@@ -92,11 +92,11 @@ describe("Nodes with certificates from one CA", () => {
 
   it("an operator's certificate does not authenticate a peer, but a node's authenticates an operator", () => {
     const key = nodeWith(a)
-    const judged = (shown: Pair, isAuthorized: boolean) =>
+    const rolesOf = (shown: Pair, isAuthorized: boolean) =>
       (["peer", "operator"] as const).map((who) =>
         authenticates(key, new X509Certificate(shown.certificate), isAuthorized, who)
       )
-    assert.deepStrictEqual([judged(b, true), judged(web, true), judged(b, false)], [
+    assert.deepStrictEqual([rolesOf(b, true), rolesOf(web, true), rolesOf(b, false)], [
       [true, true],
       [false, true],
       [false, false]

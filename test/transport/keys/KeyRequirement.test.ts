@@ -13,10 +13,10 @@ import { type Entry, LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import { tlsDefaults } from "../../support/TlsDefaults.ts"
 
-const asked = { request: "a/b/1", by: "operator", from: "" }
-const close: AccessCommand = { _tag: "Close", ...asked }
-const open: AccessCommand = { _tag: "Open", ...asked }
-const require = (isRequired: boolean): AccessCommand => ({ _tag: "RequireKey", ...asked, isRequired })
+const origin = { request: "a/b/1", by: "operator", from: "" }
+const close: AccessCommand = { _tag: "Close", ...origin }
+const open: AccessCommand = { _tag: "Open", ...origin }
+const require = (isRequired: boolean): AccessCommand => ({ _tag: "RequireKey", ...origin, isRequired })
 
 const at = (index: number, payload: Entry["payload"]): Entry => ({
   index: LogIndex.make(index),
@@ -31,7 +31,7 @@ const entryOf = (command: AccessCommand, index: number) =>
     bytes: Codec.batch.encode({ commands: [], access: [command], note: { wallMillis: 0, historyMax: 0 } })
   })
 
-const founding = (hasKey: boolean) =>
+const bootstrapEntry = (hasKey: boolean) =>
   at(1, { _tag: "Config", membership: { clusterId: mint("1", hasKey), members: [] } })
 
 const startsOn = (access: AccessTable, entries: ReadonlyArray<Entry>) =>
@@ -40,7 +40,7 @@ const startsOn = (access: AccessTable, entries: ReadonlyArray<Entry>) =>
 it.effect("A node without the cluster key starts only if its data does not require authentication", () =>
   Effect.gen(function*() {
     const ofLog = (hasKey: boolean, ...commands: ReadonlyArray<AccessCommand>) =>
-      startsOn(new AccessTable(), [founding(hasKey), ...commands.map(entryOf)])
+      startsOn(new AccessTable(), [bootstrapEntry(hasKey), ...commands.map(entryOf)])
     assert.isTrue(yield* ofLog(false))
     assert.isFalse(yield* ofLog(true))
     assert.isFalse(yield* ofLog(false, require(true), close))
@@ -55,5 +55,5 @@ it.effect("A node without the cluster key starts only if its data does not requi
 
 it.effect("A node with the cluster key starts on any data", () =>
   Effect.gen(function*() {
-    assert.isTrue(yield* startsOn(new AccessTable(initialWithAuthentication), [founding(true)]))
+    assert.isTrue(yield* startsOn(new AccessTable(initialWithAuthentication), [bootstrapEntry(true)]))
   }).pipe(Effect.provideService(ClusterKeys, Effect.succeed([]))))
