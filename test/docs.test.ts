@@ -84,7 +84,7 @@ describe("docs/raft.md", () => {
     ])
     assert.deepStrictEqual(missingFunctions("`Role.run` (`src/node`)"), [])
     assert.deepStrictEqual(
-      missingTests("`durability`: \"sends neither a vote nor a vote request\", \"a lie\"; `interaction/a-wiped-…`"),
+      missingTests("`durability`: \"sends neither a vote nor a vote request\", \"a lie\"; `interaction/wiped-disk-…`"),
       [
         "durability: \"a lie\""
       ]

@@ -7,11 +7,11 @@ import { execFileSync, spawnSync } from "node:child_process"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { check } from "./history/Check.ts"
-import { ignored } from "./history/Core.ts"
+import { ignored } from "./history/MinimalConflict.ts"
 import { type Operation, parseHistory } from "./history/Operation.ts"
-import { hasOrder } from "./support/EveryOrder.ts"
-import { recorded } from "./support/Recorded.ts"
-import { randomHistory } from "./support/Scribbled.ts"
+import { hasOrder } from "./support/ExhaustiveSearch.ts"
+import { recorded } from "./support/RecordedHistory.ts"
+import { randomHistory } from "./support/RandomHistory.ts"
 
 const root = join(import.meta.dirname, "../..")
 const folder = join(import.meta.dirname, "history")
@@ -114,7 +114,7 @@ describe("parseHistory", () => {
 describe("npm run check -- history", () => {
   const main = join(root, "scripts/history/main.ts")
   it("the command explains a violation and exits with 1", () => {
-    const file = join(folder, "bad/a-lost-wake-up.jsonl")
+    const file = join(folder, "bad/lost-wakeup.jsonl")
     const { status, stdout } = spawnSync(process.execPath, [main, file], { encoding: "utf8" })
     assert.strictEqual(status, 1)
     assert.match(stdout, /\n +1\. .* acquire by o2, waiting 500 ms: held\n +2\. .* release by o1: ok with token 1\n/)
@@ -122,7 +122,7 @@ describe("npm run check -- history", () => {
   })
 
   it("the command reports a linearizable history and exits with 0", () => {
-    const file = join(folder, "good/from-hand-to-hand.jsonl")
+    const file = join(folder, "good/sequential-holders.jsonl")
     const stdout = execFileSync(process.execPath, [main, file], { encoding: "utf8" })
     assert.match(stdout, /: 4 operations on 1 locks: 2 grants, 0 of unknown outcome\nlinearizable\n$/)
   })

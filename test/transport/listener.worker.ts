@@ -8,7 +8,7 @@ import type { NodeId } from "../../src/raft/Membership.ts"
 import { Transport } from "../../src/transport/Transport.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"
 import { helloOf } from "./Node.ts"
-import { open, portTaken, receivedAt, stateAt } from "./slots.ts"
+import { open, portTaken, receivedAt, stateAt } from "./workerMemoryLayout.ts"
 
 export interface Data {
   readonly self: NodeId

@@ -7,7 +7,7 @@ import { NodeId, StoreId } from "../../../src/raft/Membership.ts"
 import { defaultSettings } from "../../../src/raft/RaftState.ts"
 import { namesOf } from "./build.ts"
 import { Cluster, type Envelope } from "./Cluster.ts"
-import { formatAction, formatMessage, formatRoleChange, roleOf } from "./words.ts"
+import { formatAction, formatMessage, formatRoleChange, roleOf } from "./transcriptFormat.ts"
 
 type Command = (...words: ReadonlyArray<string>) => void
 

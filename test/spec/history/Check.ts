@@ -5,7 +5,7 @@
  * On failure, it reports the conflicting operations. A history with few grants proves nothing, so the verdict counts
  * them.
  */
-import { type Core, coreOf } from "./Core.ts"
+import { type Core, coreOf } from "./MinimalConflict.ts"
 import type { Operation } from "./Operation.ts"
 import { preparedHistory } from "./PreparedHistory.ts"
 import { search } from "./Search.ts"

@@ -2,7 +2,7 @@
  * Formats the result of a history check: what was checked, and the conflicting operations of each fault.
  */
 import type { Fault, Verdict } from "./Check.ts"
-import type { Core } from "./Core.ts"
+import type { Core } from "./MinimalConflict.ts"
 import { noHolder, type State } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 

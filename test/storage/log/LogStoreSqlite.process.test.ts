@@ -8,7 +8,7 @@ import { chmodSync } from "node:fs"
 import { join } from "node:path"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import type { ChildReport } from "./child.main.ts"
-import { type Child, startChild } from "./Child.ts"
+import { type Child, startChild } from "./ChildProcess.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 import { commandOf } from "./Entries.ts"
 
