@@ -53,7 +53,7 @@ interface State {
   hardState: HardState
   entries: ReadonlyArray<Entry>
   sent: Array<Sent>
-  takeMessages: Array<{ readonly to: NodeId; readonly message: PeerMessage }>
+  otherMessages: Array<{ readonly to: NodeId; readonly message: PeerMessage }>
   isBroken: boolean
   isHanging: boolean
   options: OpenOptions | null
@@ -98,7 +98,7 @@ export const layer = (timings: Timings) =>
       hardState: { term: Term.make(1), votedFor: null },
       entries: [bootstrapEntry],
       sent: [],
-      takeMessages: [],
+      otherMessages: [],
       isBroken: false,
       isHanging: false,
       options: null
@@ -136,10 +136,10 @@ const transport = (state: State) => {
     const stored = { hardState: state.hardState, lastIndex: state.entries.length }
     for (const message of messages) {
       if (message._tag === "Raft") state.sent.push({ to, message: message.message, stored })
-      else state.takeMessages.push({ to, message })
+      else state.otherMessages.push({ to, message })
     }
   }
-  const receiveMessage = (to: NodeId, messages: ReadonlyArray<PeerMessage>) => Effect.sync(() => record(to, messages))
+  const offer = (to: NodeId, messages: ReadonlyArray<PeerMessage>) => Effect.sync(() => record(to, messages))
   // A broken connection accepts nothing, so a waiting sender notices at once.
   const write = (to: ReadonlyArray<NodeId>, messages: ReadonlyArray<PeerMessage>) => {
     if (state.isBroken) return to
@@ -147,14 +147,12 @@ const transport = (state: State) => {
     return []
   }
   const send = (to: NodeId, messages: ReadonlyArray<PeerMessage>) =>
-    Effect.suspend(() =>
-      state.isBroken ? Effect.die(new Error("the connection is broken")) : receiveMessage(to, messages)
-    )
+    Effect.suspend(() => state.isBroken ? Effect.die(new Error("the connection is broken")) : offer(to, messages))
   return Layer.succeed(Transport, {
     open: (options) =>
       Effect.sync(() => {
         state.options = options
-        return { offer: receiveMessage, send, write, setPeers: () => Effect.void }
+        return { offer, send, write, setPeers: () => Effect.void }
       })
   })
 }
@@ -165,7 +163,7 @@ const wire = (state: State) => {
     take: () => state.sent.splice(0),
     receive: (peer, message) => deliver(TransportEvent.Received({ peer, messages: [{ _tag: "Raft", message }] })),
     receiveMessage: (peer, message) => deliver(TransportEvent.Received({ peer, messages: [message] })),
-    takeMessages: () => state.takeMessages.splice(0),
+    takeMessages: () => state.otherMessages.splice(0),
     storedTo: () => state.entries.length,
     breakConnection: () => {
       state.isBroken = true

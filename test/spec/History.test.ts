@@ -10,8 +10,8 @@ import { check } from "./history/Check.ts"
 import { ignored } from "./history/MinimalConflict.ts"
 import { type Operation, parseHistory } from "./history/Operation.ts"
 import { hasOrder } from "./support/ExhaustiveSearch.ts"
-import { recorded } from "./support/RecordedHistory.ts"
 import { randomHistory } from "./support/RandomHistory.ts"
+import { recorded } from "./support/RecordedHistory.ts"
 
 const root = join(import.meta.dirname, "../..")
 const folder = join(import.meta.dirname, "history")

@@ -15,8 +15,8 @@ import type { Data } from "./listener.worker.ts"
 import { type Logs, makeLogs } from "./Logs.ts"
 import { helloOf, numbered, openNode, type TestNode } from "./Node.ts"
 import { listening, makeRelay } from "./Relay.ts"
-import { portTaken, receivedAt, stateAt } from "./workerMemoryLayout.ts"
 import { freePort, host, onFreePort } from "./TcpHarness.ts"
+import { portTaken, receivedAt, stateAt } from "./workerMemoryLayout.ts"
 
 const [n1, n2, n3] = [NodeId.make("n1"), NodeId.make("n2"), NodeId.make("n3")]
 
