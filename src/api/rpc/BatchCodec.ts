@@ -86,15 +86,12 @@ const writeGroup = (to: ByteWriter, { operations, seqDone, session }: Group): vo
 
 const readGroup = (from: ByteReader): Group => {
   const flags = from.byte()
-  const session = (flags & 1) === 0 ? undefined : Redacted.make(from.text())
-  const seqDone = (flags & 2) === 0 ? undefined : from.count()
   const operations: Array<Operation> = []
+  const group: Mutable<Group> = { operations }
+  if ((flags & 1) !== 0) group.session = Redacted.make(from.text())
+  if ((flags & 2) !== 0) group.seqDone = from.count()
   for (let left = from.count(); left > 0; left--) operations.push(readOperation(from))
-  return {
-    ...(session === undefined ? undefined : { session }),
-    ...(seqDone === undefined ? undefined : { seqDone }),
-    operations
-  }
+  return group
 }
 
 const writeOperation = (to: ByteWriter, operation: Operation): void => {

@@ -124,8 +124,9 @@ const lengthBytes = 4
 
 /** Builds a length-prefixed frame. `body` is copied, because the encoder reuses its buffer. */
 export const framed = (body: Uint8Array): Uint8Array => {
-  const frame = new Uint8Array(lengthBytes + body.length)
-  new DataView(frame.buffer).setUint32(0, body.length)
+  // A pooled buffer saves a native allocation for each frame.
+  const frame = Buffer.allocUnsafe(lengthBytes + body.length)
+  frame.writeUInt32BE(body.length)
   frame.set(body, lengthBytes)
   return frame
 }
