@@ -6,6 +6,7 @@ import type { AcquireError, LockLost } from "./ClientErrors.ts"
 import type { AcquireRequest } from "./engine/AcquireRequest.ts"
 import { type Client, EnclosingWork } from "./engine/Client.ts"
 import type { HeldLock, LockState } from "./engine/HeldLock.ts"
+import { gettersFor } from "./HandleGetters.ts"
 
 /**
  * A lock that is held until it is released or lost.
@@ -141,19 +142,16 @@ const assertNotLost = (held: HeldLock): Effect.Effect<void, LockLost> =>
 const lost = (held: HeldLock): Effect.Effect<never, LockLost> =>
   Effect.callback((resume) => Effect.sync(held.onLost((loss) => resume(Effect.fail(loss)))))
 
-export const lockOf = (client: Client["Service"], held: HeldLock): Lock => ({
-  name: held.name,
-  token: Effect.as(assertNotLost(held), held.grant.token),
-  state: Effect.sync(() => held.state),
-  leftMillis: Effect.sync(() => held.leftMillis),
-  get signal() {
-    return held.signal
-  },
-  get notice() {
-    return held.notice
-  },
-  beat: Effect.sync(() => held.beat()),
-  assertHeld: assertHeld(held),
-  lost: lost(held),
-  release: client.release(held)
-})
+export const lockOf = (client: Client["Service"], held: HeldLock): Lock =>
+  withGetters(held, {
+    name: held.name,
+    token: Effect.as(assertNotLost(held), held.grant.token),
+    state: Effect.sync(() => held.state),
+    leftMillis: Effect.sync(() => held.leftMillis),
+    beat: Effect.sync(() => held.beat()),
+    assertHeld: assertHeld(held),
+    lost: lost(held),
+    release: client.release(held)
+  })
+
+const withGetters = gettersFor("signal", "notice")

@@ -91,11 +91,12 @@ export const requestOf = (
   defaults: Defaults
 ): Effect.Effect<AcquireRequest, InvalidRequest> =>
   Effect.suspend(() => {
-    const request = read(name, options, defaults)
+    const request = readRequest(name, options, defaults)
     return request instanceof InvalidRequest ? Effect.fail(request) : Effect.succeed(request)
   })
 
-const read = (
+/** The synchronous form of `requestOf`. */
+export const readRequest = (
   name: string,
   options: WorkOptions,
   defaults: Defaults

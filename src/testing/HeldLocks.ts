@@ -21,7 +21,15 @@ export class HeldLocks {
     return {
       ...client,
       acquire: (request, restore) =>
-        Effect.tap(client.acquire(request, restore), (held) => Effect.sync(() => this.#add(held)))
+        Effect.tap(client.acquire(request, restore), (held) => Effect.sync(() => this.#add(held))),
+      begin: (request, { granted, rejected }) =>
+        client.begin(request, {
+          granted: (held) => {
+            this.#add(held)
+            granted(held)
+          },
+          rejected
+        })
     }
   }
 

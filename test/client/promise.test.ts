@@ -3,6 +3,7 @@
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect } from "effect"
+import { getEventListeners } from "node:events"
 import { hostname, userInfo } from "node:os"
 import {
   type Client,
@@ -168,6 +169,30 @@ for (const transport of ["rpc", "http"] as const) {
       after.abort()
       held.assertHeld()
       assert.isFalse(held.signal.aborted)
+    })
+
+    test("acquire removes its abort listener when it resolves or rejects", async (one, two, name) => {
+      const { signal } = new AbortController()
+      const acquiring = one.acquire(name, { signal })
+      assert.lengthOf(getEventListeners(signal, "abort"), 1)
+      await acquiring
+      assert.instanceOf(await rejection(two.tryAcquire(name, { signal })), LockHeld)
+      assert.isEmpty(getEventListeners(signal, "abort"))
+    })
+
+    test("the error of a rejected acquire has the stack of the awaiting function", async (one, two, name) => {
+      await one.acquire(name)
+      const awaitingFunction = async () => void await two.tryAcquire(name)
+      assert.include((await rejection(awaitingFunction()) as Error).stack, "awaitingFunction")
+    })
+
+    test("a lock can be spread, destructured and proxied like a plain object", async (one, _, name) => {
+      const lock = await one.acquire(name)
+      const proxy = new Proxy(lock, {})
+      assert.include({ ...lock }, { name, token: lock.token, state: "held", signal: lock.signal, notice: lock.notice })
+      const { release } = lock
+      await release()
+      assert.deepStrictEqual([lock.state, proxy.state], ["lost", "lost"])
     })
 
     test("acquire releases a grant that races with the abort of its signal", async (one, two, name) => {

@@ -12,7 +12,7 @@ export interface CycleCallbacks {
 }
 
 export const begin = (client: Client["Service"], name: string, { granted, refused, released }: CycleCallbacks): void =>
-  client.begin(requestOf(name, client.ttlMillis), {
+  void client.begin(requestOf(name, client.ttlMillis), {
     granted: (lock) => {
       granted()
       lock.release(released)

@@ -46,8 +46,8 @@ export class Client extends Context.Service<Client, {
    * interruption leaves nothing behind: the waiter leaves the queue, or the grant is released.
    */
   readonly acquire: (request: AcquireRequest, restore: Restore) => Effect.Effect<HeldLock, AcquireError>
-  /** The callback form of `acquire`. It needs no fiber, which matters to callers that run many acquires at once. */
-  readonly begin: (request: AcquireRequest, listener: AcquireListener) => void
+  /** The callback form of `acquire`. It needs no fiber, and creates no tracing span. */
+  readonly begin: (request: AcquireRequest, listener: AcquireListener) => Pick<Acquisition, "cancel">
   /**
    * Releases a lock and waits for the response. If the cluster is slow or rejects the request, the effect succeeds
    * anyway and the release continues in the background.
@@ -96,7 +96,7 @@ const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
     ttlMillis,
     ...shutdown,
     acquire: (request, restore) => traced(warn(request), (request) => acquire(dispatcher, sessions, request, restore)),
-    begin: (request, listener) => void new Acquisition(dispatcher, sessions, request, listener),
+    begin: (request, listener) => new Acquisition(dispatcher, sessions, warn(request), listener),
     release: (lock) => Effect.callback((resume) => lock.release(() => resume(Effect.void))),
     finish: (lock) => Effect.callback((resume) => lock.finish(() => resume(Effect.void))),
     problem: () => dispatcher.problem,

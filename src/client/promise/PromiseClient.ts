@@ -11,7 +11,7 @@ import { Client as Engine } from "../engine/Client.ts"
 import type { HeldLock } from "../engine/HeldLock.ts"
 import { forceRelease, type Freed } from "../ForceRelease.ts"
 import { isLockEvent } from "../LockEvents.ts"
-import { inLockOrder, remainingWait, requestOf } from "../LockOptions.ts"
+import { inLockOrder, readRequest, remainingWait } from "../LockOptions.ts"
 import {
   checkNames,
   checkOptions,
@@ -22,8 +22,9 @@ import {
   lockOptionNames
 } from "./ArgumentChecks.ts"
 import { defaultEnvironment, type Environment } from "./Environment.ts"
+import { acquire } from "./PromiseAcquire.ts"
 import type { ClientOptions } from "./PromiseClientOptions.ts"
-import { doWhileHeld, lockOf, signalOf } from "./PromiseLock.ts"
+import { doWhileHeld, lockOf, releaseAll, signalOf } from "./PromiseLock.ts"
 import type { LockEvent, LockInfo } from "./ResultTypes.ts"
 import { run, until } from "./RunPromise.ts"
 import type * as Types from "./Types.ts"
@@ -125,8 +126,8 @@ class PromiseClient implements Types.Client {
       checkNames(names) ?? checkOptions(options, lockOptionNames) ?? checkWork(work),
       () =>
         this.#holdAll(names, { ...options }).then((all) => {
-          const locks = names.map((name) => lockOf(all.get(name)!, this.#release))
-          return doWhileHeld([...all.values()], options?.signal, this.#finish, (signal) => work({ locks, signal }))
+          const locks = names.map((name) => lockOf(all.get(name)!))
+          return doWhileHeld([...all.values()], options?.signal, (signal) => work({ locks, signal }))
         })
     )
   }
@@ -145,18 +146,18 @@ class PromiseClient implements Types.Client {
   }
 
   get(name: string): Promise<LockInfo> {
-    return this.#run(this.#engine.get(name), undefined)
+    return this.#run(this.#engine.get(name))
   }
 
   free(name: string, options: Types.FreeOptions = {}): Promise<Freed> {
     return ifValid(
       checkOptions(options, freeOptionNames),
-      () => this.#run(forceRelease(this.#engine, name, options), undefined)
+      () => this.#run(forceRelease(this.#engine, name, options))
     )
   }
 
   check(name: string, token: number): Promise<boolean> {
-    return this.#run(this.#engine.check(name, token), undefined)
+    return this.#run(this.#engine.check(name, token))
   }
 
   close(): Promise<void> {
@@ -173,12 +174,12 @@ class PromiseClient implements Types.Client {
     return this.close()
   }
 
-  #run<A, E>(effect: Effect.Effect<A, E>, signal: AbortSignal | undefined): Promise<A> {
-    return this.#isClosed ? Promise.reject(closedError()) : run(this.#runtime, effect, signal)
+  #run<A, E>(effect: Effect.Effect<A, E>): Promise<A> {
+    return this.#isClosed ? Promise.reject(closedError()) : run(this.#runtime, effect)
   }
 
   #lock(name: string, options: Types.LockOptions, waits: boolean): Promise<Types.Lock> {
-    return this.#hold(name, options, waits).then((held) => lockOf(held, this.#release))
+    return this.#hold(name, options, waits).then(lockOf)
   }
 
   /** Acquires a lock. If the signal aborts, the wait is canceled, and a grant that has just arrived is released. */
@@ -189,29 +190,18 @@ class PromiseClient implements Types.Client {
     isForWork = false,
     heldLocks = enclosingLocks()
   ): Promise<HeldLock> {
-    const engine = this.#engine
-    const defaults = { ttlMillis: engine.ttlMillis, waits, heldLocks, isForWork }
-    let held: HeldLock | null = null
-    const hold = Effect.uninterruptibleMask((restore) =>
-      requestOf(name, options, defaults).pipe(
-        Effect.flatMap((request) => engine.acquire(request, restore)),
-        Effect.tap((lock) => Effect.sync(() => (held = lock)))
-      )
-    )
-    return this.#run(hold, options.signal).catch((error: unknown) => {
-      held?.discard()
-      throw error
-    })
+    if (this.#isClosed) return Promise.reject(closedError())
+    const defaults = { ttlMillis: this.#engine.ttlMillis, waits, heldLocks, isForWork }
+    return acquire(this.#engine, () => readRequest(name, options, defaults), options.signal)
   }
 
   #holdAll(names: ReadonlyArray<string>, options: Types.LockOptions): Promise<ReadonlyMap<string, HeldLock>> {
     const all = new Map<string, HeldLock>()
     const outer = enclosingLocks()
-    const releaseAll = () => Promise.all([...all.values()].map(this.#release))
-    return this.#run(remainingWait(options), undefined).then((remaining) => {
+    return this.#run(remainingWait(options)).then((remaining) => {
       const holdNext = (held: Promise<unknown>, name: string) =>
         held
-          .then(() => this.#run(remaining, undefined))
+          .then(() => this.#run(remaining))
           .then((wait) => {
             // If a lock that is already held is lost, stop waiting for the remaining locks.
             const signal = all.size === 0 ? options.signal : signalOf([...all.values()], options.signal)
@@ -227,26 +217,16 @@ class PromiseClient implements Types.Client {
       return inLockOrder(names).reduce(holdNext, Promise.resolve()).then(
         () => all,
         (error: unknown) =>
-          releaseAll().then(() => {
+          releaseAll(all.values()).then(() => {
             throw error
           })
       )
     })
   }
 
-  readonly #release = (held: HeldLock): Promise<void> => this.#runDetached(this.#engine.release(held))
-
-  /** Releases a lock after its work has ended, or keeps the lock for the rest of its minimum hold. */
-  readonly #finish = (held: HeldLock): Promise<void> => this.#runDetached(this.#engine.finish(held))
-
   #runWork<A>(held: HeldLock, signal: AbortSignal | undefined, work: Types.Work<A>): Promise<A> {
-    const lock = lockOf(held, this.#release)
-    return doWhileHeld(
-      [held],
-      signal,
-      this.#finish,
-      (signal) => work({ token: held.token, signal, lock, beat: lock.beat })
-    )
+    const lock = lockOf(held)
+    return doWhileHeld([held], signal, (signal) => work({ token: held.token, signal, lock, beat: lock.beat }))
   }
 
   #lead<A>(name: string, options: Types.ModeOptions, work: Types.Work<A>): Promise<A> {

@@ -6,29 +6,26 @@
  */
 import { runWhileHolding } from "../EnclosingLocks.ts"
 import { checkOnRead, type HeldLock } from "../engine/HeldLock.ts"
+import { gettersFor } from "../HandleGetters.ts"
 import type { Lock } from "./Types.ts"
 
-export type Release = (held: HeldLock) => Promise<void>
+const release = (held: HeldLock): Promise<void> => new Promise((resolve) => held.release(resolve))
 
-export const lockOf = (held: HeldLock, release: Release): Lock => ({
-  name: held.name,
-  get token() {
-    return held.token
-  },
-  get state() {
-    return held.state
-  },
-  get signal() {
-    return held.signal
-  },
-  get notice() {
-    return held.notice
-  },
-  beat: () => held.beat(),
-  assertHeld: () => held.assertHeld(),
-  release: () => release(held),
-  [Symbol.asyncDispose]: () => release(held)
-})
+export const releaseAll = (all: Iterable<HeldLock>): Promise<unknown> => Promise.all(Array.from(all, release))
+
+/** Releases a lock after its work has ended, or keeps the lock for the rest of its minimum hold. */
+const finish = (held: HeldLock): Promise<void> => new Promise((resolve) => held.finish(resolve))
+
+const withGetters = gettersFor("token", "state", "signal", "notice")
+
+export const lockOf = (held: HeldLock): Lock =>
+  withGetters(held, {
+    name: held.name,
+    beat: () => held.beat(),
+    assertHeld: () => held.assertHeld(),
+    release: () => release(held),
+    [Symbol.asyncDispose]: () => release(held)
+  })
 
 /** Returns a signal that aborts when any of the locks is lost or the caller's signal aborts. */
 export const signalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | undefined): AbortSignal => {
@@ -44,7 +41,6 @@ export const signalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | und
 export const doWhileHeld = <A>(
   all: ReadonlyArray<HeldLock>,
   signal: AbortSignal | undefined,
-  finish: Release,
   work: (signal: AbortSignal) => PromiseLike<A> | A
 ): Promise<A> => {
   const finishAll = (): Promise<unknown> => Promise.all(all.map(finish))

@@ -1,33 +1,25 @@
 /**
- * Runs effects as promises. An abort signal interrupts the effect. The promise rejects with the unwrapped error or with
- * the signal's reason.
+ * Runs effects as promises, which reject with the unwrapped error, and ends streams when a signal aborts.
  */
 import { Cause, Effect, type ManagedRuntime, Option, Stream } from "effect"
 import { closedError } from "../engine/CallErrors.ts"
 
 export type Runtime<R, E> = ManagedRuntime.ManagedRuntime<R, E>
 
-export const run = <A, E, R, ER>(
-  runtime: Runtime<R, ER>,
-  effect: Effect.Effect<A, E, R>,
-  signal: AbortSignal | undefined
-): Promise<A> => {
-  if (signal?.aborted === true) return Promise.reject(signal.reason)
-  return runtime.runPromiseExit(effect, signal && { signal }).then((exit) => {
+export const run = <A, E, R, ER>(runtime: Runtime<R, ER>, effect: Effect.Effect<A, E, R>): Promise<A> =>
+  runtime.runPromiseExit(effect).then((exit) => {
     if (exit._tag === "Success") return exit.value
-    throw rejectionOf(exit.cause, signal)
+    throw rejectionOf(exit.cause)
   })
-}
 
-const rejectionOf = (cause: Cause.Cause<unknown>, signal: AbortSignal | undefined): unknown => {
+const rejectionOf = (cause: Cause.Cause<unknown>): unknown => {
   const error = Option.getOrUndefined(Cause.findErrorOption(cause))
   if (error !== undefined) return withCallerStack(error)
-  if (!Cause.hasInterruptsOnly(cause)) return Cause.squash(cause)
-  return signal?.aborted === true ? signal.reason : closedError()
+  return Cause.hasInterruptsOnly(cause) ? closedError() : Cause.squash(cause)
 }
 
 /** Replaces the client's internal stack frames with those of the code that awaits the promise. */
-const withCallerStack = (error: unknown): unknown => {
+export const withCallerStack = (error: unknown): unknown => {
   if (error instanceof Error) Error.captureStackTrace(error, withCallerStack)
   return error
 }

@@ -131,7 +131,7 @@ export const createTestCluster = (): TestCluster => {
   // Built synchronously in this environment, because fibers keep the scheduler that they start with.
   Effect.runSyncWith(environment)(runtime.contextEffect)
   const call = <A>(use: (cluster: MemoryCluster["Service"]) => Effect.Effect<A>): Promise<A> =>
-    run(runtime, Effect.flatMap(MemoryCluster, use), undefined)
+    run(runtime, Effect.flatMap(MemoryCluster, use))
   const clients = new Map<Client, ClientControls>()
   const join = (controls: ClientControls): Promise<TestClient> =>
     clientFromEngine(() => controls.engine, environment).then((client) => {
