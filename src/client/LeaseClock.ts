@@ -36,12 +36,13 @@ export class LeaseClock extends Context.Service<LeaseClock, {
       // The offset of the uptime from the monotonic clock, which grows with every suspend.
       let suspendedMillis = machineMillis(clock) - monotonicMillis()
       const from = suspendedMillis
-      const atLeast = () => monotonicMillis() + suspendedMillis - from
       return LeaseClock.of({
-        atLeast,
+        atLeast: () => monotonicMillis() + suspendedMillis - from,
         now: () => {
-          suspendedMillis = Math.max(suspendedMillis, machineMillis(clock) - monotonicMillis())
-          return atLeast()
+          const machine = machineMillis(clock)
+          const monotonic = monotonicMillis()
+          suspendedMillis = Math.max(suspendedMillis, machine - monotonic)
+          return monotonic + suspendedMillis - from
         }
       })
     })

@@ -2,15 +2,15 @@
  * A client engine that a test drives step by step, with the real lock table in place of a cluster. The test sees each
  * request, and decides whether and when it is applied, rejected, delivered or lost.
  */
-import { Clock, Effect, Queue, Redacted } from "effect"
+import { Clock, Effect, Redacted, Scheduler } from "effect"
 import { SessionId } from "../../src/api/Fields.ts"
 import type { Group, Operation, Outcome, Problem } from "../../src/api/rpc/StreamProtocol.ts"
 import type { AcquireError } from "../../src/client/ClientErrors.ts"
 import type { AcquireRequest } from "../../src/client/engine/AcquireRequest.ts"
 import { Acquisition } from "../../src/client/engine/Acquisition.ts"
-import type { Call } from "../../src/client/engine/Call.ts"
 import { Dispatcher } from "../../src/client/engine/Dispatcher.ts"
 import type { HeldLock } from "../../src/client/engine/HeldLock.ts"
+import { Outbox } from "../../src/client/engine/Outbox.ts"
 import { SessionPool } from "../../src/client/engine/SessionPool.ts"
 import { LockName, RequestId } from "../../src/lock/Identifiers.ts"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
@@ -139,15 +139,13 @@ const makeSleepers = () => {
 const noCallbacks = { onBusy() {}, onNoLeader() {}, onLeader() {}, onRenewNow() {}, onKeyRejected() {} }
 
 const drainOutbox = (dispatcher: Dispatcher): ReadonlyArray<Sent> => {
-  const { outbox } = dispatcher.options
-  if (Queue.sizeUnsafe(outbox) === 0) return []
-  const batches = dispatcher.toBatches(Effect.runSync(Queue.takeAll(outbox)))
+  const batches = dispatcher.takeBatches()
   return batches.flat().flatMap((group) => group.operations.map((operation) => ({ group, operation })))
 }
 
 export const makeManualEngine = () => {
   let now = 0
-  const outbox = Effect.runSync(Queue.unbounded<Call>())
+  const outbox = new Outbox(new Scheduler.MixedScheduler().makeDispatcher())
   const clock = { now: () => now, atLeast: () => now }
   const sleepers = makeSleepers()
   const dispatcher = new Dispatcher({ ...noCallbacks, clock, random: () => 0.5, outbox })

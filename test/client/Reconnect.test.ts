@@ -2,7 +2,7 @@
  * When a client leaves an unresponsive node, and how often it reconnects.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Queue } from "effect"
+import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { NoLeader, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
 import { NoAnswer } from "../../src/client/ClientErrors.ts"
@@ -80,7 +80,7 @@ describe("A disconnected client", () => {
       client.pass(50)
       client.dispatcher.tick()
     }
-    assert.strictEqual(Queue.sizeUnsafe(client.dispatcher.options.outbox), 0)
+    assert.strictEqual(client.dispatcher.options.outbox.size, 0)
     client.dispatcher.connected()
     assert.deepStrictEqual(client.take().map(({ operation }) => operation._tag).toSorted(), ["Acquire", "Release"])
   })

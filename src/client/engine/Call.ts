@@ -61,6 +61,8 @@ export interface Call extends CallOptions {
   sentAt: number
   /** The time at which a rejected call is retried. `Infinity` while an attempt is in flight. */
   retryAt: number
+  /** Whether the call is waiting in the outbox to be sent. */
+  isInOutbox: boolean
   /** Whether the call was resent at `updateAt`. */
   isUpdated: boolean
   /** The last transient error that a node returned for the call. */

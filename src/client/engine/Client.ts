@@ -5,7 +5,7 @@
  * On close, the client waits for code that is running under its locks, and then ends its sessions so that other clients
  * need not wait for the TTL. Both steps have a timeout.
  */
-import { Clock, Context, Effect, FiberSet, Latch, Layer, Queue, Random, type Stream, Tracer } from "effect"
+import { Clock, Context, Effect, FiberSet, Latch, Layer, Random, type Stream, Tracer } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { LockView } from "../../api/Locks.ts"
 import type { InvalidRequest } from "../../api/Problems.ts"
@@ -27,12 +27,13 @@ import {
 import { ClientTransport } from "../transport/ClientTransport.ts"
 import type { AcquireRequest } from "./AcquireRequest.ts"
 import { type AcquireListener, Acquisition } from "./Acquisition.ts"
-import type { Call, CallResult } from "./Call.ts"
+import type { CallResult } from "./Call.ts"
 import { closedError, overloadedError, unavailableError } from "./CallErrors.ts"
 import type { Fork } from "./ClientSession.ts"
 import { Connector } from "./Connector.ts"
 import { Dispatcher, requestTimeoutMillis, tickMillis } from "./Dispatcher.ts"
 import type { HeldLock } from "./HeldLock.ts"
+import { Outbox } from "./Outbox.ts"
 import { SessionPool } from "./SessionPool.ts"
 
 /** Restores the caller's interruptibility, as in `Effect.uninterruptibleMask`. */
@@ -128,7 +129,7 @@ const start = Effect.fnUntraced(function*(transport: ClientTransport["Service"],
   const dispatcher = new Dispatcher({
     clock: yield* LeaseClock,
     random: () => random.nextDoubleUnsafe(),
-    outbox: yield* Queue.unbounded<Call>(),
+    outbox: yield* Effect.withFiber((fiber) => Effect.succeed(new Outbox(fiber.currentDispatcher))),
     onBusy: () => busy.openUnsafe(),
     onNoLeader: () => connector.switchNode(),
     onLeader: (address) => connector.setLeader(address),
@@ -142,14 +143,12 @@ const start = Effect.fnUntraced(function*(transport: ClientTransport["Service"],
   }
   const connector: Connector = new Connector(dispatcher, transport)
   const sessions: SessionPool = new SessionPool({ dispatcher, fork, label })
-  const tick = Effect.gen(function*() {
-    yield* busy.await
-    yield* Effect.sleep(tickMillis)
+  const tick = busy.whenOpen(Effect.map(Effect.sleep(tickMillis), () => {
     if (dispatcher.tick()) connector.switchNode()
     if (dispatcher.isIdle) busy.closeUnsafe()
-  })
+  }))
   fork(connector.run)
-  fork(Effect.forever(tick))
+  fork(Effect.forever(tick, { disableYield: true }))
   return { dispatcher, sessions, fork }
 })
 

@@ -2,12 +2,12 @@
  * Keeps a client connected to the leader if possible, and otherwise to any node. Nodes are dialed concurrently with
  * staggered starts, and a new connection is opened before the current connection is closed.
  */
-import { Effect, Exit, type Fiber, Latch, Queue, Random, Scope } from "effect"
+import { Effect, Exit, type Fiber, Latch, Random, Scope } from "effect"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { NoAnswer } from "../ClientErrors.ts"
 import type { ClientTransport, Link } from "../transport/ClientTransport.ts"
 import { unreachableMessage } from "./CallErrors.ts"
-import type { Dispatcher } from "./Dispatcher.ts"
+import type { Batch, Dispatcher } from "./Dispatcher.ts"
 
 interface OpenLink {
   readonly link: Link
@@ -222,11 +222,13 @@ export class Connector {
 }
 
 /** Sends queued calls over the connection. Returns when the connection fails. */
-const sendCalls = (dispatcher: Dispatcher, link: Link): Effect.Effect<void> =>
-  Effect.gen(function*() {
-    const calls = yield* Queue.takeAll(dispatcher.options.outbox)
-    for (const batch of dispatcher.toBatches(calls)) yield* link.send(batch)
-  }).pipe(Effect.forever, Effect.catch(() => Effect.void))
+const sendCalls = (dispatcher: Dispatcher, link: Link): Effect.Effect<void> => {
+  const { ready } = dispatcher.options.outbox
+  const sendFrom = (batches: ReadonlyArray<Batch>, at: number): Effect.Effect<void, NoAnswer> =>
+    at === batches.length ? ready : Effect.flatMap(link.send(batches[at]!), () => sendFrom(batches, at + 1))
+  const sendQueued = Effect.suspend(() => sendFrom(dispatcher.takeBatches(), 0))
+  return sendQueued.pipe(Effect.forever({ disableYield: true }), Effect.catch(() => Effect.void))
+}
 
 const openingPollMillis = 5
 const openingMillisMax = 1_000

@@ -6,17 +6,17 @@
  * A call costs no fiber and no timer. Retries are safe: acquires, releases and renewals that change the TTL carry a
  * sequence number, other renewals are idempotent, and a session that was opened twice expires with its TTL.
  */
-import { Queue } from "effect"
 import type { Group, Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
 import type { Call, CallOptions, CallSession } from "./Call.ts"
+import type { Outbox } from "./Outbox.ts"
 
 export interface DispatcherOptions {
   readonly clock: LeaseClock["Service"]
   /** Returns a random number between 0 and 1. */
   readonly random: () => number
-  readonly outbox: Queue.Queue<Call>
+  readonly outbox: Outbox
   /** Called when a call becomes pending. From then on `tick` must be called until the dispatcher is idle. */
   readonly onBusy: () => void
   /** Called when the node reports that it cannot reach a leader. */
@@ -32,7 +32,7 @@ export interface DispatcherOptions {
   readonly onKeyRejected: () => void
 }
 
-type Batch = ReadonlyArray<Group>
+export type Batch = ReadonlyArray<Group>
 
 /** How often `tick` is called while any call is pending. */
 export const tickMillis = 50
@@ -120,6 +120,7 @@ export class Dispatcher {
       id: -1,
       sentAt: -1,
       retryAt: Infinity,
+      isInOutbox: false,
       isUpdated: false,
       problem: null,
       authFailure: null
@@ -160,14 +161,9 @@ export class Dispatcher {
     for (const call of this.#calls()) if (this.#isPending(call)) this.#timeOut(call)
   }
 
-  /** Groups queued calls into batches and marks them as sent. Skips calls that have completed or are not ready. */
-  toBatches(calls: ReadonlyArray<Call>): ReadonlyArray<Batch> {
-    // A call that was resent appears in the outbox more than once.
-    const sendable = new Set<Call>()
-    for (const call of calls) {
-      const isReady = (call.session === null || call.session.id !== null) && call.canSend?.() !== false
-      if (isReady && this.#isPending(call)) sendable.add(call)
-    }
+  /** Empties the outbox into batches and marks the calls as sent. Skips calls that have completed or are not ready. */
+  takeBatches(): ReadonlyArray<Batch> {
+    const sendable = this.options.outbox.takeAll().filter((call) => isReady(call) && this.#isPending(call))
     return packBatches(sendable, this.now)
   }
 
@@ -261,7 +257,7 @@ export class Dispatcher {
     call.authFailure = null
     this.#pending.set(call.id, call)
     // The outbox is not drained while disconnected, and the next connection resends all pending calls anyway.
-    if (this.#isConnected) Queue.offerUnsafe(this.options.outbox, call)
+    if (this.#isConnected) this.options.outbox.add(call)
     this.options.onBusy()
   }
 
@@ -312,6 +308,9 @@ const isTransient = (problem: Problem): problem is TransientProblem =>
 
 const problemOf = ({ problem, session }: Call): Problem | null => problem ?? session?.openProblem ?? null
 
+const isReady = ({ canSend, session }: Call): boolean =>
+  (session === null || session.id !== null) && canSend?.() !== false
+
 const isInFlight = ({ retryAt, sentAt }: Call): boolean => sentAt >= 0 && retryAt === Infinity
 
 const isOverdue = (call: Call, now: number): boolean =>
@@ -328,7 +327,7 @@ const nodeTimeoutFor = ({ session }: Call): number =>
 const batchBytesMax = 512 * 1024
 
 /** Splits calls into batches that fit in a frame. Within a batch, sessions are ordered by their first call. */
-const packBatches = (calls: Iterable<Call>, now: number): ReadonlyArray<Batch> => {
+const packBatches = (calls: ReadonlyArray<Call>, now: number): ReadonlyArray<Batch> => {
   const batches: Array<Batch> = []
   let bySession = new Map<CallSession | null, Array<Operation>>()
   let bytes = 0

@@ -1,0 +1,50 @@
+/**
+ * Collects the calls of one event-loop iteration, so that they are sent in one batch.
+ *
+ * A busy client waits here once per batch. A `Queue` would do the same job, but creates several effects for each wait.
+ */
+import { Effect, type Scheduler } from "effect"
+import type { Call } from "./Call.ts"
+
+export class Outbox {
+  readonly #scheduler: Scheduler.SchedulerDispatcher
+  readonly #calls: Array<Call> = []
+  /** Resumes the fiber that waits for `ready`. Has no effect if that fiber was interrupted. */
+  #resume: ((effect: Effect.Effect<void>) => void) | null = null
+
+  constructor(scheduler: Scheduler.SchedulerDispatcher) {
+    this.#scheduler = scheduler
+  }
+
+  get size(): number {
+    return this.#calls.length
+  }
+
+  /** Adds a call, unless it is already in the outbox. */
+  add(call: Call): void {
+    if (call.isInOutbox) return
+    call.isInOutbox = true
+    this.#calls.push(call)
+    this.#wakeSender()
+  }
+
+  /** Removes and returns all calls, in the order in which they were added. */
+  takeAll(): ReadonlyArray<Call> {
+    // Emptying the array lets the calls be collected young, even if the array is in the old generation.
+    const calls = this.#calls.splice(0)
+    for (const call of calls) call.isInOutbox = false
+    return calls
+  }
+
+  /** Waits until the outbox has a call and the current iteration has ended. Only one fiber may wait at a time. */
+  readonly ready: Effect.Effect<void> = Effect.callback((resume) => {
+    this.#resume = resume
+    if (this.size > 0) this.#wakeSender()
+  })
+
+  #wakeSender(): void {
+    const resume = this.#resume
+    this.#resume = null
+    if (resume !== null) this.#scheduler.scheduleTask(() => resume(Effect.void), 0)
+  }
+}
