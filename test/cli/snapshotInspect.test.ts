@@ -8,7 +8,7 @@ import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { gzipSync } from "node:zlib"
 import { acquire } from "../lock/support/commands.ts"
-import { piecesOf } from "../lock/support/snapshots.ts"
+import { snapshotChunksOf } from "../lock/support/snapshots.ts"
 import { Story } from "../lock/support/Story.ts"
 import { backupBytes, invalidBackups, writeBackup } from "./support/BackupFile.ts"
 import { directory } from "./support/Directory.ts"
@@ -42,7 +42,7 @@ describe("holdfast snapshot inspect", () => {
       const file = join(yield* directory, "backup")
       const story = new Story({ ann: 15_000 })
       story.at(1_000, acquire("a", "ann"))
-      writeFileSync(file, backupBytes(piecesOf(story.table.snapshot())))
+      writeFileSync(file, backupBytes(snapshotChunksOf(story.table.snapshot())))
       const { stdout } = yield* holdfast("snapshot", "inspect", file)
       assert.include(stdout.split("\n"), "locks     1, in 1 session; the longest TTL is 15s")
     }))

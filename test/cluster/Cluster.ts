@@ -25,7 +25,7 @@ import { MemoryNetwork } from "../../src/transport/MemoryNetwork.ts"
 import type { Versions } from "../../src/transport/Preamble.ts"
 import { ourVersions } from "../../src/transport/Protocol.ts"
 import * as TransportMemory from "../../src/transport/TransportMemory.ts"
-import { piecesOf } from "../lock/support/snapshots.ts"
+import { snapshotChunksOf } from "../lock/support/snapshots.ts"
 import { serverDefaults } from "../support/ServerDefaults.ts"
 
 const timings = {
@@ -117,7 +117,7 @@ const restore = Effect.fnUntraced(function*(nodeId: NodeId, table: LockTable) {
   const membership = { clusterId: ClusterId.make(`restored-on-${nodeId}`), members }
   const place = { index: LogIndex.make(42), term: Term.make(7), time: table.time }
   const snapshot = { ...place, configIndex: place.index, membership }
-  yield* (yield* SnapshotStore).write(snapshot, Stream.fromIterable(piecesOf(table.snapshot())))
+  yield* (yield* SnapshotStore).write(snapshot, Stream.fromIterable(snapshotChunksOf(table.snapshot())))
   yield* store.write({ hardState: { term: place.term, votedFor: null }, reset: place, entries: [] })
 })
 

@@ -17,7 +17,7 @@ import * as LogStoreSqlite from "../../src/storage/log/LogStoreSqlite.ts"
 import { LogStore } from "../../src/storage/LogStore.ts"
 import { makeEncoder } from "../../src/storage/snapshots/SnapshotFile.ts"
 import * as SnapshotStoreFile from "../../src/storage/snapshots/SnapshotStoreFile.ts"
-import { piecesOf } from "../lock/support/snapshots.ts"
+import { snapshotChunksOf } from "../lock/support/snapshots.ts"
 import { copyFiles } from "../storage/log/Damage.ts"
 import { tempDir } from "../storage/log/Directory.ts"
 
@@ -152,7 +152,7 @@ describe("A backup of 3bde2ce", () => {
       const { block, end, header } = makeEncoder()
       const parts = [
         header({ snapshot, release }),
-        ...piecesOf(table.snapshot()).map((one) => block(one).slice()),
+        ...snapshotChunksOf(table.snapshot()).map((one) => block(one).slice()),
         end()
       ]
       assert.deepEqual(Buffer.concat(parts), readFileSync(backup))

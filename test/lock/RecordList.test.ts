@@ -9,7 +9,7 @@ import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
 import { acquire, mint, open, queue, release } from "./support/commands.ts"
 import { heapBytes } from "./support/heap.ts"
-import { piecesOf, restored } from "./support/snapshots.ts"
+import { restored, snapshotChunksOf } from "./support/snapshots.ts"
 
 /** Round-trips the commands through the codec, so that each string is newly allocated, as on a follower. */
 const apply = (table: LockTable, commands: ReadonlyArray<LockCommand>): void => {
@@ -78,7 +78,7 @@ describe("The state's memory estimate", () => {
     }
     assertClose(table.bytes() - estimate, heapBytes() - heap)
     const again = heapBytes()
-    const copy = restored(piecesOf(table.snapshot()))
+    const copy = restored(snapshotChunksOf(table.snapshot()))
     assertClose(copy.bytes(), heapBytes() - again)
     // Keeps both tables reachable until here.
     assert.strictEqual(copy.totals().held, table.totals().held)

@@ -8,7 +8,7 @@ import type { Settled } from "../../src/lock/LockReply.ts"
 import { LockStore } from "../../src/node/LockStore.ts"
 import { LogIndex, Term } from "../../src/raft/Entry.ts"
 import { acquire, name, open, token } from "../lock/support/commands.ts"
-import { piecesOf } from "../lock/support/snapshots.ts"
+import { snapshotChunksOf } from "../lock/support/snapshots.ts"
 
 const stores = Effect.all([LockStore, Effect.provide(LockStore, LockStore.layer, { local: true })])
 
@@ -35,7 +35,7 @@ describe("A lock store", () => {
       const reader = from.snapshot()
       applyTo(from, 2, acquire("b", "ann", { lock: "after" }))
       const restoring = to.restoring()
-      for (const chunk of piecesOf(reader)) restoring.add(chunk)
+      for (const chunk of snapshotChunksOf(reader)) restoring.add(chunk)
       restoring.install()
       assert.deepStrictEqual([tokenOf(to, "before"), tokenOf(to, "after")], [1, null])
       const { settled } = applyTo(to, 2, acquire("b", "ann", { lock: "after" }))
@@ -45,7 +45,7 @@ describe("A lock store", () => {
   it.effect("the lock store switches to formats that release 0.1.0 rejects once an account exists", () =>
     Effect.gen(function*() {
       const [from, to] = yield* stores
-      const versionOf = (store: LockStore["Service"]) => piecesOf(store.snapshot())[0]![4]
+      const versionOf = (store: LockStore["Service"]) => snapshotChunksOf(store.snapshot())[0]![4]
       assert.deepStrictEqual([versionOf(from), from.format()], [2, 2])
       const origin = { request: "a/b/1", by: "operator", from: "::1" }
       const make = { _tag: "MakeKey", ...origin, account: "ann", may: ["see"], hash: "aa", endsAt: null } as const
@@ -57,7 +57,7 @@ describe("A lock store", () => {
       assert.deepStrictEqual(access, [{ request: "a/b/1", reply: { _tag: "AccessChanged", changes: 1 } }])
       assert.deepStrictEqual([versionOf(from), from.format(), from.hasSessions()], [3, 3, true])
       const restoring = to.restoring()
-      for (const chunk of piecesOf(from.snapshot())) restoring.add(chunk)
+      for (const chunk of snapshotChunksOf(from.snapshot())) restoring.add(chunk)
       restoring.install()
       assert.strictEqual(to.access().digest(), from.access().digest())
       assert.strictEqual(to.access().holderOf("aa")?.account.name, "ann")
@@ -68,7 +68,7 @@ describe("A lock store", () => {
       const [from, to] = yield* stores
       applyTo(from, 1, open("ann", 1_000), acquire("a", "ann", { lock: "theirs" }))
       applyTo(to, 1, open("bob", 1_000), acquire("b", "bob", { lock: "ours" }))
-      const [chunk] = piecesOf(from.snapshot())
+      const [chunk] = snapshotChunksOf(from.snapshot())
       const restoring = to.restoring()
       restoring.add(chunk!.subarray(0, -1))
       assert.throws(restoring.install, "the snapshot of the lock state cannot be read: it is truncated")
@@ -83,12 +83,12 @@ describe("A lock store", () => {
     Effect.gen(function*() {
       const [from, to] = yield* stores
       applyTo(to, 1, open("bob", 1_000), acquire("b", "bob", { lock: "ours" }))
-      const whole = piecesOf(to.snapshot())
+      const whole = snapshotChunksOf(to.snapshot())
       const reader = to.snapshot()
       const restoring = to.restoring()
-      for (const chunk of piecesOf(from.snapshot())) restoring.add(chunk)
+      for (const chunk of snapshotChunksOf(from.snapshot())) restoring.add(chunk)
       restoring.install()
-      assert.deepStrictEqual(piecesOf(reader), whole)
+      assert.deepStrictEqual(snapshotChunksOf(reader), whole)
       assert.isFalse(to.hasSessions())
     }).pipe(Effect.provide(LockStore.layer)))
 })

@@ -9,7 +9,7 @@ import { ClusterId, NodeId, StoreId } from "../../../src/raft/Membership.ts"
 import type { Snapshot } from "../../../src/raft/Snapshot.ts"
 import { makeEncoder } from "../../../src/storage/snapshots/SnapshotFile.ts"
 import { acquire, queue } from "../../lock/support/commands.ts"
-import { piecesOf } from "../../lock/support/snapshots.ts"
+import { snapshotChunksOf } from "../../lock/support/snapshots.ts"
 import { Story } from "../../lock/support/Story.ts"
 
 const snapshot: Snapshot = {
@@ -26,14 +26,14 @@ const snapshot: Snapshot = {
   }
 }
 
-export const backupBytes = (pieces = piecesOf(tableOf().snapshot())): Buffer => {
+export const backupBytes = (pieces = snapshotChunksOf(tableOf().snapshot())): Buffer => {
   const { block, end, header } = makeEncoder()
   return Buffer.concat([header({ snapshot, release: "0.0.9" }), ...pieces.map((bytes) => block(bytes).slice()), end()])
 }
 
 /** `parts` are the snapshots of other state machines. */
 export const writeBackup = (path: string, parts?: ReadonlyArray<Part>): void =>
-  writeFileSync(path, backupBytes(piecesOf(tableOf().snapshot(undefined, parts))))
+  writeFileSync(path, backupBytes(snapshotChunksOf(tableOf().snapshot(undefined, parts))))
 
 const tableOf = () => {
   const story = new Story({ ann: 15_000, bob: 60_000 })

@@ -6,7 +6,7 @@ import { MalformedSnapshot } from "../../../src/data/ByteReader.ts"
 import { crc32 } from "../../../src/data/Checksum.ts"
 import { makeLockTable, restoreLockTable } from "../../../src/lock/LockTable.ts"
 import { acquire, open, release } from "../support/commands.ts"
-import { bytesOf, piecesOf, restored } from "../support/snapshots.ts"
+import { bytesOf, restored, snapshotChunksOf } from "../support/snapshots.ts"
 import * as golden from "./goldenVersion2.ts"
 
 const goldenTable = (entries = golden.entries) => {
@@ -83,7 +83,7 @@ describe("Snapshot format 2", () => {
 
   it("a snapshot uses format 3 while it has named parts, and format 2 without them", () => {
     const parts = [{ name: "keys", bytes: Buffer.from("some") }, { name: "none", bytes: new Uint8Array() }]
-    const bytes = Buffer.concat(piecesOf(goldenTable().snapshot(1, parts)))
+    const bytes = Buffer.concat(snapshotChunksOf(goldenTable().snapshot(1, parts)))
     assert.deepStrictEqual([bytes[4], golden.bytes[4]], [3, 2])
     for (const length of [1, 7, bytes.length]) {
       const restoring = restoreLockTable()
@@ -104,7 +104,7 @@ describe("Snapshot format 2", () => {
     const lock = "\u0416".repeat(512)
     const acquires = Array.from({ length: 2_000 }, (_, seq) => acquire(`a${seq}`, "ann", { lock, mode: "shared", seq }))
     table.apply(1, [open("ann", 60_000), acquire("a", "ann", { lock, owner: "o" }), ...acquires])
-    const chunks = piecesOf(table.snapshot())
+    const chunks = snapshotChunksOf(table.snapshot())
     assert.isAbove(chunks.length, 5)
     for (const chunk of chunks) assert.isAtMost(chunk.length, 262_144)
     assert.strictEqual(restored(chunks).digest(), table.digest())
@@ -141,7 +141,7 @@ describe("A corrupt lock snapshot", () => {
   })
 
   it("restoring a snapshot rejects a missing, duplicated or reordered block", () => {
-    const blocks = piecesOf(goldenTable().snapshot(1))
+    const blocks = snapshotChunksOf(goldenTable().snapshot(1))
     assert.isAbove(blocks.length, 10)
     for (let at = 1; at < blocks.length; at++) {
       const wrong = "checksum mismatch"
@@ -222,7 +222,7 @@ describe("Starting a second snapshot", () => {
     const reader = table.snapshot()
     assert.throws(() => table.snapshot(), "OneSnapshotAtATime")
     reader.end()
-    assert.strictEqual(piecesOf(table.snapshot()).length, 1)
+    assert.strictEqual(snapshotChunksOf(table.snapshot()).length, 1)
     // A late `end` of the previous snapshot does not end the next one.
     const next = table.snapshot()
     reader.end()

@@ -10,7 +10,7 @@ import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import { type LockTable, makeLockTable, type SnapshotReader } from "../../../src/lock/LockTable.ts"
 import { open } from "../support/commands.ts"
 import { type Entry, History, Player } from "../support/History.ts"
-import { bytesOf, piecesOf, restored } from "../support/snapshots.ts"
+import { bytesOf, restored, snapshotChunksOf } from "../support/snapshots.ts"
 
 /** A snapshot that is being read. */
 class IncrementalReader {
@@ -21,7 +21,7 @@ class IncrementalReader {
 
   /** `blockBytes` is small, so that each chunk contains only one or a few records. */
   constructor(table: LockTable, blockBytes: number) {
-    this.#expected = Buffer.concat(piecesOf(table.snapshot(blockBytes)))
+    this.#expected = Buffer.concat(snapshotChunksOf(table.snapshot(blockBytes)))
     this.#reader = table.snapshot(blockBytes)
   }
 

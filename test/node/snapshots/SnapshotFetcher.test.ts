@@ -16,7 +16,7 @@ import { failure } from "../../../src/storage/snapshots/SnapshotErrors.ts"
 import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import { SnapshotStore, type StoredSnapshot } from "../../../src/storage/SnapshotStore.ts"
 import type { PeerMessage } from "../../../src/transport/PeerMessage.ts"
-import { piecesOf } from "../../lock/support/snapshots.ts"
+import { snapshotChunksOf } from "../../lock/support/snapshots.ts"
 import { node } from "../../raft/support/build.ts"
 import { snapshotAt } from "../../storage/snapshots/Snapshots.ts"
 import { makeReplica } from "../support/replica.ts"
@@ -29,7 +29,10 @@ const openStore = (disk = SnapshotStoreMemory.makeDisk()) =>
 /** Creates a leader's snapshot store that holds a snapshot at `index`. */
 const storeWith = Effect.fnUntraced(function*(index: number) {
   const store = yield* openStore()
-  const stored = yield* store.write(snapshotAt(index), Stream.fromIterable(piecesOf(makeLockTable().snapshot())))
+  const stored = yield* store.write(
+    snapshotAt(index),
+    Stream.fromIterable(snapshotChunksOf(makeLockTable().snapshot()))
+  )
   return { store, stored }
 })
 

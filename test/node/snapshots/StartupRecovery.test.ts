@@ -14,7 +14,7 @@ import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
 import type { Recovered } from "../../../src/storage/LogStore.ts"
 import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import { SnapshotStore } from "../../../src/storage/SnapshotStore.ts"
-import { piecesOf } from "../../lock/support/snapshots.ts"
+import { snapshotChunksOf } from "../../lock/support/snapshots.ts"
 import { entriesOf, hardStateOf } from "../../storage/log/Entries.ts"
 import { snapshotAt } from "../../storage/snapshots/Snapshots.ts"
 
@@ -26,7 +26,7 @@ const start = (log: Partial<Recovered>, snapshot: readonly [index: number, term:
     const disk = LogStoreMemory.makeDisk()
     disk.contents = { ...LogStoreMemory.emptyContents(n1, StoreId.make("store")), ...log }
     const restored = yield* Effect.gen(function*() {
-      const chunks = piecesOf(makeLockTable().snapshot())
+      const chunks = snapshotChunksOf(makeLockTable().snapshot())
       yield* (yield* SnapshotStore).write(snapshotAt(...snapshot), Stream.fromIterable(chunks))
       return yield* StartupRecovery.restore
     }).pipe(
