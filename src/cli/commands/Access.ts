@@ -135,7 +135,7 @@ const log = Command.make("log", flags, ({ json, nodes }) =>
 
 const logTable = (acts: ReadonlyArray<ActView>): string =>
   table(
-    ["time", "by", "from", "action", "account", "permissions", "keys"],
+    ["time", "by", "from", "action", "account", "permissions", "keys and subjects"],
     acts.map(({ account, at, by, does, from, identities = [], keys, limits, may }) => ({
       color: "cyan" as const,
       cells: [
