@@ -26,6 +26,8 @@ if (missing.length > 0) {
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-identity-"))
 process.on("exit", () => rmSync(directory, { recursive: true, force: true }))
+// The exit handlers stop the child processes, and a signal would skip them.
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1))
 
 /** Replaces a file atomically, as the kubelet does, and returns its path. */
 const write = (name: string, content: string): string => {
@@ -45,13 +47,15 @@ const launch = (program: string, args: ReadonlyArray<string>, variables: NodeJS.
   return { child, done }
 }
 
-/** Reports whether the output matches, and ends the check if it does not. */
-const expect = (what: string, output: string, pattern: RegExp): void => {
-  if (pattern.test(output)) return console.log(`ok     ${what}`)
-  console.log(`FAILED ${what}\nexpected ${pattern}, got:\n${output}\n\nThe nodes' log:`)
+const fail = (what: string, details: string): never => {
+  console.log(`FAILED ${what}\n${details}\n\nThe nodes' log:`)
   for (const entry of cluster.log.slice(-30)) console.log(JSON.stringify(entry))
-  process.exit(1)
+  return process.exit(1)
 }
+
+/** Reports whether the output matches, and ends the check if it does not. */
+const expect = (what: string, output: string, pattern: RegExp): void =>
+  pattern.test(output) ? console.log(`ok     ${what}`) : fail(what, `expected ${pattern}, got:\n${output}`)
 
 /** Repeats `probe` until its output matches, or for two minutes. Returns the last output. */
 const until = async (
@@ -179,10 +183,11 @@ const holder = holdfast(pod, "run", "billing/held", "--ttl", "30s", "--", "cat")
 const holderOf = async (token: string) => {
   const response = await until(
     /"holders":\[\{/,
-    () => get(httpPort, `/locks/${encodeURIComponent("billing/held")}`, token)
+    () => get(httpPort, `/v1/locks/${encodeURIComponent("billing/held")}`, token)
   )
-  const [grant] = JSON.parse(response.slice("200 ".length)).holders ?? []
-  return { fencingToken: grant?.token, expiresAt: performance.now() + grant?.expiresInMs }
+  if (!/"holders":\[\{/.test(response)) fail("the command holds its lock", response)
+  const [grant] = JSON.parse(response.slice("200 ".length)).holders
+  return { fencingToken: grant.token, expiresAt: performance.now() + grant.expiresInMs }
 }
 const { fencingToken } = await holderOf(first)
 

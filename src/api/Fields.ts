@@ -175,7 +175,10 @@ export const makeFields = (limits: Limits) => {
     expiresInMs: described("expiresInMs", integer(1, 3_650 * 86_400_000)),
     limits: described("limits", AccountLimits),
     issuer: described("issuer", Schema.String.check(Schema.isPattern(/^(kubernetes|https:\/\/[!-~]{1,1024})$/))),
-    subject: described("subject", Schema.String.check(Schema.isPattern(/^[^\p{Cc}*]{1,1024}$/u))),
+    subject: described(
+      "subject",
+      Schema.String.check(Schema.isPattern(/^(?!.*\*)[ -~\u00a1-\u2027\u202a-\uffff]{1,1024}$/))
+    ),
     now: described("now", Schema.Literals(["true", "false"])),
     raft: described("raft", Address),
     to: described("to", NodeId)

@@ -6,6 +6,8 @@ import type { Values } from "./Settings.ts"
 /** The issuer of the Kubernetes cluster that the node runs in, whatever URL its tokens name. */
 const kubernetes = "kubernetes"
 
+const podCredentialsDir = "/var/run/secrets/kubernetes.io/serviceaccount"
+
 export type Issuer =
   | { readonly _tag: "Kubernetes"; readonly name: string; readonly apiUrl: string; readonly credentialsDir: string }
   /** `name` is the issuer's URL. Without `keysUrl`, the node finds the keys by OIDC discovery. */
@@ -34,7 +36,12 @@ export const identityOf = (issuers: ReadonlyArray<string>, values: Values): Iden
   issuers: issuers.map((text): Issuer => {
     const [name = "", keysUrl = null] = urlsIn(text)
     return name === kubernetes
-      ? { _tag: "Kubernetes", name, apiUrl: values.kubernetesApiUrl, credentialsDir: values.kubernetesCredentialsDir }
+      ? {
+        _tag: "Kubernetes",
+        name,
+        apiUrl: values.kubernetesApiUrl,
+        credentialsDir: values.kubernetesCredentialsDir ?? podCredentialsDir
+      }
       : { _tag: "Oidc", name, keysUrl, caFile: values.oidcCaFile }
   }),
   audiences: values.oidcAudiences?.map((audience) => audience.trim()) ?? ["holdfast"],

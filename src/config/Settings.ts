@@ -150,8 +150,8 @@ const identity = {
     "kubernetesCredentialsDir",
     Schema.NonEmptyString,
     "a directory with the files token and ca.crt",
-    "/var/run/secrets/kubernetes.io/serviceaccount",
-    "This node's own credentials for kubernetesApiUrl"
+    null,
+    "This node's own credentials for kubernetesApiUrl; by default the service-account directory of its pod"
   )
 }
 

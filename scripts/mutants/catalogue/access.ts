@@ -83,8 +83,8 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   {
     name: "an immediate key revocation releases nothing if the account has another key",
     file: "access/AccessTable.ts",
-    from: "if (isNow || !this.#accounts",
-    to: "if (!this.#accounts",
+    from: "if (isNow || (keys.length",
+    to: "if ((keys.length",
     test: "test/server/access/Rules.test.ts"
   },
   {
@@ -100,6 +100,34 @@ export const accessMutants: ReadonlyArray<Mutant> = [
     from: " && now < watch.endsAt",
     to: "",
     test: "test/server/access/Rules.test.ts"
+  },
+  {
+    name: "an identity token is accepted for any audience",
+    file: "server/identity/JwtVerifier.ts",
+    from: "audience: [...audiences],",
+    to: "",
+    test: "test/server/identity/JwtVerifier.test.ts"
+  },
+  {
+    name: "a cached identity token outlives its signing key",
+    file: "server/identity/JwtVerifier.ts",
+    from: " && !known.verified.signingKey.isWithdrawn",
+    to: "",
+    test: "test/server/identity/JwtVerifier.test.ts"
+  },
+  {
+    name: "unknown key IDs cause unlimited downloads",
+    file: "server/identity/IssuerKeys.ts",
+    from: "Effect.sleep(fetchIntervalMillisMin)",
+    to: "Effect.sleep(1)",
+    test: "test/server/identity/IssuerKeys.test.ts"
+  },
+  {
+    name: "accounts are applied over a concurrent change",
+    file: "access/AccessTable.ts",
+    from: "command.ifChanges !== this.#changes",
+    to: "false",
+    test: "test/access/ApplyAccounts.test.ts"
   },
   {
     name: "a new cluster key invalidates browser logins while the old key is still valid",

@@ -2,6 +2,7 @@
  * Describes why an HTTP request did not reach a node, and how to fix it. Each message is printed after the node's URL.
  */
 import { HttpClientError } from "effect/http"
+import { Overloaded } from "../../api/Problems.ts"
 import { codeOf, CredentialsError, describeConnectError } from "../ClientErrors.ts"
 import { HeadersError } from "./NodeUrl.ts"
 
@@ -13,6 +14,7 @@ export const describeCredentialsError = (error: unknown): string | null => {
 }
 
 export const describeHttpError = (error: unknown): string => {
+  if (error instanceof Overloaded) return error.detail
   if (!HttpClientError.isHttpClientError(error)) return notANode
   const { cause, response } = error
   if (cause instanceof HeadersError) return cause.why

@@ -14,12 +14,12 @@ import { ClusterStatus } from "../cluster/ClusterStatus.ts"
 export const layer = Layer.effectDiscard(Effect.gen(function*() {
   const { host } = yield* NodeConfig
   if (isLoopback(host) || (yield* ClusterKeys) === null) return
-  const { access } = yield* RaftNode
+  const { access, status } = yield* RaftNode
   const { unready } = yield* ClusterStatus
   let hasWarned = false
-  const shouldWarn = Effect.map(unready, (reason) => {
-    // A lagging node may not know yet that authentication is enabled.
-    if (reason !== null) return false
+  const shouldWarn = Effect.zipWith(unready, status, (reason, { lastApplied }) => {
+    // A lagging node may not know yet that authentication is enabled. A new node is ready before it applies entry 1.
+    if (reason !== null || lastApplied === 0) return false
     const hadWarned = hasWarned
     hasWarned = !access().isClosed
     return hasWarned && !hadWarned

@@ -14,7 +14,7 @@ export interface SigningKey {
   isWithdrawn: boolean
 }
 
-export const fetchIntervalMillisMin = 10_000
+const fetchIntervalMillisMin = 10_000
 const refreshMillisMax = 300_000
 
 /** Limits the memory for key IDs that callers invent. */

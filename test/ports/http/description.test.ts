@@ -99,6 +99,7 @@ layer(server, live)("The OpenAPI description", (it) => {
         "POST /access/login 200 400 401 403 429 500 503",
         "POST /access/logout 200 400 401 403 429 500 503",
         "GET /access/accounts 200 400 401 403 429 500 503",
+        "PUT /access/accounts 200 400 401 403 409 413 415 429 500 503 504",
         "POST /access/keys 201 400 401 403 409 413 415 429 500 503 504",
         "PUT /access/accounts/{account}/rights 200 400 401 403 404 409 413 415 429 500 503 504",
         "DELETE /access/accounts/{account} 200 400 401 403 404 409 429 500 503 504",

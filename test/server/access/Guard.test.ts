@@ -37,7 +37,8 @@ const withKey = (key: string): Caller => ({ ...noCredentials, key, isPrivate: tr
 const operations = Object.entries(required) as ReadonlyArray<[Operation, Requirement]>
 
 const isForAdministrators = (operation: Operation) =>
-  ["accounts", "makeKey", "setRights", "revoke", "closeAccess", "openAccess", "strangers", "acts"].includes(operation)
+  ["accounts", "applyAccounts", "makeKey", "setRights", "revoke", "closeAccess", "openAccess", "strangers", "acts"]
+    .includes(operation)
 
 const tagOf = (guard: Guard["Service"], caller: Caller, operation: Operation) =>
   guard.authorize(caller, operation, "jobs/a")?._tag ?? "allowed"

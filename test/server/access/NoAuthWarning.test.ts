@@ -13,10 +13,13 @@ import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 /** A node that listens on this host. A test can change its access state and its readiness. */
 const makeNode = Effect.fnUntraced(function*(host: string) {
   const lines: Array<string> = []
-  const now = { access: new AccessTable(empty), isReady: false }
+  const now = { access: new AccessTable(empty), isReady: false, lastApplied: 1 }
   const ground = Layer.mergeAll(
     Layer.succeed(NodeConfig, { host } as NodeConfig["Service"]),
-    Layer.succeed(RaftNode, { access: () => now.access } as RaftNode["Service"]),
+    Layer.succeed(
+      RaftNode,
+      { access: () => now.access, status: Effect.sync(() => ({ lastApplied: now.lastApplied })) } as RaftNode["Service"]
+    ),
     Layer.succeed(
       ClusterStatus,
       { unready: Effect.sync(() => now.isReady ? null : "no leader") } as ClusterStatus["Service"]
@@ -44,6 +47,13 @@ it.effect("A node with a cluster key warns once when it knows that authenticatio
     yield* warnings
     now.access = new AccessTable(empty)
     assert.strictEqual(yield* warnings, 2)
+  }))
+
+it.effect("A new node that is ready but has not applied the first entry does not warn", () =>
+  Effect.gen(function*() {
+    const { now, warnings } = yield* makeNode("0.0.0.0")
+    Object.assign(now, { isReady: true, lastApplied: 0 })
+    assert.strictEqual(yield* warnings, 0)
   }))
 
 it.effect("A node that listens on loopback does not warn", () =>

@@ -211,6 +211,16 @@ it.live.each<readonly [string, (node: Node) => Effect.Effect<unknown, unknown>]>
     })
 )
 
+it.live("When the issuer withdraws a signing key, the connections that use its tokens end", () =>
+  Effect.gen(function*() {
+    const { issuer, redis, token, whoAmI } = yield* start
+    const { ask, next } = yield* redis
+    assert.strictEqual(yield* ask("AUTH", yield* token()), "OK")
+    issuer.keys = [MockIssuer.newKeyPair()]
+    yield* eventually(whoAmI({ "holdfast-key": yield* token() }), ({ account }) => account === "jobs")
+    assert.isNull(yield* next)
+  }))
+
 it.live("When a mapping moves to another account, an open connection ends instead of acting as that account", () =>
   Effect.gen(function*() {
     const { mapTo, redis, token, whoAmI } = yield* start
