@@ -1,4 +1,4 @@
-/** The settings for workload identity. */
+/** The settings for workload identity: their defaults, their syntax, and the insecure values that they reject. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { errorsOf, loadNode1 } from "./reading.ts"
@@ -35,5 +35,11 @@ it.effect.each([
   ["HOLDFAST_OIDC_ALGORITHMS", "RS256,HS256"],
   ["HOLDFAST_OIDC_ALGORITHMS", "none"],
   ["HOLDFAST_KUBERNETES_API_URL", "http://127.0.0.1:8080"]
-])("The insecure or malformed setting %j is rejected", ([variable = "", value = ""]) =>
-  Effect.map(errorsOf({ [variable]: value }), (errors) => assert.include(errors.join(), `(from ${variable}), but must be`)))
+])(
+  "The insecure or malformed setting %j is rejected",
+  ([variable = "", value = ""]) =>
+    Effect.map(
+      errorsOf({ [variable]: value }),
+      (errors) => assert.include(errors.join(), `(from ${variable}), but must be`)
+    )
+)
