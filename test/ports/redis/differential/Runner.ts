@@ -121,11 +121,13 @@ class Worker {
   async check(sequence: Sequence, retries = 5): Promise<Outcome> {
     const [steps, began] = [withFreshKeys(sequence.steps), performance.now()]
     const ours = await play(this.#holdfast, steps)
-    const isUnavailable = ours.flat().some((reply) => /^(-CLUSTERDOWN |-UNCERTAIN |\(closed\)$)/.test(`${reply}`))
+    const unavailable = ours.flat().find((reply) => /^(-CLUSTERDOWN |-UNCERTAIN |\(closed\)$)/.test(`${reply}`))
     const onRedis = await this.#playOnRedis(steps, ours)
-    const isSlow = performance.now() - began > toleranceSeconds * 1_000
-    const outcome = await this.#compare(sequence, steps, ours, onRedis)
-    if (retries === 0 || !("failure" in outcome) || !(isUnavailable || isSlow)) return outcome
+    const isDisturbed = unavailable !== undefined || performance.now() - began > toleranceSeconds * 1_000
+    const outcome = unavailable === undefined
+      ? await this.#compare(sequence, steps, ours, onRedis)
+      : { failure: `Holdfast ${JSON.stringify(unavailable)}` }
+    if (retries === 0 || !("failure" in outcome) || !isDisturbed) return outcome
     this.close()
     await setTimeout(2_000)
     const again = await this.check(sequence, retries - 1)
@@ -145,7 +147,7 @@ class Worker {
         const where = `step ${at}, command ${index}: Holdfast ${JSON.stringify(our)}`
         if (isRejection(our)) {
           const isAllowed = sequence.mayBeRejected || this.#isMixed || replacesHolder.test(our)
-          if (!isAllowed) return { failure: `${where} must be accepted` }
+          if (!isAllowed || at >= sequence.steps.length) return { failure: `${where} must be accepted` }
           if (notes.length === 0 && await this.#wasAccepted(sequence.steps, at, index)) {
             return { failure: `${where}, but the earlier release answered it correctly` }
           }
