@@ -262,7 +262,7 @@ const limits = {
     1_048_576,
     "bytes",
     limit.bodyBytesMax,
-    "The maximum size of an HTTP request body"
+    "The maximum size of an HTTP request body or an etcd request"
   ),
   permitsMax: count("permitsMax", 1_000_000, "permits", limit.permitsMax, "The maximum permits of a lock"),
   ttlMillisMin: millis("ttlMillisMin", limit.ttlMillisMin, "The minimum session TTL"),
