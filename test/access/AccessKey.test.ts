@@ -10,26 +10,26 @@ const pin = "14b2ccdce3ef17cf1e53ab15668bc9d963684d7429142fec66a245184d424bc9"
 const pinned = "hfk_AAECAwQFBgcICQoLDA0ODxSyzNzj7xfPHlOrFWaLydmkW4Km"
 
 describe("An access key", () => {
-  it("round-trips through its text form", () => {
+  it("an access key round-trips through its text form", () => {
     const key = AccessKey.make(randomBytes(16), pin)
     const text = AccessKey.format(key)
     assert.match(text, /^hfk_[\w-]{48}$/)
     assert.deepStrictEqual(AccessKey.parse(` ${text}\n`), Result.succeed({ ...key, pin: pin.slice(0, 32) }))
   })
 
-  it("from an earlier release parses to the same values", () => {
+  it("an access key from an earlier release parses to the same values", () => {
     const key = Result.getOrThrow(AccessKey.parse(pinned))
     assert.deepStrictEqual(key, { secret: "000102030405060708090a0b0c0d0e0f", pin: pin.slice(0, 32) })
     assert.strictEqual(AccessKey.format(key), pinned)
     assert.strictEqual(AccessKey.hashOf(key), "be45cb2605bf36bebde684841a28f0fd43c69850a3dce5fedba69928ee3a8991")
   })
 
-  it("has no pin if the certificate is verified by chain and name", () => {
+  it("an access key has no pin if the certificate is verified by chain and name", () => {
     const key = AccessKey.make(randomBytes(16), null)
     assert.deepStrictEqual(AccessKey.parse(AccessKey.format(key)), Result.succeed(key))
   })
 
-  it("is rejected if any character is changed or two are swapped", () => {
+  it("an access key is rejected if any character is changed or two are swapped", () => {
     const exchanged = (at: number) => pinned.slice(0, at) + pinned[at + 1] + pinned[at] + pinned.slice(at + 2)
     for (let at = 4; at < pinned.length; at += 1) {
       const changed = pinned.slice(0, at) + (pinned[at] === "x" ? "y" : "x") + pinned.slice(at + 1)
@@ -40,7 +40,7 @@ describe("An access key", () => {
   })
 
   it.each(["", "hfk_", pinned.slice(0, -1), `${pinned}A`, pinned.slice(4), pinned.toUpperCase(), "0123456789"])(
-    "cannot be %j, and the error describes the expected format",
+    "an access key cannot be %j, and the error describes the expected format",
     (text) => {
       assert.deepStrictEqual(
         AccessKey.parse(text),

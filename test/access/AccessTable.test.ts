@@ -34,7 +34,7 @@ const outcomes = (table: AccessTable, ...commands: ReadonlyArray<AccessCommand>)
   commands.map((command) => outcomeOf(table.apply(command, 7)))
 
 describe("The access table", () => {
-  it("resolves a key to its account and that account's current permissions", () => {
+  it("the access table resolves a key to its account and that account's current permissions", () => {
     const table = new AccessTable()
     assert.deepStrictEqual(
       outcomes(table, makeKey("worker", "k1"), makeKey("worker", "k2", null), setRights("worker", "acquire:a")),
@@ -48,7 +48,7 @@ describe("The access table", () => {
     assert.strictEqual(table.holderOf("k3"), undefined)
   })
 
-  it("revokes one key or a whole account, and records who revoked it", () => {
+  it("the access table revokes one key or a whole account, and records who revoked it", () => {
     const table = new AccessTable()
     outcomes(table, makeKey("worker", "k1"), makeKey("worker", "k2"), makeKey("other", "k3"), revoke("worker", "k1"))
     assert.deepStrictEqual([table.holderOf("k1"), table.holderOf("k2")?.account.name], [undefined, "worker"])
@@ -58,7 +58,7 @@ describe("The access table", () => {
     assert.strictEqual(table.holderOf("k3")?.account.name, "other")
   })
 
-  it("logs changed limits, except for entries of release 0.1", () => {
+  it("the access table logs changed limits, except for entries of release 0.1", () => {
     const table = new AccessTable()
     const limits = { locks: 5, rate: 0 }
     outcomes(table, makeKey("worker", "k1"), { ...setRights("worker", "see"), limits } as AccessCommand)
@@ -67,7 +67,7 @@ describe("The access table", () => {
     assert.deepStrictEqual(table.state.acts.at(-1)?.limits, limits)
   })
 
-  it("rejects invalid commands without changing state", () => {
+  it("the access table rejects invalid commands without changing state", () => {
     const table = new AccessTable()
     outcomes(table, makeKey("worker", "k1"))
     const before = table.digest()
@@ -97,7 +97,7 @@ describe("The access table", () => {
     assert.strictEqual(table.digest(), before)
   })
 
-  it("resets the permissions of `anonymous` when authentication is enabled or disabled", () => {
+  it("the access table resets the permissions of `anonymous` when authentication is enabled or disabled", () => {
     const table = new AccessTable()
     outcomes(table, setRights("anonymous", "look:*"), { _tag: "Close", ...asked })
     assert.deepStrictEqual([table.isClosed, table.account("anonymous")], [true, undefined])
@@ -107,7 +107,7 @@ describe("The access table", () => {
     assert.deepStrictEqual([table.isClosed, table.account("anonymous")], [false, undefined])
   })
 
-  it("enforces its size limits", () => {
+  it("the access table enforces its size limits", () => {
     const table = new AccessTable()
     for (let n = 0; n < accountsMax; n++) table.apply(makeKey(`a${n}`, `k${n}`), n)
     assert.deepStrictEqual(outcomes(table, makeKey("one more", "x")), ["too-many-accounts"])

@@ -28,17 +28,17 @@ const withWorker = (): AccessTable => {
 }
 
 describe("The plan", () => {
-  it("is empty for a declaration that differs only in order, repetition and limits of 0", () => {
+  it("the plan is empty if a declaration differs only in order, repetition and limits of 0", () => {
     const same = { ...worker, may: ["look:*", "see", "see"], limits: { locks: 0, rate: 5 } }
     assert.deepStrictEqual(planFor(withWorker().state.accounts, [same], true), { changes: [], unlisted: [] })
   })
 
   it.each([{ may: ["see"] }, { limits: {} }, { limits: { rate: 6 } }, { identities: [] }])(
-    "lists an account that is declared with %j instead",
+    "the plan of an apply lists an account that is declared with %j instead",
     (other) => assert.lengthOf(planFor(withWorker().state.accounts, [{ ...worker, ...other }], false).changes, 1)
   )
 
-  it("removes an undeclared account only with prune", () => {
+  it("the plan of an apply removes an undeclared account only with prune", () => {
     const { accounts } = withWorker().state
     assert.deepStrictEqual(planFor(accounts, [], false), { changes: [], unlisted: accounts })
     assert.deepStrictEqual(planFor(accounts, [], true).changes, [{
@@ -49,7 +49,7 @@ describe("The plan", () => {
     }])
   })
 
-  it("has a conflict only if an account that is kept has the same issuer and subject", () => {
+  it("the plan of an apply has a conflict only if an account that is kept has the same issuer and subject", () => {
     const { accounts } = withWorker().state
     assert.include(conflictsIn([{ ...worker, account: "new" }], accounts)[0]?.message, "mapped to the account worker")
     assert.isEmpty(conflictsIn([{ account: "new", may: [], identities: [{ ...pod, issuer: "https://a" }] }], accounts))
@@ -57,7 +57,7 @@ describe("The plan", () => {
 })
 
 describe("The ApplyAccounts command", () => {
-  it("replaces permissions, limits and identities, keeps keys, and logs what it cleared", () => {
+  it("ApplyAccounts replaces permissions, limits and identities, keeps keys, and logs the change", () => {
     const table = withWorker()
     table.apply(applying(2, [{ account: "worker", may: ["admin"] }]), 9)
     assert.deepStrictEqual(table.holderOf("k")?.account, {
@@ -70,7 +70,7 @@ describe("The ApplyAccounts command", () => {
     assert.deepInclude(table.state.acts.at(-1), { does: "set-rights", limits: { rate: 0 }, identities: [] })
   })
 
-  it("changes nothing if another change came first", () => {
+  it("the ApplyAccounts command changes nothing if another change came first", () => {
     const table = withWorker()
     const before = table.digest()
     const { replies, revoked } = table.applyAll([applying(1, [], "worker")], 9)
@@ -78,25 +78,25 @@ describe("The ApplyAccounts command", () => {
     assert.strictEqual(table.digest(), before)
   })
 
-  it("moves an identity to an account that is listed before its former one", () => {
+  it("the ApplyAccounts command moves an identity to an account that is listed before its former one", () => {
     const table = withWorker()
     table.apply(applying(2, [{ ...worker, account: "new" }, { account: "worker", may: ["see"] }]), 9)
     assert.strictEqual(table.accountFor(pod)?.name, "new")
   })
 
-  it("revokes the keys, identities and sessions of a removed account", () => {
+  it("the ApplyAccounts command revokes the keys, identities and sessions of a removed account", () => {
     const table = withWorker()
     const { revoked } = table.applyAll([applying(2, [], "worker")], 9)
     assert.deepStrictEqual(revoked, [{ account: "worker", by: "ann", isNow: false }])
     assert.deepStrictEqual([table.holderOf("k"), table.accountFor(pod)], [undefined, undefined])
   })
 
-  it("gives an account identities that keep its sessions alive when its last key is revoked", () => {
+  it("an account with identities keeps its sessions when its last key is revoked", () => {
     const { replies, revoked } = withWorker().applyAll([{ _tag: "Revoke", ...sender, account: "worker", key: "k" }], 9)
     assert.deepStrictEqual([replies[0]?.reply._tag, revoked], ["AccessChanged", []])
   })
 
-  it("raises the entry and snapshot formats at its first use, and its mappings survive a snapshot", () => {
+  it("the first ApplyAccounts raises the storage formats, and its mappings survive a snapshot", () => {
     const newStore = () => Effect.runSync(Effect.provide(LockStore, LockStore.layer, { local: true }))
     const store = newStore()
     const commit = (command: AccessCommand) => {

@@ -39,13 +39,13 @@ const state =
 const read = (base64: string) => Buffer.from(base64, "base64")
 
 describe("Stored access data", () => {
-  it("decodes from a format 5 entry", () => {
+  it("stored access data decodes from a format 5 entry", () => {
     const batch = { access: commands, commands: [], note: { wallMillis: 1_800_000_000_123, historyMax: 10_000 } }
     assert.deepStrictEqual(Codec.batch.decode(read(entry)), batch)
     assert.strictEqual(Buffer.from(Codec.batch.encode(batch)).toString("base64"), entry)
   })
 
-  it("decodes from a snapshot", () => {
+  it("stored access data decodes from a snapshot", () => {
     const table = new AccessTable()
     table.applyAll(commands, 1_800_000_000_123)
     assert.strictEqual(new AccessTable(Codec.accessState.decode(read(state))).digest(), table.digest())

@@ -9,7 +9,7 @@ const allowed = (may: ReadonlyArray<string>, name: string): ReadonlyArray<LockPe
 }
 
 describe("Permissions", () => {
-  it("apply to an exact name or to a prefix", () => {
+  it("permissions apply to an exact name or to a prefix", () => {
     assert.deepStrictEqual(allowed(["acquire:jobs/*"], "jobs/nightly"), ["look", "acquire"])
     assert.deepStrictEqual(allowed(["acquire:jobs/*"], "jobs/"), ["look", "acquire"])
     assert.deepStrictEqual(allowed(["acquire:jobs/*"], "jobs"), [])
@@ -17,7 +17,7 @@ describe("Permissions", () => {
     assert.deepStrictEqual(allowed(["acquire:jobs"], "jobs/nightly"), [])
   })
 
-  it("are additive in any order", () => {
+  it("permissions are additive in any order", () => {
     for (const may of [["look:*", "acquire:a", "free:b*"], ["free:b*", "acquire:a", "look:*"]]) {
       assert.deepStrictEqual(allowed(may, "a"), ["look", "acquire"])
       assert.deepStrictEqual(allowed(may, "bc"), ["look", "acquire", "free"])
@@ -25,7 +25,7 @@ describe("Permissions", () => {
     }
   })
 
-  it("for the cluster imply the lower ones, and `admin` implies all", () => {
+  it("a cluster permission implies the lower ones, and `admin` implies all", () => {
     const operator = new Permissions(["operate"])
     assert.deepStrictEqual([operator.has("see"), operator.has("operate"), operator.has("admin")], [true, true, false])
     assert.deepStrictEqual(allowed(["operate"], "a"), [])
@@ -33,7 +33,7 @@ describe("Permissions", () => {
     assert.isFalse(new Permissions(["free:*"]).has("see"))
   })
 
-  it("for backups are implied only by `admin`", () => {
+  it("only `admin` implies the `backup` permission", () => {
     const nightly = new Permissions(["backup"])
     assert.deepStrictEqual((["see", "backup", "operate", "admin"] as const).map((power) => nightly.has(power)), [
       false,
@@ -45,7 +45,7 @@ describe("Permissions", () => {
     assert.deepStrictEqual([["operate"], ["admin"]].map((may) => new Permissions(may).has("backup")), [false, true])
   })
 
-  it("report whether they cover a whole prefix", () => {
+  it("permissions report whether they cover a whole prefix", () => {
     const rights = new Permissions(["look:jobs/*", "acquire:a"])
     assert.deepStrictEqual(["jobs/", "jobs/a", "jobs", "", "a"].map((one) => rights.allowsAll("look", one)), [
       true,
@@ -57,7 +57,7 @@ describe("Permissions", () => {
     assert.deepStrictEqual(lockPermissions.map((kind) => rights.allowsSome(kind)), [true, true, false])
   })
 
-  it("are rejected if invalid, with a list of the valid ones", () => {
+  it("an invalid permission is rejected with a list of the valid ones", () => {
     const wrong = ["", "look", "look:", "read:a", ":a", "Admin", "look:a*b", "look:**", `look:${"a".repeat(1_020)}`]
     for (const text of wrong) assert.isTrue(Result.isFailure(checked(text)), text)
     for (const text of ["look:a", "acquire:*", "free:a:b*", "see", "backup", "operate", "admin"]) {

@@ -28,18 +28,21 @@ const victimBeside = (liar: Caller) =>
   })
 
 describe("The `holding` field", () => {
-  it.effect.each(["worker", "no key"])("is ignored for locks of another account: %s", (key) =>
-    Effect.gen(function*() {
-      yield* change({ _tag: "Close" })
-      yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:jobs/*"] })
-      yield* accountWith("worker", "acquire:jobs/*")
-      yield* accountWith("victim", "acquire:*")
-      yield* accountWith("other", "acquire:other/*")
-      assert.strictEqual(yield* victimBeside(key === "no key" ? noCredentials : withKey(key)), "WaitTimeout")
-    }).pipe(Effect.provide(live)))
+  it.effect.each(["worker", "no key"])(
+    "the `holding` field is ignored for locks of another account: %s",
+    (key) =>
+      Effect.gen(function*() {
+        yield* change({ _tag: "Close" })
+        yield* change({ _tag: "SetRights", account: "anonymous", may: ["acquire:jobs/*"] })
+        yield* accountWith("worker", "acquire:jobs/*")
+        yield* accountWith("victim", "acquire:*")
+        yield* accountWith("other", "acquire:other/*")
+        assert.strictEqual(yield* victimBeside(key === "no key" ? noCredentials : withKey(key)), "WaitTimeout")
+      }).pipe(Effect.provide(live))
+  )
 
   it.effect.each(["closed", "open"])(
-    "detects a deadlock between accounts that report it truthfully: %s",
+    "the `holding` field detects a deadlock between accounts that report it truthfully: %s",
     (how) =>
       Effect.gen(function*() {
         if (how === "closed") yield* change({ _tag: "Close" })
@@ -53,7 +56,7 @@ describe("The `holding` field", () => {
 describe("The limits of anonymous", () => {
   const limits = { sessions: 3, locks: 2, rate: 4 }
 
-  it.effect("apply to all callers without a key together", () =>
+  it.effect("the limits of `anonymous` apply to all callers without a key together", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* change({ _tag: "Close" })

@@ -63,7 +63,7 @@ const annOf = (...may: ReadonlyArray<string>) =>
   )
 
 describe("The audit log", () => {
-  it.effect("names the issuer and subject of an identity token, and never contains the token", () =>
+  it.effect("the audit log names the issuer and subject of an identity token, and never contains the token", () =>
     Effect.gen(function*() {
       const identity = { issuer: "kubernetes", subject: "system:serviceaccount:ops:ann" }
       const verified = { _tag: "Verified", ...identity, expiresAt: 1e12, signingKey: { isWithdrawn: false } } as const
@@ -85,7 +85,7 @@ describe("The audit log", () => {
       assert.notInclude(JSON.stringify(lines), "secret")
     }))
 
-  it.effect("has one entry for each privileged operation, and none for reads", () =>
+  it.effect("the audit log has one entry for each privileged operation, and none for reads", () =>
     Effect.gen(function*() {
       const secrets: Array<string> = []
       const lines = yield* linesOf(Effect.gen(function*() {
@@ -117,7 +117,7 @@ describe("The audit log", () => {
       assert.notInclude(JSON.stringify(lines), secrets[0]!)
     }))
 
-  it.effect("records an acquire that force-releases a lock and waits for it", () =>
+  it.effect("the audit log records an acquire that force-releases a lock and waits for it", () =>
     Effect.gen(function*() {
       const lines = yield* linesOf(Effect.gen(function*() {
         yield* annOf("free:jobs/*")
@@ -134,7 +134,7 @@ describe("The audit log", () => {
       assert.deepStrictEqual(lines, [{ message: "Audit", does: "Acquire", to, outcome: "begun", ...byAnn }])
     }))
 
-  it.effect("records a denial with the requested lock name", () =>
+  it.effect("the audit log records a denial with the requested lock name", () =>
     Effect.gen(function*() {
       const [line] = yield* linesOf(Effect.gen(function*() {
         yield* annOf("look:jobs/*")
@@ -150,7 +150,7 @@ describe("The audit log", () => {
       assert.deepInclude(line, { to: { lock: "deploy/prod" } })
     }))
 
-  it.effect("is written at log level `error`, but not at `none`", () =>
+  it.effect("the audit log is written at log level `error`, but not at `none`", () =>
     Effect.gen(function*() {
       const work = Effect.gen(function*() {
         yield* annOf("operate")

@@ -34,7 +34,7 @@ const closing = Effect.fnUntraced(function*(members: () => ReadonlyArray<KeyHold
 })
 
 describe("Enabling authentication", () => {
-  it.effect("first requires the cluster key on every member", () =>
+  it.effect("enabling authentication first requires the cluster key on every member", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* closing(() => [member("b"), member("c")]), {
         done: ["require", "require", "close"],
@@ -43,7 +43,7 @@ describe("Enabling authentication", () => {
       assert.deepStrictEqual(yield* closing(() => []), { done: ["require", "require", "close"], why: null })
     }))
 
-  it.effect("fails without any change if members are not ready, and names them", () =>
+  it.effect("enabling authentication fails without any change if members are not ready, and names them", () =>
     Effect.gen(function*() {
       const members = [
         member("b", { isLinked: false, hasKey: false }),
@@ -63,7 +63,7 @@ describe("Enabling authentication", () => {
       })
     }))
 
-  it.effect("is rolled back if a member disconnects or does not confirm in time", () =>
+  it.effect("enabling authentication is rolled back if a member disconnects or does not confirm in time", () =>
     Effect.gen(function*() {
       let looks = 0
       const members = () => [member("b", looks++ === 0 ? {} : { isLinked: false })]

@@ -44,40 +44,46 @@ const tagOf = (guard: Guard["Service"], caller: Caller, operation: Operation) =>
   guard.authorize(caller, operation, "jobs/a")?._tag ?? "allowed"
 
 describe("With authentication enabled", () => {
-  it.effect.each(operations)("%s requires the permission %s", ([operation, right]) =>
-    Effect.gen(function*() {
-      const guard = yield* Guard
-      const [enough, tooLittle] = rights[right]
-      yield* change({ _tag: "Close" })
-      yield* accountWith("can", enough)
-      if (tooLittle !== "") yield* accountWith("cannot", tooLittle)
-      assert.deepStrictEqual(
-        [noCredentials, withKey("other"), withKey("cannot"), withKey("can"), { ...noCredentials, isOperator: true }]
-          .map((caller) => tagOf(guard, caller, operation)),
-        [
-          "Unauthenticated",
-          "Unauthenticated",
-          tooLittle === "" ? "Unauthenticated" : "Forbidden",
-          right === "cluster key" ? "Forbidden" : "allowed",
-          "allowed"
-        ]
-      )
-    }).pipe(Effect.provide(live)))
+  it.effect.each(operations)(
+    "with authentication enabled, %s requires the permission %s",
+    ([operation, right]) =>
+      Effect.gen(function*() {
+        const guard = yield* Guard
+        const [enough, tooLittle] = rights[right]
+        yield* change({ _tag: "Close" })
+        yield* accountWith("can", enough)
+        if (tooLittle !== "") yield* accountWith("cannot", tooLittle)
+        assert.deepStrictEqual(
+          [noCredentials, withKey("other"), withKey("cannot"), withKey("can"), { ...noCredentials, isOperator: true }]
+            .map((caller) => tagOf(guard, caller, operation)),
+          [
+            "Unauthenticated",
+            "Unauthenticated",
+            tooLittle === "" ? "Unauthenticated" : "Forbidden",
+            right === "cluster key" ? "Forbidden" : "allowed",
+            "allowed"
+          ]
+        )
+      }).pipe(Effect.provide(live))
+  )
 })
 
 describe("With authentication disabled", () => {
-  it.effect.each(operations)("%s needs no key, unless it administers access", ([operation]) =>
-    Effect.gen(function*() {
-      const expected = isForAdministrators(operation) ? "Unauthenticated" : "allowed"
-      assert.strictEqual(tagOf(yield* Guard, noCredentials, operation), expected)
-    }).pipe(Effect.provide(live)))
+  it.effect.each(operations)(
+    "with authentication disabled, %s needs no key, unless it administers access",
+    ([operation]) =>
+      Effect.gen(function*() {
+        const expected = isForAdministrators(operation) ? "Unauthenticated" : "allowed"
+        assert.strictEqual(tagOf(yield* Guard, noCredentials, operation), expected)
+      }).pipe(Effect.provide(live))
+  )
 })
 
 const detailOf = (guard: Guard["Service"], caller: Caller, operation: Operation, name?: string) =>
   guard.authorize(caller, operation, name)?.detail
 
 describe("A denial", () => {
-  it.effect("gives the remedy", () =>
+  it.effect("a denial includes the command that grants the missing permission", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* accountWith("worker", "acquire:jobs/*")
@@ -110,7 +116,7 @@ describe("A denial", () => {
       )
     }).pipe(Effect.provide(live)))
 
-  it.effect("names the requested lock, even if opening the session failed", () =>
+  it.effect("a denial names the requested lock, even if opening the session failed", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* accountWith("looker", "look:jobs/*")
@@ -122,7 +128,7 @@ describe("A denial", () => {
       assert.strictEqual("detail" in refusal && refusal.detail, `${words}acquire:deploy/prod`)
     }).pipe(Effect.provide(live)))
 
-  it.effect("reports an expired key, and a key sent in plaintext", () =>
+  it.effect("a denial reports an expired key, and a key sent in plaintext", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* change({ _tag: "MakeKey", account: "old", may: ["see"], hash: "old", endsAt: -1 })
@@ -130,7 +136,7 @@ describe("A denial", () => {
       assert.match(detailOf(guard, { ...noCredentials, key: "old" }, "status") ?? "", /must be replaced/)
     }).pipe(Effect.provide(live)))
 
-  it.effect("reports expiry by the node's clock, which never affects keys without an expiry", () =>
+  it.effect("a denial reports expiry by the node's clock, which never affects keys without an expiry", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* accountWith("steady", "see")
@@ -145,7 +151,7 @@ describe("A denial", () => {
 })
 
 describe("Denials", () => {
-  it.effect("are counted by permission and reason, and logged once a minute per account and permission", () => {
+  it.effect("denials are counted by reason, and logged once a minute per account and permission", () => {
     const traffic = makeTraffic()
     const lines: Array<string> = []
     const logger = Logger.make(({ fiber }) => {

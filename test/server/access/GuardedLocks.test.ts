@@ -25,7 +25,7 @@ const ask = ({ perform }: Locks["Service"], caller: Caller, operation: SessionOp
 const tagOf = (...asked: Parameters<typeof ask>) => Effect.map(ask(...asked), ({ _tag }) => _tag)
 
 describe("A port that chooses its session hashes", () => {
-  it.effect("can open a session and acquire in one step, renew, and release by token", () =>
+  it.effect("a port with its own session hashes can acquire in one step, renew, and release by token", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:jobs/*", "look:*")
@@ -42,7 +42,7 @@ describe("A port that chooses its session hashes", () => {
       assert.isFalse(yield* locks.check("jobs/a", granted.token))
     }).pipe(Effect.provide(live)))
 
-  it.effect("leaves no session behind if the lock is held or the caller is denied", () =>
+  it.effect("a one-step acquire leaves no session behind if the lock is held or the caller is denied", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:jobs/*")
@@ -52,7 +52,7 @@ describe("A port that chooses its session hashes", () => {
       assert.strictEqual(yield* tagOf(locks, worker, { _tag: "RenewSession" }), "SessionExpired")
     }).pipe(Effect.provide(live)))
 
-  it.effect("can open one session for several locks", () =>
+  it.effect("a port that chooses its session hashes can open one session for several locks", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* change({ _tag: "Close" })
@@ -68,7 +68,7 @@ describe("A port that chooses its session hashes", () => {
 
 describe("A long poll that ends", () => {
   // A node resends pending requests to a new leader, when the client may already have the lock from another node.
-  it.effect("keeps its queue position, and leaves no pending request on its node", () =>
+  it.effect("a long poll that ends keeps its queue position, and leaves no pending request on its node", () =>
     Effect.gen(function*() {
       const node = yield* RaftNode
       const open = new Set<object>()
@@ -100,7 +100,7 @@ describe("A long poll that ends", () => {
 
 describe("An acquire that force-releases a lock", () => {
   it.effect.each(["over HTTP", "in a conversation"])(
-    "fails if it loses the `free` permission while it waits: %s",
+    "an acquire that force-releases a lock fails if it loses the `free` permission while it waits: %s",
     (how) =>
       Effect.gen(function*() {
         const locks = yield* guarded

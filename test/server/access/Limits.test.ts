@@ -17,7 +17,7 @@ const detailOf = <A, E extends { readonly _tag: string }, R>(effect: Effect.Effe
   })
 
 describe("An account's quota", () => {
-  it.effect("limits its own sessions, locks and waiters, and no other account's", () =>
+  it.effect("an account's quota limits its own sessions, locks and waiters, and no other account's", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "free:*")
@@ -49,7 +49,7 @@ describe("An account's quota", () => {
       assert.strictEqual(yield* as(worker)(detailOf(locks.openSession(session))), "done")
     }).pipe(Effect.provide(live)))
 
-  it.effect("limits its acquires per second", () =>
+  it.effect("an account's quota limits its acquires per second", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "free:*")
@@ -63,7 +63,7 @@ describe("An account's quota", () => {
       assert.strictEqual(yield* acquire, checkRate)
     }).pipe(Effect.provide(live)))
 
-  it("allows a burst of at most one second's worth of acquires", () => {
+  it("a rate limit allows a burst of at most one second's worth of acquires", () => {
     let now = 0
     const rates = new RateLimiter(() => now)
     const account = { name: "a", madeAt: 0, may: [], keys: [], limits: { rate: 3 } }
@@ -88,7 +88,7 @@ describe("A revoked account", () => {
     return { locks, token, kept, waiting }
   })
 
-  it.effect("loses its waiters, and keeps its locks until their TTL expires", () =>
+  it.effect("a revoked account loses its waiters, and keeps its locks until their TTL expires", () =>
     Effect.gen(function*() {
       const { kept, locks, token, waiting } = yield* hold
       yield* TestClock.adjust("2 seconds")
@@ -101,7 +101,7 @@ describe("A revoked account", () => {
       assert.isFalse(yield* locks.check("a", token))
     }).pipe(Effect.provide(live)))
 
-  it.effect("loses its locks immediately with `now`, and other accounts keep theirs", () =>
+  it.effect("a revoked account loses its locks immediately with `now`, and other accounts keep theirs", () =>
     Effect.gen(function*() {
       const { kept, locks, token, waiting } = yield* hold
       yield* change({ _tag: "Revoke", account: "worker", key: null, now: true })
@@ -109,7 +109,7 @@ describe("A revoked account", () => {
       assert.deepStrictEqual([yield* locks.check("a", token), yield* locks.check("b", kept)], [false, true])
     }).pipe(Effect.provide(live)))
 
-  it.effect("keeps its sessions as long as it has another key", () =>
+  it.effect("a revoked account keeps its sessions as long as it has another key", () =>
     Effect.gen(function*() {
       const { locks, token } = yield* hold
       yield* change({ _tag: "MakeKey", account: "worker", may: null, hash: "ffffffff", endsAt: null })

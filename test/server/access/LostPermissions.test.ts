@@ -22,7 +22,7 @@ const hold = Effect.gen(function*() {
 const lose = change({ _tag: "SetRights", account: "worker", may: ["look:*"] })
 
 describe("An account that loses its permission", () => {
-  it.effect("keeps its locks until it releases them, and cannot acquire more", () =>
+  it.effect("an account that loses its permission keeps its locks until it releases them, and cannot acquire more", () =>
     Effect.gen(function*() {
       const { acquire, id, locks, token } = yield* hold
       yield* lose
@@ -36,7 +36,7 @@ describe("An account that loses its permission", () => {
     }).pipe(Effect.provide(live)))
 
   it.effect.each([true, false])(
-    "loses its waiter over client RPC (still connected: %s)",
+    "an account that loses its permission loses its waiter over client RPC (still connected: %s)",
     (isThere) =>
       Effect.gen(function*() {
         const { id, locks } = yield* hold
@@ -55,7 +55,7 @@ describe("An account that loses its permission", () => {
       }).pipe(Effect.provide(live))
   )
 
-  it.effect("loses its waiter if it is `anonymous`", () =>
+  it.effect("a waiter without a key leaves the queue when `anonymous` loses its permission", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* change({ _tag: "Close" })
@@ -71,7 +71,7 @@ describe("An account that loses its permission", () => {
       assert.deepStrictEqual(answers, ["Unauthenticated"])
     }).pipe(Effect.provide(live)))
 
-  it.effect("loses its open streams", () =>
+  it.effect("an account that loses its permission loses its open streams", () =>
     Effect.gen(function*() {
       yield* accountWith("worker", "admin")
       const opened = Effect.succeed(Stream.concat(Stream.make(1), Stream.never))
@@ -84,7 +84,7 @@ describe("An account that loses its permission", () => {
       assert.strictEqual(yield* Fiber.join(read), "Forbidden")
     }).pipe(Effect.provide(live)))
 
-  it.effect("still gets the response to the request with which it revoked itself", () =>
+  it.effect("a caller that revokes its own permission still gets the response", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       for (const millis of [0, 200, 399, 400]) {

@@ -45,7 +45,7 @@ const leakedSecrets = (node: ClosedNode["Service"], kind: string, does: Operatio
 layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With authentication enabled", (it) => {
   for (const [port, probesOf] of Object.entries(ports)) {
     for (const [kind, keyFor] of Object.entries(kinds)) {
-      it.effect(`${kind} over ${port} opens what it may, and tells nothing else`, () =>
+      it.effect(`over ${port}, a caller with ${kind} gets only what it is allowed, and no secrets`, () =>
         Effect.gen(function*() {
           const node = yield* ClosedNode
           const ask = Effect.fnUntraced(function*([name, { ask, does }]: readonly [string, Probe]) {

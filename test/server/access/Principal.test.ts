@@ -32,7 +32,7 @@ const accounts = Effect.andThen(
 
 describe("A caller that", () => {
   it.effect.each(callers)(
-    "%s has the same permissions with authentication enabled or disabled",
+    "a caller that %s has the same permissions with authentication enabled or disabled",
     ([, caller, ...may]) =>
       Effect.gen(function*() {
         yield* accounts
@@ -42,7 +42,7 @@ describe("A caller that", () => {
       }).pipe(Effect.provide(live))
   )
 
-  it.effect("has no key may do all but administer keys, or with authentication only what `anonymous` may", () =>
+  it.effect("a caller without a key has all but admin rights, or those of `anonymous` with authentication", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* mayEach(noCredentials), [true, true, false])
       yield* change({ _tag: "Close" })
@@ -58,7 +58,7 @@ describe("The guard's fast path", () => {
     isExempt(withKey("worker"))
   ])
 
-  it.effect("applies to callers without a key on a node without a cluster key", () =>
+  it.effect("the guard's fast path applies to callers without a key on a node without a cluster key", () =>
     Effect.gen(function*() {
       yield* accounts
       assert.deepStrictEqual(yield* passes, [true, false])
@@ -67,7 +67,7 @@ describe("The guard's fast path", () => {
       assert.deepStrictEqual(yield* passes, [false, false])
     }).pipe(Effect.provide(live)))
 
-  it.effect("never applies on a node with a cluster key", () =>
+  it.effect("the guard's fast path never applies on a node with a cluster key", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* passes, [false, false])
     }).pipe(Effect.provide(live), Effect.provideService(ClusterKeys, Effect.succeed([newKey([])]))))

@@ -10,7 +10,7 @@ import { makeRevocationWatcher } from "../../../src/server/access/RevocationWatc
 const asked = { request: "n1/1/1", by: "operator", from: "" }
 
 describe("An operation in progress", () => {
-  it.effect("ends within half a second each time authentication is enabled", () =>
+  it.effect("an operation in progress ends within half a second each time authentication is enabled", () =>
     Effect.gen(function*() {
       const table = new AccessTable()
       const refusalOf = () => table.isClosed ? new Unauthenticated({ detail: "closed" }) : null

@@ -16,7 +16,7 @@ const alone = { ...noWait, ttlMs: 60_000, label: "" }
 const worker = withKey("worker")
 
 describe("An account", () => {
-  it.effect("counts the waiters of a session that it adopts against its quota", () =>
+  it.effect("an account counts the waiters of a session that it adopts against its quota", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("other", "acquire:*")
@@ -39,7 +39,7 @@ describe("An account", () => {
       assert.deepStrictEqual([yield* answerNow("b"), yield* answerNow("c")], ["waits", "Overloaded"])
     }).pipe(Effect.provide(live)))
 
-  it.effect("loses its locks when one of its keys is revoked with `now`", () =>
+  it.effect("an account loses its locks when one of its keys is revoked with `now`", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:*")
@@ -52,7 +52,7 @@ describe("An account", () => {
       assert.isFalse(yield* as(worker)(locks.check("a", token)))
     }).pipe(Effect.provide(live)))
 
-  it("is rate-limited for at most one second after the clock is set back", () => {
+  it("an account is rate-limited for at most one second after the clock is set back", () => {
     const account: Account = { name: "worker", madeAt: 0, may: [], keys: [], limits: { rate: 1 } }
     let now = 3_600_000
     const rates = new RateLimiter(() => now)
@@ -65,7 +65,7 @@ describe("An account", () => {
 })
 
 describe("An operation in progress", () => {
-  it.effect("is denied when its key expires", () =>
+  it.effect("an operation in progress is denied when its key expires", () =>
     Effect.gen(function*() {
       const guard = yield* Guard
       yield* change({ _tag: "MakeKey", account: "worker", may: ["look:*"], hash: "worker", endsAt: 2_000 })
@@ -79,7 +79,7 @@ describe("An operation in progress", () => {
 })
 
 describe("A browser login", () => {
-  it.effect("survives a cluster key rotation until the old key is removed", () => {
+  it.effect("a browser login survives a cluster key rotation until the old key is removed", () => {
     const [old, next] = [newKey([]), newKey([])]
     const hash = "0a1b2c3d4e5f"
     let keys = [old]

@@ -22,7 +22,7 @@ const inSession = (session: SessionId): Acquire => ({ ...noWait, session })
 const free: Free = { withinMs: 1_000, label: "says ann", scope: "lock" }
 
 describe("A session", () => {
-  it.effect("can be used only by the account that opened it", () =>
+  it.effect("a session can be used only by the account that opened it", () =>
     Effect.gen(function*() {
       const locks = yield* Locks
       yield* makeAccounts
@@ -45,7 +45,7 @@ describe("A session", () => {
       assert.isFalse(yield* locks.check("held", token))
     }).pipe(Effect.provide(live)))
 
-  it.effect("opened without a key stays usable after the program gets one", () =>
+  it.effect("a session opened without a key stays usable after the program gets one", () =>
     Effect.gen(function*() {
       const locks = yield* Locks
       const { session } = yield* locks.openSession({ ttlMs: 10_000, label: "a" })
@@ -61,7 +61,7 @@ describe("A session", () => {
       assert.strictEqual(yield* tagOf(SessionApi.renew(locks, session)), "SessionExpired")
     }).pipe(Effect.provide(live)))
 
-  it.effect("opened without a key stays usable on a node that has not applied it yet", () =>
+  it.effect("a session opened without a key stays usable on a node that has not applied it yet", () =>
     Effect.gen(function*() {
       const node = yield* RaftNode
       const behind = Layer.succeed(RaftNode, { ...node, hasSession: () => false })
@@ -77,7 +77,7 @@ describe("A session", () => {
 })
 
 describe("A client's account", () => {
-  it.effect("is shown with its label in all reads and events", () =>
+  it.effect("a client's account is shown with its label in all reads and events", () =>
     Effect.gen(function*() {
       const locks = yield* Locks
       yield* makeAccounts
@@ -102,7 +102,7 @@ describe("A client's account", () => {
       assert.deepStrictEqual(notices?.map(({ by }) => by), ["bob"])
     }).pipe(Effect.provide(live)))
 
-  it.effect("is omitted in a cluster without keys", () =>
+  it.effect("a client's account is omitted in a cluster without keys", () =>
     Effect.gen(function*() {
       const locks = yield* Locks
       yield* as(operator)(locks.acquire("a", { ...noWait, ttlMs: 10_000, label: "a" }))

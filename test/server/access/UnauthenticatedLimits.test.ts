@@ -19,7 +19,7 @@ const heads = (length: string) =>
   `POST /v1/locks/a/acquire HTTP/1.1\r\nhost: x\r\ncontent-type: application/json\r\n${length}\r\n\r\n`
 
 describe("An unauthenticated client", () => {
-  it.live("is rejected over HTTP before it has sent a large body", () =>
+  it.live("an unauthenticated client is rejected over HTTP before it has sent a large body", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       for (const length of ["content-length: 900000", "transfer-encoding: chunked"]) {
@@ -32,7 +32,7 @@ describe("An unauthenticated client", () => {
       }
     }).pipe(Effect.provide(HttpTestServer.layer({ guard: Guard.layer, node: closed }))))
 
-  it.live("cannot send large messages over client RPC", () =>
+  it.live("an unauthenticated client cannot send large messages over client RPC", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const length = framed(new Uint8Array(100_000)).subarray(0, 5)
@@ -46,7 +46,7 @@ describe("An unauthenticated client", () => {
       }
     }).pipe(Effect.scoped, served({})))
 
-  it.live("is evicted at the connection limit", () =>
+  it.live("an unauthenticated client is evicted at the connection limit", () =>
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const strangers = yield* Effect.replicateEffect(openAsClient(port), 10)
@@ -58,7 +58,7 @@ describe("An unauthenticated client", () => {
       assert.isTrue(strangers.some(({ isEnded }) => isEnded()))
     }).pipe(Effect.scoped, served({ connectionsMax: 10 })))
 
-  it.live("cannot keep a slot by not reading its responses", () =>
+  it.live("an unauthenticated client cannot keep a slot by not reading its responses", () =>
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const strangers = yield* Effect.replicateEffect(open(port), 10)
@@ -71,7 +71,7 @@ describe("An unauthenticated client", () => {
       assert.strictEqual(answer.status, 200)
     }).pipe(Effect.scoped, Effect.provide(HttpTestServer.layer({ connectionsMax: 10 }))))
 
-  it.live("cannot keep a slot by sending nothing", () =>
+  it.live("an unauthenticated client cannot keep a slot by sending nothing", () =>
     Effect.gen(function*() {
       const [http, rpc] = [yield* HttpTestServer.port, yield* RpcTestServer.port]
       const strangers = yield* Effect.forEach([http, rpc], (port) => Effect.replicateEffect(open(port), 10))

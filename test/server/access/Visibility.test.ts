@@ -17,7 +17,7 @@ const worker = withKey("worker")
 const session = { ttlMs: 60_000, label: "says nothing" }
 
 describe("Permissions within a prefix", () => {
-  it("are reduced to disjoint names and prefixes", () => {
+  it("permissions within a prefix are reduced to disjoint names and prefixes", () => {
     const rights = new Permissions(["look:b/*", "acquire:b/c/*", "look:a", "free:b/x", "look:b/*", "look:c*", "see"])
     assert.deepStrictEqual(rights.within("look", "").toSorted(), ["a", "b/*", "c*"])
     assert.deepStrictEqual(rights.within("look", "b/c"), ["b/c*"])
@@ -27,7 +27,7 @@ describe("Permissions within a prefix", () => {
 })
 
 describe("An account with several prefixes", () => {
-  it.effect("lists its locks in name order, with any page size", () =>
+  it.effect("an account with several prefixes lists its locks in name order, with any page size", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "look:c/*", "look:a/*", "look:b", "look:a/b/*", "look:z")
@@ -52,7 +52,7 @@ describe("An account with several prefixes", () => {
       assert.strictEqual(yield* tagOf(list("d")), "Forbidden")
     }).pipe(Effect.provide(live)))
 
-  it.effect("searches its locks in any order, with other names redacted from `waitingOn`", () =>
+  it.effect("a search by an account with several prefixes redacts other names from `waitingOn`", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "look:c/*", "look:a")
@@ -76,7 +76,7 @@ describe("An account with several prefixes", () => {
       assert.deepStrictEqual(seen?.waitingOn, [{ name: "b", position: 1, label: session.label, owner: "" }])
     }).pipe(Effect.provide(live)))
 
-  it.effect("receives events only for its own locks", () =>
+  it.effect("an account with several prefixes receives events only for its own locks", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       const node = yield* RaftNode
@@ -104,7 +104,7 @@ describe("A force-release", () => {
   })
   const free = { label: "", withinMs: 1_000, scope: "lock" } as const
 
-  it.effect("requires the permission for every lock that it ends", () =>
+  it.effect("a force-release requires the permission for every lock that it ends", () =>
     Effect.gen(function*() {
       const locks = yield* holdBoth
       yield* accountWith("worker", "free:a")
@@ -127,7 +127,7 @@ describe("A force-release", () => {
 })
 
 describe("A wait-for cycle", () => {
-  it.effect("omits the names of locks that the caller may not read", () =>
+  it.effect("a wait-for cycle omits the names of locks that the caller may not read", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:a", "look:c")

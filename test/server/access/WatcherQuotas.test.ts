@@ -23,7 +23,7 @@ const quotaOf = Effect.fnUntraced(function*(caller: Caller) {
 })
 
 describe("A watcher", () => {
-  it.effect("counts against its account, and may use the reserve with the `see` permission", () =>
+  it.effect("a watcher counts against its account, and may use the reserve with the `see` permission", () =>
     Effect.gen(function*() {
       yield* accountWith("worker", "look:*")
       yield* accountWith("boss", "look:*", "see")
@@ -38,7 +38,7 @@ describe("A watcher", () => {
       })
     }).pipe(Effect.provide(live)))
 
-  it.effect("without a key has no account while authentication is disabled, and may use the reserve if local", () =>
+  it.effect("without authentication, a keyless watcher has no account, and may use the reserve if local", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* quotaOf({ ...noCredentials, from: "10.0.0.7" }), {
         account: null,

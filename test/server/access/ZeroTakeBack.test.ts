@@ -22,7 +22,7 @@ const perform = Effect.fnUntraced(function*(caller: Caller, waitMs: number) {
 })
 
 describe("An acquire with takeBackMs 0", () => {
-  it.effect("does not force-release the lock, and needs no `free` permission", () =>
+  it.effect("an acquire with takeBackMs 0 does not force-release the lock, and needs no `free` permission", () =>
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* accountWith("worker", "acquire:a")
@@ -33,7 +33,7 @@ describe("An acquire with takeBackMs 0", () => {
       assert.isTrue(yield* locks.check("a", token))
     }).pipe(Effect.provide(live)))
 
-  it("is logged without the field, even if a node forwards it unchanged", () => {
+  it("an acquire with takeBackMs 0 is logged without the field, even if a node forwards it unchanged", () => {
     const table = LockTable.makeLockTable()
     table.apply(0, [open("ann", 1_000), open("bob", 1_000), acquire("first", "ann")])
     const sent = acquire("second", "bob", { takeBackMs: 0 })
@@ -41,7 +41,7 @@ describe("An acquire with takeBackMs 0", () => {
     assert.strictEqual(table.apply(1, [table.prepareForLog(sent, false)])[0]?.reply._tag, "LockHeld")
   })
 
-  it("still force-releases the lock when an existing log entry is replayed", () => {
+  it("an acquire with takeBackMs 0 still force-releases the lock when an existing log entry is replayed", () => {
     const table = LockTable.makeLockTable()
     const commands = [
       open("ann", 1_000),
