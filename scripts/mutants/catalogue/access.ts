@@ -116,10 +116,10 @@ export const accessMutants: ReadonlyArray<Mutant> = [
     test: "test/server/identity/JwtVerifier.test.ts"
   },
   {
-    name: "unknown key IDs cause unlimited downloads",
+    name: "unknown key IDs cause downloads more often than every ten seconds",
     file: "server/identity/IssuerKeys.ts",
     from: "Effect.sleep(fetchIntervalMillisMin)",
-    to: "Effect.sleep(1)",
+    to: "Effect.sleep(5_000)",
     test: "test/server/identity/IssuerKeys.test.ts"
   },
   {

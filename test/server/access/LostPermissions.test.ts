@@ -22,7 +22,7 @@ const hold = Effect.gen(function*() {
 const lose = change({ _tag: "SetRights", account: "worker", may: ["look:*"] })
 
 describe("An account that loses its permission", () => {
-  it.effect("an account that loses its permission keeps its locks until it releases them, and cannot acquire more", () =>
+  it.effect("an account that loses its permission keeps its locks, but cannot acquire more", () =>
     Effect.gen(function*() {
       const { acquire, id, locks, token } = yield* hold
       yield* lose
