@@ -55,13 +55,16 @@ export interface Revoked {
   readonly account: string
   /** The caller that revoked the keys. */
   readonly by: string
-  /** Whether to end the account's grants immediately. If so, only fencing tokens protect the locked resources. */
+  /**
+   * Whether to end the account's grants immediately. A former holder may then still be running, and only fencing tokens
+   * protect the locked resources.
+   */
   readonly isNow: boolean
 }
 
 /**
- * Removes a revoked account's waiters and rejects further renewals of its sessions. Its grants end when the sessions
- * expire.
+ * Removes a revoked account's waiters and rejects further renewals of its sessions. The account keeps its locks until
+ * those sessions expire.
  */
 export const revoke = (state: LockState, { account, by, isNow }: Revoked): void => {
   if (state.accounts.of(account) === undefined) return

@@ -4,7 +4,10 @@
 /** The resource limits of an account. An absent field means unlimited. */
 export interface AccountLimits {
   readonly sessions?: number
-  /** The maximum number of grants plus waiters. Waiters count so that granting a lock can never exceed the limit. */
+  /**
+   * The maximum number of held locks plus waiting acquires. Waiting acquires are included so that a later grant cannot
+   * exceed the limit.
+   */
   readonly locks?: number
   readonly waiters?: number
 }
@@ -47,8 +50,8 @@ export class AccountUsageTable {
   }
 
   /**
-   * Counts the end of a session. The session's grants and waiters keep referencing the usage record until they are
-   * removed.
+   * Removes an ended session from its account's usage. The session's grants and waiters still refer to the usage record
+   * until they are removed.
    */
   leave(use: AccountUsage): void {
     if (--use.sessions === 0) this.#byName.delete(use.name)

@@ -33,7 +33,7 @@ export const later = {
   take: Schema.optionalKey(Count),
   /** If true, `permits` replaces the permit limit of a lock that is already in use. */
   resize: Schema.optionalKey(Schema.Boolean),
-  /** If set, the acquire force-releases the lock, and gives its holders this long to release it themselves. */
+  /** If set, the acquire force-releases the lock. The value is the grace period that the current holders get. */
   takeBackMs: Schema.optionalKey(Ms),
   holding: Schema.optionalKey(Schema.Array(HeldLockRef))
 }
@@ -63,9 +63,10 @@ const isPlain = (input: AcquireInput): boolean =>
 const noLocks: ReadonlyArray<HeldLockRef> = []
 
 /**
- * Removes a `takeBackMs` of 0 from an acquire before it is logged, because programs send 0 when they have not set the
- * field. The state machine cannot ignore the 0 itself: in logs of earlier releases, it force-releases the lock and must
- * do so in every replay. To force-release a lock immediately, clients use `free`.
+ * Removes `takeBackMs: 0` from an acquire before the acquire is logged. Some programs send 0 to mean "not set".
+ *
+ * The state machine cannot simply ignore the 0. In logs written by earlier releases, 0 means an immediate
+ * force-release, and a replay must have the same result. Clients now use `free` for an immediate force-release.
  */
 export const dropZeroGracePeriod = <Asked extends AcquireInput>(asked: Asked): Asked => {
   if (asked.takeBackMs !== 0) return asked
@@ -85,8 +86,8 @@ export const acquireParamsOf = (input: AcquireInput): AcquireParams => {
 }
 
 /**
- * Whether the parameters fit the compact binary encoding. Parameters with newer fields are encoded by their schema, in
- * a form that the first release rejects.
+ * Whether the acquire parameters fit the compact binary encoding. Parameters that include newer fields use the schema
+ * encoding instead, which nodes of the first release reject.
  */
 export const fitsCompactEncoding = (wish: AcquireParams): boolean =>
   wish === plain || Object.keys(wish).every((field) => field in originalFields)

@@ -1,10 +1,10 @@
 /**
- * Rules for the `Acquire` command. An acquire is a duplicate, a retry, a conflict or a new claim (a request to hold the
- * lock), and is granted, queued or rejected (see `docs/semantics.md`).
+ * Rules for the `Acquire` command (see `docs/semantics.md`). An acquire is first classified as a duplicate, a retry, a
+ * conflict or a new request. It is then granted, queued or rejected.
  *
- * A new claim always joins the queue. Claims are then granted from the head of the queue while they fit, and a
- * non-blocking claim that was not granted is removed again. Locks are therefore granted in only one place, and no claim
- * overtakes another.
+ * A new request always joins the lock's queue. Waiters are then granted the lock from the head of the queue, until one
+ * conflicts with the holders. A non-blocking request that is still queued is removed. Locks are therefore granted in
+ * only one place, and no request overtakes another.
  */
 import { checkClaimLimits, checkSessionLimit } from "./AccountRules.ts"
 import { Claim } from "./Claim.ts"
@@ -48,8 +48,8 @@ const usableSession = (state: LockState, command: Acquire): Session | undefined 
 }
 
 /**
- * Creates the implicit session of an acquire. If the session already exists, the command is a duplicate, and may use
- * the session only while the original command's grant or waiter exists.
+ * Creates the implicit session of an acquire. If the session already exists, the acquire is a duplicate. A duplicate
+ * may use the session only while the original acquire still holds or waits for the lock.
  */
 const openImplicitSession = (state: LockState, command: Acquire, mint: Mint): Session | undefined => {
   const session = state.sessions.get(command.session)
@@ -99,8 +99,8 @@ const resize = (state: LockState, lock: Lock, permits: number): void => {
 }
 
 /**
- * Replies to a duplicate acquire (same sequence number) with its original outcome. If the original grant is still held,
- * the duplicate is handled as an ordinary retry.
+ * Replies to a duplicate acquire (same sequence number) with the outcome of the original acquire. If the original grant
+ * is still held, the duplicate is handled as an ordinary retry.
  */
 const replay = (
   state: LockState,
@@ -176,14 +176,15 @@ const waitOrLeave = (state: LockState, claim: Claim, command: Acquire): void => 
 }
 
 /**
- * Returns the permit limit that an acquire requests. `shared` mode has no limit of its own, and counts as 1, like a
- * lock with a single writer.
+ * Returns the permit limit that an acquire requests. For `shared` mode, which has no permit limit, returns 1: the limit
+ * of an ordinary exclusive lock.
  */
 const permitsOf = ({ wish }: Acquire): number => wish.mode === "shared" ? 1 : wish.permits
 
 /**
- * The permit limit that applies to this acquire, or undefined if it conflicts with the current limit. A lock in use
- * keeps its limit unless the acquire sets `resize`. A limit of 1 guarantees exclusive use, so it never changes.
+ * Returns the permit limit that applies to this acquire, or undefined if the requested limit conflicts with the lock's.
+ * A lock in use keeps its limit unless the acquire sets `resize`. A limit of 1 guarantees exclusive use, and is never
+ * changed.
  */
 const limitFor = (lock: Lock | undefined, claim: Claim | undefined, command: Acquire): number | undefined => {
   const asked = permitsOf(command)

@@ -1,18 +1,21 @@
 /**
- * The lock state of a new cluster restored from a backup.
+ * Builds the lock state of a new cluster that is restored from a backup.
  *
- * The old cluster kept running after the backup, and may still be running. The new cluster therefore ends all sessions
- * and frees all locks, except for the grants described in `RestoredGrants.ts`. Its fencing tokens start above any that
- * the old cluster can have issued. It grants no lock until every holder in the backup must have noticed that its lease
- * expired. Unlike other deadlines, that delay needs no extra millisecond for rounding, because the new cluster's clock
- * starts at a whole millisecond.
+ * The old cluster kept running after the backup, and may still be running. The new cluster therefore:
+ *
+ * - Ends all sessions and frees all locks, except for the grants described in `RestoredGrants.ts`.
+ * - Issues only fencing tokens that are higher than any token of the old cluster.
+ * - Delays all grants until the lease of every holder in the backup has expired.
+ *
+ * Other deadlines add one millisecond for rounding. This delay does not, because the new cluster's clock starts at a
+ * whole millisecond.
  */
 import type { Lock } from "./Lock.ts"
 import { LockState } from "./LockState.ts"
 import { copySurvivingGrants, survivesRestore } from "./RestoredGrants.ts"
 
 export interface RestoreOptions {
-  /** The start time of the new cluster's clock, unless the backup's clock is later. */
+  /** The start time of the new cluster's clock. If the time in the backup is later, that time is used instead. */
   readonly time: number
   /** The highest fencing token that the old cluster is known to have issued, or 0 if unknown. */
   readonly tokensAbove: number
@@ -77,8 +80,8 @@ const longestTtl = (backup: LockState): number => {
 }
 
 /**
- * After a snapshot is loaded, rebuilds the set of locks whose waiters are blocked only by the post-restore delay
- * (`grantsAfter`). `locks` lists all locks in creation order.
+ * Rebuilds the set of locks that could be granted if the delay after a restore (`grantsAfter`) had ended. Called after
+ * a snapshot is loaded. `locks` lists all locks in creation order.
  */
 export const collectDelayedLocks = (state: LockState, locks: ReadonlyArray<Lock>): void => {
   if (state.grantsAfter === 0) return
@@ -86,8 +89,8 @@ export const collectDelayedLocks = (state: LockState, locks: ReadonlyArray<Lock>
 }
 
 /**
- * Once the post-restore delay has passed, grants the locks that it blocked, in the order they were first requested.
- * There may be very many, so each log entry grants one batch.
+ * Grants locks to the waiters that were blocked by the delay after a restore, once that delay has ended. Locks are
+ * granted in the order in which they were first requested. There may be many, so each log entry grants only one batch.
  */
 export const grantAfterRestoreDelay = (state: LockState): void => {
   if (state.time < state.grantsAfter) return

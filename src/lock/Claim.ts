@@ -1,10 +1,12 @@
 /**
- * A claim is the record of one (session, owner) pair on one lock. A claim is waiting for the lock, holding it, or
- * expired but still blocking the lock during the lock-delay.
+ * A claim records that one (session, owner) pair holds or waits for one lock.
  *
- * A claim moves from waiting to held to delayed, never backward. It is linked into its lock's list and, until it is
- * delayed, into its session's list. The meaning of its deadline depends on the phase. Only `LockState` mutates this
- * record (see `changing`). There may be a million claims, so rarely used fields live in a separate object.
+ * A claim goes through up to three phases, always in this order: waiting, held, and delayed. A delayed claim has
+ * expired, but still blocks the lock during the lock-delay. The meaning of the claim's deadline depends on the phase.
+ * Every claim is in its lock's list. Waiting and held claims are also in their session's list.
+ *
+ * Only `LockState` mutates this record (see `LockState.changing`). There may be a million claims, so rarely used fields
+ * are kept in a separate object.
  */
 import type { Created } from "../data/CreationList.ts"
 import { absent, type Due } from "../data/DeadlineHeap.ts"
@@ -29,7 +31,7 @@ export interface Notice {
   readonly by: string
   readonly reason?: string | undefined
   /**
-   * If true, the notice is repeated until the client acknowledges it, even after the grant has ended (see
+   * If true, the revocation notice is repeated until the client acknowledges it, even after the grant has ended (see
    * `LockCommand`).
    */
   readonly tells?: boolean | undefined
@@ -54,8 +56,8 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   readonly session: Session
   readonly owner: Owner
   /**
-   * The original acquire parameters. Later attempts update only `holding`. After a snapshot is loaded, fields that the
-   * claim's phase does not use are missing.
+   * The parameters of the original acquire. A retry updates only the `holding` list. Snapshots store only the
+   * parameters that are still needed in the claim's phase, so the others are missing after a snapshot is loaded.
    */
   wish: AcquireParams
   readonly order: number
@@ -157,7 +159,10 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     return this.#rare
   }
 
-  /** Whether the latest attempt created the session, in which case the client does not know the session ID yet. */
+  /**
+   * Whether the latest acquire attempt created this claim's session. If so, the client does not know the session ID
+   * yet.
+   */
   get isMinting(): boolean {
     return this.session.mintedBy === this.attempt
   }
@@ -176,7 +181,10 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     this.attempt = attempt
   }
 
-  /** Withdraws an acquire attempt, and returns true if no other attempt remains. A waiter has only one attempt. */
+  /**
+   * Withdraws one acquire attempt from this claim. Returns true if it was the claim's only attempt, as is always the
+   * case for a waiter's current attempt.
+   */
   removeAttempt(attempt: RequestId): boolean {
     if (this.attempt !== attempt) {
       this.olderTold = this.olderTold?.filter((older) => older !== attempt)
@@ -197,7 +205,7 @@ const noSeqs: ReadonlyArray<number> = []
 const olderAttemptsMax = 8
 
 /**
- * A placeholder request ID for attempts whose IDs were dropped. No real attempt has this ID, so the placeholder can
- * never be withdrawn.
+ * A placeholder request ID that stands for the acquire attempts that a grant no longer tracks individually. No real
+ * attempt has this ID, so a withdrawal never removes the placeholder.
  */
 const droppedAttempts = "" as RequestId

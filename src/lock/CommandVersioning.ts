@@ -32,8 +32,8 @@ export const prepareForLog = (state: LockState, command: LockCommand, isClosed: 
 }
 
 /**
- * Makes a renewal fail if session expiry is the only way to notify its client of a lost lock. The renewal's session
- * hash is replaced with one that matches no session.
+ * Makes a renewal fail when the client has lost a lock and can learn of the loss only through session expiry. To cause
+ * the failure, the renewal's session hash is replaced with a hash that matches no session.
  */
 const renewalOf = (state: LockState, command: RenewSession): RenewSession => {
   const session = state.sessions.get(command.session)
@@ -41,8 +41,8 @@ const renewalOf = (state: LockState, command: RenewSession): RenewSession => {
 }
 
 /**
- * Normalizes the `takeBackMs` of an acquire, because nodes of other releases forward the field exactly as the client
- * sent it.
+ * Normalizes the `takeBackMs` field of an acquire. The leader must do this because a node that runs another release may
+ * forward the field unchanged from the client.
  */
 const acquireOf = (state: LockState, command: Acquire): Acquire => {
   const { takeBackMs } = command.wish
@@ -53,9 +53,9 @@ const acquireOf = (state: LockState, command: Acquire): Acquire => {
 }
 
 /**
- * Restricts an acquire's `holding` list to grants of the caller's own account. Otherwise a caller could make other
- * holders appear deadlocked, and acquires that wait for those holders would fail. All unauthenticated callers count as
- * one account.
+ * Removes the locks of other accounts from an acquire's `holding` list. With a false list, a caller could make another
+ * account's holders appear deadlocked, which would fail the acquires that wait for them. All unauthenticated callers
+ * count as one account.
  */
 const restrictHolding = (state: LockState, command: Acquire): Acquire => {
   const { holding } = command.wish
@@ -71,8 +71,8 @@ const restrictHolding = (state: LockState, command: Acquire): Acquire => {
 }
 
 /**
- * Adds the holder's token to a force-release if exactly one holder matches, so that a duplicate of the command cannot
- * release the next holder.
+ * Adds the holder's fencing token to a force-release command, if exactly one holder matches. The token prevents a
+ * duplicate of the command from releasing the next holder.
  */
 const freeOf = (state: LockState, command: Free): Free => {
   const holders = holdersOf(state, command)
@@ -90,8 +90,8 @@ const freeOf = (state: LockState, command: Free): Free => {
 }
 
 /**
- * Replaces the `ownToken` placeholder in a release with the token of the current grant. If that grant ends before the
- * entry is applied, a later grant of the same owner is not released by mistake.
+ * Replaces the `ownToken` placeholder in a release with the token of the current grant. The same owner may get a new
+ * grant before the release is applied, and the real token keeps the release from ending that new grant.
  */
 const releaseOf = (state: LockState, command: Release): Release => {
   const token = claim(state, command.lock, command.session, command.owner ?? "")?.token ?? null
@@ -104,8 +104,8 @@ const holdersOf = (state: LockState, { lock }: Acquire | Free): ReadonlyArray<Cl
 }
 
 /**
- * Returns the command fields that control revocation notices. `hearing` lists the holders that support notices, as far
- * as the leader knows. `tells` makes each notice repeat until the client acknowledges it.
+ * Returns the command fields that control revocation notices. The `hearing` list has the tokens of the holders that are
+ * known to support notices. The `tells` flag makes each notice repeat until the client acknowledges it.
  */
 const noticeFields = (
   holders: ReadonlyArray<Claim>

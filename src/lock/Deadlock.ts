@@ -2,16 +2,19 @@
  * Deadlock detection: determines whether a waiter can ever be granted its lock without a timeout (see
  * `docs/semantics.md`).
  *
- * A holder is stuck if its caller keeps the grant while waiting for another lock, and that acquire is stuck. An acquire
- * is stuck if stuck holders leave too few permits for it or for a waiter ahead of it. The search first assumes that all
- * are stuck, then removes those that could proceed until nothing changes. The remainder is deadlocked (Coffman, Elphick
- * and Shoshani, 1971). A grant is assumed to end if its caller has not declared a wait, or if it is being
- * force-released.
+ * The search uses two definitions:
+ *
+ * - A holder is stuck if it keeps its lock while it waits for another lock, and that wait is stuck.
+ * - A waiter is stuck if stuck holders leave too few permits for this waiter, or for a waiter ahead of it.
+ *
+ * The search starts by assuming that all waiters are stuck. It then repeatedly removes the waiters that could proceed.
+ * The remaining waiters are deadlocked (Coffman, Elphick and Shoshani, 1971). A holder is never stuck if it has not
+ * declared a wait, or if it is being force-released.
  */
 import type { Claim } from "./Claim.ts"
 import type { InCircle } from "./LockReply.ts"
 
-/** Returns the waiting acquires whose callers hold the given grant while they wait. */
+/** Given a lock holder, returns the acquires in which the same caller is waiting for other locks. */
 type WaitsOf = (holder: Claim) => ReadonlyArray<Claim>
 
 /** The wait-for cycle that blocks the waiter, or undefined if the waiter may still be granted the lock. */
@@ -39,7 +42,7 @@ const reachable = (waiter: Claim, waitsOf: WaitsOf): Set<Claim> | undefined => {
 /** The maximum number of waiters that one deadlock check examines. If more are reachable, no deadlock is reported. */
 const scanMax = 1_000
 
-/** Yields the grants that are not being force-released, and so last until their holders release them. */
+/** Yields the grants that last until their holders release them, skipping those that are being force-released. */
 function* unrevokedGrants(first: Claim | undefined, end: Claim | undefined): Generator<Claim> {
   for (let claim = first; claim !== end && claim !== undefined; claim = claim.next) {
     if (claim.phase === "held" && claim.notice === undefined && claim.session.takenBack === undefined) yield claim
@@ -47,14 +50,14 @@ function* unrevokedGrants(first: Claim | undefined, end: Claim | undefined): Gen
 }
 
 interface Blocker {
-  /** The waiter that cannot be granted: the one being checked, or a waiter ahead of it in the queue. */
+  /** The waiter that cannot get the lock: either the waiter being checked, or a waiter ahead of it in the queue. */
   readonly blocked: Claim
   readonly holder: Claim
 }
 
 /**
- * Finds the holder that permanently blocks a waiter, assuming that the waiters in `stuck` can never proceed and all
- * others can.
+ * Finds the holder that permanently blocks a waiter. Assumes that the waiters in `stuck` never get their locks, and
+ * that all other waiters eventually do.
  */
 const findBlocker = (waiter: Claim, waitsOf: WaitsOf, stuck: ReadonlySet<Claim>): Blocker | undefined => {
   const { lock } = waiter

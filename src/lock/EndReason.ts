@@ -8,7 +8,7 @@
 /** The reasons why a grant can end before its holder releases it. */
 export const losses = ["session-expired", "max-hold", "freed"] as const
 
-/** The reasons for a grant that its client gave up voluntarily. */
+/** The end reasons which mean that the client gave up its lock voluntarily. */
 export const returns = ["released", "session-ended", "withdrawn"] as const
 
 /** The reasons why a wait can end without a grant. */

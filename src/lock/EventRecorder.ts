@@ -57,7 +57,7 @@ export class EventRecorder {
     this.#emit("changed", claim, null, 0)
   }
 
-  /** Records the end of a grant or a wait. The end of a wait produces an event only if its start did. */
+  /** Records the end of a grant or a wait. The end of a wait emits an event only if a `queued` event was emitted. */
   ended(claim: Claim, reason: EndReason, time: number): void {
     const millis = time - claim.since
     if (claim.phase !== "held") {
@@ -98,7 +98,7 @@ export class EventRecorder {
 const lost: ReadonlySet<EndReason> = new Set(losses)
 
 /**
- * Whether a `queued` event has been emitted for this claim. Every new claim passes through the queue, but only one that
- * actually waits gets a deadline and an event.
+ * Whether a `queued` event has been emitted for this waiter. Every new acquire passes through the queue, but only an
+ * acquire that has to wait gets a deadline and a `queued` event.
  */
 export const hasQueuedEvent = (claim: Claim): boolean => claim.phase === "waiting" && claim.deadline !== Infinity

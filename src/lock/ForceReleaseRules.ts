@@ -1,13 +1,15 @@
 /**
  * Rules for force-releasing a lock (see `docs/semantics.md`).
  *
- * If the client supports revocation notices, the holder keeps the lock until both the grace period and its last lease
- * have ended, so no other client gets a lock that the holder may still rely on. Otherwise its whole session is revoked
- * by rejecting renewals, which every client understands. Only `withinMs` 0 ends a grant immediately. Even then the
- * client is informed, by a notice or by session expiry: see `LossNotifications`.
+ * A lock must not be granted again while its holder may still rely on it. The rules depend on the holder:
  *
- * A session without expiry is never renewed, and its holder relies on it indefinitely, so only the grace period
- * applies. No client relies on a lock that is kept only for its minimum hold, so such a lock ends immediately.
+ * - A client that supports revocation notices keeps the lock until the grace period and its last lease have ended.
+ * - Any other client loses its whole session. Its renewals are rejected, which every client understands.
+ * - A session without expiry has no lease to wait for, so only the grace period applies.
+ * - A lock that is kept only for its minimum hold ends immediately, because no client relies on it.
+ *
+ * Otherwise, a grant ends immediately only if `withinMs` is 0. The client is then still informed, by a notice or by
+ * session expiry (see `LossNotifications`).
  */
 import { type Claim, type Notice, noticeOf } from "./Claim.ts"
 import type { FencingToken, LockName } from "./Identifiers.ts"
@@ -33,8 +35,8 @@ export const free = (state: LockState, command: Free): void => {
 }
 
 /**
- * Adjusts a force-release for a holder whose client has left (minimum hold). Such a client needs no grace period or
- * notice, so the session's other locks are unaffected.
+ * Removes the grace period and the notice from a force-release if the lock is kept only for its minimum hold. The
+ * client has already finished with such a lock, so the session's other locks are unaffected.
  */
 const adjustForHolder = (holder: Claim, taking: ForceRelease): ForceRelease =>
   holder.session.isLeft ? { ...taking, withinMs: 0, tells: false } : taking
@@ -59,7 +61,7 @@ const endsAlone = (holder: Claim, taking: ForceRelease): boolean =>
 /** Whether a force-release ends the grant immediately and without a notice, as in log entries of earlier releases. */
 const endsWithoutNotice = ({ tells, withinMs }: ForceRelease): boolean => withinMs === 0 && tells !== true
 
-/** Whether the caller may also force-release the other locks that would end with this grant. */
+/** Whether the caller has permission to force-release every other lock that would end together with this grant. */
 export const mayForceRelease = (holder: Claim, taking: ForceRelease): boolean => {
   const { mayEnd, wholeSession, withinMs } = taking
   // The leader has already checked an immediate force-release: see `prepareForLog`.
@@ -83,8 +85,10 @@ export const grantsOf = (lock: Lock): Array<Claim> => {
 }
 
 /**
- * Force-releases the grants that block a waiter. A non-blocking acquire with a grace period releases nothing. Returns
- * false, without effect, if another lock would also end and the caller may not force-release that lock.
+ * Force-releases the holders that block a waiter. Does nothing if the acquire is non-blocking and sets a grace period.
+ *
+ * A force-release can also end a holder's other locks. If the caller lacks permission for one of those locks, this
+ * function changes nothing and returns false.
  */
 export const forceReleaseBlockers = (
   state: LockState,
@@ -119,8 +123,8 @@ interface ForceRelease extends Notice {
   readonly withinMs: number
   readonly wholeSession?: boolean
   /**
-   * The tokens of the grants whose clients support revocation notices, as recorded by the leader. If absent, each
-   * session's own flag is used.
+   * The tokens of the holders that support revocation notices, as recorded by the leader. If this list is absent, the
+   * flag stored in each holder's session is used instead.
    */
   readonly hearing?: ReadonlyArray<FencingToken> | undefined
   /** The other locks that the force-release may end as a side effect. If absent, there is no restriction. */
@@ -180,7 +184,7 @@ const takeSession = (state: LockState, { lock, session }: Claim, taking: ForceRe
   return { endsInMs: lastEndOf(session) - state.time, alsoEnds }
 }
 
-/** Gives a session without expiry a TTL, as if it had just been renewed for the last time. */
+/** Sets a TTL on a session that had no expiry. The TTL starts now, as if the session had just been renewed. */
 const setFinalTtl = (state: LockState, session: Session, ttlMs: number): void => {
   state.changing(session).ttlMs = ttlMs
   state.restartTtl(session)
@@ -202,8 +206,9 @@ const otherLocksOf = (session: Session, name: LockName): ReadonlyArray<LockName>
 const listedMax = 1_000
 
 /**
- * Returns the revocation notices for a session's renewal reply; most sessions have none. In a revoked session, an
- * individual grant may end before the session does. Grants that are already lost come last, with an `endsInMs` of 0.
+ * Returns the revocation notices to include in the reply to a session renewal. Most sessions have none. Each notice has
+ * its own end time, because a grant may end before its revoked session does. Notices for grants that have already ended
+ * come last, with an `endsInMs` of 0.
  */
 export const noticesForSession = (
   state: LockState,

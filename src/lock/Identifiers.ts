@@ -28,8 +28,9 @@ export const FencingToken = Schema.Number.pipe(Schema.brand("lock/FencingToken")
 export type FencingToken = typeof FencingToken.Type
 
 /**
- * A placeholder token in a release, meaning the grant held by this owner in this session. The leader substitutes the
- * real token before logging the command. No grant has this token, so an unresolved release has no effect.
+ * A placeholder fencing token in a release. It means "whichever grant this session and owner currently hold". The
+ * leader substitutes the real token before logging the command. If the placeholder remains, it matches no grant and the
+ * release has no effect.
  */
 export const ownToken = FencingToken.make(0)
 

@@ -12,8 +12,8 @@ import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 import type { Session } from "./Session.ts"
 
 /**
- * The longest list of holders and waiters that is scanned instead of indexed. Most locks have a single holder, for
- * which a `Map` would cost more.
+ * The maximum number of holders and waiters for which a lock uses a linear scan instead of an index. Most locks have a
+ * single holder, and a `Map` would cost more than the scan.
  */
 const scannedMax = 8
 
@@ -22,7 +22,7 @@ class RareFields {
   delayed = 0
   delayEnds = 0
   isResized = false
-  /** The number of permits taken beyond the first permit of each grant. */
+  /** The number of extra permits in use: each grant that takes n permits contributes n - 1. */
   more = 0
   index: Map<FencingToken | string, Claim> | undefined = undefined
 }
@@ -38,7 +38,7 @@ export class Lock implements Created<Session | Lock | Claim> {
   first: Claim | undefined = undefined
   last: Claim | undefined = undefined
   firstWaiting: Claim | undefined = undefined
-  /** The number of holders plus the number of active lock-delays. They precede `firstWaiting` in the list. */
+  /** The number of holders plus the number of active lock-delays. In the lock's list, both precede the waiters. */
   taken = 0
   waiting = 0
   lastToken: FencingToken | undefined = undefined
@@ -62,8 +62,8 @@ export class Lock implements Created<Session | Lock | Claim> {
   }
 
   /**
-   * Whether the permit limit was changed while the lock was in use. If so, an acquire that specifies a different limit
-   * uses the current limit, until the lock becomes idle.
+   * Whether the permit limit was changed while the lock was in use. If so, the limit that an acquire requests is
+   * ignored in favor of the current limit. The flag lasts until the lock becomes idle.
    */
   get isResized(): boolean {
     return this.#rare.isResized
@@ -154,7 +154,7 @@ export class Lock implements Created<Session | Lock | Claim> {
     this.noteDelay(ends)
   }
 
-  /** Counts a new lock-delay that lasts until `ends`. */
+  /** Records a new lock-delay on this lock. `ends` is the time at which the delay ends. */
   noteDelay(ends: number): void {
     const own = this.#mutableRare()
     own.delayed++

@@ -11,38 +11,40 @@ import { KeyTxn } from "./keys/KeySchema.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
 
 /**
- * The session's account, if its client is authenticated. The cluster issues no access key until all members support
- * this field.
+ * The account that owns the session, if the client is authenticated. Older nodes never receive this field, because the
+ * cluster issues no access key until all members support it.
  */
 const account = Schema.optionalKey(Schema.String)
 
-/** The implicit session that an acquire creates: see `mint` in `Acquire`. A TTL of Infinity means no expiry. */
+/** The implicit session that an acquire creates (the `mint` field of `Acquire`). A TTL of Infinity means no expiry. */
 export const Mint = Schema.Struct({ ttlMs: msWithWireName("ttlMillis"), label: Schema.String, account })
 export type Mint = typeof Mint.Type
 
 /**
- * The tokens of the holders whose clients support revocation notices. The leader records them in the command so that
- * all nodes apply it identically, because a node that once ran an older release may lack this information.
+ * The tokens of the holders that support revocation notices. A node that once ran an older release may not know which
+ * holders these are. The leader therefore lists them in the command, and all nodes apply the command identically.
  */
 const hearing = Schema.optionalKey(Schema.Array(FencingToken))
 
 /**
- * The locks that may end in addition to the force-released one, as names or as prefixes ending in `*`. The receiving
- * node fills this in from its caller's permissions. If absent, any lock may end.
+ * The other locks that a force-release may end as a side effect, as names or as prefixes ending in `*`. The node that
+ * receives the request fills in this list from the caller's permissions. If the list is absent, any lock may end.
  */
 const mayEnd = Schema.optionalKey(Schema.Array(Schema.String))
 
 /**
- * Set by the leader to repeat the revocation notice with each renewal until the client acknowledges the loss. Log
- * entries of earlier releases lack this field, and still end grants without a notice. Nodes of those releases can
- * ignore the field, because it never affects who holds a lock.
+ * A flag that makes every renewal reply repeat the revocation notice until the client acknowledges the loss. The leader
+ * sets the flag. Log entries of earlier releases lack it, so they end grants without a notice. Nodes of those releases
+ * can safely ignore the flag, because it never affects who holds a lock.
  */
 const tells = Schema.optionalKey(Schema.Boolean)
 
 /**
- * A precondition of a transaction. `session` is the expected session of the lock's first holder; if it is absent, the
- * lock must have no holder. `deadline` is the expected expiry of that session on the replicated clock. `busy` is
- * whether the lock must have a holder, lock-delay or waiter.
+ * A precondition of a transaction on one lock.
+ *
+ * - `session`: the expected session of the first holder. If absent, the lock must have no holder.
+ * - `deadline`: the expected expiry time of that session on the replicated clock.
+ * - `busy`: whether the lock is expected to be in use (held, waited for, or in a lock-delay).
  */
 const Expectation = Schema.Struct({
   lock: LockName,
@@ -56,8 +58,8 @@ const LockChange = Schema.TaggedUnion({
   /** Acquires a free lock in a new session. */
   Take: { lock: LockName, session: SessionHash, ttlMs: Ms, label: Schema.String, value: Schema.String, account },
   /**
-   * Updates a held lock. `ttlMs` renews its session. `newSession` replaces the session's hash, so requests that are
-   * based on the lock's old value no longer match.
+   * Updates a held lock. `ttlMs` renews the holder's session. `newSession` gives that session a new hash, which
+   * invalidates any request that was prepared from the lock's old value.
    */
   Update: {
     lock: LockName,
@@ -84,10 +86,11 @@ export const FlatCommand = Schema.TaggedUnion({
     account
   },
   /**
-   * Restarts the TTL of a live session. If the session has no account, it is assigned to `account`. `ttlMs` changes the
-   * TTL (see `ttlFor`), and Infinity removes the expiry. `leaves` starts a minimum hold: the client has finished, but
-   * its locks stay taken until the TTL elapses. A delayed duplicate, recognized by its sequence number, applies neither
-   * `ttlMs` nor `leaves`.
+   * Restarts the TTL of a live session. A session without an account is assigned to `account`.
+   *
+   * `ttlMs` changes the TTL (see `ttlFor`), and Infinity removes the expiry. The `leaves` flag starts a minimum hold:
+   * the client has finished, but its locks stay taken until the TTL elapses. Both fields are ignored if the sequence
+   * number shows that the renewal is a delayed duplicate.
    */
   RenewSession: {
     request: RequestId,
@@ -101,8 +104,8 @@ export const FlatCommand = Schema.TaggedUnion({
   /** Ends a session, releasing all its locks and withdrawing its waiters. */
   EndSession: { request: RequestId, session: SessionHash },
   /**
-   * Requests a lock. `request` identifies this attempt. With `waitMs` 0 the request is non-blocking. With `mint` it
-   * also creates an implicit session, valid only for this lock.
+   * Requests a lock. The `request` ID identifies this attempt. If `waitMs` is 0, the acquire is non-blocking. If the
+   * `mint` field is set, the acquire also creates an implicit session that is valid only for this lock.
    */
   Acquire: {
     request: RequestId,
@@ -118,7 +121,7 @@ export const FlatCommand = Schema.TaggedUnion({
     mayEnd,
     tells
   },
-  /** Releases one grant. Without `owner` the session and the token identify it. */
+  /** Releases one grant. If `owner` is absent, the session and the token identify the grant. */
   Release: {
     request: RequestId,
     lock: LockName,
@@ -131,8 +134,9 @@ export const FlatCommand = Schema.TaggedUnion({
   /** Changes the value stored with a grant. Only the session that holds the grant may change it. */
   SetValue: { request: RequestId, lock: LockName, session: SessionHash, token: FencingToken, value: Schema.String },
   /**
-   * Withdraws one acquire attempt. A waiter leaves the queue if this is its latest attempt. A grant ends unless another
-   * attempt also received it, because the client may have that other reply.
+   * Withdraws one acquire attempt. If the attempt is still waiting, it leaves the queue. If the attempt was granted,
+   * the grant ends. The exception is a grant that was also returned to another attempt, since the client may be using
+   * it.
    */
   Abandon: { request: RequestId, lock: LockName, session: SessionHash, owner: Owner, attempt: RequestId },
   /**
@@ -144,7 +148,7 @@ export const FlatCommand = Schema.TaggedUnion({
     lock: LockName,
     token: Schema.optionalKey(FencingToken),
     withinMs: Ms,
-    /** The name of the caller that requested the force-release, and its reason. For display only. */
+    /** The name of the caller that requested the force-release, and the reason given. For display only. */
     by: Schema.String,
     reason: Schema.optionalKey(Schema.String),
     /** If true, revokes the holder's whole session, even if its client supports revocation notices. */
@@ -194,8 +198,8 @@ export const unflattenAcquire = (flat: FlatAcquire): Acquire => {
 }
 
 /**
- * Returns the oldest snapshot format that supports the features that the command uses. A node that does not support
- * that format would also misread the command.
+ * Returns the oldest snapshot format that supports every feature used by the command. A node that is too old for that
+ * format cannot read the command correctly either.
  */
 export const formatFor = (command: LockCommand): FormatVersion => {
   switch (command._tag) {
@@ -220,8 +224,9 @@ export const formatFor = (command: LockCommand): FormatVersion => {
 export const isPlainRenewal = ({ leaves, ttlMs }: RenewSession): boolean => leaves === undefined && ttlMs === undefined
 
 /**
- * Moves renewals to the front of the batch and keeps the other commands in order, so that no session expires because of
- * commands that accumulated during a server pause. A renewal never moves ahead of the command that creates its session.
+ * Moves renewals to the front of a batch, and keeps the other commands in order. After a server pause, this keeps a
+ * session from expiring while its renewal waits behind a backlog of commands. A renewal never moves ahead of the
+ * command that creates its session.
  */
 export const renewalsFirst = (commands: ReadonlyArray<LockCommand>): ReadonlyArray<LockCommand> => {
   const made = new Set<SessionHash>()

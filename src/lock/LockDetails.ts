@@ -44,7 +44,7 @@ export const LockExplanation = Schema.Struct({
   notices: Schema.optionalKey(Schema.Array(Notice)),
   /** The wait-for cycle, if part of the queue is deadlocked and can only time out. */
   circle: Schema.optionalKey(Schema.Array(InCircle)),
-  /** The locks that the holder is waiting for, if any: see `waitingOn`. */
+  /** The chain of locks that this lock's holder is waiting for, if any (see `waitingOn`). */
   waitingOn: Schema.optionalKey(Schema.Array(WaitingStep))
 })
 export type LockExplanation = typeof LockExplanation.Type

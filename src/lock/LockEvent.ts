@@ -1,8 +1,8 @@
 /**
  * Lock events: a lock is granted, a grant ends, or an acquire starts or stops waiting.
  *
- * An entry produces the same events in the same order on every node and in every replay. Events do not identify
- * sessions, and no rule depends on them, so the caller that applies an entry may ignore them.
+ * A log entry produces the same events in the same order on every node and in every replay. Events do not identify
+ * sessions. No locking rule depends on events, so the code that applies an entry may ignore them.
  */
 import type { Notice } from "./Claim.ts"
 import type { EndReason } from "./EndReason.ts"

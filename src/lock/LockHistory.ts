@@ -1,9 +1,11 @@
 /**
- * The most recent ended grants of each lock, which show who held a lock and how each hold ended.
+ * The history of each lock: who held it recently, and how each grant ended.
  *
  * The history is replicated state: it is identical on every node and included in every snapshot. It never affects who
- * holds a lock. Each lock keeps only its latest few grants. When the total limit is exceeded, the locks whose last
- * grant ended longest ago are evicted first. The total limit is a setting of the leader, replicated through the log.
+ * holds a lock.
+ *
+ * Each lock keeps only its latest few grants, and there is also a limit on the total. Above that limit, the histories
+ * of the least recently used locks are evicted. The limit is a setting of the leader, replicated through the log.
  */
 import { type Created, CreationList } from "../data/CreationList.ts"
 import { ShardedMap } from "../data/ShardedMap.ts"
@@ -76,7 +78,7 @@ export class LockHistory {
     this.#forget()
   }
 
-  /** A point-in-time view of the whole history, starting with the lock whose last grant ended longest ago. */
+  /** A point-in-time view of the histories of all locks, least recently used lock first. */
   contents(): Array<Pick<LockHistoryEntry, "name" | "holds">> {
     const contents = []
     for (let past = this.#pasts.first; past !== undefined; past = past.newer) {
@@ -87,8 +89,8 @@ export class LockHistory {
   }
 
   /**
-   * Adds a lock's history from a snapshot. Call it in the order that `contents` returned. Returns false if the lock
-   * already has a history.
+   * Adds one lock's history from a snapshot. Histories must be added in the order in which `contents` returned them.
+   * Returns false if the lock already has a history.
    */
   restore(name: LockName, holds: ReadonlyArray<PastHold>): boolean {
     if (this.#byName.get(name) !== undefined) return false
@@ -114,8 +116,8 @@ export class LockHistory {
 }
 
 /**
- * Returns a lock's history as a mutable array, copying it only if it is shared. Copying on every grant would take a
- * seventh of a busy node's time in the lock table.
+ * Returns a lock's history as a mutable array. The array is copied only if it is shared. On a busy node, a copy for
+ * every grant would take one seventh of the time spent in the lock table.
  */
 const ownHolds = (past: LockHistoryEntry): Array<PastHold> => {
   if (past.isShared) {

@@ -12,14 +12,14 @@ import { KeyOutcome } from "./keys/KeySchema.ts"
 export const account = Schema.optionalKey(Schema.String)
 
 /**
- * Marks a session or grant that never expires. Earlier releases require the accompanying durations to be numbers, so
- * those are set to `endlessMs` (see `ReplyFields`).
+ * Marks a session or grant that never expires. Its duration fields are then set to `endlessMs` (see `ReplyFields`),
+ * because earlier releases require numbers in those fields.
  */
 export const expires = Schema.optionalKey(Schema.Literal("never"))
 
 /**
- * Marks a lock in its minimum hold: the client has finished, but the lock stays taken for `expiresInMs`. Absent while a
- * client relies on the lock.
+ * Marks a lock in its minimum hold: the client has finished, but the lock stays taken for `expiresInMs`. Absent while
+ * the client is still using the lock.
  */
 export const kept = Schema.optionalKey(Schema.Literal(true))
 
@@ -30,7 +30,7 @@ export const Holder = Schema.Struct({
   mode: LockMode,
   token: FencingToken,
   heldMs: msWithWireName("heldMillis"),
-  /** The time until the session expires unless renewed, or until the hold ends, whichever is sooner. */
+  /** The time left until the session expires (unless renewed) or the maximum hold ends, whichever is sooner. */
   expiresInMs: msWithWireName("expiresInMillis"),
   expires,
   /** The time until the maximum hold ends. Present only if the holder specified `maxHoldMs`. */
@@ -46,8 +46,8 @@ export const Holder = Schema.Struct({
 export type Holder = typeof Holder.Type
 
 /**
- * One step of a wait-for cycle. This client holds the lock (or waits for it, if `token` is null) and is blocked by the
- * next step.
+ * One step of a wait-for cycle: a client that holds the named lock, or waits for it if `token` is null. This client is
+ * blocked by the client in the next step.
  */
 export const InCircle = Schema.Struct({
   name: LockName,
@@ -76,14 +76,14 @@ export const LockReply = Schema.TaggedUnion({
     notices: Schema.optionalKey(Schema.Array(Notice))
   },
   /**
-   * The session has ended or cannot be used. Also sent to every waiting acquire when its session ends. If the session
-   * still exists, `lives` gives the reason: the session is bound to another lock, or has been revoked.
+   * The reply to a request whose session has ended or cannot be used. When a session ends, each of its waiting acquires
+   * gets this reply too. If the session still exists, the `lives` field says why it is unusable: it is bound to another
+   * lock, or it has been revoked.
    */
   SessionExpired: { lives: Schema.optionalKey(Schema.Literals(["for-another-lock", "taken-back"])) },
   SessionEnded: {},
   /**
-   * The lock was granted, to an original or a retried request. For a duplicate request whose grant has already ended,
-   * `expiresInMs` is 0.
+   * The acquire succeeded. If the request is a duplicate and the original grant has already ended, `expiresInMs` is 0.
    */
   Granted: {
     mode: LockMode,
@@ -106,14 +106,14 @@ export const LockReply = Schema.TaggedUnion({
   WaitTimedOut: {},
   /**
    * The acquire conflicts with the lock's current mode or permit limit, or with an earlier acquire by the same session
-   * and owner. The reply has the values in effect.
+   * and owner. The reply contains the mode and limit that are in effect.
    */
   ModeConflict: { mode: LockMode, permits: Count },
-  /** A newer attempt of the same (session, owner) has replaced this one and will receive the outcome. */
+  /** The same session and owner sent a newer acquire attempt, which replaces this attempt and gets the outcome. */
   Superseded: {},
   /**
-   * The lock is released. `ended` is true if this request ended the grant, and false if an earlier request did. `ended`
-   * is absent in the reply to a duplicate, and in replies from nodes of earlier releases.
+   * The lock is released. The `ended` field is true if this request ended the grant, and false if an earlier request
+   * did. The field is absent in the reply to a duplicate, and in replies from nodes of earlier releases.
    */
   Released: { ended: Schema.optionalKey(Schema.Boolean) },
   ValueSet: {},
@@ -134,15 +134,15 @@ export const LockReply = Schema.TaggedUnion({
    */
   TooManyOutcomes: {},
   /**
-   * The reply to `Abandon`. `withdrawn` is true if a waiter was removed or a grant ended. A waiting acquire that is
-   * withdrawn also gets this reply.
+   * The reply to an `Abandon` command, and to the waiting acquire that the command withdraws. The `withdrawn` field is
+   * true if the command removed a waiter or ended a grant.
    */
   Abandoned: { withdrawn: Schema.Boolean },
   /**
    * The force-release succeeded. The grant ends after `endsInMs`, together with the listed locks of the same session.
    */
   Freed: { endsInMs: Ms, alsoEnds: Schema.Array(LockName) },
-  /** The force-release would also end other locks that the caller may not force-release. Nothing was changed. */
+  /** Rejects a force-release that would also end locks for which the caller lacks permission. Nothing was changed. */
   EndsOthers: {},
   /** The force-release needs a token, because the lock has several holders. */
   TokenNeeded: { holders: Count },
@@ -151,8 +151,8 @@ export const LockReply = Schema.TaggedUnion({
   /** The account has reached a limit. Nothing was changed. */
   LimitReached: { account: Schema.String, limit: Schema.Literals(["sessions", "locks", "waiters"]), max: Count },
   /**
-   * The named member runs a release that cannot apply the command. If `unheard` is set, the member's release is
-   * unknown. Nothing was changed.
+   * The named member runs a release that is too old to apply the command. If the `unheard` flag is set, the member's
+   * release is unknown and is assumed to be too old. Nothing was changed.
    */
   NodeTooOld: { node: Schema.String, unheard: Schema.optionalKey(Schema.Boolean) }
 })
@@ -166,5 +166,5 @@ export type LockHeld = typeof LockReply.cases.LockHeld.Type
 export const Settled = Schema.Struct({ request: RequestId, reply: LockReply })
 export type Settled = typeof Settled.Type
 
-/** A rejected acquire lists at most this many holders, so that polling a large semaphore stays cheap. */
+/** The maximum number of holders in a `LockHeld` reply. The limit keeps polling a large semaphore cheap. */
 export const holdersListedMax = 100

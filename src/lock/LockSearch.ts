@@ -17,7 +17,10 @@ import { waitingOn, WaitingStep } from "./WaitForChain.ts"
 export const LockOrder = Schema.Literals(["name", "holder", "held", "waiting", "waited"])
 export type LockOrder = typeof LockOrder.Type
 
-/** A search cursor: the name of the last lock scanned, or its first waiter's creation number in a scan of queues. */
+/**
+ * The position at which a search resumes. In a scan by name, this is the name of the last lock scanned. In a scan of
+ * wait queues, it is the creation number of that lock's first waiter.
+ */
 const Cursor = Schema.Union([LockName, Count])
 
 export const SearchQuery = {
@@ -37,7 +40,7 @@ const FoundLock = Schema.Struct({
   ...LockView.fields,
   /** How long the first waiter has waited; absent if the queue is empty. */
   longestWaitMs: Schema.optionalKey(Ms),
-  /** The locks that the holder is waiting for, if any: see `waitingOn`. */
+  /** The chain of locks that this lock's holder is waiting for, if any (see `waitingOn`). */
   waitingOn: Schema.optionalKey(Schema.Array(WaitingStep))
 })
 
@@ -54,7 +57,7 @@ const Answer = Schema.Struct(SearchResult)
 export type SearchResult = typeof Answer.Type
 
 /**
- * Whether locks are scanned in the requested sort order, so that a search can stop as soon as it has enough matches.
+ * Whether the scan visits locks in the requested sort order. If so, a search can stop as soon as it has enough matches.
  */
 export const isSorted = (order: LockOrder): boolean => order === "name" || order === "waited"
 

@@ -1,11 +1,13 @@
 /**
  * The tables of the lock state machine, and the primitive transitions from which all rules are built.
  *
- * Each transition keeps the tables consistent. The rules (`AcquireRules`, `ReleaseRules`, `LockTable`) choose
- * transitions and never mutate a record themselves. After a claim (a holder or waiter) leaves a lock, the next waiter
- * is granted only in `wake`. Claims that end together therefore all end before any of their locks is granted again.
+ * Each transition keeps the tables consistent. The rules (`AcquireRules`, `ReleaseRules`, `LockTable`) call transitions
+ * and never mutate a record themselves.
  *
- * A snapshot may be in progress, so every change or removal of a record starts with `changing`.
+ * Removing a holder or waiter does not grant the lock to the next waiter; only `wake` does. If several holders end
+ * together, all of them are therefore removed before any lock is granted again.
+ *
+ * A snapshot may be in progress, so a transition must call `changing()` before it changes or removes a record.
  */
 import { DeadlineHeap } from "../data/DeadlineHeap.ts"
 import { OrderedIndex } from "../data/OrderedIndex.ts"
@@ -37,7 +39,7 @@ export class LockState {
   /** The timestamp of the entry being applied. */
   time = 0
   lastToken = 0
-  /** The number of sessions, locks and claims created so far, which supplies each record's `order`. */
+  /** The number of sessions, locks and claims created so far. A new record takes its `order` from this counter. */
   created = 0
   /** No lock is granted before this time: after a restore, holders of the old cluster may still rely on their locks. */
   grantsAfter = 0
@@ -160,8 +162,8 @@ export class LockState {
   }
 
   /**
-   * Attaches a newer acquire attempt to an existing waiter or grant. For a waiter, the new attempt supersedes the
-   * previous attempt. For a grant, both attempts share the grant.
+   * Attaches a retried acquire to the existing waiter or grant. For a waiter, the retry replaces the previous attempt.
+   * For a grant, both attempts share the grant.
    */
   adopt(claim: Claim, command: Acquire): void {
     this.changing(claim).olderSeqs = claim.session.memory?.seqsOf(claim, command.seq)
@@ -183,16 +185,18 @@ export class LockState {
     this.recorder.changed(claim)
   }
 
-  /** Removes a waiter without a grant, and stores the outcome of its requests. */
+  /** Removes a waiter that did not get the lock, and stores that outcome for the deduplication of its requests. */
   leave(claim: Claim, departure: Departure): void {
     this.#settleSeqs(claim, departureOutcome(departure, claim))
     this.#withdraw(claim, departure.kind === "WaitTimedOut" ? "timeout" : "withdrawn")
   }
 
   /**
-   * Withdraws an acquire attempt whose client disconnected. A waiter is removed if this is its latest attempt. A grant
-   * ends unless another attempt also received it, because the client may have that reply from another connection.
-   * Returns true if the waiter or grant was removed, as if it had never existed.
+   * Withdraws an acquire attempt whose client disconnected. If the attempt is still waiting, the waiter is removed. If
+   * the attempt was granted, the grant ends. The exception is a grant that was also returned to another attempt, since
+   * the client may have received it on another connection.
+   *
+   * Returns true if the waiter or grant was removed. Its deduplication records are then removed too.
    */
   abandon(claim: Claim, attempt: RequestId): boolean {
     if (!this.changing(claim).removeAttempt(attempt)) return false
@@ -236,8 +240,8 @@ export class LockState {
   }
 
   /**
-   * Grants the lock to eligible waiters wherever a holder or waiter has been removed, and deletes locks that are now
-   * idle.
+   * Processes each lock that has lost a holder or waiter: grants the lock to eligible waiters, or deletes the lock if
+   * it is now idle.
    */
   wake(): void {
     if (this.#left.length === 0) return

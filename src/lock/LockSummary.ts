@@ -1,6 +1,6 @@
 /**
- * Summarizes locks for the metrics. Each call reads one chunk of the table, at a cost that does not depend on the
- * number of holders or waiters, so a caller that yields between chunks never blocks the node.
+ * Summarizes locks for the metrics. Each call reads one chunk of the lock table, and its cost does not depend on the
+ * number of holders or waiters. The caller yields between chunks to avoid blocking the node.
  */
 import type { Claim } from "./Claim.ts"
 import type { LockName } from "./Identifiers.ts"
@@ -9,7 +9,10 @@ import type { LockState } from "./LockState.ts"
 
 export interface LockSummary {
   readonly name: LockName
-  /** The account of the oldest holder or, without a holder, of the oldest claim. Undefined if it is unauthenticated. */
+  /**
+   * The account of the lock's oldest holder. If the lock has no holder, the account of its oldest lock-delay or waiter.
+   * Undefined if that client is unauthenticated.
+   */
   readonly account: string | undefined
   readonly holders: number
   readonly waiters: number
@@ -21,7 +24,7 @@ export interface LockSummary {
 
 const chunkLength = 2_000
 
-/** Bounds the search for a holder among lock-delays. */
+/** The maximum number of lock-delays to skip when searching a lock's list for its oldest holder. */
 const delaysMax = 100
 
 /** The next locks in name order, starting after this name. Empty at the end of the table. */

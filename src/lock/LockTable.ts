@@ -47,14 +47,16 @@ import { lockKeys } from "./TransactRules.ts"
 
 export interface LockTable {
   /**
-   * Applies one log entry with the timestamp `time`, in whole milliseconds of the replicated clock. First, everything
-   * with an earlier deadline expires, in deadline order, and eligible waiters are granted. Next, accounts whose keys
-   * this entry revoked lose their waiters. Then the commands run in order. A deadline equal to `time` may not have
-   * fully elapsed, so it expires with a later entry. Time never decreases: an older timestamp is treated as the latest
-   * one seen. `note` affects only the history.
+   * Applies one log entry. `time` is the entry's timestamp, in whole milliseconds of the replicated clock.
    *
-   * Returns the replies to all requests that settle now, including waiting requests from earlier entries. A waiting
-   * acquire has no reply until it settles.
+   * First, everything whose deadline is before `time` expires, in deadline order, and eligible waiters get their locks.
+   * Next, if the entry revoked an account's keys, that account's waiters are removed. Then the commands run in order.
+   *
+   * A deadline equal to `time` may not have fully elapsed, so it expires with a later entry. Time never decreases: an
+   * older timestamp is replaced by the latest timestamp seen. The `note` argument affects only the history.
+   *
+   * Returns the replies to all requests that this entry completes, including waiting acquires from earlier entries. An
+   * acquire gets no reply while it waits.
    */
   readonly apply: (
     time: number,
@@ -66,7 +68,7 @@ export interface LockTable {
   readonly limit: (limitsOf: LimitsOf) => void
   /** Returns the events of the latest log entry in order, and clears them. */
   readonly takeEvents: () => ReadonlyArray<LockEvent>
-  /** The sessions whose clients should renew immediately, because the reply will contain a revocation notice. */
+  /** The sessions that have a pending revocation notice. Their clients should renew immediately to receive it. */
   readonly takeSessionsToNotify: () => ReadonlyArray<SessionHash>
   /** Rewrites a command into the form that the leader must append to the log. */
   readonly prepareForLog: (command: LockCommand, isClosed: boolean) => LockCommand
@@ -74,7 +76,10 @@ export interface LockTable {
   readonly time: number
   readonly hasSessions: boolean
   readonly hasSession: (session: SessionHash) => boolean
-  /** How much longer grants are withheld after a restore. Until then, the leader must keep advancing time. */
+  /**
+   * The remaining time for which grants are delayed after a restore. The leader must keep advancing the clock until the
+   * delay ends.
+   */
   readonly heldBackMillis: number
   /** Returns the number of locks, sessions, grants and waiters. */
   readonly totals: () => Totals
@@ -84,8 +89,9 @@ export interface LockTable {
    */
   readonly bytes: () => number
   /**
-   * Checks whether the command would make the state exceed `bytesMax`, or its account exceed its share. `inFlight` is
-   * the number of bytes that in-flight commands, including this one, will add. Returns undefined if the command fits.
+   * Checks the memory quota: whether the command would grow the state beyond `bytesMax`, or grow its account's usage
+   * beyond the account's share. `inFlight` is the number of bytes that all in-flight commands will add, including this
+   * command. Returns undefined if the command fits.
    */
   readonly checkQuota: (command: LockCommand, inFlight: number, bytesMax: number) => QuotaExceeded | undefined
   /** Returns the earliest time at which a session, grant, wait or lock-delay is due to end. */
@@ -122,19 +128,21 @@ export interface LockTable {
   /** The whole state as text. Two tables with equal digests behave identically. */
   readonly digest: () => string
   /**
-   * Starts a snapshot of the current state. Starting is cheap: the snapshot is read while later entries are applied,
-   * and unread records are copied on write. Only one snapshot can be in progress. Blocks are about `blockBytes` long.
-   * `parts` is the data of other state machines driven by the same log; it is stored verbatim, and returned on restore.
+   * Starts a snapshot of the current state. Only one snapshot can be in progress. Starting is cheap, because the
+   * snapshot is read while later entries are applied (copy-on-write).
+   *
+   * `blockBytes` is the approximate block size. `parts` is the data of other state machines that share the log. That
+   * data is stored verbatim and returned on restore.
    */
   readonly snapshot: (blockBytes?: number, parts?: ReadonlyArray<Part>) => SnapshotReader
   /**
-   * The oldest snapshot format that supports every feature used so far. A node that does not support it cannot apply
-   * this log.
+   * The oldest snapshot format that supports every feature used so far. A node that is too old for this format cannot
+   * apply the log.
    */
   readonly format: FormatVersion
-  /** Raises `format`, for a feature of another state machine that shares the log and the snapshots. */
+  /** Raises the required snapshot format, when another state machine that shares the log uses a newer feature. */
   readonly requireFormat: (format: FormatVersion) => void
-  /** Adapts a state from a backup to its new cluster: see `AfterRestore`. Call it before applying any entry. */
+  /** Prepares a state loaded from a backup for a new cluster (see `AfterRestore`). Call before applying any entry. */
   readonly afterRestore: (options: RestoreOptions) => AfterRestore
 }
 

@@ -23,7 +23,7 @@ export const LockView = Schema.Struct({
 })
 export type LockView = typeof LockView.Type
 
-/** A holder with its session hash, which is enough to release or renew it. Internal to the server; never exposed. */
+/** A holder with its session hash. The hash suffices to release or renew the lock, so it is never sent to clients. */
 export const HolderWithSession = Schema.Struct({ ...Holder.fields, session: SessionHash })
 export type HolderWithSession = typeof HolderWithSession.Type
 

@@ -1,8 +1,8 @@
 /**
  * Notifies clients of grants that ended without a release. Every renewal reply reports the loss until the client
- * acknowledges it by releasing the lock, which shows that it no longer relies on the grant.
+ * acknowledges it. The client acknowledges by releasing the lock, which shows that it has stopped using the lock.
  *
- * These notifications never affect who holds a lock. Nodes of earlier releases do not track lost grants, and still
+ * These notifications never affect who holds a lock. Nodes of earlier releases do not track lost grants, but still
  * agree on the state of every lock.
  */
 import { type Claim, type Notice, noticeOf } from "./Claim.ts"
@@ -18,8 +18,8 @@ export interface Lost extends Notice {
 const lossesMax = 1_000
 
 /**
- * Records a grant that ended without a release, so that its client is notified if the session survives. A plain
- * `maxHold` expiry is not recorded, because the client has known its time since the grant.
+ * Records a grant that ended without a release. If the session survives, later renewals report the loss to the client.
+ * A grant that simply reached its `maxHold` is not recorded, because the client knew that deadline in advance.
  */
 export const recordLoss = (state: LockState, { lock, notice, session, token }: Claim): void => {
   if (notice?.tells !== true || state.sessions.get(session.hash) !== session) return
@@ -28,8 +28,8 @@ export const recordLoss = (state: LockState, { lock, notice, session, token }: C
 }
 
 /**
- * Acknowledges a lost grant when the client releases it. If the session's list of lost grants has overflowed, the list
- * is incomplete and is left unchanged.
+ * Removes a lost grant from the session's list when the client releases that grant. A list that has overflowed is
+ * incomplete, and is never changed again.
  */
 export const acknowledgeLoss = (state: LockState, session: Session, lock: LockName, token: FencingToken): void => {
   if (session.lost.length === 0 || session.lost.length > lossesMax) return
@@ -37,8 +37,8 @@ export const acknowledgeLoss = (state: LockState, session: Session, lock: LockNa
 }
 
 /**
- * Whether session expiry is the only way to notify the client of its lost locks. That is the case if the client does
- * not support revocation notices, or has too many unacknowledged. The session's renewals are then rejected and not
- * logged, so its other locks expire too.
+ * Whether the session must expire so that its client learns of lost locks. This is necessary if the client does not
+ * support revocation notices, or has too many unacknowledged notices. Renewals of such a session are rejected without
+ * being logged, so the session's other locks expire too.
  */
 export const mustExpireToNotify = ({ hears, lost }: Session): boolean => lost.length > (hears ? lossesMax : 0)

@@ -1,9 +1,11 @@
 /**
- * The memory quota: checks whether the nodes have capacity for what a command adds to the state.
+ * The memory quota: checks whether the nodes have capacity for the data that a command adds to the state.
  *
- * The leader checks the quota before logging a command, so a log entry has the same effect on all nodes regardless of
- * their memory. Only commands that create a session, grant or waiter, or set a value, can be rejected; all others free
- * memory or leave it unchanged. A duplicate request adds nothing, so it is never rejected.
+ * The leader checks the quota before logging a command. A logged command therefore has the same effect on all nodes,
+ * regardless of their memory.
+ *
+ * The quota can reject only commands that set a value or create a session, grant or waiter. Other commands and
+ * duplicate requests use no additional memory, and are never rejected.
  */
 import { plain } from "./AcquireParams.ts"
 import type { KeyOperation } from "./keys/KeySchema.ts"
@@ -86,8 +88,8 @@ export const accountOf = (state: LockState, command: LockCommand): string | unde
 }
 
 /**
- * Checks whether an account exceeds its share of the memory quota. Sessions or locks for which the account has an
- * explicit limit do not count toward the share.
+ * Checks whether an account exceeds its share of the memory quota. If the account has an explicit session limit, its
+ * sessions do not count toward the share. The same applies to an explicit lock limit and its locks.
  */
 const checkShare = (state: LockState, account: string | undefined, share: number): QuotaExceeded | undefined => {
   const use = account === undefined ? undefined : state.accounts.of(account)

@@ -11,7 +11,7 @@ import type { Claim } from "./Claim.ts"
 export class QueueHeads {
   readonly #claims = new OrderedIndex<number, Claim>((claim) => claim.order, (left, right) => left - right)
 
-  /** Indexes a new waiter if it is first in its queue. Call it when the waiter gets its deadline. */
+  /** Adds a new waiter to the index if it is first in its queue. Called when the waiter's deadline is set. */
   begin(claim: Claim): void {
     if (claim.lock.firstWaiting === claim) this.#claims.add(claim)
   }

@@ -2,9 +2,9 @@
  * The list of all sessions, locks and claims (holders and waiters) in creation order, with an estimate of their memory
  * use.
  *
- * The estimate is a running sum, so it never requires a scan. Each claim includes the cost of its lock, because most
- * locks have one claim; long queues are overestimated. No rule depends on the estimate: the leader checks it before
- * logging a command. `test/lock/RecordList.test.ts` compares it with V8's heap.
+ * The estimate is a running sum, so it never requires a scan. Most locks have one claim, so the cost of a lock is
+ * counted in each claim. This overestimates locks with long queues. Only the leader uses the estimate, before logging a
+ * command; no locking rule depends on it. `test/lock/RecordList.test.ts` compares the estimate with V8's heap.
  */
 import { CreationList } from "../data/CreationList.ts"
 import { bytesOf } from "../data/StringSize.ts"

@@ -1,9 +1,10 @@
 /**
  * The grants that survive a restore from a backup. The rest of the old state is discarded.
  *
- * Two kinds of grant survive. A grant without expiry survives because its holder never learns that the old cluster is
- * gone, and may rely on the lock forever. A lock in its minimum hold has no client relying on it, so it stays taken for
- * its remaining time without delaying other locks.
+ * - A grant without expiry survives. Its holder never learns that the old cluster is gone, and may use the lock
+ *   forever.
+ * - A lock in its minimum hold stays taken for the remaining time. No client is using it, so it does not delay the
+ *   granting of other locks.
  */
 import { Claim } from "./Claim.ts"
 import { Lock } from "./Lock.ts"
@@ -20,7 +21,7 @@ export const copySurvivingGrants = (from: LockState, to: LockState): void => {
   }
 }
 
-/** Whether the session's grants survive a restore, so that the new cluster need not wait for them to expire. */
+/** Whether the session's grants survive a restore. If so, the new cluster does not wait for the session to expire. */
 export const survivesRestore = ({ isEndless, isLeft }: Session): boolean => isEndless || isLeft
 
 const isKept = ({ phase, session }: Claim): boolean => phase === "held" && survivesRestore(session)

@@ -1,10 +1,10 @@
 /**
- * A session: a client's lease, together with its grants, its waiters and its deduplication state, which all end with
- * it.
+ * A session: a client's lease. When the session ends, so do its grants, its waiters and its deduplication state.
  *
- * An implicit (minted) session is created by an acquire without a session, and is valid only for that lock. While the
- * creating attempt is the latest one, the client does not know the session ID. Only `LockState` mutates this record
- * (see `changing`).
+ * An acquire without a session creates an implicit session, which is valid only for that lock. The client does not know
+ * the ID of an implicit session until the acquire returns.
+ *
+ * Only `LockState` mutates this record (see `LockState.changing`).
  */
 import type { Created } from "../data/CreationList.ts"
 import { absent, type Due } from "../data/DeadlineHeap.ts"
@@ -17,8 +17,8 @@ import type { Lost } from "./LossNotifications.ts"
 import { type DedupResult, type Numbered, type Outcome, type ReleaseOutcome, SessionDedup } from "./SessionDedup.ts"
 
 /**
- * The revocation of a whole session. Renewals are accepted up to the time `until`, and the session ends when its TTL
- * elapses after that.
+ * The revocation of a whole session. Renewals are accepted up to the time `until`. The session then ends when its
+ * remaining TTL elapses.
  */
 export interface SessionRevocation extends Notice {
   readonly until: number
@@ -42,7 +42,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   ttlMs: number
   readonly label: string
   readonly order: number
-  /** For an implicit session: the only lock it is valid for, and the attempt that created it. */
+  /** For an implicit session: the only lock that the session may use, and the acquire attempt that created it. */
   readonly boundTo: LockName | undefined
   readonly mintedBy: RequestId | undefined
 
@@ -51,7 +51,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   /** Whether the client supports revocation notices. */
   hears = false
   takenBack: SessionRevocation | undefined = undefined
-  /** Whether the client has finished and no longer relies on its locks. They stay taken until the session ends. */
+  /** Whether the client has finished using its locks. The locks stay taken until the session ends (minimum hold). */
   isLeft = false
   /** Lost grants that the client has not acknowledged, oldest first: see `LossNotifications`. */
   lost: ReadonlyArray<Lost> = noLosses
@@ -96,7 +96,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
     return this.takenBack !== undefined && this.takenBack.until < time
   }
 
-  /** The reason to report for the session's locks if it expires now. */
+  /** The end reason to report for this session's locks if the session expires now. */
   lossAt(time: number): Loss {
     return this.isOver(time) ? "freed" : "session-expired"
   }
@@ -124,7 +124,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
     return this.#dedup().noteRelease(release)
   }
 
-  /** Frees the deduplication state of an ended session, which a lock-delay may still reference. */
+  /** Frees the deduplication state of an ended session. A lock-delay may keep the session object itself in memory. */
   forgetAll(): void {
     this.#memory = undefined
   }

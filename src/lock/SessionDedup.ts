@@ -2,9 +2,9 @@
  * Per-session request deduplication: a duplicate gets the original outcome and is not applied again.
  *
  * The outcome of a request with a sequence number (`seq`) is stored in compact form until the client acknowledges it
- * (`seqDone`). Recent releases are stored even without a sequence number. Both are bounded: beyond `outcomesMax`
- * requests are rejected, and beyond `releasesMax` the oldest release is evicted. Time-dependent fields, such as the
- * time left, are recomputed rather than stored.
+ * (`seqDone`). A session with `outcomesMax` stored outcomes rejects new requests. The last `releasesMax` releases are
+ * also stored, even if they have no sequence number. Time-dependent fields, such as the time left, are recomputed
+ * rather than stored.
  */
 import { ShortLivedMap } from "../data/ShortLivedMap.ts"
 import { bytesOf } from "../data/StringSize.ts"
@@ -46,7 +46,7 @@ export type Departure = WithoutGrant<AcquireOutcome>
 export interface ReleaseOutcome {
   readonly kind: "Released" | "NotHolder"
   readonly lock: LockName
-  /** The owner of the grant; the request may omit it. */
+  /** The owner ID of the grant. The request itself may omit the owner. */
   readonly owner: Owner | undefined
   readonly token: FencingToken
 }
@@ -80,8 +80,8 @@ export class SessionDedup {
   #bytes = 0
 
   /**
-   * Looks up a request by its sequence number, and discards the outcomes that it acknowledges (`seqDone`). A stale
-   * request discards nothing.
+   * Looks up a request by its sequence number. Unless the request is stale, also discards the stored outcomes up to the
+   * request's `seqDone`.
    */
   recall({ seq, seqDone = -1 }: Numbered): DedupResult {
     if (seq !== undefined && seq <= Math.max(this.#seqDone, seqDone)) return "Stale"
@@ -94,7 +94,7 @@ export class SessionDedup {
     return seq !== undefined && this.#outcomes.has(seq)
   }
 
-  /** Associates a sequence number with a waiter, or later with its outcome. */
+  /** Stores the state of a request under its sequence number: first the waiter, and later the outcome. */
   note(seq: number, what: Claim | Outcome): number {
     if (seq > this.#seqDone) this.#outcomes.set(seq, what)
     if ("kind" in what) this.#largestBytes = Math.max(this.#largestBytes, bytesOfOutcome(what))

@@ -39,8 +39,8 @@ export const renewSession = (state: LockState, command: RenewSession): void => {
 }
 
 /**
- * Removes the waiters of a session whose client has left, and ends the session if it holds no locks. Returns whether
- * the session still exists.
+ * Removes the waiters of a session whose client has finished (minimum hold), and ends the session if it holds no locks.
+ * Returns whether the session still exists.
  */
 const retainOnlyGrants = (state: LockState, session: Session): boolean => {
   leaveQueues(state, session)
@@ -59,9 +59,10 @@ const extend = (state: LockState, session: Session, command: RenewSession): void
 }
 
 /**
- * Returns the effective TTL for a renewal that requests a new TTL. A session with more than one grant or waiter cannot
- * shorten its TTL, because its other locks rely on the original TTL. A revoked session cannot extend its TTL, because
- * the revoking caller was told when the session ends at the latest.
+ * Returns the TTL that a session gets when a renewal requests a new TTL. Two restrictions apply:
+ *
+ * - A session with several grants or waiters cannot shorten its TTL, because its other locks rely on the current TTL.
+ * - A revoked session cannot extend its TTL, because the caller that revoked it was promised a latest end time.
  */
 export const ttlFor = ({ firstClaim, lastClaim, takenBack, ttlMs }: Session, asked: number): number => {
   // A session without locks must keep an expiry.

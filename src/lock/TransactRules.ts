@@ -1,6 +1,7 @@
 /**
- * Atomic conditional changes to several locks, for Redis transactions and scripts, and the read that prepares them.
- * Every condition is checked before the first change, so a transaction takes effect completely or not at all.
+ * Rules for changing several locks atomically, as Redis transactions and scripts do. Also contains the read from which
+ * the server prepares such a transaction. All conditions are checked before the first change, so a transaction takes
+ * effect completely or not at all.
  */
 import { acquireParamsOf } from "./AcquireParams.ts"
 import { acquire } from "./AcquireRules.ts"
@@ -97,8 +98,8 @@ const limitReached = ({ accounts }: LockState, changes: ReadonlyArray<LockChange
 }
 
 /**
- * Returns `SessionExpired` if the transaction renews a session that is being revoked and so cannot get the requested
- * TTL.
+ * Returns `SessionExpired` if the transaction renews a session that is being revoked, and the revocation does not allow
+ * the requested TTL.
  */
 const checkRevocation = (state: LockState, changes: ReadonlyArray<LockChange>): LockReply | undefined => {
   const isRevoked = changes.some((change) => {

@@ -23,9 +23,12 @@ export const medianOf = (lengths: ReadonlyArray<number>): number | null => lengt
 type HoldOf = (claim: Claim) => number
 
 /**
- * Estimates hold durations from the lock's history. A waiter is assumed to hold the lock for the median of past holds.
- * For a current holder, the median covers only past holds longer than the time it has already held; without any, there
- * is no estimate. The end of a minimum hold is known exactly.
+ * Estimates hold durations from the lock's history.
+ *
+ * - For a waiter, the estimate is the median of all past holds.
+ * - For a current holder, it is the median of the past holds that lasted longer than the current hold has so far. If
+ *   there are none, there is no estimate.
+ * - For a lock in its minimum hold, the end time is known exactly.
  */
 export const typicalHold = (lengths: ReadonlyArray<number>, now: number): HoldOf => (claim) => {
   if (claim.phase === "delayed") return left(claim.deadline, now)
@@ -37,7 +40,7 @@ export const typicalHold = (lengths: ReadonlyArray<number>, now: number): HoldOf
   return Math.max(0, Math.min(usual - held, end))
 }
 
-/** The time until the first timestamp past the deadline. */
+/** The time until a deadline takes effect, which is at the first timestamp after the deadline. */
 const left = (deadline: number, now: number): number => Math.max(0, elapsedAt(deadline) - now)
 
 const untilEnd = ({ deadline, session }: Claim, now: number): number => left(Math.min(deadline, session.deadline), now)
@@ -79,8 +82,8 @@ export const schedule = (lock: Lock, holdOf: HoldOf, now: number, earliest: numb
 }
 
 /**
- * Whether a waiter is assumed never to time out. A client that wants to wait longer than one request allows sends the
- * maximum wait repeatedly.
+ * Whether the estimate should assume that this waiter never times out. A waiter that requested the maximum wait is
+ * expected to repeat its request, because that is how clients wait beyond the limit.
  */
 const isOpenEnded = ({ deadline, since }: Claim): boolean => deadline - since >= defaultLimits.waitMillisMax
 

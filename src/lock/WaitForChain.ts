@@ -1,9 +1,9 @@
 /**
- * Follows the wait-for chain from a lock's holder to the client that ultimately blocks it.
+ * Follows the wait-for chain from a lock's holder to the client that ultimately blocks that holder.
  *
- * An acquire may declare which locks its caller holds while it waits. Without such a declaration, the chain follows a
- * waiting acquire of the holder's session, unless the session has so many grants and waiters that unrelated jobs must
- * be sharing it.
+ * An acquire may declare which locks its caller holds while it waits, and the chain follows these declarations. Without
+ * a declaration, the chain follows a waiting acquire in the holder's session. That fallback is skipped for a session
+ * with many grants and waiters, because unrelated jobs must be sharing such a session.
  */
 import { Schema } from "effect"
 import type { Claim } from "./Claim.ts"
@@ -23,8 +23,8 @@ export const WaitingStep = Schema.Struct({
 export type WaitingStep = typeof WaitingStep.Type
 
 /**
- * Returns the chain of locks that a lock's holder is waiting for, or an empty list if it is not waiting. A cycle is
- * traversed once.
+ * Returns the chain of locks that a lock's holder is waiting for, or an empty list if the holder is not waiting. If the
+ * chain is a cycle, the result goes around the cycle once.
  */
 export const waitingOn = (state: LockState, from: Lock): ReadonlyArray<WaitingStep> => {
   const steps: Array<WaitingStep> = []
@@ -40,8 +40,8 @@ export const waitingOn = (state: LockState, from: Lock): ReadonlyArray<WaitingSt
 }
 
 /**
- * Returns a waiting acquire that delays one of the lock's holders. Semaphores are ignored, because they become
- * available as soon as any holder releases a permit.
+ * Returns an acquire in which one of this lock's holders is waiting for another lock. Semaphores are ignored, because a
+ * semaphore becomes available as soon as any of its holders releases a permit.
  */
 const blockingWaitOf = (state: LockState, { first, firstWaiting, permits }: Lock): Claim | undefined => {
   if (permits > 1) return undefined

@@ -1,6 +1,6 @@
 /**
- * The wait-for index for deadlock detection. It maps a grant to the waiting acquires whose callers hold that grant. The
- * index is derived from the waiters, so snapshots omit it.
+ * The wait-for index for deadlock detection. For each grant, it lists the acquires in which the holder is waiting for
+ * other locks. The index is derived from the waiters, so snapshots omit it.
  */
 import type { Claim } from "./Claim.ts"
 
@@ -24,7 +24,7 @@ export class WaitForIndex {
     }
   }
 
-  /** Returns the waiting acquires whose callers hold the given grant, in creation order. */
+  /** Returns the acquires in which the given grant's holder is waiting for other locks, in creation order. */
   of({ lock, token }: Claim): ReadonlyArray<Claim> {
     const waiting = this.#byToken.get(token!)
     if (waiting === undefined) return noWaiters

@@ -1,6 +1,6 @@
 /**
- * Removes several waiters at once. Removing the attempt that created an implicit session ends that session, so a waiter
- * may already have been answered and removed by the time the loop reaches it.
+ * Removes several waiters at once. Removing one waiter can end an implicit session, and with it the session's other
+ * waiters. The loops here must therefore skip waiters that are already gone.
  */
 import type { Claim } from "./Claim.ts"
 import type { LockReply } from "./LockReply.ts"
@@ -27,7 +27,7 @@ export const leaveAll = (
   }
 }
 
-/** Removes all waiters of a session whose client would no longer use a grant. */
+/** Removes all waiters of a session. Called when the session's client can no longer use a new grant. */
 export const leaveQueues = (state: LockState, { firstClaim }: Session): void => {
   const waiters: Array<Claim> = []
   for (let claim = firstClaim; claim !== undefined; claim = claim.nextOfSession) {

@@ -87,10 +87,12 @@ const replayOutcome = (state: State, { claim, outcome }: RequestRecord, command:
 }
 
 /**
- * Returns the permit limit that applies to this acquire, or undefined if its limit conflicts with the lock's.
+ * Returns the permit limit that applies to this acquire. The first matching rule decides:
  *
- * The acquire's limit applies if the lock is idle or has the same limit, or if the acquire sets `resize`. Otherwise the
- * lock's limit applies if the lock was resized. A limit never changes from or to 1.
+ * - If the lock is idle or already has the requested limit, the requested limit applies.
+ * - If either limit is 1, the limits conflict and the result is undefined.
+ * - If the acquire sets `resize` and is not a duplicate, the requested limit applies.
+ * - If the lock was resized earlier, its current limit applies. Otherwise the limits conflict.
  */
 const limitFor = (state: State, claim: Claim | undefined, command: Acquire): number | undefined => {
   const lock = state.locks.get(command.lock)
@@ -103,8 +105,8 @@ const limitFor = (state: State, claim: Claim | undefined, command: Acquire): num
 }
 
 /**
- * The acquire conflicts with the lock if no limit applies, if it takes more than the limit, or if this (session, owner)
- * already holds or waits for the lock in another mode.
+ * Checks whether an acquire conflicts with the lock. It conflicts in three cases: its permit limit is incompatible with
+ * the lock's, it takes more permits than the limit, or the same session and owner already use the lock in another mode.
  */
 const conflictOf = (
   state: State,
@@ -149,7 +151,10 @@ const retry = (state: State, claim: Claim, command: Acquire): void => {
   waitOrLeave(state, claim, command)
 }
 
-/** Attaches a retried acquire to its waiter or holder. It replaces the waiting attempt, or receives the same grant. */
+/**
+ * Attaches a retried acquire to the existing waiter or holder. For a waiter, the retry replaces the previous attempt.
+ * For a holder, both attempts share the grant.
+ */
 const join = (state: State, claim: Claim, command: Acquire): void => {
   if (claim.phase === "waiting") {
     settlePlain(state, latestAttempt(claim), "Superseded")

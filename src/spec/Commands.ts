@@ -26,11 +26,14 @@ export interface SessionCommand {
   readonly session: string
   /** The account to assign the session to. Ignored if the session already has an account. */
   readonly account?: string
-  /** The new TTL. Ignored if it would shorten the session's other locks or extend a session that is being revoked. */
+  /** The new TTL. Ignored if it would shorten the TTL of the session's other locks, or extend a revoked session. */
   readonly ttlMs?: number
   /** Starts a minimum hold: the client has finished, and the locks stay taken until the TTL elapses. */
   readonly leaves?: boolean
-  /** The sequence number of a renewal with `ttlMs` or `leaves`. A delayed duplicate only restarts the TTL. */
+  /**
+   * The sequence number of a renewal that sets `ttlMs` or the `leaves` flag. A delayed duplicate of such a renewal only
+   * restarts the TTL.
+   */
   readonly seq?: number
   readonly seqDone?: number
 }
@@ -49,8 +52,8 @@ export interface AcquireParams {
 }
 
 /**
- * `request` uniquely identifies this attempt. With `mint`, the acquire creates an implicit session for this lock only.
- * A TTL of Infinity means that the grant never expires.
+ * An acquire command. The `request` ID uniquely identifies this attempt. If the `mint` field is set, the acquire
+ * creates an implicit session that is valid only for this lock. A TTL of Infinity means that the grant never expires.
  */
 export interface Acquire {
   readonly _tag: "Acquire"
@@ -63,11 +66,11 @@ export interface Acquire {
   readonly seq?: number
   readonly seqDone?: number
   readonly mint?: { readonly ttlMs: number; readonly label: string; readonly account?: string }
-  /** The tokens of the holders whose clients support notices, if the leader has added them. */
+  /** The tokens of the holders that support revocation notices. Only the leader sets this list. */
   readonly hearing?: ReadonlyArray<number>
   /** The other locks that a force-release may end, as names or as prefixes ending in `*`. */
   readonly mayEnd?: ReadonlyArray<string>
-  /** If true, renewals notify a holder that loses its lock to this command until the holder acknowledges the loss. */
+  /** If true, a holder that loses its lock to this command is notified on every renewal until it acknowledges. */
   readonly tells?: boolean
 }
 
@@ -114,10 +117,10 @@ export interface Free {
   readonly wholeSession?: boolean
   /** Reports what the command would do, without doing it. */
   readonly dryRun?: boolean
-  /** The tokens of the holders whose clients support notices, if the leader has added them. */
+  /** The tokens of the holders that support revocation notices. Only the leader sets this list. */
   readonly hearing?: ReadonlyArray<number>
   readonly mayEnd?: ReadonlyArray<string>
-  /** If true, renewals notify a holder that loses its lock to this command until the holder acknowledges the loss. */
+  /** If true, a holder that loses its lock to this command is notified on every renewal until it acknowledges. */
   readonly tells?: boolean
 }
 
@@ -229,7 +232,7 @@ export interface Holder {
   readonly value?: string
   /** The number of permits held, if more than one. */
   readonly take?: number
-  /** The client has left, and the lock is in its minimum hold. */
+  /** Set if the client has finished with the lock, which stays taken only for its minimum hold. */
   readonly kept?: true
 }
 
@@ -298,8 +301,8 @@ export interface LimitReached {
 }
 
 /**
- * The reply to a release. `ended` is true if this request ended the grant, false if an earlier request did, and absent
- * if this request is a duplicate.
+ * The reply to a release. The `ended` field is true if this request ended the grant, false if an earlier request did,
+ * and absent if this request is a duplicate.
  */
 export interface Released {
   readonly _tag: "Released"
@@ -338,7 +341,7 @@ export type Reply =
   | { readonly _tag: "SessionExpired"; readonly lives: "for-another-lock" | "taken-back" }
   | PlainReply
 
-/** A reply with the ID of its request, which is either the current command or an earlier acquire that was waiting. */
+/** A reply with its request ID. The request is either the current command or an earlier acquire that was waiting. */
 export interface Settled {
   readonly request: string
   readonly reply: Reply

@@ -21,8 +21,8 @@ export const findCycle = (state: State, waiter: Claim): ReadonlyArray<CycleStep>
 }
 
 /**
- * Finds what blocks a waiter: the first waiter at or ahead of its position that conflicts with grants that will never
- * be released, and the oldest of these grants.
+ * Finds the holder that permanently blocks a waiter. Scans the queue up to and including this waiter, for a waiter that
+ * conflicts with grants that will never be released. Returns the first such waiter and the oldest such grant.
  */
 const blockerOf = (claim: Claim, stuck: ReadonlyArray<Claim>) => {
   const { lock } = claim

@@ -19,8 +19,9 @@ import {
 } from "./State.ts"
 
 /**
- * Ends everything whose deadline is before the current time, in deadline order and then creation order. Timestamps are
- * rounded down, so up to one millisecond may remain at the deadline itself.
+ * Ends every session and claim whose deadline is before the current time, in deadline order and then creation order. A
+ * deadline equal to the current time has not passed yet: timestamps are rounded down, so up to one millisecond may
+ * remain.
  */
 export const expireOverdue = (state: State): void => {
   for (let due = firstDue(state); due !== undefined; due = firstDue(state)) {
@@ -60,8 +61,8 @@ const endClaim = (state: State, claim: Claim): void => {
 }
 
 /**
- * Expires an unreleased grant. During the lock-delay it keeps its permits but has no holder. The delay is skipped if
- * the client has left the session.
+ * Expires a grant that was not released, and starts its lock-delay. During the delay, the grant's permits stay taken
+ * although the lock has no holder. There is no delay if the client had already finished with the lock (minimum hold).
  */
 export const expire = (state: State, claim: Claim): void => {
   recordLoss(state, claim)
@@ -82,8 +83,8 @@ export const free = (state: State, claim: Claim): void => {
 }
 
 /**
- * Removes a holder or waiter from its session. A session that is now empty ends if it has no TTL or its client has
- * left.
+ * Removes a holder or waiter from its session. If the session is now empty, it ends in two cases: it has no expiry, or
+ * it was kept only for a minimum hold.
  */
 const detach = ({ sessions }: State, claim: Claim): void => {
   const { session } = claim
@@ -99,8 +100,8 @@ export const leave = (state: State, claim: Claim, outcome: Exclude<Outcome, "Gra
 }
 
 /**
- * Removes all waiters of a session, because no client would use their grants. Removing the first waiter may end the
- * session, and with it the other waiters.
+ * Removes all waiters of a session whose client can no longer use a new grant. Removing one waiter may end the session,
+ * which also removes the remaining waiters.
  */
 export const leaveQueues = (state: State, session: Session): void => {
   for (const claim of session.claims.filter(({ phase }) => phase === "waiting")) {
@@ -111,14 +112,15 @@ export const leaveQueues = (state: State, session: Session): void => {
 }
 
 /**
- * Removes a claim. If its attempt opened an implicit session, that session ends too: the client never learns its ID.
+ * Removes a holder or waiter. If its acquire created an implicit session, the session ends too, because the client will
+ * never learn the session ID.
  */
 const withdraw = (state: State, claim: Claim): void => {
   free(state, claim)
   if (isOpeningSession(claim)) endSession(state, claim.session, "closed")
 }
 
-/** All grants and waiters of a session end with it. If the client itself ends the session, there is no lock-delay. */
+/** Ends a session with all its grants and waiters. If the client itself ends the session, there is no lock-delay. */
 export const endSession = (state: State, session: Session, how: "expired" | "closed"): void => {
   if (!state.sessions.delete(session.id)) return
   for (const claim of session.claims) {
@@ -129,9 +131,11 @@ export const endSession = (state: State, session: Session, how: "expired" | "clo
 }
 
 /**
- * Withdraws one acquire attempt after its client has disconnected. A waiter leaves the queue if this was its latest
- * attempt. A grant ends only if no other attempt received it, because a client may rely on that response. Returns true
- * if the claim was removed; its requests are then forgotten too.
+ * Withdraws one acquire attempt whose client has disconnected. If the attempt is still waiting, it leaves the queue. If
+ * the attempt was granted, the grant ends. The exception is a grant that was also returned to another attempt, since
+ * the client may be using it.
+ *
+ * Returns true if the waiter or grant was removed. Its deduplication records are then removed too.
  */
 export const withdrawAttempt = (state: State, claim: Claim, attempt: string): boolean => {
   const others = claim.attempts.filter((other) => other !== attempt)

@@ -63,8 +63,8 @@ export const grant = (state: State, lock: Lock): void => {
 const admits = (lock: Lock, claim: Claim): boolean => fits(lock, takenOf(lock), claim)
 
 /**
- * Mutual exclusion: one exclusive holder, only shared holders, or holders of at most `permits` permits in total.
- * Lock-delays count as holders.
+ * The mutual exclusion rule. A lock may have one exclusive holder, or any number of shared holders, or semaphore
+ * holders whose permits add up to at most the limit. Lock-delays count as holders.
  */
 export const fits = ({ permits }: Lock, taken: ReadonlyArray<Claim>, claim: Pick<Claim, "command">): boolean => {
   const { command: { wish: { mode } } } = claim
@@ -86,7 +86,7 @@ const hold = (state: State, claim: Claim): void => {
   settle(state, latestAttempt(claim), grantedReply(claim, state.time))
 }
 
-/** Grants every lock that has just lost a holder or waiter, so that no wakeup is lost. Idle locks are deleted. */
+/** Processes each lock that has lost a holder or waiter: grants it to eligible waiters, or deletes it if idle. */
 export const wake = (state: State): void => {
   for (const lock of state.left) {
     grant(state, lock)
@@ -95,7 +95,10 @@ export const wake = (state: State): void => {
   state.left = []
 }
 
-/** Grants the locks whose waiters were blocked by the delay after a restore: one batch per entry, oldest first. */
+/**
+ * Grants locks to the waiters that were blocked by the delay after a restore. Each log entry grants one batch of locks,
+ * oldest first.
+ */
 export const grantAfterRestore = (state: State): void => {
   if (state.time < state.grantsAfter) return
   for (const lock of locksAwaitingGrant(state).slice(0, restoreBatchMax)) grant(state, lock)

@@ -1,12 +1,15 @@
 /**
- * Grants that ended without a release. Every renewal reply reports the loss until the client acknowledges it by
- * releasing the lock, which shows that it no longer relies on the grant.
+ * Tracks grants that ended without a release. Every renewal reply reports the loss until the client acknowledges it.
+ * The client acknowledges by releasing the lock, which shows that it has stopped using the lock.
  */
 import type { Claim, Session, State } from "./State.ts"
 
 const lossesMax = 1_000
 
-/** Records a force-released grant. If a session has too many unacknowledged losses, the session is lost for good. */
+/**
+ * Records that a session lost a grant to a force-release. Once a session has too many unacknowledged losses, no more
+ * are recorded, and the session must expire.
+ */
 export const recordLoss = (state: State, { lock, notice, session, tells, token }: Claim): void => {
   if (!tells || notice === undefined || !state.sessions.has(session.id) || session.lost.length > lossesMax) return
   session.lost.push({ lock: lock.name, token, ...notice })
@@ -18,8 +21,8 @@ export const acknowledgeLoss = (session: Session, lock: string, token: number): 
 }
 
 /**
- * Whether the session must expire because its client cannot be notified of its lost grants in any other way. Renewals
- * of such a session are rejected and not logged, so its other locks expire too.
+ * Whether the session must expire because that is the only way to tell its client about lost locks. Renewals of such a
+ * session are rejected without being logged, so the session's other locks expire too.
  */
 export const mustExpire = ({ supportsNotices, lost }: Session): boolean =>
   lost.length > (supportsNotices ? lossesMax : 0)

@@ -39,8 +39,8 @@ const releaseIn = (state: State, session: Session, command: Release): Reply => {
 }
 
 /**
- * The reply to a release that matches no grant. Token 0 means "the owner's grant, if any", so that release succeeds. If
- * the owner had a grant, the leader would have filled in its token.
+ * Returns the reply to a release that matches no grant. A release with token 0 succeeds, because 0 means "the owner's
+ * grant, if there is one". The leader replaces 0 with the real token whenever the owner has a grant.
  */
 const noMatchReply = ({ token }: Release): Reply =>
   token === 0 ? { _tag: "Released", ended: false } : { _tag: "NotHolder" }

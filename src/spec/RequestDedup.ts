@@ -11,7 +11,10 @@ import type { Claim, Outcome, RequestRecord, Session } from "./State.ts"
 const outcomesMax = 4_096
 const releasesMax = 128
 
-/** Whether the client has already marked this request as done. If not, discards the outcomes up to `seqDone`. */
+/**
+ * Returns true if the client has already acknowledged this request's sequence number. Otherwise, discards the stored
+ * outcomes up to the request's `seqDone` and returns false.
+ */
 export const isStale = (
   { dedup }: Session,
   { seq, seqDone = -1 }: Pick<Acquire, "seq" | "seqDone">
@@ -36,7 +39,7 @@ export const lookUpRequest = (
   return dedup.requests.size < outcomesMax ? undefined : "TooManyOutcomes"
 }
 
-/** Identifies what a request does. Requests with the same sequence number are duplicates only if this matches too. */
+/** A request's fingerprint. Two requests are duplicates only if their sequence numbers and fingerprints match. */
 const fingerprint = (command: Acquire | Release): string =>
   JSON.stringify([command._tag, command.lock, command._tag === "Acquire" ? command.owner : command.token])
 
@@ -44,7 +47,7 @@ export const recordRequest = ({ dedup }: Session, record: RequestRecord): void =
   if (record.command.seq !== undefined) dedup.requests.set(record.command.seq, record)
 }
 
-/** Stores this outcome for every request that created or joined the claim. */
+/** Stores the outcome of an acquire for deduplication, under the original request and each of its retries. */
 export const recordOutcome = (claim: Claim, outcome: Outcome): void => {
   for (const record of claim.session.dedup.requests.values()) {
     if (record.claim === claim) record.outcome = outcome

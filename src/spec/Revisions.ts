@@ -1,6 +1,6 @@
 /**
- * etcd revisions, which share a counter with fencing tokens. After the first etcd transaction, every change that is
- * visible to etcd clients increments the counter, and so affects the tokens of later grants.
+ * etcd revisions, which share a counter with fencing tokens. After the first etcd transaction, every change that etcd
+ * clients can see increments the counter. Such changes therefore affect the tokens of later grants.
  */
 import type { Claim, State } from "./State.ts"
 
@@ -10,7 +10,7 @@ export const consumeChangeRevision = (state: State): void => {
 }
 
 /**
- * Consumes a revision when a holder or waiter is removed. A waiter without an etcd revision consumes none. Keys of one
+ * Increments the revision when a holder or waiter is removed, except for a waiter that has no etcd key. Keys of one
  * session that are deleted together share one revision.
  */
 export const consumeRemovalRevision = (state: State, claim: Claim): void => {

@@ -1,8 +1,9 @@
 /**
- * Opening, renewing and ending sessions.
+ * Rules for opening, renewing and ending sessions.
  *
- * A renewal restarts the TTL of a live session, and never revives an ended one. Only a renewal with a different TTL can
- * shorten a session. After its client has left, a session lasts for one more TTL, but the client can no longer use it.
+ * A renewal restarts the TTL of a live session, and never revives an ended session. A renewal moves the expiry earlier
+ * only if it changes the TTL. When a client starts a minimum hold, its session lasts for one more TTL but can no longer
+ * be used.
  */
 import { checkSessionLimit } from "./Accounts.ts"
 import type { Acquire, OpenSession, SessionCommand } from "./Commands.ts"

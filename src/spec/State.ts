@@ -59,7 +59,7 @@ export interface DedupState {
   readonly released: Array<{ readonly lock: string; readonly owner: string; readonly token: number }>
 }
 
-/** The deduplication record of one request: the claim that it created or joined, and its outcome once known. */
+/** The deduplication record of one request: the holder or waiter that it belongs to, and its outcome once known. */
 export interface RequestRecord {
   readonly command: Acquire | Release
   readonly claim: Claim | undefined
@@ -73,10 +73,11 @@ export interface Lock {
   readonly name: string
   permits: number
   /**
-   * Whether the permit limit was changed while the lock was in use. If so, acquires with another limit use this one.
+   * Whether the permit limit was changed while the lock was in use. If so, the limit that an acquire requests is
+   * ignored in favor of the current limit.
    */
   isResized: boolean
-  /** Held and delayed claims first, then waiters in arrival order. */
+  /** The lock's claims: first the holders and lock-delays, then the waiters in arrival order. */
   claims: Array<Claim>
   lastToken: number | undefined
 }
@@ -92,12 +93,18 @@ export interface Claim {
   readonly lock: Lock
   readonly session: Session
   phase: "waiting" | "held" | "delayed" | "over"
-  /** The request ID of the waiting attempt or, for a holder, of all attempts that received the grant, oldest first. */
+  /**
+   * For a waiter, the request ID of its current acquire attempt. For a holder, the request IDs of all attempts that
+   * received the grant, oldest first.
+   */
   attempts: Array<string>
-  /** Set if too many attempts received the grant to track them all. A disconnect can then no longer end the grant. */
+  /**
+   * Set if the grant was returned to more acquire attempts than can be tracked. A client disconnect then never ends the
+   * grant.
+   */
   isPinned: boolean
   since: number
-  /** The end of the wait, of the hold, or of the lock-delay. */
+  /** The time at which the claim's current phase ends: the wait, the hold, or the lock-delay. */
   deadline: number
   token: number
   value: string | undefined
@@ -105,9 +112,9 @@ export interface Claim {
   notice: Revoker | undefined
   /** Whether the revocation notice is repeated until the client acknowledges it, even after the grant has ended. */
   tells: boolean
-  /** The other locks that the caller holds while it waits, as listed by its latest attempt. */
+  /** The other locks that the caller holds while it waits, as declared in its latest acquire attempt. */
   holding: NonNullable<AcquireParams["holding"]>
-  /** The etcd key that created this claim, and (in `queuedAt`) the create revision of that key. */
+  /** The etcd key that created this claim. `queuedAt` is the create revision of that key. */
   key?: string
   queuedAt?: number
 }
@@ -117,9 +124,9 @@ export interface State {
   time: number
   /** The last fencing token issued. All locks share this counter. */
   lastToken: number
-  /** No lock is granted before this time: see `StartupRecovery`. */
+  /** No lock is granted before this time: after a restore, holders of the old cluster may still rely on their locks. */
   readonly grantsAfter: number
-  /** True after the first etcd transaction, from which point etcd revisions also use the token counter. */
+  /** True once an etcd transaction has been applied. From then on, etcd revisions also increment the token counter. */
   hasRevisions?: true
   deletion?: { readonly session: Session; readonly revision: number } | undefined
   createdCount: number
@@ -147,10 +154,10 @@ export const claimOf = (session: Session, lock: string, owner: string): Claim | 
 
 export const latestAttempt = ({ attempts }: Claim): string => attempts.at(-1)!
 
-/** Whether the latest attempt created the session, in which case the client does not know the session ID yet. */
+/** Whether the claim's latest acquire attempt created the session. If so, the client does not know its ID yet. */
 export const isOpeningSession = (claim: Claim): boolean => claim.session.mint?.request === latestAttempt(claim)
 
 export const permitsOf = ({ command: { wish: { take = 1 } } }: Pick<Claim, "command">): number => take
 
-/** The permit limit that an acquire requests. Shared mode has no limit, and counts as 1 like an exclusive lock. */
+/** The permit limit that an acquire requests. Shared mode has no limit and uses 1, the limit of an exclusive lock. */
 export const limitOf = ({ mode, permits }: AcquireParams): number => mode === "shared" ? 1 : permits

@@ -1,6 +1,6 @@
 /**
- * Reads the revision log for etcd watches. A page of results either has all events of the revisions that it covers, or
- * reports that they have been compacted.
+ * Reads the revision log for etcd watches. A page of results is never partial: it either contains every event in its
+ * range of revisions, or reports that those revisions have been compacted.
  */
 import type { LockState } from "../LockState.ts"
 import { KeyScan, Rejection } from "./KeyScan.ts"
@@ -56,9 +56,10 @@ const eventsOf = ({ after, before, revision }: Change, { account, range }: KeyEv
 }
 
 /**
- * Reconstructs events that have been compacted from the revision log, or returns null if that is impossible. It is
- * possible for a single key that existed at the start of the log and has not changed since `from`. That is the usual
- * case for a client that waits for a lock.
+ * Reconstructs watch events that have been compacted from the revision log, or returns null if that is impossible.
+ *
+ * Reconstruction works only for a watch on a single key. The key must have existed at the oldest retained revision,
+ * with no change after the revision `from`. This is the usual case for a client that waits for a lock.
  */
 const compactedEvents = (state: LockState, query: KeyEventsQuery): ReadonlyArray<KeyEvent> | null => {
   const kv = query.range.end === undefined ? oldestKnown(state, query) : undefined

@@ -1,7 +1,8 @@
 /**
- * Finds the etcd keys in a range for one transaction, with a limit (budget) on the total work.
+ * Finds the etcd keys in a range for one transaction. The total work per transaction is limited by a budget.
  *
- * The budget decides whether a write takes effect, so its numbers are part of the entry format and must not change.
+ * A transaction that exceeds the budget is rejected, so all nodes must use the same budget and costs. These numbers are
+ * part of the log entry format and must not change.
  */
 import { compareUtf8 } from "../../data/Utf8Order.ts"
 import type { Claim } from "../Claim.ts"
@@ -29,8 +30,8 @@ export interface Found {
 }
 
 /**
- * The work budget of one transaction: enough for a mutex with 10,000 waiters, or a read of 4,000 locks. A write is
- * charged more, because every node runs it.
+ * The work budget of one transaction: enough for a mutex with 10,000 waiters, or a read of 4,000 locks. A transaction
+ * that writes is charged more than a read-only one, because it runs on every node.
  */
 const workMax = 45_000
 const costs = { lookup: 1, claim: 2, lock: { read: 9, write: 43 } } as const
@@ -100,9 +101,11 @@ export class KeyScan {
   }
 
   /**
-   * Charges the work budget in advance for a read that follows the transaction's write, when it would be too late to
-   * reject the transaction. Returns an upper bound on the number of keys. The full read is performed only if
-   * permissions or a legacy claim could cause a rejection.
+   * Charges the work budget in advance for a read that comes after the transaction's write. Once the write is done, the
+   * transaction can no longer be rejected.
+   *
+   * Returns an upper bound on the number of keys. The keys are actually read only if permissions or a legacy claim
+   * could cause a rejection.
    */
   reserve(range: KeyRange): number {
     if (range.end === undefined || range.visible !== undefined) return this.findAll(range).length + 1
@@ -125,8 +128,8 @@ export class KeyScan {
   }
 
   /**
-   * Returns the locks that may have keys in the range: those whose names are in it, and those whose names sort before
-   * it but whose queue keys (`name/…`) may be in it.
+   * Returns the locks that may have keys in the range. These are the locks whose names are in the range, plus the locks
+   * whose names sort before the range but whose queue keys (`name/…`) may fall inside it.
    */
   #locksFor({ end, start }: KeyRange): ReadonlyArray<Lock> {
     const locks: Array<Lock> = []
@@ -153,8 +156,8 @@ export class KeyScan {
 }
 
 /**
- * Whether release 5a4fc2e created this claim for the lease named in the key. Such a claim stores no key (see
- * `older/server/etcd/`).
+ * Whether this claim was created by release 5a4fc2e, for the lease that the requested key names. That release stored no
+ * etcd key with its claims (see `older/ports/etcd/`).
  */
 const isLegacyClaim = ({ key, owner, phase, session }: Claim, range: KeyRange): boolean =>
   session.hash === range.session && key?.name === undefined && phase !== "delayed" && owner.startsWith("lease ")

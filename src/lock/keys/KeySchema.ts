@@ -23,10 +23,7 @@ export const KeyRange = Schema.Struct({
    * The lock names and prefixes that the caller may acquire. Absent if the caller may acquire every lock in the range.
    */
   acquirable: Schema.optionalKey(Schema.Array(Schema.String)),
-  /**
-   * The caller's session for the lease ID at the end of the key. Present only for a single key that may end in a lease
-   * ID.
-   */
+  /** If the key ends in a lease ID, the caller's session for that lease. Never set for a range of keys. */
   session: Schema.optionalKey(SessionHash)
 })
 export type KeyRange = typeof KeyRange.Type
@@ -75,7 +72,7 @@ export const KeyOperation = Schema.TaggedUnion({
   Put: {
     range: KeyRange,
     value: Schema.optionalKey(Schema.String),
-    /** The key's lease and lock. If `lock` differs from the key, the key waits in that lock's queue. */
+    /** The key's lease and lock. If the lock name differs from the key, the key is an entry in that lock's queue. */
     lease: Schema.optionalKey(Schema.Struct({ id: Schema.String, session: SessionHash, lock: LockName, owner: Owner })),
     /** Set if the caller lacks permission to acquire the lock, and so may only update an existing key. */
     updateOnly: flag
@@ -89,7 +86,7 @@ export type KeyGet = typeof KeyOperation.cases.Get.Type
 export type KeyPut = typeof KeyOperation.cases.Put.Type
 export type KeyDelete = typeof KeyOperation.cases.Delete.Type
 
-/** The caller's account, which decides whose leases are shown and whose keys can be deleted. */
+/** The caller's account. It determines which leases the caller can see and which keys the caller can delete. */
 const account = Schema.optionalKey(Schema.String)
 
 /** An etcd transaction. Each branch has at most one `Put` or `Delete`. */
@@ -102,8 +99,8 @@ export const KeyTxn = Schema.Struct({
 export type KeyTxn = typeof KeyTxn.Type
 
 /**
- * The result of one operation in an etcd transaction. For a write, `kvs` has the previous key, if any, and `waits` is
- * set if the write added a waiter.
+ * The result of one operation in an etcd transaction. For a write, `kvs` has the previous key, if any, and the `waits`
+ * flag is set if the write added a waiter.
  */
 const KeyResult = Schema.Struct({
   revision: Revision,
@@ -166,8 +163,8 @@ export const KeyEventPage = Schema.Struct({
   /** Set if there are more revisions after this page. */
   more: flag,
   /**
-   * The reason why the events are unavailable. With `compacted`, `through` is the latest compacted revision. With
-   * `hidden`, the caller may not read a lock in the range.
+   * Why the events are unavailable. `compacted` means that the revisions up to `through` have been compacted. `hidden`
+   * means that the range contains a lock that the caller may not read.
    */
   failure: Schema.optionalKey(Schema.Literals(["compacted", "hidden"]))
 })

@@ -27,8 +27,8 @@ import type {
 import { isInScopes, isOwnAccount } from "./KeyView.ts"
 
 /**
- * Response size limits: the number of keys for a transaction that writes, and the number of characters for a read-only
- * transaction.
+ * Response size limits. A transaction that writes is limited by its number of keys, and a read-only transaction by its
+ * number of characters.
  */
 const keysWithWriteMax = 256
 const responseTextMax = 1024 * 1024
@@ -272,12 +272,12 @@ const prepareDelete = ({ account, scan, state }: Context, { range, unlessGranted
 const isOwn = ({ lock, session }: Claim, { acquirable }: KeyRange, account: string | undefined): boolean =>
   isOwnAccount(session.account, account, isInScopes(acquirable, lock.name))
 
-/** Whether an etcd client created the claim under this exact key. Only such a key can be changed; an alias cannot. */
+/** Whether an etcd client created the claim under this exact key. The claim's other keys are read-only aliases. */
 const isCreatedAs = ({ key }: Claim, name: string): boolean => key?.name === name
 
 /**
- * Whether this is a key that an etcd client created under release 5a4fc2e, which marked such keys only by their owner
- * ID.
+ * Whether an etcd client created this key while the cluster ran release 5a4fc2e. Such keys can be recognized only by
+ * their owner ID.
  */
 const isLegacyPlainKey = ({ lock, owner, phase }: Claim, name: string): boolean =>
   phase === "held" && name === lock.name && /^etcd [0-9a-f]{12}$/.test(owner)

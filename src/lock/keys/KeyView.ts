@@ -40,8 +40,8 @@ export interface ClaimImage {
 const noKey: ClaimKey = {}
 
 /**
- * Copies the fields of a claim that its etcd keys expose. For a claim in lock-delay, its own token and value are not
- * used, because snapshots do not store them.
+ * Copies the fields of a claim that its etcd keys expose. A claim in lock-delay shows the lock's last token and an
+ * empty value, because snapshots do not store that claim's own token and value.
  */
 export const imageOf = (claim: Claim): ClaimImage => {
   const { key = noKey, lock, phase, session, token, wish } = claim
@@ -58,7 +58,8 @@ export const imageOf = (claim: Claim): ClaimImage => {
 }
 
 /**
- * The lease ID shown when the caller may not see the real ID. It is not 0, which would mean that the key never expires.
+ * The placeholder lease ID shown to a caller that may not see the real ID. The placeholder is not 0, because lease 0
+ * means that the key never expires.
  */
 const hiddenLease = "-1"
 
@@ -66,8 +67,10 @@ const hiddenLease = "-1"
 const anonymous = "anonymous"
 
 /**
- * Whether the caller may see the lease of a holder or waiter and change its keys. An anonymous holder or waiter belongs
- * to every account that may acquire its lock, because its client may have obtained an access key since.
+ * Whether the caller may see the lease of a holder or waiter and change its keys. This requires the same account.
+ *
+ * An unauthenticated holder or waiter is an exception: any account that may acquire the lock qualifies. The client may
+ * have obtained an access key after it requested the lock.
  */
 export const isOwnAccount = (
   ofClaim: string | undefined,
@@ -113,8 +116,8 @@ export const project = (image: ClaimImage, range: KeyRange, account: string | un
 const none: ReadonlyArray<KeyValue> = []
 
 /**
- * Whether the holder appears under the lock's own name `L`. An etcd mutex has no key `L`, so its holder appears there
- * only if exactly that key is requested.
+ * Whether the holder is shown under the key `L`, the lock's own name. An etcd mutex does not create the key `L`, so a
+ * mutex holder is shown there only if the request asks for exactly that key.
  */
 const showsPlainKey = (image: ClaimImage, range: KeyRange): boolean =>
   image.isFirst && image.token !== undefined && (range.end === undefined || !hasOwnQueueKey(image)) &&

@@ -33,7 +33,8 @@ export class Revisions {
   #first = 0
   #text = 0
   /**
-   * The latest key deletion in the current command. Lets all keys of a lease be deleted in one revision, as in etcd.
+   * The session and revision of the latest key deletion in the current command. Further deletions of that session's
+   * keys reuse the revision, as in etcd.
    */
   #deletion: { readonly session: Session; readonly revision: number } | undefined = undefined
 
@@ -42,8 +43,8 @@ export class Revisions {
   }
 
   /**
-   * Enables revisions. One revision is skipped so that no key has revision 1, because etcd's lock recipes would then
-   * wait for keys with a maximum revision of 0, which means no limit.
+   * Enables revisions, and skips one so that no key has revision 1. For a key with revision 1, etcd's lock recipes
+   * would wait for all keys with a maximum revision of 0. In etcd, a maximum of 0 means no limit.
    */
   turnOn(): void {
     if (this.isOn) return
@@ -62,16 +63,18 @@ export class Revisions {
   }
 
   /**
-   * Adds an empty revision after each log entry that created revisions. etcd's lock recipes watch from the revision of
-   * a read, and this keeps that revision from being compacted on a node that has just loaded a snapshot.
+   * Adds an empty revision after each log entry that created revisions.
+   *
+   * etcd's lock recipes start a watch at the revision of a read. A node that has just loaded a snapshot has no earlier
+   * changes, and would have to report that revision as compacted. An empty revision has no changes to lose.
    */
   endEntry(revisionBefore: number): void {
     if (this.isOn && this.#state.lastToken !== revisionBefore) this.#nextRevision()
   }
 
   /**
-   * Starts a new step, whose deletions get a new revision, because a response may already have exposed the current
-   * revision.
+   * Starts a new step in applying a log entry. Later deletions get a new revision, because a response may already have
+   * exposed the current revision.
    */
   beginStep(): void {
     this.#deletion = undefined
@@ -83,8 +86,9 @@ export class Revisions {
   }
 
   /**
-   * Records that an etcd client has started waiting. Every holder and waiter ahead of it gets a queue key, so that the
-   * client waits for them too. Those ahead of an earlier etcd waiter already have a queue key.
+   * Records that an etcd client has started waiting. The client waits only for keys that it can see, so every holder
+   * and waiter ahead of it gets a queue key. The scan stops at an earlier etcd waiter, because all claims ahead of that
+   * waiter already have queue keys.
    */
   queued(claim: Claim): void {
     const ahead: Array<Claim> = []

@@ -1,15 +1,18 @@
 /**
  * The layout of a lock state snapshot, shared by the writer and the reader.
  *
- * A preamble is followed by blocks: length (4 bytes), content, CRC-32 (4 bytes). Each CRC covers everything before it
- * except earlier CRCs, so a corrupt, missing, repeated or misplaced block is detected before use. The first block
- * starts with the `SnapshotHeader`. Records follow in creation order, each prefixed with the difference between its
- * `order` and the previous record's; no record spans blocks. The records end with a difference of 0 and the record
- * count. Then come the number of locks with a history, and those histories. The stream may be split into chunks at any
- * offset.
+ * A snapshot is a preamble followed by blocks. Each block has a length (4 bytes), content, and a CRC-32 (4 bytes). Each
+ * CRC covers all preceding bytes except earlier CRCs, so a corrupt, missing, repeated or misplaced block is detected
+ * before use. The stream may be split into chunks at any offset. The blocks contain, in order:
  *
- * A newer format is written only from the first use of a feature that needs it, so that a node can be downgraded until
- * then. Formats 3 and later have `Additions` after the moment.
+ * - The `SnapshotHeader`, followed by `Additions` in formats 3 and later.
+ * - The records in creation order. Each is prefixed with the difference between its `order` and the previous record's.
+ *   No record spans blocks.
+ * - An end marker (a difference of 0) and the record count.
+ * - The number of locks with a history, and those histories.
+ *
+ * A node writes a newer format only after a feature has required it. Until then, the node can be downgraded.
+ *
  * - Format 3 supports the features added after the first release.
  * - Format 4 adds changeable TTLs, grants without expiry, and sessions in their minimum hold.
  * - Format 5 adds whether revisions are enabled, and the keys of claims.
@@ -39,7 +42,7 @@ export interface Part {
 
 /** The additional header fields of snapshot formats 3 and later. */
 export interface Additions {
-  /** Whether the lock state itself requires this format version. False if only the data of other components does. */
+  /** True if the lock state itself requires this format version. False if only another component's data requires it. */
   readonly isNeeded: boolean
   /** Whether etcd revisions are enabled. Can be true only in format 5. */
   readonly hasRevisions: boolean
@@ -108,7 +111,7 @@ const notice = { by: Schema.String, reason: Schema.optionalKey(Schema.String) }
 
 /**
  * Extension fields that do not fit a record's fixed layout. In formats 3 and later, they precede the record. Older
- * releases skip unknown fields, so a new field that affects who holds a lock requires a new format.
+ * releases silently skip unknown fields. A new field that affects who holds a lock therefore requires a new format.
  */
 const Extensions = Schema.Struct({
   /** For a claim: its complete acquire parameters. */
@@ -142,8 +145,8 @@ export const endReasonMask = 7
 export const pastFlags = { shared: 8, account: 16 } as const
 
 /**
- * The flag bits of a session record. The first release ignores and drops the flag for revocation notice support.
- * `account` was added in format 3, and `left` in format 4.
+ * The flag bits of a session record. The `hears` flag (support for revocation notices) is ignored and dropped by the
+ * first release. The `account` flag was added in format 3, and the `left` flag in format 4.
  */
 export const sessionFlags = { minted: 1, memory: 2, hears: 4, account: 8, left: 16 } as const
 

@@ -195,7 +195,7 @@ export class RecordReader {
   }
 }
 
-/** A placeholder session for all lock-delays. The real session may have ended, and is no longer needed. */
+/** A placeholder session for claims in lock-delay. Their real sessions may have ended, and are no longer needed. */
 const ended = new Session("" as SessionHash, 0, "", 0, undefined)
 
 const noRequest = { owner: "", request: "" as RequestId }

@@ -1,9 +1,9 @@
 /**
- * A lock state snapshot in progress. It is read chunk by chunk while later entries are applied.
+ * A lock state snapshot in progress. The snapshot is read chunk by chunk while later entries are applied.
  *
- * The snapshot reflects the state at its start. A record that changes before it has been read is copied first
- * (copy-on-write), so an entry pays only for the records it changes, never for a whole lock or session. The output is
- * identical whether or not the state changes in the meantime.
+ * The snapshot reflects the state at the time when it was started. If an entry changes a record that has not been read
+ * yet, the record is copied first (copy-on-write). Only the changed record is copied, never a whole lock or session.
+ * The output is identical whether or not the state changes in the meantime.
  */
 import { ByteWriter } from "../../data/ByteWriter.ts"
 import { crc32 } from "../../data/Checksum.ts"

@@ -1,6 +1,7 @@
 /**
- * The RPC header with which a client opts in to the enum values added after the first release, like `?words=2` over
- * HTTP. Nodes of the first release ignore it. Without it, a node sends only the values of that release.
+ * The RPC header with which a client opts in to enum values that were added after the first release. The HTTP
+ * equivalent is `?words=2`. If the header is absent, a node sends only the enum values of the first release. Nodes of
+ * the first release ignore the header.
  */
 export const latestWords = { words: "2" } as const
 

@@ -1,12 +1,13 @@
 /**
- * Release 0.1.0 accepted the flags of `holdfast run` anywhere on the command line, even after the command. Such calls
- * keep that meaning, with a deprecation warning, unless a flag meant for the command could weaken mutual exclusion.
+ * Supports `holdfast run` flags that appear after the user's command, which release 0.1.0 accepted. Such flags still
+ * apply to `holdfast run`, with a deprecation warning. The exception is a flag that could weaken mutual exclusion,
+ * since it may have been meant for the user's command.
  */
 import { type Flags, flagsInWord, isFlag, type Part, tokenize } from "../../cli/flags/Tokenizer.ts"
 
 /**
- * The flags of release 0.1.0. Never add to this list: `holdfast run` would then intercept a flag that the user's
- * command receives today, as in `run db grep -E x`.
+ * The `holdfast run` flags of release 0.1.0. Never add to this list. `holdfast run` would intercept the added flag,
+ * even where it belongs to the user's command today, like `-E` in `run db grep -E x`.
  */
 const releasedNames: ReadonlySet<string> = new Set([
   "nodes",
@@ -31,8 +32,8 @@ export const releasedFlags = (flags: Flags): Flags =>
   new Map([...flags].filter(([, { name }]) => releasedNames.has(name)))
 
 /**
- * Splits the arguments into those that release 0.1.0 parsed as its own flags and those that it passed to the command.
- * The first list is empty if 0.1.0 rejected this command line.
+ * Splits the arguments as release 0.1.0 did: `taken` has the flags of `holdfast run`, and `left` has the user's
+ * command. `taken` is empty if release 0.1.0 would have rejected the command line.
  */
 export const splitAsReleased = (command: ReadonlyArray<string>, flags: Flags) => {
   const end = command.indexOf("--")

@@ -1,6 +1,6 @@
 /**
- * Renews and ends sessions over HTTP. A session ID is a credential and proxies log URLs, so the ID is put in the URL
- * only for nodes of the first release, which support nothing else.
+ * Renews and ends sessions over HTTP. A session ID is a credential, and should stay out of URLs because proxies log
+ * them. The client puts the ID in the URL only for nodes of the first release, which accept it nowhere else.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../api/Fields.ts"

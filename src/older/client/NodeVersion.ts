@@ -38,7 +38,10 @@ export class NodeVersion {
     })
   }
 
-  /** Sends the `newer` request if the last node that responded has API version `since` or later, else `older`. */
+  /**
+   * Sends the `newer` request if the most recent response had API version `since` or later. Otherwise sends the `older`
+   * request.
+   */
   either<A, E, F = E>(newer: Effect.Effect<A, E>, older: Effect.Effect<A, F>, since = 2): Effect.Effect<A, E | F> {
     return Effect.suspend(() => {
       if (this.#latest < since) return this.note(older)

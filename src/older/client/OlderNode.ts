@@ -24,7 +24,7 @@ export const toLegacyBatch = (
   return older.filter(({ operations }) => operations.length > 0)
 }
 
-/** An acquire field that can be dropped for an older node. The only effect is that fewer deadlocks are detected. */
+/** An acquire field that is safe to omit for an older node. Without it, the node only detects fewer deadlocks. */
 const hint = "holding"
 
 /** Returns a `NodeTooOld` error if the first release does not support the operation, and null otherwise. */

@@ -1,6 +1,6 @@
 /**
- * Keeps commands out of the log until every member can read them, because a node that cannot apply an entry must stop.
- * A permission that some member does not know is also kept out, since that member would reject the account.
+ * Keeps a command out of the log until every member can read it, because a node that cannot apply an entry must stop.
+ * The same applies to new permission types: an older member would reject an account that has an unknown permission.
  */
 import { needsFormat5 } from "../../access/AccessCommand.ts"
 import { acquireParamsOf } from "../../lock/AcquireParams.ts"
@@ -23,7 +23,7 @@ export const accessProtocolVersionMin = 3
 /** The first protocol version that supports the permission to download a backup. */
 const oldestWithBackup = 4
 
-/** The first protocol version that can read each lock snapshot format, and the entries introduced with it. */
+/** For each lock snapshot format, the first protocol version that can read the format and its new log entries. */
 const oldestByFormat = { 2: 0, 3: accessProtocolVersionMin, 4: 4, 5: 5 } as const satisfies Readonly<
   Record<FormatVersion, number>
 >
@@ -46,8 +46,8 @@ const oldestByQuery: Partial<Record<Query["_tag"], number>> = {
 }
 
 /**
- * Returns a local response to a query that the leader is too old to answer, or null if the leader supports the query.
- * If the leader predates accounts, the number of account changes is 0.
+ * Answers a query locally if the leader is too old to answer it. Returns null if the leader supports the query. For a
+ * leader that does not support accounts, the local answer reports 0 account changes.
  */
 export const responseForOldLeader = (
   { versions }: Cluster,
@@ -66,10 +66,11 @@ export const responseForOldLeader = (
 type NodeTooOld = Extract<Reply, { readonly _tag: "NodeTooOld" }>
 
 /**
- * Returns a node that is too old to read this command, or null.
+ * Returns a node that is too old to read this command, or null if there is none.
  *
- * The leader checks all members. It assumes that a member that has not connected yet is too old, unless the log already
- * contains such a command. A follower checks only the leader, which would misread the forwarded command.
+ * On the leader, all members are checked. A member that has not connected yet counts as too old, unless the log already
+ * contains a command that needs the same version. On a follower, only the leader is checked, because the leader must
+ * read the forwarded command.
  */
 export const findTooOldNode = (
   { lockStore, versions }: Cluster,
@@ -90,7 +91,7 @@ export const findTooOldNode = (
 
 type Readable = { readonly command: Command } | { readonly tooOld: NodeId }
 
-/** Returns the command in a form that all members can read. If there is none, returns a node that is too old. */
+/** Returns the command in a form that all members can read or, if no such form exists, a member that is too old. */
 export const readable = (
   cluster: Cluster,
   state: RaftState,
@@ -106,8 +107,9 @@ export const readable = (
 }
 
 /**
- * Removes `holding` from an acquire, or returns null if it is absent. The client adds this field automatically, and
- * only for deadlock detection, so the acquire should not fail just because a node is old or down.
+ * Removes the `holding` list from an acquire, or returns null if there is no such list. The client library adds the
+ * list automatically, and only deadlock detection uses it. Dropping the list is better than failing the acquire because
+ * a member is old or down.
  */
 const withoutHint = (command: Command): Command | null =>
   command._tag === "Acquire" && command.wish.holding !== undefined

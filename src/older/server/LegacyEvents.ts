@@ -1,5 +1,6 @@
 /**
- * Translates events and histories for clients of the first release, whose streams fail on an unknown enum value.
+ * Translates lock events and histories for clients of the first release. Those clients fail when a stream contains an
+ * enum value that they do not know.
  */
 import type { WatchEvent } from "../../api/Events.ts"
 import type { History } from "../../api/LockDiagnostics.ts"

@@ -22,7 +22,8 @@ import { decodeValue } from "../../../server/locks/BinaryValueEncoding.ts"
 
 export type Key =
   /**
-   * The key `NAME/LEASE` represents a lease that holds or awaits the lock. `NAME/before-LEASE` exists while it waits.
+   * Two keys identify a lease's place in a lock. `NAME/LEASE` exists while the lease holds or waits for the lock.
+   * `NAME/before-LEASE` exists only while the lease waits.
    */
   | { readonly _tag: "Claim" | "Before"; readonly lock: string; readonly lease: bigint }
   /** The key `NAME/holder-TOKEN`, which represents the grant with that fencing token. */

@@ -90,8 +90,9 @@ export const range = Effect.fnUntraced(function*(
 })
 
 /**
- * Fails if locks exist under `lock/`, because a legacy response would omit them. The check is skipped for an account
- * that has no permission under that prefix, since it cannot have created such locks.
+ * Fails if there are locks whose names start with `lock/`, because a legacy response would omit those locks. The check
+ * is skipped if the caller's account has no permission for that prefix, since the account cannot have created such
+ * locks.
  */
 export const rejectNestedLocks = (backend: Backend, client: Client, lock: string): Effect.Effect<void, GrpcError> =>
   backend.guard?.permissionsOf(client.caller)?.within("look", `${lock}/`).length === 0
@@ -254,8 +255,8 @@ const create = Effect.fnUntraced(function*(view: View, { key: bytes, lease, valu
 })
 
 /**
- * Waits until the client is in the lock's queue. The leader confirms the result, because a lagging node may still see
- * an earlier waiter with the same lease.
+ * Waits until the client is in the lock's queue. The result is confirmed with the leader, because a lagging node may
+ * still see an earlier waiter that had the same lease.
  */
 const awaitQueued = (backend: Backend, client: Client, claim: Claim): Effect.Effect<true, GrpcError> => {
   const waits = (consistency: "linearizable" | "stale") =>

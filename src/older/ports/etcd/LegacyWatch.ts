@@ -1,7 +1,7 @@
 /**
- * Serves etcd watches as release 5a4fc2e did (see `LegacyClaims.ts`). That release has no revision history. A watch
- * therefore compares the current state of one key, or the holder of one lock, with the state that the client last saw,
- * which is identified by its mod revision.
+ * Serves etcd watches as release 5a4fc2e did (see `LegacyClaims.ts`). That release has no revision history, so a watch
+ * compares the current state with the state that the client last saw. The state is one key or the holder of one lock,
+ * and is identified by its mod revision.
  */
 import { Effect, Schedule } from "effect"
 import type { Backend, Client } from "../../../ports/etcd/Backend.ts"
@@ -57,7 +57,10 @@ export const open = (backend: Backend, client: Client, request: Messages.WatchCr
 
 const put = (kv: KeyValue): Messages.Event => ({ type: Messages.eventTypes.put, kv })
 
-/** Builds a delete event with revision 1. A client that resumes at revision 2 thus knows that the key is absent. */
+/**
+ * Builds a delete event with revision 1. If a client later resumes its watch at revision 2, the server can tell that
+ * the client last saw the key deleted.
+ */
 const deleted = (key: Buffer): Messages.Event => ({ type: Messages.eventTypes.delete, kv: { key, modRevision: 1n } })
 
 const sinceStart = (
