@@ -1,7 +1,7 @@
 /**
- * Administrative requests: membership changes and leadership transfers. Any node accepts them, and the leader executes
- * them at most once. A request is never retried with a second leader unless the first has rejected it, because applying
- * a change twice could do harm.
+ * Administrative requests: membership changes and leadership transfers. Any node accepts such a request, and the leader
+ * executes it at most once. Applying a change twice could do harm, so a request is retried with a new leader only if
+ * the previous leader explicitly rejected it.
  */
 import { Effect, Queue } from "effect"
 import * as Changes from "../raft/Changes.ts"
@@ -28,7 +28,10 @@ export interface AdminSubmitted {
 }
 
 type Stage =
-  /** No leader has the request. The leader of term `rejectedIn` has stepped down and is not asked again. */
+  /**
+   * The request is waiting for a leader. If a former leader rejected it, `rejectedIn` is that leader's term, and the
+   * request waits for a later term.
+   */
   | { readonly _tag: "Waiting"; readonly rejectedIn: Term | null }
   /** The request was forwarded to the leader of `term`. */
   | { readonly _tag: "Forwarded"; readonly to: NodeId; readonly term: Term }
@@ -120,8 +123,9 @@ export class Administration {
   }
 
   /**
-   * A joining node may know only a follower. That follower asks the leader to add the node, as an operator would, and
-   * repeats the request periodically until the node is a member. The leader then dials the new node itself.
+   * Forwards join requests to the leader, because a joining node may be connected only to a follower. The follower asks
+   * the leader to add the node, as an operator would, and repeats the request periodically until the node is a member.
+   * The leader then dials the new node directly.
    */
   forwardJoinRequests(state: RaftState): void {
     const leader = leaderOf(state)

@@ -74,8 +74,8 @@ export class Applier {
   }
 
   /**
-   * Applies committed entries for a bounded time, so that a node that starts with a long log still responds to its
-   * peers. The next iteration of the main loop applies the remaining entries.
+   * Applies committed entries until a time limit is reached. The next iteration of the main loop applies the rest. The
+   * limit lets a node keep responding to its peers while it replays a long log at startup.
    */
   apply(state: RaftState): void {
     if (this.#index >= state.commitIndex) return
@@ -128,9 +128,9 @@ export class Applier {
   }
 
   /**
-   * Called when the first entry of a term is applied. Every request sent to an earlier leader has now been applied or
-   * will never commit, so pending requests can be retried. A leader also announces its commit index immediately, so
-   * that its followers can retry their requests too.
+   * Called when the first entry of a term is applied. At that point, every request sent to an earlier leader has either
+   * been applied or will never commit, so pending requests can be retried. A leader also announces its commit index
+   * immediately, which lets the followers retry their requests.
    */
   #startTerm({ role, term }: RaftState, appliedTerm: Term): void {
     const { inbox } = this.#deps

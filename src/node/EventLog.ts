@@ -1,9 +1,9 @@
 /**
- * A ring buffer of this node's most recent events. Each event has a position, `<log index>.<n>`, that is the same on
- * every node.
+ * A ring buffer of this node's most recent events.
  *
- * A reader keeps its own position and reads the events after it, so a slow reader costs nothing. If those events have
- * been evicted, the reader is notified of a gap. Adding an event never blocks.
+ * Each event has a position, `<log index>.<n>`, that is the same on every node. Each reader tracks its own position, so
+ * a slow reader needs no extra memory, and adding an event never blocks. If a reader's next events have been evicted,
+ * the reader is notified of a gap.
  */
 import type { LockEvent } from "../lock/LockEvent.ts"
 import type { Term } from "../raft/Entry.ts"
@@ -12,7 +12,7 @@ import type { NodeId } from "../raft/Membership.ts"
 export type ClusterEvent = LockEvent | {
   readonly kind: "leader"
   readonly term: Term
-  /** Null on a node that learned of the term only from the log. */
+  /** The leader of the term. Null if this node learned of the term only from its log. */
   readonly leaderId: NodeId | null
 }
 

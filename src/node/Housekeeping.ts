@@ -1,9 +1,9 @@
 /**
- * Maintenance after an iteration of the main loop: updates the peers to dial and the replicators, forwards join
+ * Maintenance after an iteration of the main loop. Updates the peers to dial and the replicators, forwards join
  * requests to the leader, broadcasts high-water marks, takes snapshots and withdraws snapshot offers.
  *
- * This work depends only on the membership, the connections, the role and the log size, so it is skipped while those
- * are unchanged. It also runs once per election timeout, so a missed change is delayed rather than lost.
+ * Maintenance depends only on the membership, the connections, the role and the log size, and is skipped while those
+ * are unchanged. As a safety net, it also runs once per election timeout.
  */
 import { Effect } from "effect"
 import { isLeading, isRemoved, memberOf, type RaftState } from "../raft/RaftState.ts"

@@ -1,7 +1,7 @@
 /**
- * Determines at startup whether the node's data requires a cluster key. A node that lacks a required key could not
- * connect to any peer, and no client would trust it. It fails to start instead, because the likely cause is a forgotten
- * setting.
+ * Determines at startup whether the node's data requires a cluster key. If a required key is missing, the node fails to
+ * start, because the likely cause is a forgotten setting. Without the key, the node could not connect to any peer, and
+ * no client would trust it.
  */
 import { Effect } from "effect"
 import { initialWithAuthentication } from "../access/AccessState.ts"
@@ -37,7 +37,8 @@ const replayAccess = (access: AccessTable, entries: ReadonlyArray<Entry>): Acces
 
 /**
  * Returns the index of the last log entry that makes the cluster key mandatory, or 0 if there is no such entry. A
- * starting node does not know which entries are committed, so it requires the key until it has applied that entry.
+ * starting node does not know whether that entry is committed. To be safe, the node requires the key until it has
+ * applied the log up to that index.
  */
 export const lastIndexRequiringKey = (entries: ReadonlyArray<Entry>): LogIndex =>
   entries.findLast((entry) =>

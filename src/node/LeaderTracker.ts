@@ -1,10 +1,10 @@
 /**
- * Tracks how long this node has been without a leader, when the leader last changed, and whether this node has applied
- * the entries that the leader has committed.
+ * Tracks three things: how long this node has been without a leader, when the leader last changed, and whether this
+ * node has caught up with the leader.
  *
- * A follower's own commit index cannot show whether the follower has caught up, because that index never exceeds the
- * last entry received. Under load a follower always lags briefly, so a short lag is ignored once the node has caught up
- * for the first time.
+ * A follower has caught up when it has applied the leader's commit index. The follower's own commit index is not
+ * suitable, because it never exceeds the last entry received. Under load a follower always lags a little, so brief lags
+ * are ignored after the node has caught up once.
  */
 import type { LogIndex, Term } from "../raft/Entry.ts"
 import { leaderOf, type RaftState } from "../raft/RaftState.ts"
@@ -45,7 +45,7 @@ export class LeaderTracker {
     return hasChanged && leader !== null && leader !== after.self
   }
 
-  /** Records that there is no usable leader. Also called when the disk is full, so that waiting requests time out. */
+  /** Records that there is no usable leader. A full disk is treated the same way, so that waiting requests time out. */
   markLeaderless(): void {
     this.#leaderlessSince ??= this.#now()
   }

@@ -21,7 +21,10 @@ import * as Codec from "./codec/Codec.ts"
 import { type Command, isAccess, isLockCommand } from "./Command.ts"
 import { isSecureBootstrap } from "./SecureBootstrap.ts"
 
-/** The result of applying a log entry: the requests in the entry, and the replies, which may be to earlier requests. */
+/**
+ * The result of applying a log entry: the entry's requests, and the replies that the entry produced. A reply may belong
+ * to a request from an earlier entry.
+ */
 export interface Applied {
   readonly requests: ReadonlyArray<string>
   readonly settled: ReadonlyArray<Settled>
@@ -50,7 +53,7 @@ export class LockStore extends Context.Service<LockStore, {
   /** Returns the queue position of one of this node's waiting clients, according to the applied state. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
   readonly hasSession: (session: SessionHash) => boolean
-  /** The earliest expiry deadline, in replicated time. Even an empty log entry triggers the expiry. */
+  /** The earliest expiry deadline, in replicated time. Any later log entry triggers the expiry, even an empty entry. */
   readonly nextDeadline: () => number | undefined
   readonly hasSessions: () => boolean
   /** After a restore from backup, the time until locks are granted again; otherwise 0. */

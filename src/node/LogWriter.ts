@@ -110,5 +110,8 @@ export class LogWriter {
   }
 }
 
-/** Limits background syncs, so that a leader with a hung disk soon blocks and another node takes over. */
+/**
+ * The limit on unfinished background syncs. If the leader's disk hangs, the leader soon reaches this limit and blocks,
+ * and another node takes over.
+ */
 const syncsInFlightMax = 8

@@ -2,8 +2,8 @@
  * Keeps the lock state within the memory limit of every voter.
  *
  * All nodes hold the same state, so the leader compares the size of its own copy with the smallest limit of any voter.
- * It rejects a command that would exceed that limit before the command enters the log (`lock/MemoryQuota.ts`). Memory
- * is reserved when a command is accepted, not only when it is applied.
+ * A command that would exceed that limit is rejected before it enters the log (`lock/MemoryQuota.ts`). The leader
+ * reserves memory for a command on accepting it, without waiting for the command to be applied.
  */
 import { Context, Effect } from "effect"
 import { ShortLivedMap } from "../data/ShortLivedMap.ts"

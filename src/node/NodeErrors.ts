@@ -5,8 +5,8 @@ import { Schema } from "effect"
 import { NodeId } from "../raft/Membership.ts"
 
 /**
- * The request was not executed (`no-leader`, `overloaded`), or its outcome is unknown. After `outcome-unknown`, the
- * request may be retried with the same request ID.
+ * A request failed without a reply. With `no-leader` or `overloaded`, the request was not executed. With
+ * `outcome-unknown`, it may have been executed, and can be retried with the same request ID.
  */
 export class RequestFailed extends Schema.TaggedError<RequestFailed>()("RequestFailed", {
   reason: Schema.Literals(["no-leader", "overloaded", "outcome-unknown"])

@@ -113,7 +113,10 @@ export class Proposer {
     return this.#appendedAtMillis + this.#deps.env.config.timings.clockTickMillis
   }
 
-  /** Whether a tick is due. Uses the same value as the tick timer, so that rounding cannot suppress the tick. */
+  /**
+   * Whether a tick (an empty entry) is due. Uses the same deadline as the tick timer. With a separately computed
+   * deadline, rounding could make the timer fire while no tick is due.
+   */
   #needsTick(): boolean {
     const { env, lockStore } = this.#deps
     return env.now() >= this.#idleAt() || (lockStore.nextDeadline() ?? Infinity) <= this.time
@@ -121,8 +124,8 @@ export class Proposer {
 }
 
 /**
- * A large burst of requests becomes several entries. Clients, leader and followers can then work on different entries
- * concurrently instead of waiting for each other.
+ * The maximum number of commands per log entry. A large burst of requests is split into several entries, which clients,
+ * leader and followers can process concurrently.
  */
 const commandsPerEntryMax = 128
 

@@ -65,9 +65,10 @@ export class RaftNode extends Context.Service<RaftNode, {
    */
   readonly submit: (command: Request, waitMillis?: number) => Effect.Effect<LockReply, RequestFailed>
   /**
-   * Like `submit`, but without a fiber. Calls `settle` once with the outcome, synchronously if the node is overloaded.
-   * The returned function discards the outcome but does not cancel the command. `parent` is the parent span for
-   * tracing.
+   * Like `submit`, but with a callback instead of a fiber. The `settle` callback is called once with the outcome; if
+   * the node is overloaded, the call is synchronous. `parent` is the parent span for tracing.
+   *
+   * Returns a function that discards the outcome. That function does not cancel the command.
    */
   readonly propose: (
     commandOf: (request: RequestId) => Request,
@@ -255,9 +256,9 @@ const openTransport = Effect.fnUntraced(
 )
 
 /**
- * Transfers leadership, so that clients need not wait for an election, and gives the new leader time to answer the
- * pending requests (dissertation §3.10). The timeout also covers a transfer that cannot succeed, as in a single-node
- * cluster or without a quorum.
+ * Transfers leadership before a shutdown, so that clients need not wait for an election (dissertation §3.10). Then
+ * gives the new leader time to answer the pending requests. A timeout ends the wait if the transfer cannot succeed, as
+ * in a single-node cluster or without a quorum.
  */
 const handOver = (replica: Replica.Replica, request: string): Effect.Effect<void> =>
   Effect.suspend(() => {

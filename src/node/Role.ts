@@ -17,7 +17,7 @@ import * as Replicators from "./peers/Replicators.ts"
 import type { Replica } from "./Replica.ts"
 import { type LeaderFibers, runTurn, TaskObserver, type TurnError } from "./TurnRunner.ts"
 
-/** A state of the role state machine. A new term starts a new role, even if the node stays a follower, for example. */
+/** A state of the role state machine. Each new term starts a new role, even if a follower remains a follower. */
 interface Role {
   readonly _tag: RaftState["role"]["_tag"]
   readonly term: Term

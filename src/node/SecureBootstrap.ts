@@ -1,6 +1,6 @@
 /**
- * A cluster that is bootstrapped with a cluster key requires authentication from its first entry. This is encoded in
- * the cluster id, which every node learns before anything else.
+ * A cluster that is bootstrapped with a cluster key requires authentication from its first log entry. The requirement
+ * is encoded in the cluster ID, because that ID is the first thing that every node learns.
  */
 import type { Entry } from "../raft/Entry.ts"
 import { ClusterId } from "../raft/Membership.ts"

@@ -2,9 +2,9 @@
  * A turn is one iteration of a node's main loop. This generator feeds a batch of events to the Raft core and yields I/O
  * tasks. The caller completes each task before taking the next, and only the caller waits for the network or disk.
  *
- * The ordering that Raft's safety requires is therefore defined in one place (figure 2; dissertation §10.2.1): send the
- * messages that do not depend on the disk, write everything in one transaction, then send the messages that require the
- * write to be durable.
+ * This module thus defines the order that Raft's safety requires (figure 2; dissertation §10.2.1). First, send the
+ * messages that do not depend on the disk. Next, write everything in one transaction. Finally, send the messages that
+ * require the write to be durable.
  */
 import type { Action } from "../raft/Action.ts"
 import type { Entry, LogIndex, Position } from "../raft/Entry.ts"
@@ -97,7 +97,10 @@ const serve = (
   return queries.length > 0 ? andThen(proposed, (state) => reads.begin(state, queries)) : proposed
 }
 
-/** Makes reads wait for a tick (an empty entry) after a deadline has passed. Only an entry may expire a lease. */
+/**
+ * Makes reads wait for a tick (an empty entry) when an expiry deadline has passed. A read cannot expire a lease itself;
+ * only a log entry can.
+ */
 const tickBeforeReads = ({ proposer, reads }: Replica, state: RaftState, blocked: ReadonlyArray<string>): Step => {
   if (!isLeading(state)) return nothing(state)
   const step = proposer.tickIfBehind(state)
@@ -142,13 +145,14 @@ function* execute(replica: Replica, step: Step): Tasks {
 }
 
 /**
- * Whether the disk sync may run in the background. That is safe when no outgoing message claims that data is on this
- * node's disk, as when a leader only appends to its log. The followers may even commit the entries before the leader's
- * sync completes (dissertation §10.2.1).
+ * Whether the disk sync may run in the background. That is safe if no outgoing message depends on the data being
+ * durable, as when a leader only appends to its log. The followers may even commit the entries before the leader's sync
+ * completes (dissertation §10.2.1).
  *
- * The first entry of the leader's term is always synced immediately. The very first entry of the log bootstraps the
- * cluster and records the store IDs of the nodes connected at that time. If, after a crash, that entry survived only on
- * a node that connected later, that node could not campaign, and would prevent the others from bootstrapping again.
+ * The first entry of a leader's term is always synced immediately, because it may be the entry that bootstraps the
+ * cluster. That entry records the store IDs of the nodes connected at the time. Suppose that the leader crashed and the
+ * entry survived only on a node that connected later. That node could not campaign, since its store ID is not recorded.
+ * Its nonempty log would also prevent the other nodes from bootstrapping again.
  */
 const maySyncLater = (state: RaftState, actions: ReadonlyArray<Action>): boolean =>
   isLeading(state) && state.role.persisted >= state.role.opening && actions.every(({ _tag }) => appendOnly.has(_tag))

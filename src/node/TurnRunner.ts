@@ -32,7 +32,7 @@ export const TaskObserver = Context.Reference<(before: RaftState, task: Task) =>
   defaultValue: () => () => {}
 })
 
-/** A plain generator, so that it runs as part of the role's effect and adds no steps to the fiber. */
+/** Runs one iteration of the main loop. A plain generator is used instead of an effect, to avoid extra fiber steps. */
 export function* runTurn(
   replica: Replica,
   leader: LeaderFibers | null,
@@ -65,7 +65,10 @@ export function* runTurn(
 const logLeader = (state: RaftState): Effect.Effect<void> =>
   Effect.annotateLogs(Effect.logInfo(`following ${leaderOf(state)} in term ${state.term}`), { term: state.term })
 
-/** True if a task's disk sync continues in the background. Wrapped in an effect only if the task has to wait. */
+/**
+ * The result of an I/O task: true if its disk sync continues in the background. A task that has to wait returns the
+ * result as an effect.
+ */
 type TaskResult = boolean | Effect.Effect<boolean, LogStoreError | SnapshotStoreError>
 
 const perform = (replica: Replica, leader: LeaderFibers | null, task: Task): TaskResult => {
@@ -95,8 +98,8 @@ const sendBeforeWrite = (
 
 /**
  * Sends a leader's AppendEntries immediately through the replicators, and posts all other messages to the outbox.
- * Messages to a removed follower, or from a leader that is stepping down, also use the outbox because their replicators
- * are about to stop. Returns whether a message is waiting for a congested connection.
+ * AppendEntries also use the outbox if their replicator is about to stop, because the follower was removed or the
+ * leader is stepping down. Returns whether any message is waiting for a congested connection.
  */
 const sendMessages = (
   outbox: Outbox,

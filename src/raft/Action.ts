@@ -18,20 +18,23 @@ export interface HardState {
 
 export type Action = Data.TaggedEnum<{
   PersistHardState: { readonly hardState: HardState }
-  /** Store these entries, replacing all stored entries from the first entry's index on. The list is never empty. */
+  /** Store these entries. They replace any stored entries at or after the first new index. The list is never empty. */
   PersistEntries: { readonly entries: ReadonlyArray<Entry> }
   Send: { readonly to: NodeId; readonly message: RaftMessage }
   SendAfterSync: { readonly to: NodeId; readonly message: RaftMessage }
   /** Send this message together with the snapshot's bytes. If sending fails, the node reports `SnapshotFailed`. */
   SendSnapshot: { readonly to: NodeId; readonly message: Extract<RaftMessage, { _tag: "InstallSnapshot" }> }
   /**
-   * Durably adopt the received snapshot and load its state. Without `keepsLog` the whole log is deleted and restarts
-   * after the snapshot. If the node crashes between these steps, the next start completes the installation.
+   * Durably adopt the received snapshot and load its state. Unless the `keepsLog` flag is set, delete the whole log and
+   * restart it after the snapshot. If the node crashes between these steps, the next start completes the installation.
    */
   InstallSnapshot: { readonly snapshot: Snapshot; readonly keepsLog: boolean }
   /** Delete the entries up to `to`, which a local snapshot covers. */
   CompactLog: { readonly to: LogIndex }
-  /** Restart the election timer: a full random timeout, or the short delay after a lost leader or a split vote. */
+  /**
+   * Restart the election timer. The timeout is normally a full random timeout, but is short after a leader disconnect
+   * or a split vote.
+   */
   ArmElectionTimer: { readonly arming: number; readonly after: "timeout" | "lost-leader" }
   /** Entries up to `index` are committed: apply those that are not applied yet. */
   Commit: { readonly index: LogIndex }

@@ -1,16 +1,17 @@
 /**
- * Cluster bootstrap. The first election needs the votes of all configured nodes, not just a majority. A second cluster
- * therefore cannot be bootstrapped while any configured node has entries, even if that node is unreachable.
+ * Cluster bootstrap: the first election needs the votes of all configured nodes, not just a majority. This prevents a
+ * second cluster from being bootstrapped while any configured node has log entries, even if that node is unreachable.
+ * No timeout lifts this requirement.
  *
- * Two nodes vote for each other only if they have the same peer list. A node that asks to join never bootstraps a
- * cluster: the other nodes do not need its vote, but must see that its log is empty. No timeout replaces a vote.
+ * Two nodes vote for each other only if they have the same peer list. A node that asks to join takes no part in the
+ * bootstrap. The other nodes do not need its vote, but they must confirm that its log is empty.
  */
 import type { NodeId } from "./Membership.ts"
 import { type Link, memberOf, type RaftState, type Votes } from "./RaftState.ts"
 
 /**
- * Returns the configured nodes that this node is still waiting for before it can bootstrap the cluster. The list is
- * empty if this node has entries, unless the node was restored from a backup.
+ * Returns the configured nodes that this node must still wait for before it can bootstrap the cluster. Only a node
+ * with an empty log or a freshly restored backup waits; for any other node the list is empty.
  */
 export const awaited = (state: RaftState, votes: Votes): ReadonlyArray<NodeId> => {
   const isFirst = state.log.lastIndex === 0
@@ -22,8 +23,9 @@ export const awaited = (state: RaftState, votes: Votes): ReadonlyArray<NodeId> =
 const noNodes: ReadonlyArray<NodeId> = []
 
 /**
- * Whether this node holds a freshly restored backup, with no entries and no vote. In any other single-member cluster,
- * the node has voted for itself or still has the entry that removed the other members.
+ * Whether this node was just restored from a backup: it is the only member, and has no log entries and no vote. No
+ * other single-member cluster looks like this. Its node would have voted for itself, or would still have the entry that
+ * removed the other members.
  */
 const isRestored = ({ configs, log, snapshot, votedFor }: RaftState): boolean =>
   log.start.index === log.lastIndex && snapshot?.configIndex === log.lastIndex && votedFor === null &&
@@ -35,8 +37,8 @@ const isEmptyJoiner = (state: RaftState, link: Link | undefined): boolean =>
   (link.listed ?? []).every((id) => state.initialMembers.some(({ nodeId }) => nodeId === id))
 
 /**
- * Whether a node with an empty log may vote for a candidate to bootstrap the cluster. Both must have the same peer
- * list; older releases do not report their list and are not checked.
+ * Whether a node with an empty log may vote for a candidate to bootstrap the cluster. Both nodes must have the same
+ * peer list. The check is skipped for a candidate of an older release, which does not report its list.
  */
 export const mayBootstrapWith = (state: RaftState, candidate: NodeId): boolean => {
   const listed = state.links.get(candidate)?.listed ?? null

@@ -8,14 +8,17 @@ import type { Member, NodeId } from "./Membership.ts"
 import type { Leading } from "./RaftState.ts"
 
 /**
- * Whether a membership change may be appended. The previous change and an entry of the current term must be committed.
- * Without the second condition, two successive leaders could each change the same membership, and commit their changes
- * with disjoint majorities.
+ * Whether a membership change may be appended. Two things must be committed first: the previous change, and an entry of
+ * the current term. Without the second condition, two successive leaders could each change the same membership, and
+ * commit their changes with disjoint majorities.
  */
 export const isOpen = ({ commitIndex, configs, role }: Leading): boolean =>
   (configs.at(-1)?.index ?? Infinity) <= commitIndex && role.opening <= commitIndex && role.transfer === null
 
-/** Whether a majority of the given voters is reachable and has a recorded store ID, ignoring the node `excluded`. */
+/**
+ * Whether the given members can still form a quorum. A voter counts if it is reachable, has a recorded store ID, and is
+ * not the `excluded` node.
+ */
 export const keepsMajority = (state: Leading, members: ReadonlyArray<Member>, excluded?: NodeId): boolean => {
   const voters = members.filter(({ voter }) => voter)
   const reachable = voters.filter((member) => member.nodeId !== excluded && isReachable(state, member))

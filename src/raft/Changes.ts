@@ -17,8 +17,9 @@ export type Change = typeof Change.Type
 export type Refusal = "not-leader" | "in-progress" | "no-such-member" | "already-member" | "last-voter"
 
 /**
- * Returns why a membership change is not allowed, or null if it is allowed. `in-progress` is temporary. `last-voter`
- * means that the remaining reachable voters with a recorded store ID would not form a quorum.
+ * Returns the reason to reject a membership change, or null if the change is allowed. `in-progress` is temporary.
+ * `last-voter` means that too few voters would remain for a quorum; only reachable voters with a recorded store ID
+ * count.
  */
 export const refusal = (state: RaftState, change: Change): Refusal | null => {
   if (!isLeading(state)) return "not-leader"

@@ -34,15 +34,15 @@ export const adopt = (state: RaftState, snapshot: Snapshot): Step => {
 }
 
 /**
- * The number of memberships retained from before the snapshot. They can never become current again, and serve only to
- * recognize former members: this node after its removal, or a node that asks to join.
+ * How many memberships from before the snapshot are retained. Old memberships never take effect again. They are used
+ * only to recognize a former member, which may be this node itself or a node that asks to join.
  */
 const pastConfigsMax = 16
 
 /**
- * Returns the index up to which the log can be compacted. The last `retainedEntries` entries are kept, because a
- * follower may be down and return under another leader. More are kept for connected followers that need them. The total
- * never exceeds `retainedBytes`.
+ * Returns the index up to which the log can be compacted. The last `retainedEntries` entries are kept, because
+ * a follower that is down may return under another leader. Older entries are also kept if a connected follower needs
+ * them. In either case, at most `retainedBytes` are kept.
  */
 const compactableTo = (state: RaftState, covered: LogIndex): LogIndex => {
   const { retainedBytes, retainedEntries } = state.settings

@@ -20,7 +20,7 @@ type RequestVote = Extract<RaftMessage, { _tag: "RequestVote" }>
 type TimeoutNow = Extract<RaftMessage, { _tag: "TimeoutNow" }>
 type Vote = Extract<RaftMessage, { _tag: "Vote" }>
 
-/** Handles the minimum election timeout passing without contact from the leader. This node may now grant votes. */
+/** Called when the leader has been silent for the minimum election timeout. This node may now grant votes. */
 export const leaderSilent = (state: RaftState): Step =>
   nothing(state.role._tag === "Follower" ? { ...state, role: { ...state.role, isLeaderActive: false } } : state)
 
@@ -40,8 +40,8 @@ const preCampaign = (state: RaftState): Step =>
   )
 
 /**
- * Campaigns at once when the leader transfers leadership to this node. A pre-vote would fail, because all nodes are
- * still in contact with the leader (dissertation §3.10).
+ * Starts an election immediately when the leader transfers leadership to this node. The pre-vote is skipped: all nodes
+ * are still in contact with the leader, so they would reject it (dissertation §3.10).
  */
 export const onTimeoutNow = (state: RaftState, { term }: TimeoutNow): Step =>
   andThen(
@@ -98,16 +98,16 @@ const requestVotes = (state: RaftState, kind: CampaignKind): ReadonlyArray<Actio
 }
 
 /**
- * Whether this node may campaign. The node must be a voter whose store ID is recorded in the log or, if the log is
- * empty, a configured voter. A voter that is being removed may campaign until its removal is committed (dissertation
- * §4.2.2).
+ * Whether this node may campaign. The log must list this node as a voter, with its store ID. If the log is empty, this
+ * node must be a configured voter. A voter that is being removed may campaign until its removal is committed
+ * (dissertation §4.2.2).
  */
 const mayCampaign = (state: RaftState): boolean =>
   countsVote(state, state.self, state.storeId) || isRemovalPending(state)
 
 /**
- * Whether this node's removal is appended but not committed. If no other node has the removal entry, only this node can
- * win the election and commit that entry.
+ * Whether the entry that removes this node is in its log but not yet committed. Such a node must still campaign: if no
+ * other node has that entry, only this node can win the election.
  */
 const isRemovalPending = (state: RaftState): boolean =>
   (state.configs.at(-1)?.index ?? 0) > state.commitIndex &&
@@ -156,8 +156,11 @@ const answerVote = (state: RaftState, from: NodeId, message: RequestVote): Step 
 }
 
 /**
- * The election restriction (§5.4.1). A voter with an empty disk votes normally, because the candidate counts only the
- * store IDs recorded in its log. A candidate with an empty log would bootstrap a cluster, so stricter rules apply.
+ * The election restriction (§5.4.1): the candidate's log must be at least as up-to-date as the voter's.
+ *
+ * A voter whose disk was wiped may vote as usual. That is safe because the candidate counts a vote only if the voter's
+ * store ID is recorded in the candidate's log. A candidate with an empty log would bootstrap a cluster, and must also
+ * satisfy the bootstrap rules.
  */
 const mayWin = (state: RaftState, from: NodeId, { lastLogIndex, lastLogTerm }: RequestVote): boolean =>
   RaftLog.isUpToDate(state.log, lastLogTerm, lastLogIndex) &&

@@ -38,16 +38,16 @@ export type Event = Data.TaggedEnum<{
   /** The snapshot up to `index` could not be sent to the peer. */
   SnapshotFailed: { readonly peer: NodeId; readonly index: LogIndex }
   /**
-   * The connections to the peer are established in both directions. All later messages under the peer's node ID must
-   * come from the store with this store ID.
+   * The connections to the peer are established in both directions. From now on, all messages from this peer's node ID
+   * must come from the data directory with this store ID.
    */
   PeerConnected: {
     readonly peer: NodeId
     readonly storeId: StoreId
     readonly hasEntries: boolean
     /**
-     * The peer's Raft address, `host:port`, if the peer has a new disk and asks to join; otherwise null. A node keeps
-     * asking until its own log lists its store ID in a membership.
+     * The peer's Raft address (`host:port`) if the peer has a new disk and asks to join; otherwise null. A peer keeps
+     * asking to join until a membership in its own log lists its store ID.
      */
     readonly joins: string | null
     /** The node IDs in the peer's `peers` setting; null if not reported. */

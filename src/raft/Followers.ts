@@ -1,6 +1,6 @@
 /**
- * The nodes that a leader replicates to: all other members, and each removed node until it has learned of its removal.
- * The removed node then stops, instead of requesting votes forever (dissertation §4.2.3).
+ * The nodes that a leader replicates to: all other members, plus any removed node that has not yet learned of its
+ * removal. A node that learns of its removal stops, instead of requesting votes forever (dissertation §4.2.3).
  */
 import type { LogIndex } from "./Entry.ts"
 import type { NodeId } from "./Membership.ts"
@@ -21,7 +21,10 @@ export const of = (state: RaftState, lastIndex: LogIndex, known: Followers = new
   return progress
 }
 
-/** Handles a follower's disconnect. A removed follower is dropped, and learns of its removal when it reconnects. */
+/**
+ * Handles a follower's disconnect. If the follower is no longer a member, the leader stops tracking it. Such a follower
+ * learns of its removal when it reconnects.
+ */
 export const lost = (state: Leading, peer: NodeId): Leading => {
   const follower = state.role.progress.get(peer)
   if (!follower) return state

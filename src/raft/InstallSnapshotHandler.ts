@@ -44,8 +44,8 @@ const install = (state: RaftState, snapshot: Snapshot): Step => {
 }
 
 /**
- * Discards the whole log when it lacks the snapshot's last entry (figure 13, step 7). A log that contains that entry
- * instead keeps the later entries, including their memberships (step 6).
+ * Discards the whole log. Used when the log does not contain the snapshot's last entry (figure 13, step 7). If the log
+ * does contain that entry, the caller keeps the later entries and their memberships instead (step 6).
  */
 const restarted = (state: RaftState, { configIndex, index, membership, term, time }: Snapshot): RaftState => {
   // The committed memberships are kept: from the snapshot this node may learn that it was removed.

@@ -1,9 +1,9 @@
 /**
- * Admits nodes that have a new disk and ask to join. An unknown node becomes a learner. A member that has replaced its
- * disk also becomes a learner.
+ * Admits nodes that have a new disk and ask to join. Such a node becomes a learner, whether it is new to the cluster or
+ * is a member whose disk was replaced.
  *
- * For a replaced disk, one entry removes the old voter and adds the learner. A server is identified by its node ID
- * together with its store ID, so the learner is a new server and is not bound by the old server's votes.
+ * For a replaced disk, a single entry removes the old voter and adds the learner. A server is identified by its node ID
+ * together with its store ID. The learner is therefore a new server, and is not bound by the old server's votes.
  */
 import * as ChangeRule from "./ChangeRule.ts"
 import type { Membership, NodeId } from "./Membership.ts"

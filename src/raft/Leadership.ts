@@ -47,9 +47,9 @@ export const begin = (state: RaftState, votes: Votes): Step => {
 }
 
 /**
- * The first entry bootstraps the cluster. It records the cluster ID and the stores of the nodes that elected the
- * leader. It also records the stores of other connected members, so that the cluster survives the loss of one voter of
- * this election.
+ * Returns the payload of a leader's first entry. In an empty log, this entry bootstraps the cluster: it records the
+ * cluster ID and the store IDs of the nodes that elected the leader. It also records the store IDs of all other
+ * connected members, which lets the cluster survive the loss of one of the electing nodes.
  */
 const openingPayload = (state: RaftState, votes: Votes): Payload => {
   if (state.log.lastIndex > 0) return { _tag: "Noop" }
@@ -63,8 +63,9 @@ export const propose = (state: RaftState, bytes: Uint8Array<ArrayBuffer>, time: 
   isLeading(state) && !Transfer.isRunning(state) ? append(state, { _tag: "Command", bytes }, time) : nothing(state)
 
 /**
- * Appends an entry that only advances the replicated clock. This is allowed during a leadership transfer, so that a
- * failed transfer extends leases by no more than the interval between two entries of an idle leader.
+ * Appends an entry that only advances the replicated clock. Unlike a proposal, this entry is allowed during a
+ * leadership transfer. The clock thus keeps running, and a failed transfer extends leases by at most one tick interval
+ * of an idle leader.
  */
 export const moveClock = (state: RaftState, bytes: Uint8Array<ArrayBuffer>, time: number): Step =>
   isLeading(state) ? append(state, { _tag: "Command", bytes }, time) : nothing(state)
@@ -193,8 +194,8 @@ const isRemovalCommitted = (state: Leading): boolean =>
   memberOf(state, state.self) === undefined && (state.configs.at(-1)?.index ?? Infinity) <= state.commitIndex
 
 /**
- * A leader that removes itself remains leader, without counting itself, until that entry is committed. It then steps
- * down and asks another voter to campaign at once (dissertation §4.2.2).
+ * Steps down once the leader's own removal is committed, and asks another voter to campaign immediately. Until then,
+ * the node remains leader but does not count itself toward the quorum (dissertation §4.2.2).
  */
 const resign = (state: Leading): Step =>
   andThen(andThen(Replication.heartbeat(state), Transfer.pickSuccessor), stepDown)

@@ -1,9 +1,10 @@
 /**
- * The cluster ID and the members of the cluster. Each member is bound to the store ID (the identity of its data
- * directory) with which it first connected.
+ * The cluster ID and the members of the cluster.
  *
- * Until a log entry records a member's store ID, the member receives entries, but its votes and acknowledgments do not
- * count. A node whose disk was wiped therefore cannot count toward a quorum after losing its votes and entries.
+ * Each member is bound to the store ID (the identity of its data directory) with which it first connected. A member's
+ * votes and acknowledgments count only after a log entry has recorded its store ID; until then it only receives
+ * entries. A node whose disk was wiped has lost its votes and entries. It gets a new store ID, and so no longer counts
+ * toward a quorum.
  */
 import { Schema } from "effect"
 

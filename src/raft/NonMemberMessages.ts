@@ -1,10 +1,12 @@
 /**
- * Decides which messages from non-members are processed. This node's membership may be outdated, so the node follows a
- * leader, and votes for a candidate, that its membership does not list (dissertation §4.1).
+ * Decides which messages from non-members are processed.
  *
- * The sender must be connected, which means that the transport has verified its cluster ID. A non-member never counts
- * toward a quorum. A candidate whose log is not newer than this node's cannot belong to a newer membership, so its
- * request is ignored and does not raise the term.
+ * This node's membership may be outdated. The node therefore accepts a leader or candidate even if the membership does
+ * not list it (dissertation §4.1). The sender must be connected, which means that the transport has verified its
+ * cluster ID. A non-member never counts toward a quorum.
+ *
+ * An unlisted candidate must also have a newer log than this node, since otherwise it cannot know a newer membership.
+ * Vote requests from other unlisted candidates are ignored, and do not raise the term.
  */
 import type { NodeId } from "./Membership.ts"
 import * as RaftLog from "./RaftLog.ts"

@@ -26,8 +26,8 @@ export interface Progress {
   readonly inflight: ReadonlyArray<Inflight>
   readonly inflightBytes: number
   /**
-   * In Snapshot mode, the snapshot in flight. `nextIndex` points past the snapshot, so the response to a heartbeat
-   * shows whether the snapshot is installed.
+   * In Snapshot mode, the snapshot being sent. `nextIndex` then points past the snapshot, so the follower accepts a
+   * heartbeat only after it has installed the snapshot.
    */
   readonly snapshot: Snapshot | null
   /** The latest ReadIndex round that the follower has acknowledged. */
@@ -108,9 +108,11 @@ export const acknowledged = (self: Progress, index: LogIndex): Progress => {
 }
 
 /**
- * Whether a rejection of `prevLogIndex` responds to the latest probe rather than to an older message (§5.3). A
- * rejection of entries that were acknowledged since is stale, and acting on it would repeat the same probe forever.
- * While a snapshot is in flight, the follower is expected to reject everything.
+ * Whether an AppendEntries rejection at `prevLogIndex` is current, rather than a late response to an older message
+ * (§5.3).
+ *
+ * A rejection is stale if the follower has since acknowledged that index. Acting on it would repeat the same probe
+ * forever. Rejections are also ignored while a snapshot is in flight, because the follower then rejects every message.
  */
 export const isCurrentRejection = (self: Progress, prevLogIndex: LogIndex): boolean =>
   prevLogIndex > self.matchIndex && self.mode !== "Snapshot" &&

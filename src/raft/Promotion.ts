@@ -1,13 +1,13 @@
 /**
- * A learner is promoted to voter automatically once it has caught up, so a new server never delays commits
- * (dissertation §4.2.1).
+ * Promotes a learner to voter automatically. Promotion waits until the learner has caught up, so that a new server
+ * never delays commits (dissertation §4.2.1). There are three conditions:
  *
- * A learner has caught up if it has all entries that the leader had at the last quorum check, which means that it lags
- * by less than an election timeout. The learner must also have the latest membership; otherwise a node that was removed
- * and added again might still consider itself removed.
- *
- * The current voters must form a quorum without the learner. Otherwise a series of new nodes that fail right after
- * promotion could leave the healthy nodes without a quorum. A cluster with a single voter is exempt.
+ * - The learner has all entries that the leader had at the last quorum check. It then lags by less than an election
+ *   timeout.
+ * - The learner has the latest membership. Otherwise a node that was removed and added again might still consider
+ *   itself removed.
+ * - The current voters can form a quorum without the learner. Otherwise a series of new nodes that fail right after
+ *   promotion could leave the healthy nodes without a quorum. A cluster with a single voter is exempt.
  */
 import * as ChangeRule from "./ChangeRule.ts"
 import type { LogIndex } from "./Entry.ts"

@@ -1,8 +1,10 @@
 /**
- * Counts a majority of voters (§5.2, §5.4), with one additional rule: a voter counts only if its store ID (the identity
- * of its data directory) matches the latest membership in the log. A voter without a recorded store ID never counts
- * toward a majority, but still adds to the number of voters. Votes and acknowledgments follow the same rule
- * (dissertation §4.1), so the voters that can elect a leader can also commit its entries.
+ * Counts a majority of voters (§5.2, §5.4), with one additional rule. A voter counts only if its store ID (the identity
+ * of its data directory) matches the latest membership in the log.
+ *
+ * A voter without a recorded store ID never counts toward a majority, but is included in the total number of voters.
+ * The rule applies to both votes and acknowledgments (dissertation §4.1). Any voters that can elect a leader can
+ * therefore also commit that leader's entries.
  */
 import type { Member, NodeId, StoreId } from "./Membership.ts"
 import { type Leading, memberOf, membersOf, quorumOf, type RaftState } from "./RaftState.ts"

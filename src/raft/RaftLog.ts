@@ -1,10 +1,11 @@
 /**
- * The log as a value: the entries after `start` up to `lastIndex`, with the rules for matching and conflicts. Earlier
- * entries are compacted into a snapshot (§7). A complete log starts after 0.
+ * The Raft log as an immutable value, with the rules for matching and conflicting entries. It contains the entries
+ * after `start`, up to `lastIndex`. Earlier entries are compacted into a snapshot (§7); in an uncompacted log, `start`
+ * is at index 0.
  *
- * Appending to the newest version is O(1): all versions share one growing buffer, and each sees only its own length.
- * An older version copies the buffer before it writes, so no version ever changes. Only this module computes with
- * indexes.
+ * All versions of a log share one growing buffer, and each version sees only its own length. Appending to the newest
+ * version is O(1). Appending to an older version copies the buffer first, so no version ever changes. All index
+ * arithmetic is in this module.
  */
 import { type Entry, entryBytes, type LogIndex, logIndex, type Position, Term } from "./Entry.ts"
 
@@ -102,8 +103,8 @@ export const sliceBytes = (log: RaftLog, from: LogIndex, bytesMax: number): Read
 }
 
 /**
- * Whether the log has an entry at this index with this term (figure 2, AppendEntries, step 2). Compacted entries are
- * committed, so every leader has the same ones (§5.4.3).
+ * Whether the log has an entry at this index with this term (figure 2, AppendEntries, step 2). A compacted index always
+ * matches: compacted entries are committed, and every leader has the same committed entries (§5.4.3).
  */
 export const matches = (log: RaftLog, index: LogIndex, term: Term): boolean =>
   index < log.start.index || termAt(log, index) === term

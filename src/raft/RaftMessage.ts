@@ -10,8 +10,8 @@ import { Snapshot } from "./Snapshot.ts"
 
 export const RaftMessage = Schema.TaggedUnion({
   /**
-   * Requests a vote. With `preVote`, only asks whether the vote would be granted, and `term` is the proposed term.
-   * `transfer` means that the current leader requested this election.
+   * Requests a vote. If `preVote` is set, the message only asks whether the vote would be granted, and `term` is the
+   * proposed term. The `transfer` flag means that the current leader requested this election.
    */
   RequestVote: {
     term: Term,

@@ -19,8 +19,8 @@ export interface Settings {
   /** The maximum size of the uncommitted entries that a leader appends in its term. */
   readonly uncommittedBytesMax: number
   /**
-   * How many entries are kept after a snapshot covers them. The last `retainedEntries` entries are kept, and more if
-   * connected followers need them, up to a total of `retainedBytes`.
+   * How many entries stay in the log after a snapshot covers them. The last `retainedEntries` entries are kept, plus
+   * any that connected followers still need. The total size is at most `retainedBytes`.
    */
   readonly retainedEntries: number
   readonly retainedBytes: number
@@ -220,8 +220,8 @@ export const memberOf = (state: RaftState, id: NodeId): Member | undefined =>
   membersOf(state).find((member) => member.nodeId === id)
 
 /**
- * Whether a committed membership has removed this node, with its current store ID, and no later entry has added the
- * node again.
+ * Whether this node has been removed: a committed membership dropped its current store ID, and no later entry has added
+ * the node again.
  */
 export const isRemoved = (state: RaftState): boolean => {
   const latest = state.configs.at(-1)

@@ -1,8 +1,8 @@
 /**
  * Linearizable reads without a log entry (dissertation §6.4).
  *
- * A read records the commit index when it arrives. It is confirmed when a quorum has acknowledged a round of heartbeats
- * that began afterward, which proves that no newer leader had committed anything before the read arrived.
+ * When a read arrives, the leader records its commit index. The read is confirmed once a quorum acknowledges a later
+ * round of heartbeats. That acknowledgment proves that no newer leader had committed anything before the read arrived.
  */
 import { Action } from "./Action.ts"
 import { logIndex } from "./Entry.ts"

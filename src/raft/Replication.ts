@@ -57,7 +57,8 @@ const hasRoom = (state: Leading, follower: Progress.Progress): boolean => {
 
 /**
  * Sends each follower a heartbeat: an empty AppendEntries that continues from the last entry sent. The heartbeat keeps
- * the follower from campaigning, and is rejected if an earlier message was lost.
+ * the follower from campaigning. If an earlier message was lost, the follower rejects the heartbeat, which reveals the
+ * loss.
  */
 export const heartbeat = (state: Leading): Step => heartbeatTo(state, [...state.role.progress.keys()])
 
@@ -71,10 +72,11 @@ export const heartbeatTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step 
 ]
 
 /**
- * Sends a message to a follower. Entries need not wait for the leader's disk (dissertation §10.2.1), but the leader's
- * term and vote must be durable. Normally they are, because a candidate persists them before requesting votes. A sole
- * voter, however, is elected before that write and could lead the same term again after a crash, so its messages wait
- * for the sync.
+ * Sends a message to a follower, normally without waiting for the leader's disk (dissertation §10.2.1).
+ *
+ * That is safe only if the leader's term and vote are durable. A candidate normally persists both before it requests
+ * votes. A sole voter, however, wins before that write completes, and could lead the same term again after a crash. Its
+ * messages therefore wait for the sync.
  */
 const send = (state: Leading, to: NodeId, message: RaftMessage): Action =>
   state.role.persisted < state.role.opening && quorumOf(state) === 1

@@ -1,7 +1,9 @@
 /**
  * Records each member's store ID (the identity of its data directory) in the log when the member first connects. From
- * then on, no other data directory can act under that member's node ID. A joining member's address is recorded too,
- * because an operator who added the member in advance may have mistyped the address.
+ * then on, no other data directory can act under that member's node ID.
+ *
+ * For a joining member, the address that it reports is recorded too. An operator may have added the member in advance
+ * with a mistyped address.
  */
 import type { Membership } from "./Membership.ts"
 import type { Leading } from "./RaftState.ts"

@@ -16,9 +16,9 @@ export const arm = (state: RaftState, after: "timeout" | "lost-leader"): Step =>
 /**
  * Enters a newer term as a follower without a leader. The term is persisted before any response is sent.
  *
- * The election timer is started only for a former leader, which had no timer. Otherwise a candidate that cannot win
- * could keep other nodes from campaigning by raising the term (figure 2: the timer restarts only on a message from the
- * leader or a granted vote).
+ * A running election timer is not restarted (figure 2: only a message from the leader or a granted vote restarts it).
+ * If it were, a candidate that cannot win could keep other nodes from campaigning by repeatedly raising the term. A
+ * former leader has no running timer, so its timer is started.
  */
 export const adoptTerm = (state: RaftState, term: Term): Step => {
   if (term <= state.term) return nothing(state)

@@ -1,9 +1,9 @@
 /**
- * Leadership transfer (dissertation §3.10): the leader accepts no more proposals, waits until the target has the
- * whole log, and asks it to campaign at once.
+ * Leadership transfer (dissertation §3.10). The leader stops accepting proposals, waits until the target has the whole
+ * log, and then asks the target to campaign immediately.
  *
- * The target is elected like any other candidate, so a failed transfer costs time but never safety. If the leader is
- * still leader at the second quorum check, it aborts the transfer and accepts proposals again.
+ * The target must win a normal election, so a failed transfer causes a delay but is never unsafe. If the transfer has
+ * not completed by the second quorum check, the leader aborts it and accepts proposals again.
  */
 import { Action } from "./Action.ts"
 import type { NodeId } from "./Membership.ts"
@@ -26,7 +26,8 @@ export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => 
 }
 
 /**
- * Whether a leadership transfer is in progress. The leader then accepts no proposals, which would delay the transfer.
+ * Whether a leadership transfer is in progress. The leader then rejects proposals, because new entries would delay the
+ * transfer.
  */
 export const isRunning = (state: RaftState): boolean => isLeading(state) && state.role.transfer !== null
 

@@ -63,7 +63,10 @@ export const verify = Effect.fnUntraced(function*(path: string) {
   return { snapshot, bytes: source.bytes() }
 }, Effect.scoped)
 
-/** Opens a backup for reading. Rewords the snapshot store's error, which would advise making the file writable. */
+/**
+ * Opens a backup for reading. Replaces the snapshot store's error message, whose advice to make the file writable does
+ * not apply to a backup.
+ */
 const open = (path: string, corruptionAdvice = advice) =>
   Effect.acquireRelease(SnapshotStoreFile.openToRead(path), ({ close }) => close).pipe(
     Effect.map((file): Source => ({
@@ -98,8 +101,8 @@ const readTables = Effect.fnUntraced(function*(source: Source) {
 })
 
 /**
- * Runs a step of loading a backup. Even with valid checksums, the step fails if the state comes from a newer release or
- * its fencing tokens are exhausted.
+ * Runs one step of loading a backup. A backup with valid checksums can still fail to load: it may come from a newer
+ * release, or its fencing tokens may be exhausted.
  */
 const attempt = <A>(path: string, run: () => A): Effect.Effect<A, BackupRefused> =>
   Effect.suspend(() => {

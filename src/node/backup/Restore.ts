@@ -1,8 +1,9 @@
 /**
  * Creates the data directory for the first node of a new cluster from a backup. Other nodes then join that node.
  *
- * The new cluster has its own cluster ID and store ID, and all sessions have ended. Existing files are never modified,
- * unless an interrupted restore left them. No node starts on such files, and a new restore replaces them.
+ * The new cluster has its own cluster ID and store ID, and all sessions have ended. A restore never modifies existing
+ * files, except the leftovers of an interrupted restore. A node refuses to start on such leftovers, and the next
+ * restore replaces them.
  */
 import { Effect, FileSystem, Layer, Stream } from "effect"
 import { SecureRandom } from "effect/crypto"

@@ -1,8 +1,8 @@
 /**
  * Binary encodings of commands, replies, queries and query results, for log entries and peer messages.
  *
- * An entry's payload starts with its format version, so that other releases can recognize it. Invalid bytes throw,
- * because they were verified before reaching this module.
+ * An entry's payload starts with its format version, so that other releases can recognize the format. Decoders throw on
+ * invalid bytes. Invalid bytes are not expected, because the data is verified before it reaches this module.
  */
 import { Schema } from "effect"
 import { SchemaBinary } from "effect/encoding"

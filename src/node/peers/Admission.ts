@@ -62,17 +62,19 @@ export class Admission {
   }
 
   /**
-   * Whether the peer has entries beyond this node's commit index. Those entries may make the peer a member, and the
-   * peer may even be the leader that this node is waiting for (dissertation §4.1). The Raft core treats the peer as a
-   * non-member, whose votes and acknowledgments do not count. A joining node accepts any peer that has log entries.
+   * Whether the peer has entries beyond this node's commit index (dissertation §4.1). Such a peer is admitted even if
+   * it is not a known member. The newer entries may make it a member, or even the leader. Meanwhile, the Raft core does
+   * not count its votes or acknowledgments.
+   *
+   * If this node is joining and has no cluster yet, any peer with log entries qualifies.
    */
   mayBeAhead(state: RaftState, { hasEntries, lastIndex }: Hello): boolean {
     return hasEntries && (clusterIdOf(state) === null ? this.wantsToJoin : lastIndex > state.commitIndex)
   }
 
   /**
-   * Whether another process already uses the peer's node ID. Two such processes would keep replacing each other's
-   * connections. The rejected process may retry.
+   * Whether another process is already connected under the peer's node ID. If both were admitted, they would keep
+   * replacing each other's connections. The newcomer is rejected, and may retry.
    */
   #isNameInUse(state: RaftState, { nodeId, storeId }: Hello): boolean {
     const current = nodeId === state.self ? state : this.#deps.peers.connectedHello(nodeId)
@@ -81,8 +83,9 @@ export class Admission {
 }
 
 /**
- * Decides at startup whether this node asks to join. A removed node does not rejoin by itself. A node that is listed in
- * its own log still asks, because the entry that added the node may be uncommitted and missing on the next leader.
+ * Decides at startup whether this node asks to join the cluster. A removed node never rejoins automatically. A node
+ * asks even if its own log already lists it as a member, because that entry may be uncommitted and the next leader may
+ * not have it.
  */
 export const wantsToJoin = (config: { readonly joins: boolean }, state: RaftState): boolean =>
   config.joins &&
@@ -95,8 +98,8 @@ export const isVoter = (state: RaftState): boolean => {
 }
 
 /**
- * Returns a peer's membership status. A peer remains a member until its removal is committed, because the cluster may
- * still need the peer, and the peer must learn of its removal.
+ * Returns a peer's membership status. A peer remains a member until its removal is committed. Until then, the cluster
+ * may still need the peer, and the peer has yet to learn of its removal.
  */
 export const membershipStatus = (state: RaftState, hello: Hello): MembershipStatus => {
   const { hasEntries, joins, nodeId, storeId } = hello

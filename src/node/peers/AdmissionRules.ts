@@ -6,7 +6,7 @@ import type { Refusal } from "../../transport/Transport.ts"
 
 export type Reason = Refusal["reason"]
 
-/** The admission decision for a peer. Key, version and node ID mismatches are excluded: the transport checks those. */
+/** The admission decision for a peer. The transport has already checked the cluster key, version and node ID. */
 export type Decision = Exclude<Reason, "cluster-key" | "version" | "wrong-node"> | "admitted"
 
 /** What this node knows about a connecting peer. */
@@ -51,7 +51,10 @@ export interface OwnFacts {
   readonly isEmpty: boolean
   /** This node is a member according to its own log. */
   readonly isMember: boolean
-  /** The rejections began only recently, so lagging peers may still learn of this node. */
+  /**
+   * Whether the rejections began only recently. If so, the rejecting peers may just be lagging, and may soon learn that
+   * this node is a member.
+   */
   readonly isRecent: boolean
   /** The quorum size according to this node's log, and according to the configured peers. */
   readonly majority: number

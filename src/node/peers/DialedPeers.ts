@@ -1,6 +1,6 @@
 /**
- * Decides which peers this node dials. Membership comes from the log. A configured address takes precedence over the
- * one in the log, and the transport prefers the address that a peer announces itself.
+ * Decides which peers this node dials. The members come from the log. For each member, the address that the member
+ * announces itself is preferred, then the configured address, then the address in the log.
  */
 import { Effect, Option } from "effect"
 import type { NodeConfig } from "../../config/NodeConfig.ts"
@@ -79,8 +79,9 @@ export class DialedPeers {
   }
 
   /**
-   * Whether a peer was admitted while this node's log was behind, and turns out to be neither a member nor ahead.
-   * Dropping the connection makes the peer redial and receive the rejection.
+   * Whether a connected peer should not have been admitted. This node may admit a non-member while its own log is
+   * behind, and later find that the peer is neither a member nor ahead. The caller then drops the connection, and the
+   * peer is rejected when it redials.
    */
   #wasAdmittedInError(state: RaftState, id: NodeId): boolean {
     const hello = this.#deps.peers.connectedHello(id)
@@ -102,8 +103,9 @@ export class DialedPeers {
 const parsedMax = 64
 
 /**
- * Returns the members of the last committed membership while a membership change is pending. These members are dialed
- * until their removal is committed. At startup no entry is known to be committed.
+ * While a membership change is pending, returns the members of the last committed membership. This node keeps dialing a
+ * removed member until the removal is committed. At startup the list is empty, because no entry is known to be
+ * committed.
  */
 const committedMembers = (state: RaftState): ReadonlyArray<Member> => {
   const committed = configAt(state, state.commitIndex)
@@ -111,8 +113,8 @@ const committedMembers = (state: RaftState): ReadonlyArray<Member> => {
 }
 
 /**
- * Whether the peer's removal is committed. The connection to such a peer is dropped, and every node that the peer then
- * dials rejects it, regardless of which node is leader.
+ * Whether the peer's removal is committed. If so, the connection to the peer is dropped. When the peer redials, every
+ * node rejects it, not only the leader.
  */
 export const isRemovalCommitted = (
   { commitIndex, configs }: Pick<RaftState, "commitIndex" | "configs">,

@@ -37,7 +37,10 @@ export const describe = (deps: Dependencies, state: RaftState): string | null =>
   return awaited.length + 1 < quorumOf(state) ? messageTemplates.joining : null
 }
 
-/** Logs why there is no leader whenever the reason changes. The interval gives starting nodes time to connect. */
+/**
+ * Periodically checks why there is no leader, and logs the reason whenever it changes. The first check is delayed to
+ * give starting nodes time to connect.
+ */
 export const monitor = Effect.fnUntraced(function*(deps: Dependencies, state: () => RaftState) {
   let logged: string | null = null
   while (true) {
@@ -90,7 +93,10 @@ const describeQuorum = ({ peers }: Dependencies, state: RaftState): string | nul
     : messageTemplates.minority(listOf(missing.map(({ nodeId }) => nodeId)), voters.length)
 }
 
-/** Describes a pending join. Returns null until the cluster is reached; the transport logs unreachable peers. */
+/**
+ * Describes a pending join. Returns null if this node has not reached the cluster yet, because the transport already
+ * logs unreachable peers.
+ */
 const describeJoin = ({ links }: RaftState): string | null => {
   const reached = [...links].flatMap(([id, { hasEntries }]) => hasEntries ? [id] : [])
   return reached.length === 0 ? null : messageTemplates.notAdmitted(listOf(reached))

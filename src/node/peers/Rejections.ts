@@ -1,5 +1,6 @@
 /**
- * Stops this node when enough peers reject it (see `AdmissionRules.ts`), or when its own store turns out to be stale.
+ * Stops this node when enough peers reject it (see `AdmissionRules.ts`), or when its data directory turns out to be an
+ * outdated copy.
  */
 import { Effect } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -46,7 +47,10 @@ export const check = (
   return Effect.void
 }
 
-/** Collects the facts that decide whether this node stops. `sinceMillis` is when the latest peer began rejecting it. */
+/**
+ * Collects the facts that decide whether this node stops. `sinceMillis` is the time at which the most recent of the
+ * rejecting peers began rejecting this node.
+ */
 const ownFacts = ({ env, peers }: Dependencies, state: RaftState, sinceMillis: number): OwnFacts => ({
   isEmpty: state.log.lastIndex === 0,
   isMember: memberOf(state, state.self) !== undefined,

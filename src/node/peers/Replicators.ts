@@ -1,9 +1,8 @@
 /**
- * Sends a leader's AppendEntries to its followers. The core decides what to send; this module decides when.
+ * Sends a leader's AppendEntries to its followers. The Raft core decides what to send; this module decides when.
  *
- * Whatever a connection accepts is written within the turn, and identical messages are encoded once. Each follower
- * also has a fiber. While the connection is congested, that fiber waits for it to drain and then sends the backlog
- * in one write.
+ * If a connection has room, messages are written immediately from the main loop. Identical messages are encoded once.
+ * If a connection is congested, the follower's own fiber waits for it to drain and then sends the backlog in one write.
  */
 import { Effect, Queue, Scope } from "effect"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -90,7 +89,10 @@ const addToGroup = (groups: Array<Group>, to: NodeId, messages: ReadonlyArray<Ra
 const areIdentical = (left: ReadonlyArray<RaftMessage>, right: ReadonlyArray<RaftMessage>): boolean =>
   left.length === right.length && left.every((message, at) => isIdentical(message, right[at]!))
 
-/** Both messages come from the same log in the same turn, so equal positions and lengths imply equal entries. */
+/**
+ * Whether two AppendEntries are identical. The entries themselves are not compared: both messages come from the same
+ * version of the log, so equal positions and lengths imply equal entries.
+ */
 const isIdentical = (left: RaftMessage, right: RaftMessage): boolean =>
   left._tag === "AppendEntries" && right._tag === "AppendEntries" &&
   left.prevLogIndex === right.prevLogIndex && left.prevLogTerm === right.prevLogTerm &&
@@ -141,8 +143,8 @@ const forkReplicator = Effect.fnUntraced(function*(
 })
 
 /**
- * Whether a later heartbeat makes an earlier heartbeat at the same log position redundant. The round and the commit
- * index never decrease.
+ * Whether a later heartbeat makes an earlier heartbeat redundant. The same log position is enough, because the
+ * ReadIndex round and the commit index never decrease.
  */
 const supersedes = (later: RaftMessage, earlier: RaftMessage): boolean =>
   later._tag === "AppendEntries" && earlier._tag === "AppendEntries" &&

@@ -1,12 +1,15 @@
 /**
- * Detects a store that was replaced by an older copy of itself, including this node's own. Such a store has lost votes
- * and entries that the cluster relies on (§5.2, §5.4), so its peers reject it and its node stops.
+ * Detects a stale data directory, one that was replaced by an older copy, on a peer or on this node. Such a directory
+ * has lost votes and entries that the cluster relies on (§5.2, §5.4). Peers reject the affected node, and the node
+ * stops.
  *
- * A store never regresses by itself, so one that is behind its high-water mark is stale. The leader records marks for
- * its followers and itself and broadcasts them, so any surviving node can detect a stale store. A mark stays true
- * forever, so it does not matter who sends it or when.
+ * A high-water mark records how far a data directory is known to have advanced. A directory never regresses by itself,
+ * so a directory that is behind its mark is stale. The leader records marks for itself and its followers, and
+ * broadcasts them so that any surviving node can make the check. A mark stays true forever, regardless of who sends it
+ * or when.
  *
- * Marks are persisted with the next log write and never cause a sync. A crash can therefore lose only evidence.
+ * Marks are persisted with the next log write and never cause a sync. A crash can lose recent marks, which only weakens
+ * detection.
  */
 import { LogIndex } from "../../raft/Entry.ts"
 import type { StoreId } from "../../raft/Membership.ts"
@@ -19,7 +22,7 @@ import { NodeRefused } from "../NodeErrors.ts"
 
 export class StaleStoreDetector {
   readonly #ownBoots: number
-  /** The high-water mark of each store, ordered from least to most recently updated. */
+  /** The high-water mark of each data directory, ordered from least to most recently updated. */
   readonly #marks: Map<StoreId, PeerMark>
   #unwritten = new Map<StoreId, PeerMark>()
   /** Incremented whenever a high-water mark changes. */
@@ -41,7 +44,7 @@ export class StaleStoreDetector {
     return storeId === null ? undefined : this.#marks.get(storeId)
   }
 
-  /** Raises each field of a store's high-water mark to at least the observed value. */
+  /** Raises each field of a data directory's high-water mark to at least the observed value. */
   record(storeId: StoreId, { boots, matchIndex }: PeerMark): void {
     const known = this.#marks.get(storeId)
     if (known !== undefined && known.boots >= boots && known.matchIndex >= matchIndex) return
@@ -86,7 +89,8 @@ export class StaleStoreDetector {
 
   /**
    * Returns a rejection if the peer's data directory is stale, and otherwise null. The rejection includes the
-   * high-water mark so that the peer can verify it: the peer may have acknowledged more entries since its hello.
+   * high-water mark, and the peer checks the mark again itself. The peer's hello message may be outdated, since the
+   * peer may have acknowledged more entries after sending it.
    */
   checkPeer(state: RaftState, hello: Hello): Refusal | null {
     // The marks may lag behind what a follower has just acknowledged.
@@ -128,8 +132,8 @@ export class StaleStoreDetector {
 const noMarks: ReadonlyMap<StoreId, PeerMark> = new Map()
 
 /**
- * Explains how a data directory is behind its high-water mark, or returns undefined if it is not. Older releases report
- * 0 boots and are not checked.
+ * Explains how a data directory is behind its high-water mark, or returns undefined if it is not behind. Nodes of older
+ * releases report a boot count of 0 and are not checked.
  */
 export const staleReason = (mark: PeerMark, reported: Pick<Hello, "boots" | "lastIndex">): string | undefined => {
   if (reported.boots === 0) return undefined

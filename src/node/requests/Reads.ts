@@ -1,6 +1,7 @@
 /**
- * Linearizable reads on the leader, by the ReadIndex protocol (dissertation §6.4). A read waits until a quorum has
- * confirmed the leadership, and then until the state machine has applied the commit index of that moment.
+ * Linearizable reads on the leader, using the ReadIndex protocol (dissertation §6.4). A read first waits until a quorum
+ * has confirmed that this node is still leader. It then waits until the state machine has applied the commit index that
+ * was recorded for the read.
  */
 import type { Action } from "../../raft/Action.ts"
 import type { LogIndex } from "../../raft/Entry.ts"
@@ -62,8 +63,9 @@ export class Reads {
   /**
    * Answers the reads whose index has been applied, as of the replicated time `now`. Returns the blocked reads.
    *
-   * A read never expires a lease. If a deadline has passed, the read is blocked until a tick (an empty entry) has been
-   * applied, and is then answered as of the last applied entry. A read is blocked at most once, to prevent starvation.
+   * A read is blocked if an expiry deadline has passed, because only a log entry may expire a lease. The read then
+   * waits until a tick (an empty entry) has been applied, and is answered as of the last applied entry. To prevent
+   * starvation, a read is blocked at most once.
    */
   answer(now: number): ReadonlyArray<string> {
     const { applier, lockStore } = this.#deps

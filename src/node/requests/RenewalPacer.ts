@@ -1,9 +1,9 @@
 /**
- * Batches session renewals under load, so that they cost fewer turns and entries.
+ * Batches session renewals under load, to reduce the number of log entries and main-loop iterations.
  *
- * A client renews long before its lease expires, so a renewal need not get its own entry. A token bucket lets a few
- * renewals through immediately; the rest wait briefly and are submitted together. Any other request flushes the waiting
- * renewals. A lease starts at the timestamp of its entry, so the delay can only lengthen it.
+ * A token bucket lets a few renewals through immediately. The rest wait briefly and are submitted together, or earlier
+ * if any other request arrives. The delay is harmless: a client renews long before its lease expires, and the renewed
+ * lease starts at the timestamp of its log entry.
  */
 import { Clock, Context, Effect, type Scope } from "effect"
 import * as Timer from "../../time/Timer.ts"

@@ -1,9 +1,9 @@
 /**
- * Detects duplicates among the forwarded commands that this leader has appended in its term. A follower retries a
- * request that gets no response, and the first attempt may have been executed in the meantime.
+ * Detects duplicates among the forwarded commands that this leader has appended in its term. Duplicates occur when a
+ * follower gets no response and retries a request that has already been executed.
  *
  * Each process numbers its requests, so one bit per request in a sliding window is enough. A request older than the
- * window counts as a duplicate: the follower learns its outcome from its own log, or reports it as unknown.
+ * window counts as a duplicate. The follower then learns the outcome from its own log, or reports it as unknown.
  */
 export class RequestDedup {
   readonly #windows = new Map<string, Window>()
@@ -32,7 +32,10 @@ export class RequestDedup {
   }
 }
 
-/** The maximum number of sending processes tracked, at 128 KiB each. Exceeds the nodes and restarts in one term. */
+/**
+ * The maximum number of sending processes tracked, at 128 KiB each. Each node and each restart counts as one process,
+ * and a single term has fewer than this.
+ */
 const windowsMax = 64
 
 /** The number of request IDs tracked per sender: enough for 100,000 requests per second for ten seconds. */

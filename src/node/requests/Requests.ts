@@ -1,8 +1,9 @@
 /**
  * The table of pending requests: those of local callers, and those that followers have forwarded to this leader.
  *
- * A request is settled exactly once, by its first outcome: a reply from the local state machine or a response from the
- * leader. Until then it is retried with each new leader, once it is certain that no earlier attempt can still commit.
+ * A request is settled exactly once, by whichever comes first: a reply from the local state machine or a response from
+ * the leader. An unsettled request is retried with each new leader. The retry waits until no earlier attempt can still
+ * commit.
  */
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { Term } from "../../raft/Entry.ts"
@@ -146,11 +147,12 @@ export class Requests {
   }
 
   /**
-   * Returns the local requests to send to the given leader: requests that no earlier leader can still commit, and
-   * requests last sent to this leader before `retryBefore`.
+   * Returns the local requests to send to the given leader. A request that was sent to an earlier leader is included
+   * once that attempt can no longer commit. A request that was sent to this leader is included if it was last sent
+   * before `retryBefore`.
    *
    * `hasAppliedTerm` means that this node has applied an entry of the leader's term. Every request sent to an earlier
-   * leader has then been applied or will never commit (§5.4.3).
+   * leader has then either been applied or will never commit (§5.4.3).
    */
   toSend(to: LeaderOfTerm, retryBefore: number, hasAppliedTerm: boolean): ReadonlyArray<Pending> {
     const shouldSend = ({ attempts, isQueued, operation, origin, sentAtMillis, sentTo }: Pending) => {
@@ -176,8 +178,9 @@ export class Requests {
   }
 
   /**
-   * Fails the requests that are past their deadline, and local requests received at or before `leaderlessBefore`.
-   * Handles one batch at a time to avoid blocking the node, and returns whether more requests may have expired.
+   * Fails the requests that are past their deadline. Also fails local requests that have waited too long for a leader,
+   * meaning those received at or before `leaderlessBefore`. Handles one batch at a time to avoid blocking the node, and
+   * returns whether more requests may have expired.
    */
   expire(nowMillis: number, leaderlessBefore: number | null): boolean {
     let expired = 0
@@ -213,7 +216,10 @@ export const forwardedDeadline = (operation: Operation, nowMillis: number): numb
 
 const forwardedTimeoutMillis = 3_600_000
 
-/** Returns the size of a request's lock value. The other fields are small, so the request count limits their total. */
+/**
+ * Returns the size of a request's lock value. Other fields are ignored: they are small, and the limit on the number of
+ * requests bounds their total size.
+ */
 const bytesOf = ({ operation }: Pending): number => "query" in operation ? 0 : valueOf(operation.command)?.length ?? 0
 
 const valueOf = (command: Command): string | undefined => {

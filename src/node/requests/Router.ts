@@ -146,7 +146,9 @@ export class Router {
     return { leader, term: state.term }
   }
 
-  /** Whether all nodes involved are new enough to decode the request. If not, settles the request unexecuted. */
+  /**
+   * Whether all nodes involved are new enough to decode the request. If not, fails the request without executing it.
+   */
   #checkVersions(state: RaftState, pending: Pending, leader: NodeId): boolean {
     const { peers, requests } = this.#deps
     const { operation, request } = pending

@@ -93,8 +93,9 @@ export class SnapshotFetcher {
   }
 
   /**
-   * Cancels the transfer from a sender that has disconnected or aborted. The sender is checked only when the effect
-   * runs, because another leader may have made an offer in the same batch of events.
+   * Cancels the snapshot transfer if it comes from the given sender, which has disconnected or aborted. The sender is
+   * compared when the effect runs, not when it is created. In between, another leader's offer in the same batch of
+   * events may have started a new transfer.
    */
   cancel(from: NodeId): Effect.Effect<void> {
     return Effect.suspend(() => {

@@ -89,8 +89,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Serves a follower's chunk requests. Repeats an unanswered offer, because a full send buffer may have dropped the
-   * offer and the follower would then wait forever. A duplicate offer is harmless.
+   * Serves a follower's chunk requests, and repeats the offer if the follower stays silent. A full send buffer may have
+   * dropped the offer, and the follower would otherwise wait forever. A duplicate offer is harmless.
    */
   #serve(to: NodeId, { chunkRequests, stored }: Offer, offerMessage: PeerMessage): Effect.Effect<void> {
     const { links } = this.#deps.outbox
@@ -142,5 +142,8 @@ const fiberName = (to: NodeId): string => `offer to ${to}`
 /** The maximum chunk size, regardless of the length that a follower requests. Well below the frame size limit. */
 const chunkBytesMax = 1024 * 1024
 const chunkRequestsMax = 16
-/** The idle time before an offer is repeated. A healthy follower is idle that long only while loading the snapshot. */
+/**
+ * How long a follower may be silent before the snapshot offer is repeated. A healthy follower is silent for that long
+ * only while it loads the snapshot.
+ */
 const repeatOfferMillis = 2_000

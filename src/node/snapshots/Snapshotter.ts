@@ -1,9 +1,10 @@
 /**
- * Takes and verifies this node's own snapshots. Each node decides independently when to take one (§7). A turn fixes the
- * point in the log, and a background fiber writes the file in small blocks.
+ * Takes and verifies this node's own snapshots. Each node decides independently when to take a snapshot (§7). The main
+ * loop chooses the log position, and a background fiber writes the file in small blocks.
  *
- * The latest snapshot is verified in full before it is used as a backup, and when a follower fails to load it. A
- * corrupt one is quarantined and replaced from memory, which is safe because that state comes from the log.
+ * The latest snapshot is fully verified before it is used as a backup, and whenever a follower fails to load it. A
+ * corrupt snapshot is quarantined and replaced with a new snapshot of the in-memory state. That state is trustworthy
+ * because it was built from the log.
  */
 import { Effect, Queue, Stream } from "effect"
 import type { SnapshotReader } from "../../lock/LockTable.ts"
@@ -38,7 +39,7 @@ interface Dependencies {
 interface Write {
   readonly index: LogIndex
   readonly callbacks: Array<Callback>
-  /** Callers that arrived after further entries were applied, and must wait for the next snapshot. */
+  /** Callers that must wait for the next snapshot, because this snapshot lacks entries applied before their call. */
   readonly lateCallbacks: Array<Callback>
   /** The total size of the log entries applied since the previous snapshot. */
   readonly logBytes: number
@@ -84,8 +85,8 @@ export class Snapshotter {
   }
 
   /**
-   * Handles `SnapshotRequested`. A request shares the write in progress only if nothing was applied since that write
-   * began, so a snapshot contains everything that was acknowledged before it was requested.
+   * Handles `SnapshotRequested`. A snapshot must contain everything that was acknowledged before the request. A
+   * snapshot that is already being written is therefore reused only if no entry has been applied since it began.
    */
   request(callback: Callback): Effect.Effect<void> {
     return Effect.suspend(() => {
@@ -103,7 +104,10 @@ export class Snapshotter {
     })
   }
 
-  /** Verifies a snapshot that a follower could not use. Skipped after a recent check: the follower may be at fault. */
+  /**
+   * Verifies a snapshot that a follower could not use. Does nothing if the snapshot was verified recently, since the
+   * fault may then lie with the follower.
+   */
   verifyIfSuspect(stored: StoredSnapshot): Effect.Effect<void> {
     return Effect.suspend(() => {
       const { env, snapshotStore } = this.#deps
@@ -207,8 +211,8 @@ export class Snapshotter {
   }
 
   /**
-   * Quarantines a corrupt snapshot and requests a replacement. A crash before the replacement is written leaves the
-   * node unable to start, but the corrupt file would have had the same effect.
+   * Quarantines a corrupt snapshot and requests a replacement. If the node crashes before the replacement is written,
+   * it cannot start. It could not have started from the corrupt file either.
    */
   #replace(stored: StoredSnapshot, { message }: SnapshotStoreError): Effect.Effect<void> {
     const quarantined = Effect.matchEffect(this.#deps.snapshotStore.setAside(stored), {
@@ -245,7 +249,10 @@ const nothingApplied = new SnapshotRefused({
   message: "this node has no state to snapshot yet: it has not joined its cluster, or the cluster has no leader"
 })
 
-/** The error for a node that has had no leader. Only a leader can determine how much of the log is committed. */
+/**
+ * The error for a snapshot request on a node that has had no leader since it started. Without a leader, the node cannot
+ * know how much of its log is committed.
+ */
 const commitIndexUnknown = new SnapshotRefused({
   message: "this node has had no leader since it started, so it does not know which log entries are " +
     "committed. If a majority is permanently lost, restore the latest backup"

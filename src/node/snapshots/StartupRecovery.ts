@@ -41,8 +41,10 @@ export const restore = Effect.gen(function*() {
 })
 
 /**
- * Raises the stored term to the snapshot's term, because a node's term is never older than its log. If the new term was
- * not stored before a crash, the node sent no message in that term and so has not voted in it (§5.2).
+ * Raises the stored term to the snapshot's term, because a node's term is never older than its log.
+ *
+ * The stored term can be behind after a crash. Clearing the vote is then safe: a node stores a term before it sends any
+ * message in that term, so this node has not voted in it (§5.2).
  */
 const withSnapshotTerm = (hardState: HardState, { term }: Snapshot): HardState =>
   hardState.term < term ? { term, votedFor: null } : hardState

@@ -82,10 +82,12 @@ export const delayRange = (timings: Timings, state: RaftState, after: Reset["aft
   after === "timeout" ? [timings.electionMillisMin, timings.electionMillisMax] : lostLeaderSlot(timings, state)
 
 /**
- * Returns the range of the election delay after the leader has disconnected. All followers notice the disconnect at the
- * same moment, so each follower gets its own time slot, based on its position among the connected voters. The delay is
- * drawn from the first quarter of the slot, which leaves time for one election to finish before the next starts. Nodes
- * with different connections may pick the same slot; at worst, the vote is split.
+ * Returns the range of the election delay after the leader has disconnected.
+ *
+ * All followers notice the disconnect at the same moment. To avoid a split vote, each follower gets its own time slot,
+ * based on its position among the connected voters. The delay is drawn from the first quarter of the slot, which leaves
+ * time for one election to finish before the next starts. Nodes with different connections may pick the same slot; at
+ * worst, the vote is split.
  */
 const lostLeaderSlot = ({ lostLeaderMillisMax, lostLeaderMillisMin }: Timings, state: RaftState): Range => {
   const isReachable = (nodeId: NodeId) => nodeId === state.self || state.links.has(nodeId)

@@ -1,9 +1,9 @@
 /**
- * The replicated clock as the leader keeps it: a sum of bounded steps of monotonic time.
+ * The replicated clock on the leader. The clock advances in steps of monotonic time, and each step is capped. A pause
+ * of the leader therefore lengthens leases and never shortens them.
  *
- * A step longer than the bound counts only as the bound, so a pause of the leader lengthens leases and never shortens
- * them. A new leader starts from the largest timestamp in its log, so the clock never goes backward and never runs
- * faster than real time.
+ * A new leader starts from the largest timestamp in its log. The clock never goes backward and never runs faster than
+ * real time.
  */
 export interface LeaderClock {
   /** The clock's value in whole microseconds. Fractional values would accumulate rounding errors. */

@@ -32,9 +32,9 @@ const make = Effect.fnUntraced(function*(settings: TraceSettings, instance: stri
 })
 
 /**
- * Implements the standard OpenTelemetry samplers. The trace id is compared with the sampling threshold of the
- * specification ("TraceState Handling"), so programs with the same ratio keep the same traces, and a program with a
- * higher ratio keeps a superset.
+ * Implements the standard OpenTelemetry samplers. The trace ID is compared with the sampling threshold defined in the
+ * specification ("TraceState Handling"). Programs with the same sampling ratio therefore keep the same traces, and a
+ * program with a higher ratio keeps a superset.
  */
 export const samplerOf = (
   { followsParent, ratio }: Pick<TraceSettings, "followsParent" | "ratio">

@@ -1,6 +1,6 @@
 /**
- * Maps the internal identifiers of a node to the values that users see in spans. Each key may be renamed together with
- * its identifier. The values are released and must not change. `server/PublicNames.ts` has the rest of the table.
+ * Maps a node's internal identifiers to the public values that appear in spans. The internal identifiers may be
+ * renamed, but the public values are released and must not change. `server/PublicNames.ts` has the rest of the table.
  */
 import type { Answer, Command, Reply } from "../Command.ts"
 import type { Failure } from "../requests/Requests.ts"

@@ -115,7 +115,10 @@ export class RequestTraces {
     }
   }
 
-  /** Records the span for applying an entry, starting at `since`. `settled` includes waiters from earlier entries. */
+  /**
+   * Records the span for applying an entry, starting at `since`. The `settled` list has the requests that the entry
+   * completed, including waiters from earlier entries.
+   */
   applied(index: LogIndex, since: bigint, settled: ReadonlyArray<Settled>, pendingOf: PendingOf): void {
     const entry = this.#entries.get(index)
     const now = this.now()
