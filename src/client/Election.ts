@@ -69,7 +69,7 @@ export const observe = (
     Stream.changesWith((one, other) => one?.token === other?.token)
   )
 
-/** Whether a watch event may indicate a new leader. The start of a watch and gaps count, as they can hide a change. */
+/** Whether the leader may have changed. Events may have been missed before a watch starts and during a gap. */
 const mayChangeLeader = (event: WatchEvent, name: string): boolean => {
   switch (event.event) {
     case "at":

@@ -104,7 +104,7 @@ describe("The cluster history", () => {
     assert.deepStrictEqual(termChanges(history).map(({ at }) => at), [1061])
   })
 
-  it("the history computes rates over a whole step although the page polls every second", () => {
+  it("the history computes rates per sample interval, not per poll", () => {
     // Two grants per second, reported in batches of ten.
     let history: ReadonlyArray<Sample> = []
     for (let at = 0; at <= 20; at++) {

@@ -93,7 +93,7 @@ describe("removed peers", () => {
 })
 
 describe("a handshake that is in progress when its peer is removed", () => {
-  it.effect("removing a peer closes its pending handshake without an event, even after admission", () =>
+  it.effect("removing a peer during its handshake closes the connection and emits no event", () =>
     Effect.gen(function*() {
       const { harness, medium, node } = yield* makeFixture
       const connection = yield* Connection.open(dial(medium, n1))

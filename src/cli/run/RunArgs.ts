@@ -39,7 +39,10 @@ export const separateCommand = (
     return Effect.fail(new UsageError({ message }))
   }
   return Effect.as(
-    warn(`warning: ${ambiguous} goes to holdfast, not to ${program}. This form is deprecated. Write ${choices}`),
+    warn(
+      `warning: ${ambiguous} applies to holdfast, not to ${program}. ` +
+        `Holdfast flags after the command are deprecated. Write ${choices}`
+    ),
     [run, ...parts.map(joined)]
   )
 }

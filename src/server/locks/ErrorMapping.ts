@@ -115,7 +115,7 @@ export const problemOf = (reply: LockReply): Problem | NotAllowed | null => {
     case "Superseded":
     case "Abandoned":
       return new Problems.OutcomeUnknown({
-        detail: "A later attempt by the same session and owner has superseded this one, and receives the outcome."
+        detail: "The same session and owner sent this acquire again. The newer request will receive the outcome."
       })
     default:
       return null

@@ -5,7 +5,7 @@ import { TestClock } from "effect/testing"
 import * as HeapGrowth from "../../../src/cli/daemon/HeapGrowth.ts"
 
 describe("Heap growth", () => {
-  it.effect("heap growth is limited to 25% above 256 MiB, until the heap shrinks to 128 MiB", () =>
+  it.effect("a heap larger than 256 MiB grows by at most 25%, until it shrinks to 128 MiB", () =>
     Effect.gen(function*() {
       let mebibytes = 20
       const allowed: Array<number> = []

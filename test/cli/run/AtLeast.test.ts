@@ -52,7 +52,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   )
 
   it.effect(
-    "a failed command keeps its lock and exit code, and `run` explains how to retry it",
+    "after a failed command, `run` keeps the lock, returns its exit code and explains retrying",
     () =>
       Effect.gen(function*() {
         const node = yield* RealNode.RealNode

@@ -139,7 +139,7 @@ describe("The command of `run`", () => {
         assert.isNotNull(given)
         yield* Effect.forEach([earlier, `${own} -- ${command}`], split)
         const [warning = "", ...lines] = (yield* TestConsole.errorLines).join("\n").split("\n")
-        assert.isTrue(warning.startsWith(`holdfast: warning: ${taken} goes to holdfast, not to `), warning)
+        assert.isTrue(warning.startsWith(`holdfast: warning: ${taken} applies to holdfast, not to `), warning)
         assert.deepStrictEqual(lines, [`  holdfast run ${earlier}`, `  holdfast run ${own} -- ${command}`])
       })
   )

@@ -81,7 +81,7 @@ describe("Snapshot format 2", () => {
     assert.strictEqual(table.digest().split("holding").length, 3)
   })
 
-  it("a snapshot uses format 3 while it has named parts, and format 2 without them", () => {
+  it("a snapshot uses format 3 if it includes extra sections, and format 2 otherwise", () => {
     const parts = [{ name: "keys", bytes: Buffer.from("some") }, { name: "none", bytes: new Uint8Array() }]
     const bytes = Buffer.concat(snapshotChunksOf(goldenTable().snapshot(1, parts)))
     assert.deepStrictEqual([bytes[4], golden.bytes[4]], [3, 2])

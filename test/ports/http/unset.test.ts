@@ -143,7 +143,7 @@ const done = Effect.fnUntraced(function*(request: Request) {
 const server = HttpTestServer.layer({ recorder, adminRecorder })
 
 layer(server, { excludeTestServices: true })("An unset field", (it) => {
-  it.effect("an optional field with its zero value counts as omitted, unless that value is valid", () =>
+  it.effect("an invalid zero value in an optional field is treated as an omitted field", () =>
     Effect.gen(function*() {
       const seen = { same: 0, passedThrough: new Set<string>(), refused: new Array<string>() }
       for (const { name, unset, where, without } of yield* allFields) {
