@@ -9,8 +9,8 @@ import { AccountLimits, DeclaredAccount } from "./AccessState.ts"
 const limits = Schema.optionalKey(AccountLimits)
 
 /**
- * Whether the access log entry includes the changed limits. Older log entries lack this field and older nodes ignore
- * it, which is safe because the field affects only what is displayed.
+ * A flag that adds the changed limits to the access log entry. Commands from older releases lack the flag, and older
+ * nodes ignore it. That is safe because the flag affects only what is displayed.
  */
 const showsLimits = Schema.optionalKey(Schema.Boolean)
 
@@ -18,7 +18,7 @@ const showsLimits = Schema.optionalKey(Schema.Boolean)
 const sender = { request: Schema.String, by: Schema.String, from: Schema.String }
 
 export const AccessCommand = Schema.TaggedUnion({
-  /** Adds a key to an account. With `may`, creates the account if it does not exist. */
+  /** Adds a key to an account. If the `may` field lists permissions, a missing account is created. */
   MakeKey: {
     ...sender,
     account: Schema.String,
@@ -34,7 +34,7 @@ export const AccessCommand = Schema.TaggedUnion({
   },
   /** Replaces an account's permissions. */
   SetRights: { ...sender, account: Schema.String, may: Schema.Array(Schema.String), limits, showsLimits },
-  /** Revokes one key, or an account with all its keys. With `now`, the account also loses its locks. */
+  /** Revokes one key, or an account with all its keys. If the `now` flag is set, the account also loses its locks. */
   Revoke: {
     ...sender,
     account: Schema.String,
@@ -46,14 +46,18 @@ export const AccessCommand = Schema.TaggedUnion({
    * authentication: once every member has stored the setting, no member can be used to bypass authentication.
    */
   RequireKey: { ...sender, isRequired: Schema.Boolean },
-  /** Enables authentication. Clients without a key get only the permissions that `anonymous` is given afterward. */
+  /**
+   * Enables authentication. Clients without a key then get only the permissions that are later given to the `anonymous`
+   * account.
+   */
   Close: { ...sender },
   /** Disables authentication. Clients without a key are treated as in a cluster without keys. */
   Open: { ...sender },
   /**
-   * Creates or replaces the accounts in `put`, which keep their keys, and revokes those in `remove`. The sender has
-   * validated the command against the table whose change count was `ifChanges`, so any other table rejects it.
-   * Requires entry format 8.
+   * Creates or replaces the accounts in `put`, and revokes the accounts in `remove`. A replaced account keeps its keys.
+   *
+   * `ifChanges` is the change count of the access table against which the sender validated the command. The command is
+   * rejected if the table has changed since. Requires entry format 8.
    */
   ApplyAccounts: {
     ...sender,

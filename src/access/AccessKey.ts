@@ -1,7 +1,9 @@
 /**
- * The text form of an access key: `hfk_` followed by 48 characters. The key contains a secret that authenticates the
- * client, half of the cluster's pin (public key hash) that authenticates the cluster, and a checksum that catches typos
- * before anything is sent.
+ * The text form of an access key: `hfk_` followed by 48 characters. The key has three parts:
+ *
+ * - A secret, which authenticates the client.
+ * - Half of the cluster's pin (public key hash), which authenticates the cluster.
+ * - A checksum, which catches typos before anything is sent.
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"

@@ -27,11 +27,14 @@ export const AccountLimits = Schema.Struct({
 })
 export type AccountLimits = typeof AccountLimits.Type
 
-/** A workload, as an identity token names it. `issuer` is written as in the setting `oidcIssuers`. */
+/**
+ * The identity of a workload: the issuer and subject of its identity token. The issuer is spelled as in the
+ * `oidcIssuers` setting.
+ */
 export const Identity = Schema.Struct({ issuer: Schema.String, subject: Schema.String })
 export type Identity = typeof Identity.Type
 
-/** A map key that differs for any two identities. An issuer contains no space. */
+/** Returns a unique map key for an identity. A space is a safe separator, because an issuer contains no spaces. */
 export const identityKey = ({ issuer, subject }: Identity): string => `${issuer} ${subject}`
 
 const identities = Schema.optionalKey(Schema.Array(Identity))
@@ -47,7 +50,7 @@ export const Account = Schema.Struct({
 })
 export type Account = typeof Account.Type
 
-/** An account as an accounts file declares it: everything except its keys. */
+/** An account as declared in an accounts file. It has all account fields except the access keys. */
 export const DeclaredAccount = Schema.Struct({
   account: Schema.String,
   may: Schema.Array(Schema.String),
@@ -68,7 +71,7 @@ export const Act = Schema.Struct({
   keys: Schema.Array(Schema.String),
   /** The account limits that changed. A value of 0 means that the limit was removed. */
   limits: Schema.optionalKey(AccountLimits),
-  /** The account's new identities, if it has or had any. */
+  /** The account's identities after the change. Absent if the account had no identities before or after. */
   identities
 })
 export type Act = typeof Act.Type

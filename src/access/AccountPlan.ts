@@ -6,9 +6,9 @@ import { type Account, anonymous, type DeclaredAccount, type Identity, identityK
 
 export interface AccountChange {
   readonly account: string
-  /** Null if the account is created. */
+  /** The account before the change; null if the change creates the account. */
   readonly before: DeclaredAccount | null
-  /** Null if the account is removed. */
+  /** The account after the change; null if the change removes the account. */
   readonly after: DeclaredAccount | null
   /** The number of access keys that are revoked with a removed account. */
   readonly revokedKeys: number
@@ -20,7 +20,10 @@ export interface AccountPlan {
   readonly unlisted: ReadonlyArray<Account>
 }
 
-/** With `prune`, accounts that are not declared are removed. */
+/**
+ * Computes the changes that make the existing accounts match the declared accounts. If `prune` is set, undeclared
+ * accounts are removed.
+ */
 export const planFor = (
   existing: ReadonlyArray<Account>,
   declared: ReadonlyArray<DeclaredAccount>,
@@ -46,7 +49,7 @@ export const planFor = (
 const declarationOf = ({ identities = [], limits = {}, may, name }: Account): DeclaredAccount =>
   normalized({ account: name, may, limits, identities })
 
-/** Omits repeated permissions, limits of 0 and empty fields. */
+/** Normalizes a declared account by removing duplicate permissions, limits of 0 and empty fields. */
 const normalized = ({ account, identities = [], limits = {}, may }: DeclaredAccount): DeclaredAccount => {
   const set = Object.entries(limits).filter(([, max]) => max > 0)
   return {
@@ -57,7 +60,7 @@ const normalized = ({ account, identities = [], limits = {}, may }: DeclaredAcco
   }
 }
 
-/** Equal for declarations that differ only in order. */
+/** Returns a canonical string for comparing declared accounts, regardless of the order of their lists. */
 const contentOf = ({ identities = [], limits = {}, may }: DeclaredAccount): string =>
   JSON.stringify([
     may.toSorted(),
@@ -73,7 +76,7 @@ export interface Conflict {
   readonly message: string
 }
 
-/** Finds repeated accounts, and identities that would not map to exactly one account. */
+/** Finds conflicts in a declaration: duplicate accounts, and identities that would not map to exactly one account. */
 export const conflictsIn = (
   declared: ReadonlyArray<DeclaredAccount>,
   unlisted: ReadonlyArray<Account> = []

@@ -5,10 +5,13 @@
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
 
-/** Fits into the RPC key preamble and into etcd's Authenticate request. A Kubernetes token has about 1,200 bytes. */
+/**
+ * The maximum size of an identity token. A token of this size fits in the RPC key preamble and in etcd's Authenticate
+ * request. A Kubernetes token has about 1,200 bytes.
+ */
 export const tokenBytesMax = 4_000
 
-/** The first part is a JSON object in base64url, so it starts with the encoding of `{"`. */
+/** The shape of a JWT. Its header is a JSON object in base64url, so the token starts with the encoding of `{"`. */
 const shape = /^eyJ[\w-]*\.[\w-]+\.[\w-]+$/
 
 export const isIdentityToken = (text: string): boolean => shape.test(text)

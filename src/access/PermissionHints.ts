@@ -8,8 +8,8 @@ export const quoted = (text: string): string =>
   /^[\w:/.,@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
 
 /**
- * Returns the permission that covers one lock, or read access to a prefix. Returns null for any other name that
- * contains `*`: in a permission, `*` is a wildcard, so the hint would grant more than the caller requested.
+ * Returns the permission to suggest for one lock, or for reading a prefix. Returns null for any other name that
+ * contains `*`. In a permission, `*` is a wildcard, so the suggestion would grant more than the caller requested.
  */
 export const permissionFor = (kind: LockPermission, name: string): string | null => {
   const star = name.indexOf("*")

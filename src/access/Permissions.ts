@@ -50,7 +50,10 @@ const notAPermission = (text: string): string => `${JSON.stringify(text)} is not
 
 /** An account's permissions, compiled once and shared by all the account's connections. */
 export class Permissions {
-  /** The highest permission level for each lock name. `#prefixes` has the same for prefixes, `#highest` overall. */
+  /**
+   * The highest permission level for each lock name. `#prefixes` has the level for each prefix, and `#highest` is the
+   * maximum of all levels.
+   */
   readonly #names = new Map<string, number>()
   readonly #prefixes: Array<readonly [prefix: string, level: number]> = []
   readonly #clusterPermissions: ReadonlySet<ClusterPermission>

@@ -75,8 +75,8 @@ const asObject = <const N extends Name>(event: N) =>
   Schema.Struct({ id: Schema.String, event: Schema.Literal(event), data: payloads[event] })
 
 /**
- * The Schema for event types added by future releases, which are passed through unchanged. A node must encode new event
- * types in this form, because older clients fail to decode an unknown event type in any other form.
+ * The Schema for event types that future releases add. Such events are passed through unchanged. A node must encode
+ * every new event type in this form, which is the only form that older clients can decode.
  */
 const unknownEvent = <Data extends Schema.Top>(data: Data) =>
   Schema.Struct({ id: Schema.String, event: Schema.String, data }) as unknown as Schema.Never

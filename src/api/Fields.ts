@@ -35,7 +35,10 @@ export type Consistency = typeof Consistency.Type
 /** The account of the client. Absent if the client has no access key, and in earlier releases. */
 export const optionalAccount = Schema.optionalKey(Schema.String)
 
-/** Marks a grant or session that never expires. For clients that ignore this field, durations are 2,147,483,647. */
+/**
+ * Marks a grant or session that never expires. Its duration fields are then 2,147,483,647, for the benefit of clients
+ * that ignore this marker.
+ */
 export const expires = Schema.optionalKey(Schema.Literal("never"))
 
 /** Set if the client has finished and the lock is held only for its minimum hold. Absent in earlier releases. */
@@ -197,7 +200,10 @@ export const orElse = <S extends Schema.Top & Schema.WithoutConstructorDefault &
 
 const integer = (minimum: number, maximum: number) => Schema.Int.check(Schema.isBetween({ minimum, maximum }))
 
-/** Limits `waitMs` for a single request. With `pollMs`, a wait consists of short requests and may be longer. */
+/**
+ * Enforces the limit on `waitMs`. A long-polling acquire (`pollMs`) consists of many short requests, and may exceed the
+ * limit for a single request.
+ */
 const waitIsWithin = (waitMillisMax: number) =>
   Schema.makeFilter(({ pollMs, waitMs }: { readonly pollMs?: number; readonly waitMs: number }) =>
     pollMs !== undefined || waitMs <= waitMillisMax ? undefined : { path: ["waitMs"], issue: "is too long" }

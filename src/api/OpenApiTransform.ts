@@ -149,9 +149,13 @@ const mapEntries = <A, B>(
 ): Record<string, B> => Object.fromEntries(Object.entries(record).map(([key, value]) => [key, f(value, key)]))
 
 /**
- * The optional fields for which null, 0 and "" are rejected instead of being treated as absent, because a client bug
- * could otherwise do harm. Without `token`, a force-release affects any holder. Without `expiresInMs`, a key never
- * expires. Without `to`, any node may become leader. Without `now`, a revoked account keeps its locks.
+ * The optional fields that reject null, 0 and "" instead of treating those values as absent. Omitting one of these
+ * fields has a broad effect, which a client bug must not trigger:
+ *
+ * - Without `token`, a force-release affects any holder.
+ * - Without `expiresInMs`, a key never expires.
+ * - Without `to`, any node may become leader.
+ * - Without `now`, a revoked account keeps its locks.
  */
 export const neverUnset: ReadonlySet<string> = new Set(["token", "expiresInMs", "to", "now"])
 

@@ -71,7 +71,10 @@ export type SessionPageOptions = ReturnType<typeof makeSessionPageOptions>["Type
 const makeRenewal = (fields: Fields) =>
   Schema.Struct({
     session: fields.session,
-    /** A new TTL. A shorter TTL applies only if the session has a single lock, so other locks cannot expire early. */
+    /**
+     * A new TTL. The TTL can be shortened only if the session has a single lock, to keep other locks from expiring
+     * early.
+     */
     ttlMs: Schema.optionalKey(fields.ttlMs),
     /** Declares that the client has finished. Its locks stay held until the TTL expires, but are no longer in use. */
     leaves: Schema.optionalKey(fields.leaves),

@@ -1,6 +1,6 @@
 /**
- * The API errors that were added after the first release. Clients of that release cannot decode these errors (see
- * `src/older/`), so a node returns them only for requests that those clients cannot send.
+ * The API errors that were added after the first release. Clients of the first release cannot decode these errors (see
+ * `src/older/`). A node therefore returns them only for requests that use newer features.
  */
 import { Schema } from "effect"
 import { HttpApiError } from "effect/http-api"
@@ -8,7 +8,7 @@ import { AccessRejectionReason } from "../access/AccessCommand.ts"
 import { matchInstanceofByName } from "./ErrorIdentity.ts"
 import { detail, kind } from "./ProblemKinds.ts"
 
-/** One step of a deadlock cycle: a client that holds or waits for this lock, and waits for the next step's lock. */
+/** One step of a deadlock cycle: a client that holds or waits for the named lock, and is blocked by the next step. */
 export const InCircle = Schema.Struct({
   /** The lock's name. Both `name` and `label` are null if the caller is not permitted to read the lock. */
   name: Schema.NullOr(Schema.String),

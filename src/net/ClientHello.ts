@@ -15,7 +15,10 @@ export const keyForServerName = (keys: ReadonlyArray<ClusterKey>, name: string):
 /** The SNI name that a client sends if it expects no particular cluster key. The value is arbitrary. */
 export const defaultServerName = "holdfast"
 
-/** The ALPN marker of a client with a certificate. Host names have no slash, so the SNI name cannot contain it. */
+/**
+ * The ALPN protocol name that marks a client with a certificate. The name contains a slash, so it cannot appear by
+ * accident in the SNI host name.
+ */
 const operatorProtocol = "holdfast/operator"
 
 /** The ALPN list of a client with a certificate. It includes HTTP because a proxy may require a known protocol. */

@@ -20,7 +20,7 @@ export interface ClusterKey {
 export interface Authority {
   /** The CA certificates in PEM format. */
   readonly certificates: string
-  /** The configured peer names. A node's certificate must contain one; `operatorNames` does the same for operators. */
+  /** The names that are allowed in a node's certificate. `operatorNames` lists the names allowed for operators. */
   readonly peerNames: ReadonlyArray<string>
   readonly operatorNames: ReadonlyArray<string>
 }

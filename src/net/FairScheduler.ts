@@ -36,8 +36,9 @@ export const turn = (takeTurn: TakeTurn): Effect.Effect<void> =>
   Effect.callback((resume) => takeTurn(() => resume(Effect.void)))
 
 /**
- * Creates a per-client scheduler for servers that parse requests themselves and cannot pause reading. It starts the
- * first `perTurn` requests immediately, and up to `perTurn` more each time the shared scheduler selects the client.
+ * Creates a per-client scheduler for servers that parse requests themselves and cannot pause reading. The client's
+ * first `perTurn` requests start immediately. After that, up to `perTurn` requests start each time the shared scheduler
+ * selects the client.
  */
 export const perClient = (takeTurn: TakeTurn, perTurn: number): TakeTurn => {
   const waiting: Array<() => void> = []

@@ -37,8 +37,8 @@ export const fromBytes = <A, Parsed>(
 }
 
 /**
- * Like `Schema.declare`, but compilable. Effect's compiler leaves every struct, array and union that contains a
- * declaration to the much slower interpreter.
+ * Like `Schema.declare`, but the result can be compiled. Effect cannot compile a struct, array or union that contains a
+ * declared schema, and falls back to its much slower interpreter.
  */
 export const satisfying = <A>(is: (value: unknown) => value is A): Schema.Codec<A> =>
   Schema.toType(Schema.Unknown.pipe(Schema.refine(is)))

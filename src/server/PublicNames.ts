@@ -1,15 +1,17 @@
 /**
- * Maps internal identifiers to the values that users see in the audit log, in metric labels and in spans. Each key may
- * be renamed together with its identifier. The values are released and must not change.
+ * Maps internal identifiers to the public values that appear in the audit log, in metric labels and in spans.
  *
- * The node layer cannot import this module, so its part of the table is `node/tracing/PublicNames.ts`.
+ * The internal identifiers may be renamed, but the public values are released and must not change. The node layer
+ * cannot import this module, so its part of the table is in `node/tracing/PublicNames.ts`.
  */
 import type * as Problems from "../api/Problems.ts"
 import type * as VersionedProblems from "../api/VersionedProblems.ts"
 import type { NodeStatus } from "../node/NodeStatus.ts"
 import type { Operation, Requirement } from "./access/RequiredPermissions.ts"
 
-/** The audit field `does`, and the span name and `rpc.method` of a client operation. */
+/**
+ * The public name of each client operation. Used in the audit log's `does` field, in span names and in `rpc.method`.
+ */
 export const operationNames = {
   OpenSession: "OpenSession",
   RenewSession: "RenewSession",
@@ -58,7 +60,7 @@ export const operationNames = {
   openAccess: "openAccess"
 } as const satisfies Record<Operation, string>
 
-/** The audit field and the metric label `right`. */
+/** The public name of each permission. Used in the audit log field and the metric label named `right`. */
 export const permissionNames = {
   look: "look",
   acquire: "acquire",
@@ -79,7 +81,10 @@ type TagsOfClasses<Module> = {
 
 export type ProblemTag = TagsOfClasses<typeof Problems> | TagsOfClasses<typeof VersionedProblems>
 
-/** The audit field `outcome` and the span attribute `holdfast.outcome` of a failed operation. */
+/**
+ * The public name of each failure. Used in the audit log's `outcome` field and in the span attribute
+ * `holdfast.outcome`.
+ */
 export const problemNames = {
   AccessRefused: "AccessRefused",
   ChangeInProgress: "ChangeInProgress",

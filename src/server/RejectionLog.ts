@@ -56,8 +56,8 @@ export const makeRejectionLog = Effect.fnUntraced(function*(port: "Redis" | "etc
 const printable = (text: string): string => text.slice(0, loggedLengthMax).replaceAll(/\p{Cc}/gu, "?")
 
 /**
- * Returns the error message for a Redis or etcd client. These clients cannot retry with a sequence number, so
- * `OutcomeUnknown` gets different advice.
+ * Returns the error message for a Redis or etcd client. For `OutcomeUnknown`, the advice differs from the HTTP API's,
+ * because these clients cannot retry with a sequence number.
  */
 export const portMessage = ({ _tag, detail }: { readonly _tag: string; readonly detail: string }): string =>
   _tag === "OutcomeUnknown" ? "The request may or may not have taken effect. Read the lock to find out." : detail

@@ -64,8 +64,9 @@ export class LogStore extends Context.Service<LogStore, {
    */
   readonly write: (write: LogWrite) => Effect.Effect<void, LogStoreError>
   /**
-   * Like `write`, but may return before the sync. In that case the result is a non-blocking effect that completes when
-   * this and all earlier writes are durable. The result is null if the write is already durable.
+   * Like `write`, but may return before the sync. If the sync is still pending, returns an effect that waits until this
+   * write and all earlier writes are durable, without blocking the thread. Returns null if the write is already
+   * durable.
    */
   readonly begin: (write: LogWrite) => Effect.Effect<Effect.Effect<void, LogStoreError> | null, LogStoreError>
 }>()("node/LogStore") {}

@@ -9,7 +9,10 @@ import { LogIndex } from "../raft/Entry.ts"
 export const PeerMark = Schema.Struct({
   /** How many times the store had been opened. */
   boots: Schema.Natural,
-  /** The last committed entry that the store has acknowledged. No leader ever removes that entry. */
+  /**
+   * The index of the last committed entry that the store has acknowledged. No leader can remove a committed entry, so
+   * the store must still have it.
+   */
   matchIndex: LogIndex
 })
 export type PeerMark = typeof PeerMark.Type

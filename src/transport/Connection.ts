@@ -15,7 +15,10 @@ import { type Version, versionOf } from "./Protocol.ts"
 
 const keepAliveMillis = 250
 
-/** The idle timeout, in keep-alive timer ticks. Counting ticks keeps a pause of this process from causing a timeout. */
+/**
+ * The idle timeout, in ticks of the keep-alive timer. Ticks are counted instead of elapsed time, so that a pause of
+ * this process does not cause a timeout.
+ */
 const idleTicksMax = 4
 
 type ReadError = ConnectionEnded | Framing.FramingError
@@ -27,7 +30,9 @@ export class Connection {
   /** The reason for closing the connection; null unless this node has closed it. */
   #closed: ConnectionEnded | null = null
   #isEncrypted = false
-  /** Whether a fiber is waiting for bytes. The peer counts as idle only during that time. */
+  /**
+   * Whether a fiber is waiting to read from the connection. The peer's idle time is counted only during such a wait.
+   */
   #isReading = false
   #readCount = 0
   /** Whether anything was written since the last keep-alive tick. */

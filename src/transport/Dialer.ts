@@ -88,7 +88,7 @@ const logUnreachable = (peer: Peer, target: PeerAddress, ended: ConnectionEnded)
   return peer.warnings.logOnce(`dial ${annotations.address}`, ended.message, Effect.annotateLogs(log, annotations))
 }
 
-/** A peer that has admitted this node but does not dial back is probably using a wrong address. */
+/** Warns if a peer has admitted this node but has not dialed back. The peer is probably using a wrong address. */
 const warnUnlessLinked = (peer: Peer, { hello }: LinkOptions): Effect.Effect<void> =>
   Effect.flatMap(hello, ({ raft: address }) => {
     if (peer.link !== null) return Effect.void

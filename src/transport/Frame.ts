@@ -41,7 +41,10 @@ const FrameSchema = Schema.TaggedUnion({
   Messages: { messages: Schema.Array(PeerMessage) }
 })
 
-/** Almost every frame matches the first member, which is a subset of the second and validates much faster. */
+/**
+ * The Schema for received frames. The first union member covers only replication messages, which are almost all of the
+ * traffic. It is a subset of the general second member, but validates much faster.
+ */
 const ReceivedFrame = Schema.toType(
   Schema.Union([Schema.TaggedStruct("Messages", { messages: Schema.Array(ReplicationMessage) }), FrameSchema])
 )

@@ -117,10 +117,11 @@ const checkAdmission = ({ options, peers }: Listener, hello: Hello): Effect.Effe
   Effect.map(options.admit(hello), (refusal) => refusal ?? peers.refusalFor(hello))
 
 /**
- * Detects two processes on copies of one data directory, as after a machine was cloned. Both have the same node ID and
- * store ID, so they would keep replacing each other's connections. The new process is rejected while the connected
- * process is alive. If the existing connection is idle, it is left over from a restart or a network failure, and the
- * new connection replaces it.
+ * Detects two processes that run on copies of one data directory, for example after a machine was cloned. Both have the
+ * same node ID and store ID, and would keep replacing each other's connections.
+ *
+ * If the existing connection is still active, the new process is rejected. If the existing connection is silent, it is
+ * left over from a restart or a network failure, and the new connection replaces it.
  */
 const checkClone = Effect.fnUntraced(function*(
   { aliveAt }: Listener,
@@ -148,7 +149,10 @@ const checkClone = Effect.fnUntraced(function*(
   }
 })
 
-/** Waits one keep-alive period: a live peer sends at least every 500 ms. A dead peer's bytes may still be in flight. */
+/**
+ * Waits for one keep-alive period, in which a live peer is certain to send something (at least every 500 ms). Bytes
+ * received during this wait may also be leftovers from a dead peer.
+ */
 const awaitKeepAlive = Effect.fnUntraced(function*(isAttached: () => boolean) {
   for (let millis = 0; millis < 600 && isAttached(); millis += 50) yield* Effect.sleep(50)
 })

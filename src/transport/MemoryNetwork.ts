@@ -210,7 +210,10 @@ const pairOf = (a: NodeId, b: NodeId): string => a < b ? `${a} ${b}` : `${b} ${a
 /** How much a sender can write before it has a backlog, like a kernel's socket buffers. */
 const bufferBytes = 256 * 1024
 
-/** The shortest sleep. A shorter one, left over from rounding, would not advance the clock and would loop forever. */
+/**
+ * The minimum sleep duration. Rounding can produce a shorter sleep, which would not advance the clock and would cause
+ * an infinite loop.
+ */
 const sleepMillisMin = 0.001
 
 /** One direction of a connection: the chunks in flight, in order, each with its delivery time. */

@@ -100,7 +100,10 @@ export class Peer {
     this.#scheduleReport()
   }
 
-  /** Closes both connections. After `removed`, new connections are closed too, until `reinstate` is called. */
+  /**
+   * Closes both connections to the peer. If the reason is `removed`, new connections are also closed until `reinstate`
+   * is called.
+   */
   disconnect(reason: "removed" | "key-required"): void {
     const ended = new ConnectionEnded({ reason })
     this.#isRemoved = reason === "removed"
@@ -197,8 +200,8 @@ const opposite = (direction: Direction): Direction => direction === "inbound" ? 
 export const isLinkEncrypted = ({ inbound, outbound }: Link): boolean => inbound.isEncrypted && outbound.isEncrypted
 
 /**
- * Whether two hellos come from the same process, rather than from clones of a node or from before and after a restart.
- * Older releases send no process ID; their clones can be distinguished only if they have different addresses.
+ * Whether two hello messages come from the same process. False for clones of a node, and for a node that has restarted.
+ * Older releases send no process ID, so their clones can be distinguished only by different addresses.
  */
 export const isSameProcess = (a: Hello, b: Hello): boolean => processFields.every((field) => a[field] === b[field])
 

@@ -99,9 +99,10 @@ export interface OpenOptions {
   /** Builds this node's hello message. Evaluated for each connection. */
   readonly hello: Effect.Effect<Hello>
   /**
-   * Checks a remote node's hello, and returns null to admit the node. An admitted node becomes a peer and is dialed at
-   * the address in its hello. That node remains a peer until it disconnects, or until `setPeers` first lists and later
-   * omits it.
+   * Checks a remote node's hello message. Returns null to admit the node, or else the reason to reject it.
+   *
+   * An admitted node becomes a peer, and is dialed at the address in its hello. It stops being a peer when it
+   * disconnects, or when `setPeers` omits it after having listed it.
    */
   readonly admit: (hello: Hello) => Effect.Effect<Refusal | null>
   /** Whether peers must have the cluster key. Ignored by a transport that was built without key support. */

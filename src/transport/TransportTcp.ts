@@ -1,8 +1,8 @@
 /**
  * The `Transport` layer for TCP, with mutual TLS if the nodes have a cluster key.
  *
- * When a send returns, the kernel has the bytes unless the peer is slow, and Nagle's algorithm is off. This matters
- * because the node syncs its disk next, which blocks the whole process.
+ * After sending, the node syncs its disk, which blocks the whole process. Messages must be on their way before then. A
+ * send therefore hands its bytes to the kernel before returning, unless the peer is slow, and Nagle's algorithm is off.
  */
 import { Effect, Exit, FiberSet, Latch, Layer, Scope } from "effect"
 import * as Net from "node:net"
@@ -175,8 +175,9 @@ const tlsWriter = (tls: Net.Socket, unflushed: Unflushed) => {
 const highWaterMark = 1024 * 1024
 
 /**
- * Starts mutual TLS on an open socket, from which `received` was already read. With a cluster key, both sides present
- * the same certificate and compare only the public key. With a CA, each side verifies the other's own certificate.
+ * Starts mutual TLS on an open socket. `received` holds the bytes that were already read from the socket. With a
+ * cluster key, both sides present the same certificate and compare only the public key. With a CA, each side has its
+ * own certificate and verifies the other side's.
  */
 export const startTls = Effect.fnUntraced(function*(
   net: Net.Socket,

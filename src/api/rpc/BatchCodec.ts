@@ -142,8 +142,8 @@ const readOperation = (from: ByteReader): Operation => {
 }
 
 /**
- * Whether an acquire fits the hand-written layout. An acquire with a trace context, a newer field or an invalid number
- * does not, and is sent as `SchemaBinary` instead. The node then reports any invalid value.
+ * Whether an acquire fits the hand-written binary layout. An acquire that has a trace context, a newer field or an
+ * invalid number is sent as `SchemaBinary` instead. The node can then report the invalid value.
  */
 const fitsLayout = (acquire: Acquire): boolean => {
   const { lockDelayMs = 0, maxHoldMs = 0, permits = 0, traceparent, waitMs } = acquire

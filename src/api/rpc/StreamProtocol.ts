@@ -34,12 +34,12 @@ const id = Schema.Natural
 export const Operation = Schema.TaggedUnion({
   /** A liveness check. The node responds immediately. */
   Ping: { id },
-  /** Opens a session. `notices` declares that the client handles revocation notices. */
+  /** Opens a session. The `notices` flag declares that the client handles revocation notices. */
   OpenSession: { id, ttlMs: Schema.Int, label: Schema.String, notices: Schema.optionalKey(Schema.Literal(true)) },
   /**
-   * Renews a session. `ttlMs` changes the TTL, but a shorter TTL applies only if the session holds a single lock.
-   * `leaves` declares that the client has finished, and that its locks stay held until the TTL expires. A delayed
-   * duplicate, detected by `seq`, renews the session without changing the TTL.
+   * Renews a session. `ttlMs` changes the TTL, but can shorten it only if the session holds a single lock. The `leaves`
+   * flag declares that the client has finished, and that its locks stay held until the TTL expires. If `seq` shows that
+   * the request is a delayed duplicate, the session is renewed but its TTL is not changed.
    */
   RenewSession: {
     id,

@@ -20,7 +20,10 @@ const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
 const mayStartWith = (bytes: Uint8Array, expected: Uint8Array): boolean =>
   expected.every((byte, at) => at >= bytes.length || bytes[at] === byte)
 
-/** The RPC protocol version. Increase it if an older release could misread a change, not for ignorable additions. */
+/**
+ * The RPC protocol version. Increase it for any change that an older release could misread. Additions that older
+ * releases safely ignore need no new version.
+ */
 const protocolVersion = 1
 
 const rpcMagic = ascii("hold-rp")

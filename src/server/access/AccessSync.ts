@@ -1,6 +1,6 @@
 /**
  * Waits until this node's access table has caught up with the leader's. All waiting requests share one query to the
- * leader, sent at most ten times per second, so requests with invalid keys cannot flood the leader.
+ * leader, which is sent at most ten times per second. This keeps requests with invalid keys from flooding the leader.
  */
 import { Clock, Deferred, Effect, FiberSet } from "effect"
 import { NoLeader, type Overloaded } from "../../api/Problems.ts"
@@ -55,9 +55,10 @@ const makeCatchUp = Effect.gen(function*() {
 })
 
 /**
- * Delays callers until this node's access table is recent enough to authorize them. A lagging node may not know that
- * authentication is enabled, so unauthenticated callers wait until it has caught up with the leader once. A node
- * without a cluster key relies on its stored state instead.
+ * Delays callers until this node's access table is recent enough to authorize them.
+ *
+ * A lagging node may not know that authentication is enabled. Unauthenticated callers therefore wait until the node has
+ * caught up with the leader at least once. A node without a cluster key skips this wait and relies on its stored state.
  */
 export const makeAccessSync = Effect.fnUntraced(function*(hasKey: boolean) {
   const { access, status } = yield* RaftNode

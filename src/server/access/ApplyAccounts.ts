@@ -1,6 +1,7 @@
 /**
- * Applies a declaration of accounts. The node compares it with the current accounts and proposes the differences as one
- * command, which takes effect only if no other change came first. If there are no differences, it writes nothing.
+ * Applies a declaration of accounts. The node compares the declaration with the current accounts, and proposes the
+ * differences as one command. That command fails if another change is applied first. If there are no differences,
+ * nothing is written.
  */
 import { Effect } from "effect"
 import { accountsMax, anonymous, type DeclaredAccount, identityKey } from "../../access/AccessState.ts"
@@ -24,7 +25,10 @@ interface Step {
 
 const retriesMax = 3
 
-/** `change` runs one command, and completes when this node has applied it. `issuers` are those that it trusts. */
+/**
+ * Creates the function that applies a declaration of accounts. The `change` callback must run one command and wait
+ * until this node has applied it. `issuers` lists the token issuers that this node trusts.
+ */
 export const makeApplyAccounts = <E>(
   node: Pick<RaftNode["Service"], "access" | "accessChanges">,
   issuers: ReadonlyArray<string>,
@@ -52,7 +56,10 @@ export const makeApplyAccounts = <E>(
     Effect.retry({ times: retriesMax, while: (error) => error instanceof AccessRefused && error.reason === "conflict" })
   )
 
-/** A plan from a stale table could report that there is nothing to do. */
+/**
+ * Returns the access table after catching up with the leader. A stale table could wrongly show that there is nothing to
+ * change.
+ */
 const currentTable = Effect.fnUntraced(function*(node: Pick<RaftNode["Service"], "access" | "accessChanges">) {
   const changes = yield* orUnreadable(node.accessChanges)
   yield* awaitAccessChanges(node, changes)
@@ -72,7 +79,10 @@ const obstacleTo = (
   return changes.flatMap(({ account, before }) => before === null ? confusableName(account) ?? [] : [])[0]
 }
 
-/** The caller must be able to undo its change. The cluster key needs no account, so it can apply anything. */
+/**
+ * Returns an error message if the plan would remove the caller's own admin access, which would leave the caller unable
+ * to undo the change. A caller that uses the cluster key has no account to lose, and may apply any plan.
+ */
 const lockoutBy = ({ changes }: AccountPlan, caller: Caller, table: AccessTable): string | undefined => {
   const own = accountOf(table, caller)
   const change = caller.isOperator ? undefined : changes.find(({ account }) => account === own)

@@ -33,7 +33,7 @@ interface CallerFields {
   readonly account: string
   /** The ID of the caller's access key. */
   readonly key?: string
-  /** From an identity token with a valid signature. */
+  /** The issuer and subject of the caller's identity token. Present only if the token has a valid signature. */
   readonly issuer?: string
   readonly subject?: string
   readonly from: string

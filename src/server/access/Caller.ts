@@ -13,7 +13,10 @@ import { PresentedToken } from "../identity/PresentedToken.ts"
 export interface Caller {
   /** The hash of the caller's access key (see `AccessKey.hashOf`), or null if the caller sent no key. */
   readonly key: string | null
-  /** The identity token that the caller sent instead of a key. It is invalid until `Guard.catchUpFor` has run. */
+  /**
+   * The identity token that the caller sent instead of a key. Treated as invalid until `Guard.catchUpFor` has verified
+   * it.
+   */
   readonly token?: PresentedToken | undefined
   /** Whether the caller has authenticated with the cluster key. */
   readonly isOperator: boolean
@@ -45,7 +48,7 @@ export const withCredential = (caller: Caller, credential: Credential | null): C
     ? { ...caller, key: null, token: credential }
     : { ...caller, key: credential, token: undefined }
 
-/** The caller's identity token, unless it is from an unknown issuer and so counts as no credentials. */
+/** Returns the caller's identity token. A token from an unknown issuer is ignored, as if none had been sent. */
 export const tokenOf = ({ token }: Caller): PresentedToken | undefined =>
   token?.ignoredBecause === null ? token : undefined
 

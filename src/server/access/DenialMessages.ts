@@ -56,7 +56,7 @@ export const anonymousIsUnrestricted =
 
 export const tooManyAccounts = "The cluster has reached its limit of 10,000 accounts. Revoke an unused one."
 
-/** Account lists and the access log use these names for callers without an account. */
+/** The reserved names that account lists and the access log show for callers without an account. */
 const reservedNames = ["operator", anonymous]
 
 /** Returns the error for a new account whose name differs from a reserved name only in case, or else null. */
@@ -80,8 +80,8 @@ const clusterActions: Readonly<Record<ClusterPermission, string>> = {
 }
 
 /**
- * The permission that a denied caller lacks: one for a lock or prefix, permission to acquire at least one lock, a
- * cluster permission, or the cluster key.
+ * What a denied caller lacks. One of: a permission for a specific lock or prefix, the acquire permission for any lock,
+ * a cluster permission, or the cluster key.
  */
 export type MissingPermission =
   | { readonly kind: LockPermission; readonly name: string }

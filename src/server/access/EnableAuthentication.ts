@@ -10,7 +10,10 @@ import type { RaftNode } from "../../node/RaftNode.ts"
 
 type Step = { readonly _tag: "RequireKey"; readonly isRequired: boolean } | { readonly _tag: "Close" }
 
-/** Enables authentication in two phases. `change` must run one command and wait until this node has applied it. */
+/**
+ * Enables authentication in two phases. The `change` callback must run one command and wait until this node has applied
+ * it.
+ */
 export const enableAuthentication = Effect.fnUntraced(function*<E>(
   node: Pick<RaftNode["Service"], "access" | "keyHolders" | "status">,
   hasKey: boolean,

@@ -15,8 +15,8 @@ export interface Expiry {
 const dayMillis = 86_400_000
 
 /**
- * Lists the expiry times of certificates and accounts. An account expires when its last key does. Short-lived keys are
- * omitted because they are meant to expire. Keys that expired more than a week ago are also omitted.
+ * Lists the expiry times of certificates and accounts. An account expires when its last key does. The list omits
+ * short-lived keys, whose expiry is expected, and keys that expired more than a week ago.
  */
 export const expiriesOf = (
   files: ReadonlyMap<string, FileState>,

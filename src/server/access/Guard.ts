@@ -1,9 +1,9 @@
 /**
- * Authorization: decides whether a caller may perform an operation. The node that receives a request authorizes it
- * before proposing a command. Log entries are not checked again when applied, so members that run different releases
- * reach the same state.
+ * Authorization: decides whether a caller may perform an operation.
  *
- * A node that does not know a key first catches up with the leader, because the key may be new.
+ * The node that receives a request authorizes it before proposing a command. Log entries are not checked again when
+ * they are applied, because members that run different releases must reach the same state. If a node does not recognize
+ * an access key, the key may be new, so the node first catches up with the leader.
  */
 import { Clock, Context, Effect, FiberSet, Layer, Stream } from "effect"
 import { accountsMax, keysMax } from "../../access/AccessState.ts"
@@ -28,8 +28,8 @@ export class Guard extends Context.Service<Guard, {
   readonly authorize: (caller: Caller, operation: Operation, name?: string) => NotAllowed | null
   /**
    * Whether permission checks can be skipped for this caller, except for access administration. True for an
-   * unauthenticated caller on a node without a cluster key, because authentication cannot be enabled until the node
-   * restarts with a cluster key.
+   * unauthenticated caller on a node that has no cluster key. Such a node would have to restart with a cluster key
+   * before authentication could be enabled.
    */
   readonly isExempt: (caller: Caller) => boolean
   /** Returns the caller's lock permissions, or null if the caller is unrestricted. */
@@ -55,8 +55,8 @@ export class Guard extends Context.Service<Guard, {
    */
   readonly strangers: () => UnauthenticatedCallers | null
   /**
-   * Must run before a caller's first operation. Verifies its identity token, if any. If this node does not know the key
-   * or the identity, waits until it has all access changes made so far.
+   * Prepares for authorizing a caller, and must run before the caller's first operation. Verifies the caller's identity
+   * token, if any. If the key or identity is unknown, waits until this node has applied all access changes made so far.
    */
   readonly catchUpFor: (caller: Caller) => Effect.Effect<void, NoLeader | Overloaded>
 }>()("server/access/Guard") {
@@ -150,7 +150,7 @@ const denialFor = (
 }
 
 /**
- * Runs the effect if the current caller may perform the operation, and interrupts it if the caller loses the
+ * Runs the effect if the current caller may perform the operation. Interrupts the effect if the caller later loses that
  * permission. Authorization errors are omitted from the type because every endpoint already declares them.
  */
 export const allowed = <A, E, R>(
@@ -196,7 +196,7 @@ export const failWhenDenied = (
   )
 
 /**
- * The delay before a denied operation is interrupted, so that a caller that revokes its own permission still receives
- * the response.
+ * The delay between losing a permission and the interruption of running operations. The delay lets a caller that
+ * revokes its own permission still receive the response.
  */
 const graceMillis = 100

@@ -85,8 +85,9 @@ const checkTakes = (guard: Guard["Service"], caller: Caller, changes: ReadonlyAr
 }
 
 /**
- * Runs a callback-style acquire, and cancels it if the caller loses permission. Permissions are watched until the
- * acquire completes, because it can outlive its connection, and even a non-blocking acquire may wait for a leader.
+ * Runs a callback-style acquire, and cancels the acquire if the caller loses permission. The permission is watched
+ * until the acquire completes. That can take a while: an acquire can outlive its connection, and even a non-blocking
+ * acquire may wait for a leader.
  */
 const whilePermitted = (
   watchPermissions: (onDenied: (denial: NotAllowed) => void) => () => void,
@@ -118,7 +119,7 @@ const whilePermitted = (
 
 /**
  * Removes a caller that has lost its permission from the lock's wait queue. Normally the node that queued the caller
- * has already done so. If that node crashed, the caller would otherwise be granted the lock without knowing it.
+ * has already removed it, but that node may have crashed. The caller could then be granted the lock without knowing it.
  */
 const leaveQueue = Effect.fnUntraced(
   function*(locks: LockPrimitives, denied: AcquireOperation, inSession: SessionContext) {
@@ -146,8 +147,8 @@ const guardFree = (guard: Guard["Service"], locks: LockPrimitives): LockPrimitiv
   })
 
 /**
- * Returns the locks that the caller may force-release, for inclusion in the command. Only the state machine knows which
- * other locks a force-release affects, so it has to make that check.
+ * Returns the locks that the caller may force-release. The list is included in the command, and the state machine
+ * checks it. Only the state machine knows which other locks a force-release would end.
  */
 const mayEndOf = (guard: Guard["Service"], caller: Caller): MayEnd => {
   const permissions = guard.permissionsOf(caller)
@@ -200,8 +201,8 @@ const guardReads = (guard: Guard["Service"], locks: LockPrimitives) => {
 }
 
 /**
- * Lists the locks in the given scopes, with one query for each name or prefix (which ends in `*`). The scopes are
- * queried in name order, so that each page continues where the previous one ended.
+ * Lists the locks in the given scopes. A scope is a lock name or a prefix ending in `*`, and needs one query. The
+ * scopes are queried in name order, so that each page continues where the previous page ended.
  */
 const listWithin = (list: LockPrimitives["list"], scopes: ReadonlyArray<string>): LockPrimitives["list"] =>
   Effect.fnUntraced(function*({ cursor, limit, ...options }) {

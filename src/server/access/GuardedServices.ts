@@ -1,6 +1,6 @@
 /**
  * Wraps the node's services with permission checks and audit logging. The ports get their services only from this
- * layer, so no request can bypass either.
+ * layer, so every request is checked and audited.
  */
 import { Context, Effect, Layer } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
@@ -87,8 +87,8 @@ const guardAdmin = (
 })
 
 /**
- * Adds permission checks to `ClusterStatus`. `unready` is not checked, because health probes have no key. `age` is not
- * checked, because it appears only inside other responses.
+ * Adds permission checks to `ClusterStatus`. Two methods are not checked: `unready`, because health probes have no key,
+ * and `age`, because its value appears only inside other responses.
  */
 const guardStatus = (protect: Protect, status: ClusterStatus["Service"]): ClusterStatus["Service"] => ({
   ...status,
@@ -157,9 +157,11 @@ const scopesOf = (guard: Guard["Service"], caller: Caller, prefix: string): Watc
 }
 
 /**
- * Determines which watcher limits apply to a caller. While authentication is disabled, unauthenticated callers have no
- * per-account limit, and only local ones may use the reserved slots. They cannot be limited by address, because many
- * programs share the address of a proxy or container host.
+ * Determines which watcher limits apply to a caller.
+ *
+ * While authentication is disabled, an unauthenticated caller has no per-account limit, and may use the reserved slots
+ * only from the local machine. A per-address limit is not an option, because many programs share the address of a proxy
+ * or container host.
  */
 const quotaOf = (access: AccessTable, caller: Caller): WatcherQuota => {
   const name = accountOf(access, caller)

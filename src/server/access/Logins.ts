@@ -1,11 +1,13 @@
 /**
  * Browser logins. A browser cannot add headers to some requests, so it gets a cookie that replaces the access key for
- * twelve hours. The cookie identifies the account and the key. Every request looks up that key, so revoking the key
+ * twelve hours.
+ *
+ * The cookie identifies the account and the access key. Every request looks up that key, so revoking the key
  * invalidates the cookie.
  *
- * The cookie is signed with two secrets: the access key's hash, which is in the replicated state, and the cluster key,
- * which is not. Every node can therefore verify a cookie without storing it, and a stolen backup is not enough to forge
- * one.
+ * The cookie is signed with two secrets: the access key's hash and the cluster key. Every node has both, and can verify
+ * a cookie without storing it. The cluster key is not part of the replicated state, so a stolen backup is not enough to
+ * forge a cookie.
  */
 import { Clock, Context, Effect, Layer } from "effect"
 import { Buffer } from "node:buffer"
@@ -25,7 +27,10 @@ export class Logins extends Context.Service<Logins, {
   static readonly layer = Layer.effect(Logins, Effect.suspend(() => make))
 }
 
-/** The signing secret of a node without a cluster key is empty, so its cookies depend only on the replicated state. */
+/**
+ * The cookie signing secret for a node without a cluster key. It is empty, so the signature depends only on the access
+ * key's hash.
+ */
 const noSecrets = Effect.succeed([""])
 
 const make = Effect.gen(function*() {

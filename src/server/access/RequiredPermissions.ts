@@ -8,11 +8,15 @@ import type { MissingPermission } from "./DenialMessages.ts"
 export type Operation = keyof typeof required
 
 /**
- * - A `LockPermission` is required for the named lock, and a `ClusterPermission` for the whole cluster.
- * - `some acquire` requires permission to acquire at least one lock.
- * - `known` requires any valid access key, and `cluster key` requires the cluster key.
- * - `own` applies to the caller's own sessions. A caller with a key needs no further permission, and a caller without
- *   one needs `some acquire`.
+ * What an operation requires of its caller.
+ *
+ * - A `LockPermission`: that permission for the named lock.
+ * - A `ClusterPermission`: that permission for the whole cluster.
+ * - `some acquire`: permission to acquire at least one lock.
+ * - `known`: any valid access key.
+ * - `cluster key`: the cluster key.
+ * - `own`: for operations on the caller's own sessions. Any valid key is enough; a caller without a key needs `some
+ *   acquire`.
  */
 export type Requirement = LockPermission | "some acquire" | ClusterPermission | "known" | "own" | "cluster key"
 

@@ -56,8 +56,8 @@ export class UnauthenticatedCallers {
 }
 
 /**
- * Returns the permission to suggest for a caller that performed this operation. Returns null if any key allows the
- * operation or the acquire permission implies it. `admin` is never suggested.
+ * Returns the permission to suggest for a caller that performed this operation. Returns null if the operation needs no
+ * specific permission, or if the acquire permission already covers it. `admin` is never suggested.
  */
 const permissionUsed = (operation: Operation, name: string | undefined): string | null => {
   const permission = required[operation]

@@ -39,9 +39,11 @@ export class ClusterAdmin extends Context.Service<ClusterAdmin, {
     id: NodeId
   ) => Effect.Effect<void, NotFound | ChangeInProgress | ChangeRefused | Unavailable>
   /**
-   * Transfers leadership and returns the new leader. Succeeds without effect if the target is already the leader. Fails
-   * with `not-a-voter` if the target is a learner, and with `unreachable` if the target (or, without a target, every
-   * other voter) cannot take over. Nodes of the first release do not support transfers, and count as `unreachable`.
+   * Transfers leadership and returns the new leader. Succeeds without effect if the target is already the leader.
+   *
+   * Fails with `not-a-voter` if the target is a learner. Fails with `unreachable` if the target cannot take over, or if
+   * no target is given and no other voter can. Nodes of the first release do not support transfers, and count as
+   * `unreachable`.
    */
   readonly transferLeadership: (
     transfer: Transfer

@@ -5,7 +5,7 @@
 import type { ClusterEvent, EventLog, Missing, Position, Read } from "../../node/EventLog.ts"
 import { Batch, idOf, SharedEvent, toWatchEvent } from "./EventBatch.ts"
 
-/** A watcher's event filter: the lock names and prefixes that it receives, and the event format that it supports. */
+/** A watcher's event filter: the lock names and prefixes to watch, and the event format that the watcher supports. */
 export interface View {
   /** A cache key. Two views have the same key if and only if they are equal. */
   readonly key: string
@@ -36,7 +36,9 @@ interface ReadResult {
   readonly batch: Batch
   /** The reason why events before this batch are missing, or null if there is no gap. */
   readonly missing: Missing | null
-  /** The end of the gap, if events are missing: the position just before the oldest event that the node still has. */
+  /**
+   * If events are missing, the position at which the gap ends: just before the oldest event that the node still has.
+   */
   readonly gapEnd: Position
   /** The position for the next read. */
   readonly upTo: Position

@@ -26,8 +26,8 @@ export interface WatcherAccess {
 
 export class Events extends Context.Service<Events, {
   /**
-   * Opens an event stream. The stream first reports its starting position, and later reports its current position
-   * periodically. Without `audience`, it includes all events for the prefix.
+   * Opens an event stream. The stream first reports its starting position, and then periodically reports its current
+   * position. If `audience` is omitted, no permission filter is applied, and the stream has all events for the prefix.
    */
   readonly watch: (
     options: WatchOptions,
@@ -80,8 +80,8 @@ const viewOf = ({ words }: WatchOptions, { scopes }: WatcherAccess): () => View 
 }
 
 /**
- * Creates the effect that pulls a watcher's next batch. One fiber per stream waits for loss of permission, because
- * racing every batch against it would be expensive.
+ * Creates the effect that pulls a watcher's next batch. A separate fiber per stream detects a loss of permission,
+ * because a separate race for every batch would be expensive.
  */
 const pullOf = Effect.fnUntraced(function*(fanOut: FanOut, watcher: Watcher, { untilDenied }: WatcherAccess) {
   let denial: Effect.Effect<never> | null = null

@@ -1,11 +1,9 @@
 /**
  * Delivers events to all watchers of a node. Delivery happens in rounds, interleaved with request processing.
  *
- * Watchers at the same position are served in the same round, so they share one batch. A round starts with the first
- * event after an idle period, but no sooner than `paceMillis` after the previous one, which coalesces bursts. It yields
- * after every few watchers.
- *
- * A watcher that has not requested its next batch is skipped, and costs nothing.
+ * The first event after an idle period starts a round. Rounds are at least `paceMillis` apart, which coalesces bursts
+ * of events. Watchers at the same position are served in the same round and share one batch. A round yields to other
+ * fibers after every few watchers, and skips any watcher that has not requested its next batch.
  */
 import { Clock, Context, Effect } from "effect"
 import { compare, type Position } from "../../node/EventLog.ts"

@@ -1,8 +1,8 @@
 /**
- * One watcher's cursor in the node's event log. It advances until the watcher falls behind or the node stops.
+ * One watcher's cursor in the node's event log. The cursor advances until the watcher falls behind or the node stops.
  *
- * No event is dropped silently: missing events are reported as a gap. A watcher that is ahead of this node waits. An
- * idle watcher periodically receives its current position.
+ * No event is dropped silently: missing events are reported as a gap. If the cursor is ahead of this node's log, the
+ * watcher waits. An idle watcher periodically receives its current position.
  */
 import type { WatchEvent } from "../../api/Events.ts"
 import { compare, type EventLog, type Position } from "../../node/EventLog.ts"
@@ -15,8 +15,8 @@ export interface Watcher {
   /** Returns the watcher's current event filter, which changes with its permissions. */
   readonly view: () => View
   /**
-   * The watcher's lifecycle state. In `new` and `resuming`, no event has been read yet. `resuming` means that the
-   * client supplied an event ID to resume from.
+   * The watcher's lifecycle state. The states `new` and `resuming` both mean that no event has been read yet. In
+   * `resuming`, the client supplied an event ID to resume from.
    */
   phase: "new" | "resuming" | "following" | "ended"
   position: Position
@@ -72,8 +72,9 @@ export const disconnect = (watcher: Watcher, reason: "too-slow" | "stopping"): B
 }
 
 /**
- * Moves a watcher that has stayed ahead of this node to the end of the event log, and reports a gap. The node would
- * have caught up with any other member by now, so the position must come from another cluster or from before a restore.
+ * Handles a watcher whose position has stayed ahead of this node for too long: moves the watcher to the end of the
+ * event log, and reports a gap. Normal follower lag would have ended by now. The position must therefore come from
+ * another cluster, or from before a restore.
  */
 const resetToEnd = (watcher: Watcher, { end }: Log): Batch => {
   const { position } = watcher

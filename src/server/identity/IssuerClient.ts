@@ -1,6 +1,6 @@
 /**
- * Downloads an issuer's signing keys over verified TLS. It contacts only the hosts in the node's settings: it follows
- * no redirect, and no URL in a token or on another host.
+ * Downloads an issuer's signing keys over verified TLS. The client contacts only the hosts in the node's settings. It
+ * never follows a redirect, a URL in a token, or a URL that points to another host.
  */
 import { Effect, Schema } from "effect"
 import { Buffer } from "node:buffer"
@@ -30,7 +30,10 @@ const KeySet = Schema.Struct({ keys: Schema.Array(Schema.Record(Schema.String, S
 
 const discoveryPath = "/.well-known/openid-configuration"
 
-/** Fails with the reason. Files are read for each download, because Kubernetes replaces them. */
+/**
+ * Downloads an issuer's signing keys, or fails with a message. Credential files are read again for each download,
+ * because Kubernetes rotates them.
+ */
 export const fetchKeys = (issuer: Issuer): Effect.Effect<PublishedKeys, string> =>
   Effect.timeoutOrElse(issuer._tag === "Kubernetes" ? fromKubernetes(issuer) : fromOidc(issuer), {
     duration: timeoutMillis,
@@ -38,8 +41,9 @@ export const fetchKeys = (issuer: Issuer): Effect.Effect<PublishedKeys, string> 
   })
 
 /**
- * Both documents come from the API server. Its issuer URL and `jwks_uri` often name hosts that a pod cannot reach, and
- * the node's own token must not be sent to them.
+ * Downloads the discovery document and the signing keys directly from the Kubernetes API server. The issuer URL and
+ * `jwks_uri` in the discovery document are not followed. They often name hosts that a pod cannot reach, and the node's
+ * own token must not be sent to those hosts.
  */
 const fromKubernetes = Effect.fnUntraced(
   function*({ apiUrl, credentialsDir }: Extract<Issuer, { _tag: "Kubernetes" }>) {
@@ -66,7 +70,10 @@ const discoverKeysUrl = Effect.fnUntraced(function*(name: string, options: Reque
   )
 })
 
-/** An empty set counts as a failure, so that a faulty response does not invalidate every token. */
+/**
+ * Downloads a key set. An empty set is treated as a failed download, so that a faulty response does not invalidate
+ * every token.
+ */
 const getKeys = (url: string, options: RequestOptions): Effect.Effect<ReadonlyArray<Jwk>, string> =>
   getJson(url, KeySet, options).pipe(
     Effect.map(({ keys }) => keys.filter(({ use = "sig" }) => use === "sig")),
@@ -74,7 +81,7 @@ const getKeys = (url: string, options: RequestOptions): Effect.Effect<ReadonlyAr
   )
 
 interface RequestOptions {
-  /** In PEM. Default: Node's trust store. */
+  /** The trusted CA certificates, in PEM format. Defaults to the trust store of Node.js. */
   readonly ca?: string
   readonly bearer?: string
 }
@@ -128,7 +135,10 @@ const getText = (url: string, tls: Socket, { bearer }: RequestOptions): Effect.E
     }
   })
 
-/** An empty CA file is an error, because TLS would fall back to Node's trust store. */
+/**
+ * Reads a CA or token file. An empty file is an error: with an empty CA, TLS would fall back to the trust store of
+ * Node.js.
+ */
 const readText = (path: string): Effect.Effect<string, string> =>
   Effect.tryPromise({
     try: () => readFile(path).then(pemOf),
@@ -137,5 +147,5 @@ const readText = (path: string): Effect.Effect<string, string> =>
 
 const below = (base: string, path: string): string => base.replace(/\/$/, "") + path
 
-/** Quotes and shortens text that another party controls. */
+/** Quotes and truncates untrusted text for use in a message. */
 export const quoted = (text: string): string => JSON.stringify(text.slice(0, 300))

@@ -1,8 +1,7 @@
 /**
- * Caches one issuer's signing keys. A single fiber downloads them: periodically, and early if a token names an unknown
- * key, as it does after a rotation. Downloads are always ten seconds apart, whatever callers send.
- *
- * If the issuer is down, the cached keys stay usable until they reach their maximum age.
+ * Caches one issuer's signing keys. A single fiber downloads the keys periodically. It downloads them early if a token
+ * names an unknown key, which happens after a key rotation. Downloads are at least ten seconds apart, regardless of
+ * what callers send. If the issuer is down, the cached keys stay usable until they reach their maximum age.
  */
 import { Clock, Deferred, Effect, Latch, type Scope } from "effect"
 import { Overloaded } from "../../api/Problems.ts"
@@ -10,14 +9,14 @@ import type { Jwk, PublishedKeys } from "./IssuerClient.ts"
 
 export interface SigningKey {
   readonly jwk: Jwk
-  /** Set when a download no longer contains the key. */
+  /** Set when the issuer no longer publishes this signing key. */
   isWithdrawn: boolean
 }
 
 const fetchIntervalMillisMin = 10_000
 const refreshMillisMax = 300_000
 
-/** Limits the memory for key IDs that callers invent. */
+/** The maximum number of unknown key IDs tracked. Callers can send arbitrary IDs, so memory use must be bounded. */
 const requestedMax = 100
 
 interface Options {
@@ -29,16 +28,19 @@ interface Options {
 export class IssuerKeys {
   readonly #options: Options
   readonly #clock: Clock.Clock
-  /** By their JSON text, so that a key keeps its object across downloads. */
+  /** The cached signing keys, indexed by their JSON text. An unchanged key keeps the same object across downloads. */
   #keys = new Map<string, SigningKey>()
   #iss: string | null = null
   #fetchedAt = -Infinity
   /** Why the latest download failed; null if it succeeded. */
   #failure: string | null = null
-  /** Completes with the next download. Null while the rate limit forbids one. */
+  /** Completes when the next key download finishes. Null while the rate limit prevents another download. */
   #next: Deferred.Deferred<void> | null = Deferred.makeUnsafe()
   readonly #isWanted = Latch.makeUnsafe(false)
-  /** The key IDs that callers waited for in the latest download. If it lacks one, the issuer has no such key. */
+  /**
+   * The key IDs that callers requested before the latest download. If one of these IDs is still unknown, the issuer has
+   * no such key.
+   */
   readonly #requested = new Set<string | undefined>()
 
   private constructor(options: Options, clock: Clock.Clock) {
@@ -46,7 +48,7 @@ export class IssuerKeys {
     this.#clock = clock
   }
 
-  /** Starts the first download, but does not wait for it: a node must start while its issuer is down. */
+  /** Starts the first key download in the background. A node must be able to start while the issuer is down. */
   static readonly make = (options: Options): Effect.Effect<IssuerKeys, never, Scope.Scope> =>
     Effect.map(Clock.Clock, (clock) => new IssuerKeys(options, clock)).pipe(
       Effect.tap((keys) => Effect.forkScoped(Effect.forever(keys.#refresh())))
@@ -66,7 +68,10 @@ export class IssuerKeys {
     return this.#now() - this.#fetchedAt < this.#options.ageMillisMax
   }
 
-  /** Returns null if the issuer has no such key. Fails if the node cannot find out at present. */
+  /**
+   * Returns the signing key with this ID, or null if the issuer has no such key. Fails if the node cannot currently
+   * tell whether the key exists.
+   */
   find(kid: string | undefined): Effect.Effect<SigningKey | null, Overloaded> {
     return Effect.suspend(() => {
       const next = this.#next
@@ -86,14 +91,16 @@ export class IssuerKeys {
     return Effect.fail(new Overloaded({ detail: `This node ${cause}. Nothing was done.` }))
   }
 
-  /** A token may omit its key ID only if the issuer has a single key (OpenID Connect Core §10.1). */
+  /**
+   * Looks up a cached key. A token may omit its key ID only if the issuer has a single key (OpenID Connect Core §10.1).
+   */
   #cached(kid: string | undefined): SigningKey | null {
     if (!this.isFresh) return null
     const keys = [...this.#keys.values()]
     return keys.find(({ jwk }) => kid === undefined ? keys.length === 1 : jwk["kid"] === kid) ?? null
   }
 
-  /** One download, and the wait until the next one is due. */
+  /** Downloads the keys once, and then waits until the next download is due. */
   #refresh(): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       yield* Effect.matchEffect(this.#options.fetch, {
@@ -132,7 +139,7 @@ export class IssuerKeys {
     )
   }
 
-  /** Logs each reason once, because downloads are retried indefinitely. */
+  /** Logs a failed key download. Downloads are retried indefinitely, so each reason is logged only once. */
   #report(reason: string): Effect.Effect<void> {
     if (reason === this.#failure) return Effect.void
     this.#failure = reason

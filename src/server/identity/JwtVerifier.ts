@@ -1,6 +1,7 @@
 /**
- * Verifies identity tokens with `jose`: algorithm, signature, issuer, audience and validity period. The unverified
- * claims only select one of the configured issuers, and the unverified header only one of that issuer's keys.
+ * Verifies identity tokens with `jose`: algorithm, signature, issuer, audience and validity period. Before
+ * verification, a token's claims are used only to select a configured issuer, and its header only to select one of that
+ * issuer's keys.
  */
 import { Clock, DateTime, Effect, Layer, Result, type Scope } from "effect"
 import { decodeJwt, decodeProtectedHeader, errors, type JWK, type JWTPayload, jwtVerify } from "jose"
@@ -13,7 +14,10 @@ import { fetchKeys, quoted } from "./IssuerClient.ts"
 import { IssuerKeys, type SigningKey } from "./IssuerKeys.ts"
 import { TokenVerifier, type Verification, type Verified } from "./TokenVerifier.ts"
 
-/** A new token must not be rejected because the issuer's clock is ahead. Expiry has no tolerance: see `Verified`. */
+/**
+ * The tolerance for an issuer whose clock is ahead of this node's, so that newly issued tokens are accepted. The
+ * tolerance does not apply to token expiry (see `Verified`).
+ */
 const clockSkewSeconds = 60
 
 /** HTTP and etcd clients send their token with every request, so successful verifications are cached. */
@@ -55,7 +59,7 @@ export const make = Effect.fnUntraced(function*(
   }
 })
 
-/** What a token says about itself, before verification. */
+/** The unverified claims and header fields of an identity token. */
 interface Claimed {
   readonly iss: string
   readonly alg: string
@@ -70,7 +74,10 @@ const claimsOf = (token: string): Claimed | null =>
     return isWellFormed ? { iss, alg, kid } : null
   }))
 
-/** The `iss` of Kubernetes is known only after a download. Until then, any other token may be one of its tokens. */
+/**
+ * Finds the configured issuer of a token. The `iss` value of Kubernetes is unknown until its keys have been downloaded.
+ * Until then, a token that matches no other issuer may be a Kubernetes token, and has to wait for that download.
+ */
 const issuerOf = (
   settings: IdentitySettings,
   issuers: ReadonlyArray<IssuerKeys>,
@@ -123,7 +130,7 @@ const verifyWith = Effect.fnUntraced(function*(
   })
 })
 
-/** Converts a time claim, within the range that `wallTime` can format. */
+/** Converts a JWT time claim to milliseconds, clamped to the range that `wallTime` can format. */
 const millisOf = (seconds = 0): number => Math.min(Math.max(1, seconds * 1_000), 8.64e15)
 
 const verifiedAs = (issuer: string, { exp, sub }: JWTPayload, signingKey: SigningKey): Verification =>
@@ -131,7 +138,10 @@ const verifiedAs = (issuer: string, { exp, sub }: JWTPayload, signingKey: Signin
     ? { _tag: "Verified", issuer, subject: sub, expiresAt: millisOf(exp), signingKey }
     : rejected("has no valid `sub` claim")
 
-/** `jose` checks the claims only after the signature, so the subject in a claim error is authentic. */
+/**
+ * Converts a `jose` error to a rejection. `jose` verifies the signature before the claims, so the subject reported with
+ * a claim error is authentic.
+ */
 const rejectionFor = (error: unknown, issuer: string, audiences: ReadonlyArray<string>): Verification => {
   if (!(error instanceof errors.JWTClaimValidationFailed || error instanceof errors.JWTExpired)) {
     return rejected("has an invalid signature")

@@ -1,6 +1,7 @@
 /**
- * An identity token that a caller has presented. A port creates it, and the guard verifies it once and binds it to an
- * account. Every operation then checks that the token and its mapping are still valid, which needs no cryptography.
+ * An identity token that a caller has presented. The guard verifies the token once and binds it to an account. Each
+ * later operation only checks that the token and its account mapping are still valid, which needs no cryptography. The
+ * port that receives the token creates this object.
  */
 import { Effect } from "effect"
 import type { Account, Identity } from "../../access/AccessState.ts"
@@ -18,7 +19,10 @@ export class PresentedToken {
     this.#text = text
   }
 
-  /** If this node has no mapping for the identity, it runs `catchUp` first, because the mapping may be new. */
+  /**
+   * Verifies the token and binds it to an account. If this node has no account for the identity, the mapping may be
+   * new, so `catchUp` runs first.
+   */
   verify<E>(
     verifier: TokenVerifier,
     access: () => AccessTable,
@@ -39,19 +43,19 @@ export class PresentedToken {
     return this.#account
   }
 
-  /** Present if the signature is valid. */
+  /** The token's issuer and subject. Undefined unless the token's signature is valid. */
   get identity(): Identity | undefined {
     const verification = this.#verification
     if (verification._tag === "Verified") return { issuer: verification.issuer, subject: verification.subject }
     return verification._tag === "Rejected" ? verification.identity : undefined
   }
 
-  /** If the token is not from a configured issuer, the message that says so. */
+  /** Why the token is ignored, if it is not from a configured issuer; otherwise null. */
   get ignoredBecause(): string | null {
     return this.#verification._tag === "Foreign" ? this.#verification.detail : null
   }
 
-  /** In Unix milliseconds; null unless the token is verified. */
+  /** The token's expiry time in Unix milliseconds; null unless the token is verified. */
   get expiresAt(): number | null {
     return this.#verification._tag === "Verified" ? this.#verification.expiresAt : null
   }
@@ -61,8 +65,9 @@ export class PresentedToken {
   }
 
   /**
-   * The token's account, or the reason why it has none. A connection never moves to another account, because it caches
-   * the sessions of its account.
+   * Returns the token's account, or the reason why the token is not accepted. If the identity has since been mapped to
+   * a different account, the token is rejected. A connection cannot switch accounts, because it caches its account's
+   * sessions.
    */
   resolve(table: AccessTable, now: number): Account | string {
     const verification = this.#verification

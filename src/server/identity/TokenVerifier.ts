@@ -9,7 +9,10 @@ import type { Overloaded } from "../../api/Problems.ts"
 /** A token with a valid signature, issuer and audience. `issuer` is the name in the node's settings. */
 export interface Verified extends Identity {
   readonly _tag: "Verified"
-  /** In Unix milliseconds. The guard checks it for every operation, because a connection can outlast its token. */
+  /**
+   * The token's expiry time in Unix milliseconds. A connection can outlast its token, so the guard checks the expiry
+   * for every operation.
+   */
   readonly expiresAt: number
   /** `isWithdrawn` becomes true when the issuer no longer publishes the key. */
   readonly signingKey: { readonly isWithdrawn: boolean }
@@ -17,15 +20,20 @@ export interface Verified extends Identity {
 
 export type Verification =
   | Verified
-  /** `identity` is present if the signature is valid. */
+  /** The token was rejected. `identity` is present if the token's signature is valid. */
   | { readonly _tag: "Rejected"; readonly detail: string; readonly identity?: Identity }
-  /** The issuer is not configured. Proxies add tokens of their own, so this counts as having no credentials. */
+  /**
+   * The token's issuer is not configured. The caller is treated as having no credentials, because a proxy may have
+   * added the token.
+   */
   | { readonly _tag: "Foreign"; readonly detail: string }
 
 export interface TokenVerifier {
   /** The names of the configured issuers. */
   readonly issuers: ReadonlyArray<string>
-  /** Fails if the node cannot decide, because it lacks the issuer's current keys. */
+  /**
+   * Verifies an identity token. Fails if the node cannot verify the token because it lacks the issuer's current keys.
+   */
   readonly verify: (token: string) => Effect.Effect<Verification, Overloaded>
 }
 
@@ -34,7 +42,7 @@ const noIssuers = Effect.succeed<Verification>({
   detail: "this node accepts no identity tokens: start it with --oidc-issuers, or use an access key"
 })
 
-/** The default trusts no issuer. `JwtVerifier.layer` provides the real one. */
+/** The token verifier service. The default trusts no issuer; `JwtVerifier.layer` provides the real implementation. */
 export const TokenVerifier = Context.Reference<TokenVerifier>("server/identity/TokenVerifier", {
   defaultValue: () => ({ issuers: [], verify: () => noIssuers })
 })

@@ -2,12 +2,12 @@
  * An acquire that is tied to one request, as over HTTP: if the client disconnects, the attempt is withdrawn. This
  * module adds two features to the `Acquire` operation.
  *
- * Implicit sessions: the node opens a session for a client that has none, and renews it while the client waits.
+ * Implicit sessions: if the client has no session, the node opens one and renews it while the client waits.
  *
  * Long polling (`pollMs`): the client repeats the same request, so that no connection is idle for long. Each request is
- * one attempt, and `waitMs` counts from the first. Only the last request lets the wait time out in the cluster. Earlier
- * requests keep the queue position beyond the deadline, because a timeout between two requests could not be reported to
- * the client.
+ * one attempt, and `waitMs` is measured from the first request. A timeout between two requests could not be reported to
+ * the client. Earlier requests therefore keep the waiter queued beyond its deadline, and only the last request lets the
+ * wait time out.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../api/Fields.ts"
@@ -30,8 +30,8 @@ import type { Perform, SessionContext, SessionOperation, Unsubscribe } from "./S
 
 export interface AcquirePrimitives {
   /**
-   * Starts a session operation and reports its reply to a callback. Client RPC calls it directly, to avoid a fiber per
-   * operation. All other ports use `execute`.
+   * Starts a session operation and reports its reply to a callback. Only client RPC calls this function directly, to
+   * avoid a fiber per operation. All other ports use `execute`.
    */
   readonly perform: Perform
   /** Generates a session ID for the caller, without opening the session. */
@@ -112,7 +112,7 @@ const awaitPosition = (position: Position): Effect.Effect<Place> =>
 
 /**
  * Renews an implicit session while its client waits. `ttlMillis` is null if an earlier long-poll request opened the
- * session. In that case the session is renewed immediately, because nothing renews it between requests.
+ * session. That session was not renewed between the two requests, so it is renewed immediately.
  */
 const keepAlive = (
   perform: Perform,

@@ -82,8 +82,8 @@ const freeCommand =
   })
 
 /**
- * The `NotHolder` error for a force-release. The default message refers to the caller's own session, which does not
- * apply here.
+ * The `NotHolder` error for a force-release. It has its own message, because the default message refers to the caller's
+ * session.
  */
 const notHeld = (): NotHolder =>
   new NotHolder({ detail: "The lock has no holder, or none with this token. Nothing was released." })

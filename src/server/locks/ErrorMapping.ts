@@ -41,8 +41,8 @@ export const orUnreadable = <A, R>(
   )
 
 /**
- * Appends this node's diagnosis and advice to a `NoLeader` error. Use it only for reads and administration: released
- * CLIs recognize a failed lock operation by the default detail.
+ * Appends this node's diagnosis and advice to a `NoLeader` error. Use only for reads and administration. Lock
+ * operations must keep the default `detail`, because released CLIs match on that text.
  */
 export const withDiagnosis = <A, E, R>(
   { status }: Pick<RaftNode["Service"], "status">,

@@ -2,12 +2,13 @@
  * The lock service: all operations on locks and sessions, for every port.
  *
  * An implementation supplies `LockPrimitives`, in which every session operation goes through `perform`. `makeLocks`
- * builds the remaining operations on that function, so a wrapper such as `GuardedLocks` has only one function to
+ * builds the remaining operations on `perform`. A wrapper such as `GuardedLocks` thus has only one function to
  * intercept.
  *
- * An operation takes effect, fails with a reason, or fails with `OutcomeUnknown`. Its input is already within the
- * limits: HTTP and RPC check them while decoding, and the other ports call `checkLimits`. Session IDs stay `Redacted`
- * and appear in no error. An unknown session and a malformed ID get the same error.
+ * An operation takes effect, fails with a reason, or fails with `OutcomeUnknown`. Inputs must already be within the
+ * limits: HTTP and RPC check them while decoding, and the other ports call `checkLimits`.
+ *
+ * Session IDs stay `Redacted` and appear in no error. An unknown session and a malformed ID get the same error.
  */
 import { Context, Effect } from "effect"
 import type { Consistency } from "../../api/Fields.ts"
@@ -53,8 +54,8 @@ export interface LockPrimitives extends AcquirePrimitives {
     request: Free & MayEnd
   ) => Effect.Effect<Freed, NotHolder | InvalidRequest | NodeTooOld | Unavailable>
   /**
-   * Returns a lock's holders with their session hashes, for the Redis and etcd ports, whose clients have no session
-   * IDs. A hash is enough to renew and release, so it must never be sent to a client.
+   * Returns a lock's holders with their session hashes. Used by the Redis and etcd ports, whose clients have no session
+   * IDs. A hash is enough to renew or release a lock, so it must never be sent to a client.
    */
   readonly holders: (
     name: string,
@@ -101,8 +102,8 @@ export interface LockPrimitives extends AcquirePrimitives {
 export interface ExecuteOptions extends SessionHashes {
   readonly seqDone?: number | undefined
   /**
-   * If set, an acquire with an unknown outcome is not withdrawn, because the client can discover the grant by a read or
-   * a retry.
+   * If set, an acquire with an unknown outcome is not withdrawn. For clients that can find out whether they got the
+   * lock, by reading it or by retrying.
    */
   readonly keepsGrant?: true
 }
@@ -122,8 +123,8 @@ export class Locks extends Context.Service<
     /**
      * Acquires a lock. Opens an implicit session if the request has none, and supports long polling.
      *
-     * Interruption means that the client has disconnected, and withdraws the attempt, whether it is waiting or was
-     * just granted. After a success, the caller is responsible for the grant.
+     * Interruption is treated as a client disconnect: the attempt is withdrawn, even if the lock was just granted. Once
+     * the effect has succeeded, the caller is responsible for the grant.
      */
     readonly acquire: (name: string, request: Acquire) => Effect.Effect<Grant, AcquireError | Waiting | Unavailable>
   }

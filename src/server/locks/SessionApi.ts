@@ -18,8 +18,8 @@ type Service = Pick<Locks["Service"], "execute" | "sessionOf">
 export const renew = (locks: Service, session: SessionId) => renewWith(locks, session, { _tag: "RenewSession" })
 
 /**
- * Renews a session, and optionally changes its TTL or marks it as left by its client. The response has the effective
- * TTL.
+ * Renews a session. Optionally changes its TTL, or declares that the client has finished with its locks (minimum hold).
+ * The response has the effective TTL.
  */
 export const renewAs = (locks: Service, { seqDone, session, ...changes }: Renewal) =>
   renewWith<SessionExpired | NodeTooOld>(locks, session, { _tag: "RenewSession", ...changes }, seqDone)

@@ -29,8 +29,9 @@ export const hashOf = (id: SessionId, account: string | null): SessionHash => {
 export interface SessionHashes {
   readonly session: SessionHash
   /**
-   * The hash of the session ID without an account, tried as a fallback. It lets a running program keep its session
-   * after it obtains an access key. Absent if this node knows which hash is in use.
+   * A fallback hash, computed from the session ID without an account. A session that was opened without an access key
+   * is stored under this hash. The fallback lets a running program keep that session after it obtains a key. Absent if
+   * this node knows which hash is in use.
    */
   readonly former?: SessionHash | undefined
   /** The account that takes ownership of the session at its next renewal, if the session was opened without a key. */
@@ -63,8 +64,9 @@ export const makeSessionOf = (node: Pick<RaftNode["Service"], "access" | "hasSes
 }
 
 /**
- * Returns the account to record in a new session. No account is recorded while the cluster has no keys, so that older
- * releases can read the log entry. Unauthenticated callers share the account `anonymous` if that account has limits.
+ * Returns the account to record in a new session. While the cluster has no access keys, no account is recorded, because
+ * older releases could not read the log entry. Unauthenticated callers are recorded as `anonymous` only if that account
+ * has limits.
  */
 const recorded = (
   node: Pick<RaftNode["Service"], "access">,
@@ -79,8 +81,8 @@ export const sessionAccountOf = (node: Pick<RaftNode["Service"], "access">, call
   recorded(node, accountOf(node.access(), caller))
 
 /**
- * Whether a caller with the account `own` may use a session of `account`. Anonymous sessions are usable by anyone,
- * because a client may obtain a key after opening its session.
+ * Whether a caller whose account is `own` may use a session that belongs to `account`. Any caller may use an anonymous
+ * session, because a client may obtain a key after opening its session.
  */
 export const isUsableBy = (account: string | undefined, own: string | undefined): boolean =>
   account === undefined || account === anonymous || account === own

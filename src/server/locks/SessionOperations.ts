@@ -47,8 +47,8 @@ export interface AcquireOperation extends AcquireInput, MayEnd {
 }
 
 /**
- * A session renewal. The reply has the effective TTL (see `renewSession` in the lock table). The sequence number `seq`
- * orders the optional changes `ttlMs` and `leaves`.
+ * A session renewal. The reply has the effective TTL (see `renewSession` in the lock table). A renewal that sets
+ * `ttlMs` or the `leaves` flag carries a sequence number (`seq`), which keeps such changes in order.
  */
 interface RenewOperation {
   readonly _tag: "RenewSession"
@@ -89,8 +89,8 @@ export interface SessionContext extends SessionHashes {
   /** The caller of the operation. Defaults to an unauthenticated caller. */
   readonly caller?: Caller
   /**
-   * If set, an acquire with an unknown outcome is not withdrawn, because the client can discover the grant by a read or
-   * a retry.
+   * If set, an acquire with an unknown outcome is not withdrawn. For clients that can find out whether they got the
+   * lock, by reading it or by retrying.
    */
   readonly keepsGrant?: true
   /** The parent of the spans that the node records. */
@@ -98,12 +98,12 @@ export interface SessionContext extends SessionHashes {
 }
 
 /**
- * Unsubscribes from the reply.
+ * Stops waiting for an operation's reply. The argument decides what happens to a pending acquire:
  *
- * - Without an argument, a waiter stays queued as long as its session is alive, and the guard keeps checking it.
- * - `withdraw` gives up the queue position, or a grant made in the meantime. A node that is shutting down leaves
- *   waiters queued, where a retry on another node finds them.
- * - `ask again` drops the request from this node, because the client's next request takes over its queue position.
+ * - No argument: the waiter stays queued while its session is alive, and its permission is still checked.
+ * - `"withdraw"`: the waiter leaves the queue, or releases the lock if it was granted in the meantime. A node that is
+ *   shutting down keeps the waiter queued instead, so that the client can retry on another node.
+ * - `"ask again"`: this node drops the request, and the client's next request takes over the queue position.
  */
 export type Unsubscribe = (then?: "withdraw" | "ask again") => void
 
@@ -115,9 +115,10 @@ type Node = Proposer & Pick<RaftNode["Service"], "access">
 type Withdraw = (attempt: Acquire) => void
 
 /**
- * Returns a function that withdraws one acquire attempt in the background, leaving later attempts unaffected. Without a
- * leader, it retries 30 times and then relies on the session's TTL. For a session without a TTL, it retries until there
- * is a leader.
+ * Returns a function that withdraws one acquire attempt in the background. Later attempts are unaffected.
+ *
+ * While there is no leader, the withdrawal is retried 30 times; after that, the session's TTL cleans up. If the session
+ * has no TTL, the withdrawal is retried until there is a leader.
  */
 export const makeWithdraw = (node: Pick<RaftNode["Service"], "nextRequest" | "submit">) =>
   Effect.map(FiberSet.makeRuntime(), (run): Withdraw => ({ lock, mint, owner, request: attempt, session }) => {
@@ -158,8 +159,8 @@ export const makePerform =
   }
 
 /**
- * Starts an acquire that opens an implicit session, and withdraws it if the outcome is unknown. The client never learns
- * the session ID in that case, so it could neither retry nor release.
+ * Starts an acquire that opens an implicit session. If the outcome is unknown, the acquire is withdrawn. The client
+ * never learns the session ID in that case, so it could neither retry nor release the lock.
  */
 const startInImplicitSession = (
   start: (session: SessionHash, settle: Settle) => Unsubscribe,

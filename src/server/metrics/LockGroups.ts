@@ -1,6 +1,7 @@
 /**
- * Collects the lock metrics by account and name prefix. A scrape computes them from the lock table, so they add nothing
- * to the cost of an acquire. Labels never contain lock names, which the permission `see` does not cover.
+ * Collects the lock metrics by account and name prefix. The metrics are computed from the lock table during a scrape,
+ * and add nothing to the cost of an acquire. Labels never contain lock names, because the `see` permission does not
+ * allow reading them.
  */
 import { Effect } from "effect"
 import { anonymous } from "../../access/AccessState.ts"
@@ -8,10 +9,13 @@ import type { LockName } from "../../lock/Identifiers.ts"
 import type { LockSummary } from "../../lock/LockSummary.ts"
 import type { Exposition } from "./Exposition.ts"
 
-/** The locks whose oldest holder has this account, and whose longest configured prefix is this one. */
+/**
+ * The metrics of a group of locks. Locks are grouped by the account of their oldest holder, and by the longest
+ * configured prefix that matches their name.
+ */
 export interface LockGroup {
   readonly account: string
-  /** Empty if no configured prefix matches. */
+  /** The group's lock name prefix. Empty if no configured prefix matches. */
   readonly prefix: string
   holders: number
   waiters: number
@@ -21,11 +25,14 @@ export interface LockGroup {
   contendedHoldMs: number
 }
 
-/** Bounds the cardinality. The remaining groups are reported together, under a name that no account can have. */
+/**
+ * The maximum number of lock groups in the metrics, which bounds label cardinality. Further groups are combined under a
+ * name that no real account can have.
+ */
 export const groupsMax = 100
 const otherAccounts = "(other)"
 
-/** Reads the table in chunks, and lets the node do other work between them. */
+/** Reads the lock table in chunks, and yields to other work between chunks. */
 export const groupLocks = Effect.fnUntraced(function*(
   summariesAfter: (name: LockName | undefined) => ReadonlyArray<LockSummary>,
   prefixes: ReadonlyArray<string>
@@ -64,7 +71,10 @@ const add = (group: LockGroup, part: LockSummary | LockGroup, contendedHoldMs: n
   return group
 }
 
-/** Keeps the groups with the longest contended holds, so that a stuck lock keeps its labels, and then the largest. */
+/**
+ * Limits the number of lock groups, and combines the rest into one. Groups are ranked by their longest contended hold,
+ * and then by their number of holders. A stuck lock therefore keeps its own labels.
+ */
 const limit = (groups: ReadonlyArray<LockGroup>): ReadonlyArray<LockGroup> => {
   if (groups.length <= groupsMax) return groups
   const ranked = groups.toSorted((a, b) => b.contendedHoldMs - a.contendedHoldMs || b.holders - a.holders)

@@ -49,7 +49,10 @@ const make = Effect.gen(function*() {
   })
 })
 
-/** The first configured origin, or else this node's address. A browser can log in to another machine only over TLS. */
+/**
+ * Returns the dashboard URL: the first configured origin, or else this node's address. The address uses HTTPS if
+ * available, because a remote browser can log in only over TLS.
+ */
 const dashboardUrl = (config: NodeConfig["Service"]): string => {
   const { clusterKeyFile, ownOrigins, tls: { authority, certificate } } = config
   const hasTls = clusterKeyFile !== null || authority !== null || certificate !== null

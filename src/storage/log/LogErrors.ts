@@ -65,8 +65,8 @@ export const attempt = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogS
   })
 
 /**
- * Runs a SQLite transaction. If a write fails but the disk is not full, space may just have been freed, so the
- * transaction is retried once. A failed sync is never retried.
+ * Runs a SQLite transaction. If a write fails although the disk now has space, the transaction is retried once, because
+ * the space may have been freed only just now. A failed sync is never retried.
  */
 export const attemptWithRetry = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
   Effect.catchIf(
@@ -148,9 +148,9 @@ const probeChunkBytes = 1_048_576
 const probeChunks = 16
 
 /**
- * Writes a temporary file next to the log to find out whether a write failed for lack of space. SQLite reports a full
- * disk as such, but an exceeded quota (EDQUOT) as an I/O error. Returns the system's message, or null if the probe
- * succeeds or fails for another reason.
+ * Writes a temporary file next to the log to find out whether a write failed for lack of space. The probe is needed
+ * because SQLite reports an exceeded disk quota (EDQUOT) as a generic I/O error, not as a full disk. Returns the
+ * system's message if space is exhausted, and otherwise null.
  */
 const probeDiskFull = (dataDir: string): string | null => {
   try {

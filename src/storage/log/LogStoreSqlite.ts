@@ -89,9 +89,9 @@ const open = Effect.fnUntraced(function*(dataDir: string) {
 })
 
 /**
- * Checkpoints whatever a killed process left in the write-ahead log. A sync would not be enough: after a failed sync
- * the page cache can hold data that is not on disk, and the next sync still reports success. Rewriting the data forces
- * it to be synced again.
+ * Checkpoints any data that a killed process left in the write-ahead log. A sync alone would not be enough. After a
+ * failed sync, the page cache can hold data that is not on disk, and the next sync still reports success. The
+ * checkpoint rewrites the data, which forces it to disk.
  */
 const checkpointOnOpen = (dataDir: string, database: DatabaseSync, { sync }: WalSync.WalSync) =>
   attempt(dataDir, () => database.exec("PRAGMA wal_checkpoint(TRUNCATE)")).pipe(

@@ -1,9 +1,9 @@
 /**
- * Implements `--rejoin`: moves a node's data aside once, so that the node joins as a new member and fetches the
- * cluster's data. Nothing is deleted; the old data stays in a subdirectory until an operator removes it.
+ * Implements `--rejoin`: moves a node's data aside, so that the node joins as a new member and fetches the cluster's
+ * data. Nothing is deleted; the old data stays in a subdirectory until an operator removes it.
  *
- * The flag may be left in a service definition, and must not act on every start: if all nodes did that, all data would
- * be lost. A marker file therefore disables it after the first use.
+ * A marker file disables the flag after its first use. An operator may forget the flag in a service definition, and if
+ * every node moved its data aside on every start, all data would be lost.
  */
 import { Effect, FileSystem, Path, type PlatformError } from "effect"
 import { existsSync, mkdirSync, readdirSync, renameSync } from "node:fs"
@@ -45,8 +45,8 @@ export const setAside = Effect.fnUntraced(function*(dataDir: string) {
 }, Effect.scoped)
 
 /**
- * The files to move, with the log first and its watermark last. If a crash interrupts the move, the log is missing
- * while its watermark remains, and no node starts in that state.
+ * Orders the files to move: the log first, and its watermark last. An interrupted move thus leaves a watermark without
+ * a log, and a node refuses to start in that state.
  */
 export const inOrder = (names: ReadonlyArray<string>): ReadonlyArray<string> => {
   const [log, watermark] = [LogFile.pathIn, Watermark.pathIn].map((pathIn) => basename(pathIn("")))

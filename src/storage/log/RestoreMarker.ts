@@ -1,9 +1,10 @@
 /**
- * The marker file of a data directory in which `snapshot restore` has not finished. No node starts while it exists.
+ * The marker file for an unfinished `snapshot restore`. A node refuses to start while the marker is in its data
+ * directory.
  *
- * After the first step of a restore, the directory has an empty log and no snapshot. A node started on it would
- * bootstrap a new cluster, with fencing tokens restarting at 1. The marker is therefore synced first and removed last.
- * The directory cannot be built elsewhere and renamed, because it may be a mount point.
+ * After the first step of a restore, the directory has an empty log and no snapshot. A node started on that directory
+ * would bootstrap a new cluster, with fencing tokens restarting at 1. The marker is therefore synced first and removed
+ * last. Building the directory elsewhere and renaming it is not an option, because the directory may be a mount point.
  */
 import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -34,7 +35,10 @@ export const refuse = (dataDir: string): void => {
   if (existsSync(pathIn(dataDir))) throw failure("unfinished", dataDir, "")
 }
 
-/** Removes the files of an interrupted restore. A missing marker means that a concurrent restore has finished. */
+/**
+ * Removes the files of an interrupted restore. Fails if the marker is gone, which means that a concurrent restore has
+ * finished.
+ */
 export const clear = (dataDir: string): void => {
   if (!existsSync(pathIn(dataDir))) throw failure("in-use", dataDir, "")
   const isOurs = (found: string) => found === "snapshots" || found.startsWith("log.")

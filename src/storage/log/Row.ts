@@ -74,7 +74,7 @@ const encodePayload = (payload: Payload): Uint8Array => {
   }
 }
 
-/** Returns undefined for a payload that this release cannot decode. */
+/** Decodes an entry's payload. Returns undefined if this release cannot decode it. */
 export const decodePayload = (kind: number, bytes: Uint8Array): Payload | undefined => {
   switch (kind) {
     case kinds.Noop:

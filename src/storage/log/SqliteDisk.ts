@@ -1,9 +1,10 @@
 /**
- * Writes to an open SQLite log: one transaction and one sync per write, with checkpoints small enough not to add
- * latency. A failed write leaves nothing behind, and a successful one survives a failure of the next checkpoint.
+ * Writes to an open SQLite log, with one transaction and one sync per write. Checkpoints are kept small enough not to
+ * add latency.
  *
- * Compacted entries are deleted a few rows per transaction, so that no transaction takes long. They are never read
- * again, because the log starts after them.
+ * A failed write leaves nothing behind. A successful write survives even if the next checkpoint fails. Compacted
+ * entries are deleted a few rows per transaction, to keep transactions short. The remaining compacted rows are never
+ * read, because they precede the start of the log.
  */
 import { Effect } from "effect"
 import type { DatabaseSync } from "node:sqlite"
@@ -27,9 +28,10 @@ import type { Watermark } from "./Watermark.ts"
 import type { Change, Disk, Tail } from "./WritePath.ts"
 
 /**
- * The bytes written between checkpoints. A checkpoint then takes about as long as two commits. Small writes do not fill
- * their pages, so the write-ahead log can grow to about 4 times this size, or 30 times while compacted entries are
- * being deleted.
+ * The number of bytes written between checkpoints. At this size, a checkpoint takes about as long as two commits.
+ *
+ * The write-ahead log itself can be larger, because small writes do not fill their pages. It grows to about 4 times
+ * this size, or 30 times while compacted entries are being deleted.
  */
 const checkpointBytes = 1_048_576
 
@@ -86,11 +88,12 @@ export const makeSqliteDisk = (options: Options): Disk => {
 }
 
 /**
- * Checkpoints the write-ahead log when it reaches its limit. This happens before a write, so that a failed sync fails
- * that write. If the disk is too full for the checkpoint, the write itself may still fit.
+ * Checkpoints the write-ahead log when it reaches its size limit. The checkpoint runs before a write, so that a failed
+ * sync is reported as a failure of that write. If the disk is too full for the checkpoint, the write itself may still
+ * fit.
  *
- * All nodes write the same entries. If they all checkpointed before the same write, no quorum could make progress
- * meanwhile, so each store starts at a different offset.
+ * All nodes write the same entries, and would reach the limit together. No quorum could make progress while they all
+ * checkpoint, so each store starts counting from a different offset.
  */
 const makeCheckpoint = (database: DatabaseSync, dataDir: string, storeId: StoreId) => {
   const statement = database.prepare("PRAGMA wal_checkpoint(PASSIVE)")
@@ -113,8 +116,8 @@ const makeCheckpoint = (database: DatabaseSync, dataDir: string, storeId: StoreI
 }
 
 /**
- * The checkpoint cost of a write beyond its payload. Each write appends at least one page to the write-ahead log, but
- * successive writes change the same pages, which are copied only once.
+ * The estimated checkpoint cost of a write, in addition to its payload. Each write appends at least one page to the
+ * write-ahead log. However, successive writes change the same pages, and a checkpoint copies each page only once.
  */
 const overheadBytes = 1024
 
@@ -122,9 +125,9 @@ const overheadBytes = 1024
 const [sweptMin, sweptPerEntry] = [64, 2]
 
 /**
- * Returns a function that applies a change atomically and estimates the bytes that the change adds to the next
- * checkpoint. The first change also records the new boot count, because a node acknowledges nothing before its first
- * write.
+ * Returns a function that applies a change atomically, and estimates how many bytes the change adds to the next
+ * checkpoint. The first change also records the new boot count. That is early enough, because a node acknowledges
+ * nothing before its first write.
  */
 const makeTransact = (database: DatabaseSync, boots: number) => {
   const [begin, commit] = [database.prepare("BEGIN"), database.prepare("COMMIT")]

@@ -1,9 +1,9 @@
 /**
- * Makes a commit durable by syncing the write-ahead log after SQLite has written it.
+ * Makes a commit durable by calling `fdatasync` on the write-ahead log after SQLite has written it.
  *
- * SQLite would use `fsync`, which takes twice as long on a journaling file system because it also writes the
- * modification time. `fdatasync` omits only metadata that is not needed to read the file. SQLite still performs the
- * syncs around a checkpoint and for the header of a new write-ahead log.
+ * SQLite's own sync uses `fsync`, which also writes the modification time and takes twice as long on a journaling file
+ * system. `fdatasync` omits only metadata that is not needed to read the file. SQLite still performs the syncs around a
+ * checkpoint and for the header of a new write-ahead log.
  */
 import { Effect } from "effect"
 import { closeSync, fdatasync, fdatasyncSync, openSync } from "node:fs"

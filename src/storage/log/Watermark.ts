@@ -1,10 +1,12 @@
 /**
- * A small file next to the log that holds the sequence number of the last durable write. It detects a log that has lost
- * its tail.
+ * The watermark: a small file next to the log that holds the sequence number of the last durable write. It is used to
+ * detect a log that has lost its tail.
  *
- * SQLite treats the first bad frame in the write-ahead log as a torn write and ignores everything after it, and treats
- * a missing write-ahead log as empty. Both can hide acknowledged writes. The watermark is never synced. After a machine
- * crash it may be outdated or unreadable, and then proves nothing, but it is never ahead of the durable log.
+ * SQLite can silently lose acknowledged writes in two ways. It ignores everything after the first bad frame in the
+ * write-ahead log, assuming a torn write. It also treats a missing write-ahead log as empty.
+ *
+ * The watermark is never synced. After a machine crash it may be outdated or unreadable, which only weakens the check.
+ * It is never ahead of the durable log.
  */
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs"
 import { join } from "node:path"

@@ -38,9 +38,10 @@ export interface OpenSnapshot {
 export const sourceOf = (file: DiskFile): Source => ({ ...file, advice })
 
 /**
- * Opens the latest snapshot and deletes any older ones that a crash left behind. A killed process may have renamed the
- * file without syncing the directory. Deleting other files and resetting the log depend on that name, so the directory
- * is synced first.
+ * Opens the latest snapshot and deletes any older snapshots that a crash left behind.
+ *
+ * The directory is synced first, because a killed process may have renamed the latest snapshot without a sync. The
+ * rename must be durable before older files are deleted or the log is reset.
  */
 export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
   yield* disk.sync
@@ -62,7 +63,9 @@ const quarantine = Effect.fnUntraced(function*(disk: SnapshotDisk, corrupt: stri
   yield* disk.rename(corrupt, corrupt + quarantineSuffix)
 })
 
-/** Reads a byte range of a snapshot. A truncated file is an error, because the reader would otherwise retry forever. */
+/**
+ * Reads a byte range of a snapshot. Fails if the file is truncated; a short read would make the caller retry forever.
+ */
 const readExactly = Effect.fnUntraced(function*({ file, stored }: OpenSnapshot, offset: number, length: number) {
   const bytes = yield* file.read(offset, length)
   if (bytes.length >= Math.min(length, stored.bytes - offset)) return bytes

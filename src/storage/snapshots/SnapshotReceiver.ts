@@ -1,9 +1,9 @@
 /**
  * Receives a snapshot from another node into a temporary file, which survives an interrupted transfer and a restart.
- * The file is named after the checksum of the complete snapshot, so no other data is ever appended to it.
  *
- * The data is used only after the whole file is verified and synced. A corrupt file is deleted and fetched again. The
- * same happens after an I/O error, because the contents of a file are unknown after a failed sync.
+ * The file is named after the checksum of the complete snapshot, so data of another snapshot is never appended to it.
+ * The snapshot is used only after the whole file is verified and synced. After corruption or an I/O error, the file is
+ * deleted and fetched again, since a failed sync leaves its contents unknown.
  */
 import { Effect, Schema, Semaphore, Stream } from "effect"
 import { Snapshot } from "../../raft/Snapshot.ts"
