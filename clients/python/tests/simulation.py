@@ -21,7 +21,7 @@ class Sent(NamedTuple):
 
 
 class Simulation:
-    """A client of the nodes a, b and c. The attributes inject faults."""
+    """A client of the simulated nodes a, b and c. Tests inject faults by setting its attributes."""
 
     def __init__(self) -> None:
         self.server = MemoryServer()
@@ -31,11 +31,13 @@ class Simulation:
         self.frozen: set[str] = set()
         self.down: set[str] = set()
         self.responses: dict[str, Response] = {}
-        """By node: the response to every request."""
+        """A fixed response to every request, by node."""
+        self.closes = 0
+        """How many times the client has closed its connections."""
         self.latency = 0.0
         """The delay of each response."""
         self.suspended = 0.0
-        """Time that the lease clock has counted and the timers have not."""
+        """The simulated suspend time, which advances the lease clock but not the timers."""
 
     def now(self) -> float:
         return asyncio.get_running_loop().time() + self.suspended
@@ -65,7 +67,7 @@ class Simulation:
         return response
 
     async def close(self) -> None:
-        pass
+        self.closes += 1
 
 
 class _SkippingSelector(selectors.SelectSelector):

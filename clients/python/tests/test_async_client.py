@@ -1,4 +1,4 @@
-"""What is specific to asyncio: cancellation, in both directions."""
+"""The asyncio API: a lost lock cancels its task, and a cancelled task releases its lock."""
 
 import asyncio
 
@@ -80,7 +80,7 @@ def test_lead_restarts_the_work_after_a_loss(cluster: FakeCluster) -> None:
     assert asyncio.run(client.lead("leader", work, value="host")) == "host 2"
 
 
-def test_concurrent_jobs_take_turns_and_each_sees_its_own_lock(cluster: FakeCluster) -> None:
+def test_concurrent_jobs_run_one_at_a_time_and_each_has_its_own_current_lock(cluster: FakeCluster) -> None:
     @cluster.async_client().job("a")
     async def job() -> int:
         await asyncio.sleep(0.001)

@@ -4,10 +4,13 @@ import multiprocessing
 import os
 import pickle
 import queue
+import subprocess
+import sys
 import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -67,7 +70,7 @@ def test_threads_that_share_a_client_exclude_each_other(cluster: FakeCluster) ->
     assert events == [token for token in range(1, 41) for _ in range(2)]
 
 
-def test_held_lock_is_none_for_try_acquire_and_an_error_for_a_zero_wait(cluster: FakeCluster) -> None:
+def test_try_acquire_returns_none_and_zero_wait_raises_if_the_lock_is_held(cluster: FakeCluster) -> None:
     with cluster.client("ann").lock("a"):
         assert cluster.client().try_acquire("a") is None
         with pytest.raises(LockHeld, match="held by ann") as raised:
@@ -75,7 +78,7 @@ def test_held_lock_is_none_for_try_acquire_and_an_error_for_a_zero_wait(cluster:
     assert pickle.loads(pickle.dumps(raised.value)).holders == raised.value.holders
 
 
-def test_readers_and_permits_are_counted(cluster: FakeCluster) -> None:
+def test_shared_lock_excludes_writers_and_semaphore_enforces_its_permits(cluster: FakeCluster) -> None:
     client = cluster.client()
     with client.lock("book", shared=True), client.lock("book", shared=True, wait=0):
         assert client.try_acquire("book") is None
@@ -145,7 +148,7 @@ def test_job_rejects_a_function_whose_body_would_run_without_the_lock(cluster: F
         cluster.client().job("a")(coroutine)
 
 
-def test_lead_campaigns_again_after_its_own_loss_only(cluster: FakeCluster) -> None:
+def test_lead_campaigns_again_only_after_losing_the_election_lock(cluster: FakeCluster) -> None:
     def work(lock: Lock) -> None:
         if lock.token == 1:
             cluster.expire("leader")
@@ -173,6 +176,40 @@ def test_close_inside_the_work_returns_and_the_lock_is_released_afterward(cluste
         client.acquire("a")
 
 
+CLOSE_ON_SIGNAL = """
+import signal
+from holdfast import LockLost
+from holdfast.testing import FakeCluster
+
+for _ in range(20):
+    client = FakeCluster().client()
+    signal.signal(signal.SIGALRM, lambda *_: client.close())
+    try:
+        with client.lock("a", ttl=3600) as lock:
+            signal.setitimer(signal.ITIMER_REAL, 0.002)
+            while not lock.notice:
+                lock.sleep(0)
+    except LockLost as error:
+        print(error.reason)
+"""
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs SIGALRM")
+def test_close_in_a_signal_handler_does_not_deadlock_with_a_check_of_the_lock() -> None:
+    source = Path(__file__).parents[1] / "src"
+    output = subprocess.check_output([sys.executable, "-c", CLOSE_ON_SIGNAL], cwd=source, text=True, timeout=TIMEOUT)
+    assert output.split() == ["closed"] * 20
+
+
+def test_loss_wakes_every_thread_that_sleeps_on_the_lock(cluster: FakeCluster) -> None:
+    lock = cluster.client().acquire("a")
+    with ThreadPoolExecutor(3) as pool:
+        sleepers = [pool.submit(lock.sleep, 2 * TIMEOUT) for _ in range(3)]
+        eventually(lambda: all(sleeper.running() for sleeper in sleepers))
+        cluster.expire("a")
+        assert all(isinstance(sleeper.exception(TIMEOUT), LockLost) for sleeper in sleepers)
+
+
 @pytest.mark.parametrize(
     ("options", "error"),
     [({"timeout": 5}, TypeError), ({"ttl": 0}, ValueError), ({"wait": -1}, ValueError), ({"permits": 0}, ValueError)],
@@ -190,6 +227,9 @@ def test_forked_child_does_not_inherit_locks_but_can_use_the_client(cluster: Fak
     def child() -> None:
         with pytest.raises(LockLost, match="forked"):
             lock.check()
+        losses: queue.Queue[LockLost] = queue.Queue()
+        lock.on_lost(losses.put)
+        assert losses.get(timeout=TIMEOUT).reason is LossReason.FORKED
         lock.release()
         with client.lock("b"):
             pass

@@ -7,7 +7,9 @@ from pathlib import Path
 import pytest
 
 from holdfast import Client, ConfigError
-from holdfast._credentials import load_credentials
+from holdfast._credentials import SYSTEM_CA, Trust, load_credentials
+
+import certificates
 
 PIN = bytes(range(16))
 
@@ -18,27 +20,28 @@ def make_key(pin: bytes) -> str:
 
 
 KEY = make_key(PIN)
+TOKEN = "eyJhbGciOiJFUzI1NiJ9.e30.c2ln-_"
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_key_file_is_read_as_editors_save_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, encoding: str) -> None:
+def test_key_file_is_decoded_in_each_encoding(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, encoding: str) -> None:
     (tmp_path / "key").write_text(f"{KEY}\r\n", encoding)
     monkeypatch.setenv("HOLDFAST_KEY_FILE", str(tmp_path / "key"))
     credentials = load_credentials(None, None)
-    assert (credentials.key, credentials.pin) == (KEY, PIN.hex())
+    assert (credentials.key, credentials.trust.pins, credentials.is_token) == (KEY, (PIN.hex(),), False)
     assert KEY not in repr(credentials)
 
 
 @pytest.mark.parametrize("key", ["", KEY[:-1], KEY.replace("c3Nz", "c3Ny", 1)], ids=["empty", "truncated", "typo"])
-def test_malformed_key_fails_at_once_without_being_shown(key: str) -> None:
+def test_malformed_key_is_rejected_without_being_quoted(key: str) -> None:
     with pytest.raises(ConfigError, match="access key") as raised:
         Client(["https://node"], key=key)
     assert KEY[12:-1] not in str(raised.value)
 
 
-def test_system_cas_are_trusted_beside_a_pin_only_on_request() -> None:
+def test_key_with_a_pin_trusts_the_system_cas_only_if_they_are_configured() -> None:
     def checks_host_name(key: str, ca_file: str | None) -> list[bool]:
-        return [context.check_hostname for context in load_credentials(key, ca_file).tls_contexts()]
+        return [context.check_hostname for context in load_credentials(key, ca_file).trust.tls_contexts()]
 
     assert checks_host_name(KEY, None) == [False]
     assert checks_host_name(KEY, "default") == [False, True]
@@ -51,12 +54,45 @@ def test_ca_file_without_a_certificate_is_rejected(tmp_path: Path) -> None:
         Client(["https://node"], ca_file=tmp_path / "ca.pem")
 
 
-def test_key_is_rejected_for_plain_http() -> None:
+def test_ca_file_with_a_malformed_certificate_is_rejected(tmp_path: Path) -> None:
+    (tmp_path / "ca.pem").write_text(certificates.CLUSTER.replace("MIIB", "AAAA"))
+    with pytest.raises(ConfigError, match="malformed certificate"):
+        Client(["https://node"], ca_file=tmp_path / "ca.pem")
+
+
+def test_identity_token_pins_only_the_self_signed_certificates_that_are_not_cas(tmp_path: Path) -> None:
+    (tmp_path / "ca.pem").write_text(certificates.AUTHORITY + certificates.CLUSTER + certificates.ISSUED_BY_AUTHORITY)
+    credentials = load_credentials(f" {TOKEN}\n", tmp_path / "ca.pem")
+    assert (credentials.key, credentials.is_token) == (TOKEN, True)
+    assert credentials.trust.pins == (certificates.CLUSTER_PIN,)
+    assert [context.check_hostname for context in credentials.trust.tls_contexts()] == [False, True]
+    assert load_credentials(KEY, tmp_path / "ca.pem").trust.pins == (PIN.hex(),)
+
+
+def test_identity_token_without_a_ca_file_uses_the_system_trust_store() -> None:
+    assert load_credentials(TOKEN, None).trust == Trust((), SYSTEM_CA)
+
+
+@pytest.mark.parametrize(
+    ("token", "message"),
+    [(TOKEN.ljust(4001, "a"), "more than 4000 bytes"), (f"{TOKEN}.a", "not an"), (f"{TOKEN}é", "not an")],
+    ids=["too long", "four parts", "not ASCII"],
+)
+def test_malformed_identity_token_is_rejected_without_being_quoted(token: str, message: str) -> None:
+    with pytest.raises(ConfigError, match=message) as raised:
+        Client(["https://node"], key=token)
+    assert "eyJ" not in str(raised.value)
+
+
+@pytest.mark.parametrize("key", [KEY, TOKEN], ids=["access key", "identity token"])
+def test_key_argument_is_rejected_if_a_node_uses_plain_http(key: str) -> None:
     with pytest.raises(ConfigError, match="https://"):
-        Client(["https://a", "http://b"], key=KEY)
+        Client(["https://a", "http://b"], key=key)
 
 
-@pytest.mark.parametrize("nodes", [None, [], ["127.0.0.1:7081"], ["http://"], ["https://ann:secret@node"]])
+@pytest.mark.parametrize(
+    "nodes", [None, [], ["127.0.0.1:7081"], ["http://"], ["http://a:b"], ["https://ann:secret@node"]]
+)
 def test_invalid_nodes_are_rejected(nodes: list[str] | None) -> None:
     with pytest.raises(ConfigError) as raised:
         Client(nodes)

@@ -11,7 +11,7 @@ from simulation import Simulation, simulated
 
 
 @simulated
-async def test_frozen_node_delays_the_first_lock_by_one_second_and_later_ones_not_at_all(sim: Simulation) -> None:
+async def test_frozen_node_delays_only_the_first_acquire(sim: Simulation) -> None:
     sim.frozen = {"a"}
     await sim.acquire("first")
     assert sim.now() == pytest.approx(1)
@@ -37,7 +37,7 @@ async def test_slow_response_is_used_although_other_nodes_are_being_tried(sim: S
 
 
 @simulated
-async def test_outage_is_unavailable_and_names_each_node(sim: Simulation, caplog: pytest.LogCaptureFixture) -> None:
+async def test_outage_raises_unavailable_with_node_errors(sim: Simulation, caplog: pytest.LogCaptureFixture) -> None:
     sim.down, sim.frozen = {"a", "b"}, {"c"}
     with pytest.raises(Unavailable, match=r"a \(connection refused\), b \(connection refused\), c \(no response\)"):
         await sim.acquire(wait=0)
@@ -94,7 +94,7 @@ async def test_waiter_follows_a_failover_and_keeps_its_old_request_open(sim: Sim
 
 
 @simulated
-async def test_stale_still_waiting_response_does_not_cancel_the_newer_attempt(sim: Simulation) -> None:
+async def test_202_response_to_an_older_attempt_does_not_cancel_the_newer_attempt(sim: Simulation) -> None:
     await sim.acquire(ttl=3000)
     waiter = asyncio.create_task(sim.acquire(ttl=3000))
     await asyncio.sleep(29)
@@ -105,7 +105,7 @@ async def test_stale_still_waiting_response_does_not_cancel_the_newer_attempt(si
 
 
 @simulated
-async def test_waiter_whose_session_expires_starts_over(sim: Simulation) -> None:
+async def test_waiter_opens_a_new_session_when_its_session_expires(sim: Simulation) -> None:
     holder = await sim.acquire(ttl=3000)
     waiter = asyncio.create_task(sim.acquire(ttl=30))
     await asyncio.sleep(1)

@@ -13,7 +13,7 @@ ALL = {"a", "b", "c"}
 
 
 @simulated
-async def test_renews_every_third_of_the_ttl(sim: Simulation) -> None:
+async def test_lease_is_renewed_every_third_of_the_ttl(sim: Simulation) -> None:
     session = await sim.acquire(ttl=30)
     await asyncio.sleep(45)
     assert [sent.at for sent in sim.requests("/renew")] == pytest.approx([10, 20, 30, 40], abs=0.01)
@@ -26,7 +26,8 @@ async def test_loss_is_signaled_at_90_percent_of_the_ttl_from_when_the_renewal_w
     sim.latency = 0.9
     await asyncio.sleep(11)
     sim.frozen = ALL
-    assert await asyncio.wrap_future(session.stopped) is LossReason.EXPIRED
+    await session.keeper
+    assert session.loss is LossReason.EXPIRED
     assert sim.now() == pytest.approx(10 + 27, abs=0.01)
 
 
@@ -58,7 +59,8 @@ async def test_late_renewal_does_not_revive_a_lost_lock(sim: Simulation) -> None
 async def test_inconclusive_response_neither_renews_nor_ends_the_lease(sim: Simulation, response: Response) -> None:
     session = await sim.acquire(ttl=30)
     sim.responses = dict.fromkeys(ALL, response)
-    assert await asyncio.wrap_future(session.stopped) is LossReason.EXPIRED
+    await session.keeper
+    assert session.loss is LossReason.EXPIRED
     assert sim.now() == pytest.approx(27, abs=0.01)
 
 
@@ -66,12 +68,13 @@ async def test_inconclusive_response_neither_renews_nor_ends_the_lease(sim: Simu
 async def test_later_renewals_do_not_postpone_a_revocation(sim: Simulation) -> None:
     session = await sim.acquire(ttl=30)
     sim.server.revoke("lock", 50, "ann", "deploy")
-    assert await asyncio.wrap_future(session.stopped) is LossReason.FREED
+    await session.keeper
+    assert session.loss is LossReason.FREED
     assert sim.now() == pytest.approx(10 + 45, abs=0.01)
 
 
 @simulated
-async def test_notice_that_arrives_before_the_grant_applies_to_it(sim: Simulation) -> None:
+async def test_revocation_notice_that_arrives_before_the_grant_shortens_the_lease(sim: Simulation) -> None:
     sim.latency = 0.5
     acquiring = asyncio.create_task(sim.acquire(ttl=30))
     await asyncio.sleep(0.6)
@@ -122,6 +125,16 @@ async def test_close_stops_renewing_and_leaves_a_lock_with_running_work_to_expir
     assert sim.now() == pytest.approx(30)
     assert session.loss is LossReason.CLOSED
     assert sim.requests("/renew") == sim.requests("/end") == []
+
+
+@simulated
+async def test_close_closes_the_connections_although_a_lock_is_never_released(sim: Simulation) -> None:
+    session = await sim.acquire(ttl=30)
+    await sim.engine.close(timeout=0)
+    assert sim.closes == 1
+    await session.release(keep=False)
+    await asyncio.sleep(1)
+    assert (sim.server.holders("lock"), sim.closes) == ([], 2)
 
 
 @simulated

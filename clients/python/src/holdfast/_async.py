@@ -30,7 +30,7 @@ class AsyncLock(BaseLock):
         self._block: asyncio.Task[Any] | None = None
         self._has_cancelled_block = False
         self._stopped = asyncio.Event()
-        session.stopped.add_done_callback(lambda _: self._dispatch(self._stopped.set))
+        session.stopped.subscribe(lambda _: self._dispatch(self._stopped.set))
 
     async def __aenter__(self) -> Self:
         if not self.held:
@@ -145,11 +145,11 @@ class AsyncClient(BaseClient):
                     raise
 
     async def leader(self, name: str) -> Holder | None:
-        """The current leader of an election, if there is one."""
+        """Returns the current leader of an election, or None."""
         return next(iter(await self.holders(name)), None)
 
     async def holders(self, name: str) -> list[Holder]:
-        """The current holders of a lock."""
+        """Returns the current holders of a lock."""
         return await asyncio.wrap_future(Job(self._engine.holders(name)))
 
     async def close(self, timeout: Duration | None = None) -> None:

@@ -1,4 +1,4 @@
-"""The parts of the public clients and locks that do not block, and so are the same with and without asyncio."""
+"""The base classes that the blocking API and the asyncio API share. None of their methods waits for the cluster."""
 
 import getpass
 import os
@@ -9,6 +9,7 @@ from contextvars import ContextVar, Token
 from functools import partial
 from urllib.parse import urlsplit
 
+from ._credential_cache import CredentialCache
 from ._credentials import Credentials, KeySource, StrPath, load_credentials
 from ._engine import Claim, Engine
 from ._errors import ConfigError, LockLost
@@ -22,7 +23,7 @@ _current: ContextVar["BaseLock"] = ContextVar("holdfast.current_lock")
 
 
 def current_lock() -> "BaseLock":
-    """The lock of the innermost enclosing `with` block or job. Raises `LookupError` outside of one."""
+    """Returns the lock of the innermost enclosing `with` block or job. Raises `LookupError` if there is none."""
     return _current.get()
 
 
@@ -58,8 +59,8 @@ class BaseLock:
 
     @property
     def notice(self) -> Notice | None:
-        """Set when the lock is being revoked: finish the current step and release the lock."""
-        return self._session.noticed.result() if self._session.noticed.done() else None
+        """The revocation notice, if one has arrived. The holder should finish its step and release the lock."""
+        return self._session.noticed.value
 
     def check(self) -> None:
         """Raises `LockLost` unless the lock is held. It only reads the clock, so call it before every step."""
@@ -69,18 +70,21 @@ class BaseLock:
     def on_lost(self, callback: Callable[[LockLost], object]) -> None:
         """Calls `callback` once when the lock is lost, or now if it is lost already. A release is not a loss."""
 
-        def notify(stopped: Future[LossReason]) -> None:
-            if stopped.result() is not LossReason.RELEASED:
-                self._dispatch(partial(callback, LockLost(self.name, self.token, stopped.result())))
+        def notify(reason: LossReason) -> None:
+            if reason is not LossReason.RELEASED:
+                self._dispatch(partial(callback, LockLost(self.name, self.token, reason)))
 
-        self._session.stopped.add_done_callback(notify)
+        if (loss := self._loss) is None:
+            self._session.stopped.subscribe(notify)
+        else:
+            notify(loss)
 
     def on_notice(self, callback: Callable[[Notice], object]) -> None:
         """Calls `callback` once when a revocation notice arrives, or now if one has arrived already."""
-        self._session.noticed.add_done_callback(lambda noticed: self._dispatch(partial(callback, noticed.result())))
+        self._session.noticed.subscribe(lambda notice: self._dispatch(partial(callback, notice)))
 
     def _dispatch(self, callback: Callable[[], object]) -> None:
-        """Runs a callback away from the background loop, where it could delay renewals."""
+        """Runs an application callback outside the background loop, so that it cannot delay renewals."""
         raise NotImplementedError
 
     @property
@@ -104,7 +108,7 @@ class BaseLock:
         return self._release(keep=True)
 
     def _raise_if_lost(self, error: BaseException | None) -> None:
-        """After a `with` block: reports a loss, unless the block has done so or the program is exiting."""
+        """Raises `LockLost` after a `with` block, unless the block has raised it or the program is exiting."""
         if self._loss in (LossReason.RELEASED, LossReason.FORKED) or self._is_own_loss(error):
             return
         if error is None or isinstance(error, Exception):
@@ -133,11 +137,12 @@ class BaseClient:
         Args:
             nodes: Base URLs of the nodes. Default: `HOLDFAST_HTTP`, separated by commas.
             ttl: The default TTL of locks.
-            label: The name under which others see this holder. Default: user, host and process ID.
-            key: The access key, or a function that returns the current one. Default: `HOLDFAST_KEY`, or the file that
-                `HOLDFAST_KEY_FILE` names. The function or file is read again when a node rejects the key.
-            ca_file: PEM file with CAs to trust in addition to the cluster's own certificate, or ``"default"`` for
-                those of the system. Default: `HOLDFAST_CA_FILE`.
+            label: The display name of this holder. Default: user, host and process ID.
+            key: An access key or identity token, or a function that returns the current one. Default: `HOLDFAST_KEY`,
+                or the file that `HOLDFAST_KEY_FILE` names. The client calls the function or reads the file again when
+                a node rejects the result, and before it sends an identity token that it read over 5 seconds ago.
+            ca_file: A PEM file with CAs to trust, or ``"default"`` for the system trust store. With an identity token,
+                the file can contain the cluster's certificate instead. Default: `HOLDFAST_CA_FILE`.
         """
         self._urls = _parse_nodes(nodes)
         self._ttl = seconds("ttl", ttl)
@@ -146,16 +151,16 @@ class BaseClient:
         self._engines: dict[int, Engine] = {}
         encrypted = [url.startswith("https:") for url in self._urls]
         if key is not None and not all(encrypted):
-            raise ConfigError("an access key is only sent over TLS: the node URLs must start with https://")
+            raise ConfigError("keys and identity tokens are sent only over TLS: node URLs must start with https://")
         self._reload = partial(load_credentials, key, ca_file)
         self._credentials = self._reload() if any(encrypted) else Credentials()
 
     @property
     def _engine(self) -> Engine:
-        """One per process, so that a forked child shares no connections or locks with its parent."""
+        """Returns the engine of this process. A forked child must not share connections or locks with its parent."""
         pid = os.getpid()
         if pid not in self._engines:
-            transport = self._transport or HttpTransport(self._credentials, self._reload)
+            transport = self._transport or HttpTransport(CredentialCache(self._credentials, self._reload, lease_clock))
             label = _default_label() if self._label is None else self._label
             self._engines.setdefault(pid, Engine(Nodes(self._urls, transport, lease_clock), label))
         return self._engines[pid]
@@ -168,7 +173,7 @@ class BaseClient:
 
 
 def abandon(acquisition: Job[Session]) -> None:
-    """Ends a wait whose caller has gone, and releases a grant that arrives first."""
+    """Cancels an acquire whose caller was interrupted, and releases the lock if it is granted anyway."""
 
     def release(_: object) -> None:
         if acquisition.exception() is None:
@@ -187,9 +192,17 @@ def _parse_nodes(nodes: Sequence[str] | None) -> list[str]:
     for url in urls:
         if "@" in url:
             raise ConfigError("a node URL must not contain a user name or password")
-        if not url.startswith(("http://", "https://")) or not urlsplit(url).hostname:
+        if not _is_node_url(url):
             raise ConfigError(f"{url!r} is not a node URL such as http://127.0.0.1:8081")
     return urls
+
+
+def _is_node_url(url: str) -> bool:
+    try:
+        parts = urlsplit(url)
+        return url.startswith(("http://", "https://")) and bool(parts.hostname) and parts.port != 0
+    except ValueError:  # The port or the IPv6 address is malformed.
+        return False
 
 
 def _default_label() -> str:

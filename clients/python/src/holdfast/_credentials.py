@@ -1,11 +1,13 @@
-"""Access keys, and the TLS settings that ensure that a key is sent only to its own cluster.
+"""Access keys and identity tokens, and the TLS settings that verify a node before either is sent to it.
 
-A key is ``hfk_`` followed by 36 bytes in base64url: a secret (16), the pin of the cluster (16) and a checksum (4).
-The pin is the first half of the SHA-256 hash of the public key that the nodes present.
+An access key is ``hfk_`` followed by 36 bytes in base64url: a secret (16), the cluster's pin (16) and a checksum (4).
+The pin is the first half of the SHA-256 hash of the public key that the nodes present. An identity token is a JWT. It
+has no pin, so the pin is computed from the cluster's certificate in the CA file.
 """
 
 import base64
 import codecs
+import functools
 import hashlib
 import os
 import re
@@ -13,7 +15,7 @@ import ssl
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from ._errors import ConfigError
 
@@ -22,26 +24,42 @@ StrPath = str | os.PathLike[str]
 
 SYSTEM_CA = "default"
 
+_IDENTITY_TOKEN = re.compile(r"eyJ[\w-]*\.[\w-]+\.[\w-]+", re.ASCII)
+_MAX_TOKEN_BYTES = 4000
+_PEM_CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", re.DOTALL)
+
 
 @dataclass(frozen=True)
-class Credentials:
-    key: str | None = field(default=None, repr=False)
-    pin: str | None = None
-    ca: str | None = None
-    """Certificates in PEM, or `SYSTEM_CA`."""
+class Trust:
+    """How to verify a node before credentials are sent to it: by each pinned public key in turn, and then by CA."""
+
+    pins: tuple[str, ...] = ()
+    ca: str | None = SYSTEM_CA
+    """Certificates in PEM, `SYSTEM_CA`, or None if no CA is trusted."""
 
     def tls_contexts(self) -> list[ssl.SSLContext]:
-        """The ways to authenticate a server. With a pin, a CA is trusted only if it was configured explicitly."""
-        contexts: list[ssl.SSLContext] = [] if self.pin is None else [_pinned_context(self.pin)]
-        if self.pin is None or self.ca is not None:
+        contexts = [_pinned_context(pin) for pin in self.pins]
+        if self.ca is not None:
             context = ssl.create_default_context(cadata=None if self.ca == SYSTEM_CA else self.ca)
             context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
             contexts.append(context)
         return contexts
 
 
+@dataclass(frozen=True)
+class Credentials:
+    key: str | None = field(default=None, repr=False)
+    """An access key or an identity token."""
+    trust: Trust = field(default_factory=Trust)
+
+    @property
+    def is_token(self) -> bool:
+        return self.key is not None and not self.key.startswith("hfk_")
+
+
 def load_credentials(key: KeySource | None, ca_file: StrPath | None) -> Credentials:
-    """Reads the current key and CA, falling back to the environment. May block."""
+    """Reads the current key and CA file, falling back to the environment. May block."""
+    ca = _load_ca(ca_file)
     if key is not None:
         text, origin = key() if callable(key) else key, "key"
     elif text := os.environ.get("HOLDFAST_KEY", ""):
@@ -49,8 +67,17 @@ def load_credentials(key: KeySource | None, ca_file: StrPath | None) -> Credenti
     elif origin := os.environ.get("HOLDFAST_KEY_FILE", ""):
         text = _read(origin)
     else:
-        return Credentials(ca=_load_ca(ca_file))
-    return Credentials(text.strip(), _pin_of_key(text.strip(), origin), _load_ca(ca_file))
+        return Credentials(trust=Trust(ca=ca or SYSTEM_CA))
+    text = text.strip()
+    if _IDENTITY_TOKEN.fullmatch(text):
+        if len(text) > _MAX_TOKEN_BYTES:
+            raise ConfigError(
+                f"{origin} is an identity token of more than {_MAX_TOKEN_BYTES} bytes, which nodes reject"
+            )
+        return Credentials(text, Trust(_cluster_pins(ca or ""), ca or SYSTEM_CA))
+    # A key with a pin trusts CAs only if they were configured explicitly.
+    pin = _pin_of_key(text, origin)
+    return Credentials(text, Trust(ca=ca or SYSTEM_CA) if pin is None else Trust((pin,), ca))
 
 
 def _load_ca(ca_file: StrPath | None) -> str | None:
@@ -59,10 +86,32 @@ def _load_ca(ca_file: StrPath | None) -> str | None:
         return None
     if path == SYSTEM_CA:
         return SYSTEM_CA
-    certificates = re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", _read(path), re.DOTALL)
-    if not certificates:
+    pem = "\n".join(_PEM_CERTIFICATE.findall(_read(path)))
+    if not pem:
         raise ConfigError(f"{path} contains no PEM certificate")
-    return "\n".join(certificates)
+    try:
+        _authorities(pem)
+    except (ssl.SSLError, TypeError) as error:  # TypeError means that the text is not ASCII.
+        raise ConfigError(f"{path} contains a malformed certificate") from error
+    return pem
+
+
+@functools.lru_cache(maxsize=4)  # The file is reloaded often, and a large bundle is slow to parse.
+def _authorities(pem: str) -> frozenset[bytes]:
+    """Validates all certificates in `pem`, and returns the CA certificates in DER."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(cadata=pem)
+    return frozenset(context.get_ca_certs(binary_form=True))
+
+
+def _cluster_pins(pem: str) -> tuple[str, ...]:
+    """Returns the pins of the cluster certificates in `pem`. A cluster certificate is self-signed, and is not a CA."""
+    pins = []
+    for certificate in map(ssl.PEM_cert_to_DER_cert, _PEM_CERTIFICATE.findall(pem)):
+        fields = _parse_certificate(certificate)
+        if fields.issuer == fields.subject and certificate not in _authorities(pem):
+            pins.append(_pin_of_certificate(certificate))
+    return tuple(pins)
 
 
 def _read(path: StrPath) -> str:
@@ -76,7 +125,7 @@ def _read(path: StrPath) -> str:
 
 def _pin_of_key(key: str, origin: str) -> str | None:
     if not re.fullmatch(r"hfk_[A-Za-z0-9_-]{48}", key):
-        raise ConfigError(f"{origin} is not an access key: expected hfk_ and 48 characters")
+        raise ConfigError(f"{origin} is not an access key (hfk_ and 48 characters) or an identity token (a JWT)")
     data = base64.urlsafe_b64decode(key.removeprefix("hfk_"))
     if hashlib.sha256(data[:32]).digest()[:4] != data[32:]:
         raise ConfigError(f"{origin} has an invalid checksum: copy the access key again")
@@ -84,14 +133,14 @@ def _pin_of_key(key: str, origin: str) -> str | None:
 
 
 def _pinned_context(pin: str) -> ssl.SSLContext:
-    """A context whose handshake fails unless the server has the pinned key. Names and dates are irrelevant."""
+    """Returns a TLS context that accepts only a server with the pinned public key. It ignores names and dates."""
 
     class PinnedConnection(ssl.SSLObject):
         def do_handshake(self) -> None:
             super().do_handshake()
             certificate = self.getpeercert(binary_form=True)
-            if certificate is None or not hashlib.sha256(_public_key(certificate)).hexdigest().startswith(pin):
-                raise ssl.SSLCertVerificationError(ssl.SSL_ERROR_SSL, "the server is not the cluster of this key")
+            if certificate is None or _pin_of_certificate(certificate) != pin:
+                raise ssl.SSLCertVerificationError(ssl.SSL_ERROR_SSL, "the server's certificate is not the cluster's")
 
     class PinnedContext(ssl.SSLContext):
         sslobject_class = PinnedConnection
@@ -110,8 +159,23 @@ def _pinned_context(pin: str) -> ssl.SSLContext:
     return context
 
 
-def _public_key(certificate: bytes) -> bytes:
-    """Extracts subjectPublicKeyInfo from a DER certificate (RFC 5280, section 4.1) that OpenSSL has parsed."""
+def _pin_of_certificate(certificate: bytes) -> str:
+    return hashlib.sha256(_parse_certificate(certificate).public_key).hexdigest()[:32]
+
+
+class _Certificate(NamedTuple):
+    """The mandatory fields of an X.509 certificate (RFC 5280, section 4.1), each in DER."""
+
+    serial_number: bytes
+    signature: bytes
+    issuer: bytes
+    validity: bytes
+    subject: bytes
+    public_key: bytes
+
+
+def _parse_certificate(certificate: bytes) -> _Certificate:
+    """Splits a DER certificate into its fields. OpenSSL must have accepted the certificate already."""
 
     def element(offset: int) -> tuple[int, int]:
         """Returns where the content of the element at `offset` starts and ends."""
@@ -125,7 +189,11 @@ def _public_key(certificate: bytes) -> bytes:
 
     tbs_certificate, _ = element(0)
     offset, _ = element(tbs_certificate)
-    has_version = certificate[offset] == 0xA0
-    for _ in range(5 + has_version):  # version, serialNumber, signature, issuer, validity, subject
+    if certificate[offset] == 0xA0:  # The optional version field.
         _, offset = element(offset)
-    return certificate[offset : element(offset)[1]]
+    fields = []
+    for _ in _Certificate._fields:
+        _, end = element(offset)
+        fields.append(certificate[offset:end])
+        offset = end
+    return _Certificate(*fields)

@@ -20,7 +20,7 @@ from ._types import Holder, Json, LockOptions, LossReason, millis, seconds
 _REQUEST_TIMEOUT = 10.0
 """How long to retry a request that does not wait for a lock."""
 _WAIT_GRACE = 2.0
-"""How long after the end of a wait the response may still arrive."""
+"""How long to wait for the response after the `wait` limit has passed."""
 _MIN_POLL, _MAX_POLL = 1.0, 30.0
 _FOREVER_MS = 10**12
 
@@ -64,7 +64,7 @@ class Engine:
         self._is_closed = False
 
     async def acquire(self, claim: Claim, worker: object = None) -> Session:
-        """Waits for the lock. If this fails or is cancelled, nothing stays behind in the cluster."""
+        """Waits for the lock. On failure or cancellation, it ends the session, which frees any grant or queue entry."""
         self._check_open()
         task = asyncio.current_task()
         assert task is not None
@@ -84,7 +84,7 @@ class Engine:
         return session
 
     async def _acquire_in_new_session(self, claim: Claim, wait_until: float, deadline: float) -> Session | None:
-        """Returns None if the session was lost before the lock could be used."""
+        """Opens a session and waits for the lock. Returns None if the session is lost before the lock is usable."""
         request = Request("/v1/sessions", {"ttlMs": millis(claim.ttl), "label": self._label, "notices": True})
         opened = await self._nodes.call(request, hedge_delay(claim.ttl), deadline)
         session = Session(self._nodes, claim.name, claim.ttl, opened, self._forget)
@@ -106,7 +106,7 @@ class Engine:
                 session.end()
 
     async def _wait_for_grant(self, session: Session, claim: Claim, wait_until: float, deadline: float) -> int:
-        # If the response with a grant is lost, the lock is idle until the next poll: no longer than after a crash.
+        # If a grant's response is lost, the lock is idle until the next poll. A crashed holder costs as much time.
         poll = min(max(claim.ttl, _MIN_POLL), _MAX_POLL)
 
         def request() -> Request:
@@ -131,7 +131,7 @@ class Engine:
         await asyncio.gather(*(session.renew() for session in self._sessions if session.loss is None))
 
     async def close(self, worker: object = None, timeout: float | None = None) -> None:
-        """Signals loss to all work, and waits for it to end. The caller's own work cannot be waited for."""
+        """Marks all locks as lost, and waits for their work to end, except for the work of the calling `worker`."""
         self._is_closed = True
         for session in self._sessions:
             session.stop(LossReason.CLOSED)
@@ -141,12 +141,16 @@ class Engine:
             async with asyncio.timeout(timeout):
                 others = [s for s in self._sessions if s.worker is None or s.worker != worker or s.is_ending]
                 await asyncio.gather(*(session.drain() for session in others))
-        if not self._sessions:
+        if not self._is_releasing:
             await self._nodes.transport.close()
+
+    @property
+    def _is_releasing(self) -> bool:
+        return any(session.is_ending for session in self._sessions)
 
     def _forget(self, session: Session) -> None:
         self._sessions.discard(session)
-        if self._is_closed and not self._sessions:
+        if self._is_closed and not self._is_releasing:
             spawn(self._nodes.transport.close())
 
     def _check_open(self) -> None:

@@ -1,4 +1,4 @@
-"""The exceptions of this package. All of them can be pickled, so they survive `multiprocessing`."""
+"""The exceptions of this package. They can be pickled, which `multiprocessing` requires."""
 
 from ._types import Holder, Json, LossReason
 
@@ -8,7 +8,7 @@ class HoldfastError(Exception):
 
 
 class ConfigError(HoldfastError, ValueError):
-    """A node URL, the access key or the CA file is invalid."""
+    """A node URL, the access key, the identity token or the CA file is invalid."""
 
 
 class ClientClosed(HoldfastError):
@@ -87,15 +87,15 @@ class NodeTooOld(Rejected):
 
 
 class Unauthenticated(Rejected):
-    """The access key is missing, unknown, expired or revoked."""
+    """The access key or identity token is missing, invalid, expired or revoked."""
 
 
 class Forbidden(Rejected):
-    """The access key lacks a permission."""
+    """The account lacks a permission."""
 
 
 class SessionExpired(Rejected):
-    """The cluster no longer has the session. The client handles this itself."""
+    """The session has ended. The client handles this error internally."""
 
 
 _BY_TYPE: dict[str, type[Rejected]] = {

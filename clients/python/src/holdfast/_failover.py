@@ -1,4 +1,4 @@
-"""Gets a definite response from any node of the cluster.
+"""Retries a request across the nodes until one of them accepts or rejects it.
 
 Every request of this client is idempotent, so it can be sent to several nodes. If a node is slow, the request also
 goes to the next one, and the first attempt stays open. That matters for waiters: a node removes a waiter from the queue
@@ -33,7 +33,7 @@ class Reply:
     body: Json
     node: int
     sent_at: float
-    """When the attempt that got this reply was sent. A lease counts from here."""
+    """The time at which the successful attempt was sent. A renewed lease starts at this time."""
 
 
 class Nodes:
@@ -81,8 +81,8 @@ class Nodes:
     ) -> Reply | None:
         """Waits for a reply. Returns None when it is time for another attempt.
 
-        That is at `until`, `backoff` after the latest attempt has failed, or when another call has failed over. The
-        last rule is how a waiter, whose requests are slow by design, leaves a frozen node.
+        The next attempt is due at `until`, `backoff` seconds after the latest attempt has failed, or when another call
+        has failed over. The last rule moves a waiter, whose long poll is expected to be slow, away from a frozen node.
         """
         latest, preferred = attempts[-1], self._preferred
         while self._preferred in (preferred, node) and (timeout := until - self.clock()) > 0:
@@ -93,7 +93,7 @@ class Nodes:
             for attempt in [attempt for attempt in attempts if attempt.done()]:
                 attempts.remove(attempt)
                 reply = attempt.result()
-                # "Still waiting" from an older attempt must not cancel the attempt that now has the place.
+                # A 202 for an older attempt must not cancel the latest attempt, which holds the place in the queue.
                 if reply is not None and (reply.status != 202 or attempt is latest):
                     return reply
                 if attempt is latest:
@@ -124,13 +124,13 @@ class Nodes:
         return reply
 
     def _backoff(self, count: int, limit: float) -> float:
-        """No delay until every node has been tried, then an exponential one with jitter."""
+        """Returns 0 within a round over all nodes, and an exponential delay with jitter between rounds."""
         rounds, rest = divmod(count, len(self._urls))
         return 0 if rest else min(limit, _FIRST_BACKOFF * 2.0 ** min(rounds - 1, 10)) * random.uniform(0.5, 1)
 
 
 def _is_definite(request: Request, response: Response) -> bool:
-    """Whether a node has decided the request. A page from a proxy is neither a success nor a rejection."""
+    """Returns whether a node accepted or rejected the request. A page from a proxy counts as neither."""
     if 200 <= response.status < 300:
         return response.status == 204 if request.expect is None else request.expect in response.body
     is_problem = str(response.body.get("type")).startswith("/problems/")

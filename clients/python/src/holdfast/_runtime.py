@@ -20,7 +20,7 @@ T = TypeVar("T")
 
 
 def lease_clock() -> float:
-    """Monotonic seconds that, unlike `time.monotonic`, keep counting while the machine is suspended."""
+    """Returns monotonic seconds. Unlike `time.monotonic`, this clock advances while the machine is suspended."""
     if sys.platform == "linux":
         return time.clock_gettime(time.CLOCK_BOOTTIME)
     if sys.platform == "darwin":
@@ -53,7 +53,7 @@ class _Loop(asyncio.SelectorEventLoop):
         return asyncio.wrap_future(in_thread(func, *args), loop=self)
 
 
-# By process ID. A forked child keeps its parent's loop referenced, because finalizers would close shared connections.
+# The loops by process ID. A forked child retains its parent's loop, because finalizers would close shared connections.
 _loops: dict[int, _Loop] = {}
 _tasks: set[asyncio.Task[Any]] = set()
 
@@ -82,7 +82,7 @@ class Job(Future[T]):
     """Runs a coroutine on the background loop.
 
     `asyncio.run_coroutine_threadsafe` drops a result that races with cancellation, which would leak a lock. A job
-    always reports how its coroutine ended.
+    always reports its coroutine's result.
     """
 
     def __init__(self, coroutine: Coroutine[Any, Any, T]) -> None:

@@ -1,19 +1,19 @@
 """A session: the lease under which one lock is requested and held.
 
-The lease counts from before the last successful renewal was sent, and the client gives it up after 90% of the TTL. So
-the holder learns of a loss before the cluster can grant the lock to anyone else. Every check reads the clock, so a
-process that was paused sees the loss at once. A lost session stays lost.
+The lease starts when the last successful renewal was sent, and the client treats it as lost after 90% of the TTL. The
+holder is therefore notified before the cluster can grant the lock to another client. Every check reads the clock, so a
+process that was paused detects the loss at once. A loss is permanent.
 """
 
 import asyncio
 import logging
 import math
-import threading
 from collections.abc import Callable
-from concurrent.futures import Future
+from contextlib import suppress
 
 from ._errors import HoldfastError, InvalidRequest, Rejected, SessionExpired, Unauthenticated
 from ._failover import HEDGE_DELAY, Nodes, Reply
+from ._latch import Latch
 from ._runtime import spawn
 from ._transport import Request
 from ._types import Json, LossReason, Notice, millis
@@ -28,12 +28,12 @@ RELEASE_TIMEOUT = 5.0
 
 
 def hedge_delay(ttl: float) -> float:
-    """Short enough to try three nodes between the time when a renewal is due and the time when the lease is lost."""
+    """How long to wait for a node before also trying the next. A renewal can try three nodes before the lease ends."""
     return min(HEDGE_DELAY, ttl / 6)
 
 
 class Session:
-    """`loss`, `remaining`, `stop` and the two futures are thread-safe. The rest runs on the background loop."""
+    """Any thread can use `loss`, `remaining`, `stop` and the latches. Other methods run on the background loop."""
 
     def __init__(self, nodes: Nodes, name: str, ttl: float, opened: Reply, on_end: Callable[["Session"], None]) -> None:
         self.id: str = opened.body["session"]
@@ -41,28 +41,26 @@ class Session:
         self.ttl = ttl
         self.token = 0
         self.keep_until = -math.inf
-        """The end of `at_least`."""
+        """The time at which the minimum hold (`at_least`) ends."""
         self.worker: object = None
         """The thread or task that works under the lock."""
-        self.stopped: Future[LossReason] = Future()
-        self.noticed: Future[Notice] = Future()
-        self.stopped.set_running_or_notify_cancel()
+        self.stopped: Latch[LossReason] = Latch()
+        self.noticed: Latch[Notice] = Latch()
         self._nodes = nodes
         self._on_end = on_end
-        self._mutex = threading.RLock()  # Reentrant, because a signal handler may check the lock.
         self._renewed_at = opened.sent_at
         self._revoked_at = math.inf
         self._work_ended = asyncio.get_running_loop().create_future()
         self._ending: asyncio.Task[None] | None = None
         self.keeper = spawn(self._keep_alive())
-        """Ends when the session stops."""
+        """The task that renews the lease. It ends when the session stops."""
 
     @property
     def loss(self) -> LossReason | None:
-        with self._mutex:
-            if not self.stopped.done() and self._nodes.clock() >= self._deadline:
-                self.stopped.set_result(LossReason.FREED if self._deadline == self._revoked_at else LossReason.EXPIRED)
-            return self.stopped.result() if self.stopped.done() else None
+        # A race with a renewal can only report a loss that the renewal would have prevented, which is safe.
+        if self.stopped.value is None and self._nodes.clock() >= (deadline := self._deadline):
+            self.stopped.set(LossReason.FREED if deadline == self._revoked_at else LossReason.EXPIRED)
+        return self.stopped.value
 
     @property
     def remaining(self) -> float:
@@ -77,13 +75,19 @@ class Session:
         return min(self._renewed_at + self.ttl * _LOST_AFTER, self._revoked_at)
 
     def stop(self, reason: LossReason) -> None:
-        """Stops relying on the lock, and stops renewing. The cluster keeps the lock until `end` or the TTL."""
-        with self._mutex:
-            if self.loss is None:
-                self.stopped.set_result(reason)
+        """Marks the lock as no longer held, and stops renewing. The cluster keeps it until `end` or the TTL."""
+        if self.loss is None:
+            self.stopped.set(reason)
 
     async def _keep_alive(self) -> None:
-        stopped = asyncio.wrap_future(self.stopped)
+        loop = asyncio.get_running_loop()
+        stopped = loop.create_future()
+
+        def wake(_: LossReason) -> None:
+            with suppress(RuntimeError):  # The loop has closed.
+                loop.call_soon_threadsafe(stopped.set_result, None)
+
+        self.stopped.subscribe(wake)
         renewal: asyncio.Task[None] | None = None
         while self.loss is None:
             due_in = self._renewed_at + self.ttl * _RENEW_AFTER - self._nodes.clock()
@@ -100,7 +104,7 @@ class Session:
         except (SessionExpired, Unauthenticated):
             self.stop(LossReason.SESSION_ENDED)
         except Rejected as error:
-            # This says nothing about the session, so the lease stands and the keeper retries.
+            # The session may still exist, so the lease stays valid and `_keep_alive` retries.
             log.warning("cannot renew lock %r: %s", self.name, error)
         else:
             self._extend(reply)
@@ -108,19 +112,17 @@ class Session:
     def _extend(self, reply: Reply) -> None:
         # The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
         notice = min(reply.body.get("notices", []), key=lambda notice: notice["endsInMs"], default=None)
-        with self._mutex:
-            if self.loss is not None:
-                return
-            self._renewed_at = max(self._renewed_at, reply.sent_at)
-            if notice is not None:
-                ends_in = notice["endsInMs"] / 1000 * _LOST_AFTER
-                self._revoked_at = min(self._revoked_at, reply.sent_at + ends_in)
-                if not self.noticed.done():
-                    left = max(0, self._revoked_at - self._nodes.clock())
-                    self.noticed.set_result(Notice(notice["by"], notice.get("reason"), left))
+        if self.loss is not None:
+            return
+        # The notice comes first, so that another thread never reads the longer lease without the revocation.
+        if notice is not None:
+            self._revoked_at = min(self._revoked_at, reply.sent_at + notice["endsInMs"] / 1000 * _LOST_AFTER)
+        self._renewed_at = max(self._renewed_at, reply.sent_at)
+        if notice is not None:
+            self.noticed.set(Notice(notice["by"], notice.get("reason"), max(0, self._revoked_at - self._nodes.clock())))
 
     async def check_can_keep(self, duration: float, deadline: float) -> None:
-        """Raises now, and not after the work, if the cluster would reject `at_least`."""
+        """Raises before the work starts if the cluster would reject this `at_least` duration."""
         # The node validates the TTL, but does not apply it, because the sequence number is marked as done.
         await self._call("renew", {"ttlMs": millis(max(duration, self.ttl)), "seq": 1, "seqDone": 1}, deadline)
 
@@ -129,7 +131,7 @@ class Session:
         self.stop(LossReason.RELEASED)
         if self._ending is None:
             self._work_ended.set_result(None)
-            self._ending = spawn(self._end(keep and self.loss is LossReason.RELEASED and not self.noticed.done()))
+            self._ending = spawn(self._end(keep and self.loss is LossReason.RELEASED and not self.noticed.value))
         return self._ending
 
     async def release(self, keep: bool) -> None:

@@ -1,15 +1,15 @@
-"""The blocking API."""
+"""The blocking API: `Client` and `Lock`."""
 
 import functools
 import inspect
 import threading
 from collections.abc import Callable
-from concurrent import futures
 from contextlib import AbstractContextManager
 from typing import Any, ParamSpec, Self, TypeVar, Unpack
 
 from ._base import BaseClient, BaseLock, abandon
 from ._errors import LockHeld, LockLost
+from ._latch import Latch
 from ._runtime import Job
 from ._types import Duration, Holder, LockOptions, seconds
 
@@ -39,7 +39,7 @@ class Lock(BaseLock):
     def sleep(self, duration: Duration) -> None:
         """Like `time.sleep`, but raises `LockLost` as soon as the lock is lost."""
         self.check()
-        futures.wait([self._session.stopped], seconds("duration", duration))
+        self._session.stopped.wait(seconds("duration", duration))
         self.check()
 
     def release(self) -> None:
@@ -79,10 +79,8 @@ class Client(BaseClient):
         """
         acquisition = self._acquire(name, options, threading.current_thread())
         try:
-            while cancel is not None and not acquisition.done():
-                if cancel.is_set():
-                    acquisition.interrupt()
-                futures.wait([acquisition], _CANCEL_CHECK_INTERVAL)
+            if cancel is not None:
+                _wait_or_cancel(acquisition, cancel)
             return Lock(acquisition.result())
         except BaseException:  # For example, KeyboardInterrupt.
             abandon(acquisition)
@@ -134,11 +132,11 @@ class Client(BaseClient):
                     raise
 
     def leader(self, name: str) -> Holder | None:
-        """The current leader of an election, if there is one."""
+        """Returns the current leader of an election, or None."""
         return next(iter(self.holders(name)), None)
 
     def holders(self, name: str) -> list[Holder]:
-        """The current holders of a lock."""
+        """Returns the current holders of a lock."""
         return Job(self._engine.holders(name)).result()
 
     def close(self, timeout: Duration | None = None) -> None:
@@ -151,7 +149,7 @@ class Client(BaseClient):
 
 
 class _Scope(AbstractContextManager[Lock, None]):
-    """Not a `contextmanager`, because that is also a decorator, which would accept coroutine functions."""
+    """The result of `Client.lock`. With `@contextmanager`, it would also be an unsafe decorator for coroutines."""
 
     def __init__(self, acquire: Callable[[], Lock]) -> None:
         self._acquire = acquire
@@ -162,6 +160,15 @@ class _Scope(AbstractContextManager[Lock, None]):
 
     def __exit__(self, *exc_info: Any) -> None:
         self._lock.__exit__(*exc_info)
+
+
+def _wait_or_cancel(job: Job[T], cancel: threading.Event) -> None:
+    finished: Latch[object] = Latch()
+    job.add_done_callback(finished.set)
+    while finished.value is None:
+        if cancel.is_set():
+            job.interrupt()
+        finished.wait(_CANCEL_CHECK_INTERVAL)
 
 
 def _require_blocking(function: object) -> None:

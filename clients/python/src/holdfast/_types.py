@@ -1,4 +1,4 @@
-"""The values that cross the public API."""
+"""The option and result types of the public API, and conversions of durations."""
 
 import math
 from dataclasses import dataclass
@@ -27,7 +27,7 @@ class LockOptions(TypedDict, total=False):
     """The keyword arguments of every method that acquires a lock."""
 
     ttl: Duration
-    """How long the lock outlives a holder that has crashed. Default: the client's `ttl`."""
+    """How long the lock stays held after its holder crashes. Default: the client's `ttl`."""
     wait: Duration | None
     """How long to wait before raising `WaitTimeout`. 0 raises `LockHeld` at once. Default: no limit."""
     shared: bool
@@ -50,7 +50,7 @@ class LossReason(StrEnum):
     EXPIRED = "expired"
     """The lease could not be renewed in time."""
     SESSION_ENDED = "session-ended"
-    """The cluster ended the session, or rejected the access key."""
+    """The cluster ended the session, or rejected the access key or identity token."""
     FREED = "freed"
     """An operator or another client revoked the lock."""
     CLOSED = "closed"

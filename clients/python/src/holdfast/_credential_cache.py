@@ -1,0 +1,74 @@
+"""Decides when to reload the credentials, so that keys and identity tokens can be rotated while locks are held.
+
+A reload reads a file or calls the application's function, and either can block. So it runs on another thread, only one
+runs at a time, and requests do not wait long for it.
+"""
+
+import asyncio
+import logging
+import math
+from collections.abc import Callable
+
+from ._credentials import Credentials
+from ._runtime import spawn
+
+log = logging.getLogger("holdfast")
+
+_TOKEN_MAX_AGE = 5.0
+"""A waiter keeps its place in the queue only if it sends the new identity token before the old one expires."""
+_MIN_AGE_AFTER_FAILURE = 1.0
+_MAX_DELAY = 0.2
+"""How long after its start a reload may delay requests. Later requests use the previous credentials."""
+
+
+class CredentialCache:
+    def __init__(self, initial: Credentials, load: Callable[[], Credentials], clock: Callable[[], float]) -> None:
+        self._credentials = initial
+        self._load = load
+        self._clock = clock
+        self._started_at = -math.inf
+        self._pending: asyncio.Task[Exception | None] | None = None
+        self._has_warned = False
+
+    async def get(self) -> Credentials:
+        """Returns the credentials for the next request."""
+        if self._credentials.is_token:
+            self._start_if_older_than(_TOKEN_MAX_AGE)
+        if self._pending is not None and (delay := self._started_at + _MAX_DELAY - self._clock()) > 0:
+            await asyncio.wait([self._pending], timeout=delay)
+        return self._credentials
+
+    def connection_failed(self) -> None:
+        """Reloads in the background, because the cluster may have a new certificate."""
+        self._start_if_older_than(_MIN_AGE_AFTER_FAILURE)
+
+    async def reload(self) -> Credentials:
+        """Returns credentials that were loaded after this call began, or raises the error of the loader."""
+        if self._pending is not None:
+            await asyncio.wait([self._pending])
+        if (error := await asyncio.shield(self._start())) is not None:
+            raise error
+        return self._credentials
+
+    def _start_if_older_than(self, age: float) -> None:
+        if self._clock() - self._started_at >= age:
+            self._start()
+
+    def _start(self) -> asyncio.Task[Exception | None]:
+        if self._pending is None:
+            self._started_at = self._clock()
+            self._pending = spawn(self._run())
+        return self._pending
+
+    async def _run(self) -> Exception | None:
+        try:
+            self._credentials = await asyncio.to_thread(self._load)
+        except Exception as error:
+            if not self._has_warned:
+                log.warning("cannot reload the credentials, keeping the previous ones: %s", error)
+            self._has_warned = True
+            return error
+        finally:
+            self._pending = None
+        self._has_warned = False
+        return None
