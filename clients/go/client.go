@@ -11,7 +11,7 @@ import (
 
 const (
 	requestTimeout = 10 * time.Second // How long to retry a request that does not wait for a lock.
-	waitGrace      = 2 * time.Second  // How long after the end of a wait the response may still arrive.
+	waitGrace      = 2 * time.Second  // How long to wait for the response after the wait limit has passed.
 )
 
 // A Client is a client of one cluster. Create one per process, and share it.
@@ -24,7 +24,8 @@ type Client struct {
 	sessions map[*session]struct{}
 }
 
-// Work runs under a lock. Its context is canceled when the lock is lost, or when the caller's context ends.
+// Work is a function that runs while a lock is held. Its context is canceled when the lock is lost, or when the
+// caller's context ends.
 type Work func(ctx context.Context, lock *Lock) error
 
 // New creates a client. It connects when it is first used.
@@ -39,8 +40,10 @@ func New(config Config) (*Client, error) {
 			return nil, err
 		}
 	}
-	transport := &transport{config: config}
-	transport.use(initial)
+	transport := &transport{custom: config.Transport, credentials: &credentialCache{
+		load: config.loadCredentials, now: leaseClock, logf: config.Logf, maxDelay: maxReloadDelay,
+		current: initial, startedAt: -forever,
+	}}
 	return &Client{
 		config: config,
 		cluster: &cluster{
@@ -175,9 +178,11 @@ func (c *Client) Close(ctx context.Context) error {
 	return nil
 }
 
-// acquireInNewSession fails with errSessionExpired if the session was lost before the lock could be used.
-// After any failure, nothing stays behind in the cluster.
-func (c *Client) acquireInNewSession(ctx context.Context, claim *claim, waitUntil, deadline time.Duration) (*Lock, error) {
+// acquireInNewSession opens a session and waits for the lock. It fails with errSessionExpired if the session is lost
+// before the lock is usable. After any failure it ends the session, which frees any grant or queue entry.
+func (c *Client) acquireInNewSession(
+	ctx context.Context, claim *claim, waitUntil, deadline time.Duration,
+) (*Lock, error) {
 	s, err := c.openSession(ctx, claim, deadline)
 	if err != nil {
 		return nil, err

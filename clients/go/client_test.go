@@ -66,7 +66,13 @@ func TestRejectionsMatchTheirSentinelErrors(t *testing.T) {
 	}
 }
 
-func TestWaiterWhoseSessionExpiresStartsOver(t *testing.T) {
+func TestNameThatIsNotUTF8IsRejected(t *testing.T) {
+	// JSON would replace the invalid byte, so different names would refer to one lock.
+	_, err := newHarness(t).TryAcquire(background, "file-\xff")
+	wantError(t, err, ErrInvalidRequest)
+}
+
+func TestWaiterOpensANewSessionWhenItsSessionExpires(t *testing.T) {
 	h := newHarness(t)
 	holder := h.acquire("x", WithTTL(time.Hour))
 	waiter := h.enqueue(background, "x")
@@ -93,7 +99,7 @@ func TestDoReleasesTheLockAfterAPanic(t *testing.T) {
 	_ = h.Do(background, "x", func(context.Context, *Lock) error { panic("bug") })
 }
 
-func TestLeadCampaignsAgainAfterItsOwnLossOnly(t *testing.T) {
+func TestLeadCampaignsAgainOnlyAfterLosingTheElectionLock(t *testing.T) {
 	h := newHarness(t)
 	other := &LostError{Name: "other"}
 	terms := 0

@@ -18,25 +18,26 @@ type Config struct {
 	// The default is HOLDFAST_HTTP, separated by commas.
 	Nodes []string
 
-	// TTL is how long a lock outlives a holder that has crashed. The default is 15 seconds.
+	// TTL is how long a lock stays held after its holder crashes. The default is 15 seconds.
 	TTL time.Duration
 
-	// Label is the name under which others see this holder. The default is the user, host and process ID.
+	// Label is the display name of this holder. The default is the user, host and process ID.
 	Label string
 
-	// Key is the access key. It identifies the cluster too, and is sent only to a node of that cluster.
+	// Key is an access key or an identity token. It is sent only over TLS, and only to a node that was verified.
 	// The default is HOLDFAST_KEY, or the file that HOLDFAST_KEY_FILE names.
 	Key string
 
-	// KeyFunc returns the current access key, and takes precedence over Key. The function, or else the key file, is
-	// read again when a node rejects the key, so a key can be rotated while locks are held.
+	// KeyFunc returns the current access key or identity token, and takes precedence over Key. The client calls it,
+	// or else reads the key file again, when a node rejects the result, and before it sends an identity token that it
+	// read over 5 seconds ago. Calls never overlap, so the function must not block indefinitely.
 	KeyFunc func() (string, error)
 
-	// CAFile is a PEM file with CAs to trust in addition to the cluster's own certificate, or "default" for those of
-	// the system. The default is HOLDFAST_CA_FILE.
+	// CAFile is a PEM file with CAs to trust, or "default" for the system trust store. With an identity token, the
+	// file can contain the cluster's certificate instead. The default is HOLDFAST_CA_FILE.
 	CAFile string
 
-	// Transport replaces the HTTP transport. It is then responsible for authenticating the nodes.
+	// Transport replaces the HTTP transport. The replacement is responsible for verifying the nodes.
 	Transport http.RoundTripper
 
 	// Logf receives warnings, for example when no node has responded for 3 seconds. The default is [log.Printf].
@@ -61,7 +62,7 @@ func (c Config) normalize() (Config, error) {
 		case err != nil || parsed.Host == "" || (parsed.Scheme != "http" && parsed.Scheme != "https"):
 			return c, fmt.Errorf("holdfast: %q is not a node URL such as http://127.0.0.1:8081", node)
 		case parsed.Scheme == "http" && (c.Key != "" || c.KeyFunc != nil):
-			return c, errors.New("holdfast: an access key is only sent over TLS: the node URLs must start with https://")
+			return c, errors.New("holdfast: keys and identity tokens are sent only over TLS: node URLs must start with https://")
 		}
 		c.Nodes[i] = strings.TrimRight(parsed.String(), "/")
 	}

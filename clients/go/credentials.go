@@ -8,45 +8,61 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/hex"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 )
 
 const (
-	systemCA    = "default"
-	dialTimeout = 10 * time.Second
+	systemCA      = "default"
+	dialTimeout   = 10 * time.Second
+	maxTokenBytes = 4000
 )
 
-var errWrongCluster = errors.New("the server is not the cluster of this key")
+var (
+	errWrongCluster = errors.New("the server's certificate is not the cluster's")
+	identityToken   = regexp.MustCompile(`^eyJ[\w-]*\.[\w-]+\.[\w-]+$`)
+)
 
 // credentials authenticate the client and the cluster to each other.
 type credentials struct {
-	key string
-	pin string // The first half of the SHA-256 hash of the nodes' public key, in hex. May be empty.
-	ca  string // Certificates in PEM, systemCA, or empty.
+	key string // An access key or an identity token. May be empty.
+	trust
 }
 
-// loadCredentials reads the current key and CA, falling back to the environment.
+// A trust determines how a node is verified before credentials are sent to it.
+type trust struct {
+	keyPin  string // From the access key: the first half of the SHA-256 hash of the nodes' public key, in hex.
+	ca      string // Certificates in PEM, systemCA, or empty.
+	isToken bool
+}
+
+// loadCredentials reads the current key and CA file, falling back to the environment. Its errors never contain the key.
 func (c Config) loadCredentials() (loaded credentials, err error) {
 	text, origin, err := c.readKey()
 	if err != nil {
-		return loaded, fmt.Errorf("holdfast: reading the access key: %w", err)
+		return loaded, fmt.Errorf("holdfast: reading the access key or identity token: %w", err)
 	}
-	if origin != "" {
-		loaded.key = strings.TrimSpace(text)
-		if loaded.pin, err = pinOfKey(loaded.key); err != nil {
-			return loaded, fmt.Errorf("holdfast: %s %w", origin, err)
-		}
+	loaded.key = strings.TrimSpace(text)
+	loaded.isToken = identityToken.MatchString(loaded.key)
+	if loaded.isToken && len(loaded.key) > maxTokenBytes {
+		err = fmt.Errorf("is an identity token of more than %d bytes, which nodes reject", maxTokenBytes)
+	} else if !loaded.isToken && origin != "" {
+		loaded.keyPin, err = pinOfKey(loaded.key)
+	}
+	if err != nil {
+		return loaded, fmt.Errorf("holdfast: %s %w", origin, err)
 	}
 	loaded.ca, err = c.readCA()
 	return loaded, err
 }
 
-// readKey returns an empty origin if no key is configured.
+// readKey returns the configured key and the name of its source. The name is empty if no key is configured.
 func (c Config) readKey() (text, origin string, err error) {
 	key, file := os.Getenv("HOLDFAST_KEY"), os.Getenv("HOLDFAST_KEY_FILE")
 	switch {
@@ -59,7 +75,7 @@ func (c Config) readKey() (text, origin string, err error) {
 		return key, "HOLDFAST_KEY", nil
 	case file != "":
 		data, err := os.ReadFile(file)
-		// Windows tools write byte order marks and UTF-16. A key is ASCII.
+		// Windows tools write byte order marks and UTF-16. Keys and identity tokens are ASCII.
 		return strings.NewReplacer("\xef\xbb\xbf", "", "\xff\xfe", "", "\x00", "").Replace(string(data)), file, err
 	}
 	return "", "", nil
@@ -73,22 +89,21 @@ func (c Config) readCA() (string, error) {
 	if path == "" || path == systemCA {
 		return path, nil
 	}
-	pem, err := os.ReadFile(path)
+	data, err := os.ReadFile(path)
 	if err != nil {
 		return "", fmt.Errorf("holdfast: reading the CA file: %w", err)
 	}
-	if !x509.NewCertPool().AppendCertsFromPEM(pem) {
+	if !x509.NewCertPool().AppendCertsFromPEM(data) {
 		return "", fmt.Errorf("holdfast: %s contains no PEM certificate", path)
 	}
-	return string(pem), nil
+	return string(data), nil
 }
 
 // pinOfKey parses an access key: "hfk_" and, in base64url, a secret (16 bytes), a pin (16) and a checksum (4).
-// Its errors never contain the key.
 func pinOfKey(key string) (string, error) {
 	data, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(key, "hfk_"))
 	if err != nil || len(data) != 36 || len(key) != 52 {
-		return "", errors.New("is not an access key: expected hfk_ and 48 characters")
+		return "", errors.New("is not an access key (hfk_ and 48 characters) or an identity token (a JWT)")
 	}
 	if sum := sha256.Sum256(data[:32]); !bytes.Equal(sum[:4], data[32:]) {
 		return "", errors.New("has an invalid checksum: copy the access key again")
@@ -99,37 +114,60 @@ func pinOfKey(key string) (string, error) {
 	return hex.EncodeToString(data[16:32]), nil
 }
 
-// dialTLS connects to a server that has the pinned key, or else to one whose certificate a CA has signed. With a pin,
-// a CA is trusted only if it was configured explicitly.
-func (c credentials) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+// pins returns the pins of the public keys that a node may present. An identity token has no pin, so the cluster's
+// certificates in the CA file supply them. A cluster certificate is self-signed, and is not a CA.
+func (t trust) pins() (pins []string) {
+	if t.keyPin != "" {
+		return []string{t.keyPin}
+	}
+	if !t.isToken {
+		return nil
+	}
+	for block, rest := pem.Decode([]byte(t.ca)); block != nil; block, rest = pem.Decode(rest) {
+		certificate, err := x509.ParseCertificate(block.Bytes)
+		if err == nil && !certificate.IsCA && bytes.Equal(certificate.RawIssuer, certificate.RawSubject) {
+			pins = append(pins, pinOfCertificate(certificate))
+		}
+	}
+	return pins
+}
+
+func pinOfCertificate(certificate *x509.Certificate) string {
+	sum := sha256.Sum256(certificate.RawSubjectPublicKeyInfo)
+	return hex.EncodeToString(sum[:16])
+}
+
+// dialTLS connects to a server that has a pinned public key, or else to a server whose certificate a trusted CA has
+// signed. An access key with a pin trusts CAs only if they were configured explicitly.
+func (t trust) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
 	dial := func(config *tls.Config) (net.Conn, error) {
 		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: config}
 		return dialer.DialContext(ctx, network, address)
 	}
-	if c.pin != "" {
-		conn, err := dial(&tls.Config{
-			MinVersion: tls.VersionTLS13,
-			// A node has several certificates during a key rotation. The server name selects one.
-			ServerName:         c.pin,
-			InsecureSkipVerify: true, // The pin replaces the checks of name, dates and chain.
-			VerifyConnection:   c.verifyPin,
-		})
-		if err == nil || c.ca == "" {
+	for _, pin := range t.pins() {
+		if conn, err := dial(pinnedConfig(pin)); err == nil || t.ca == "" {
 			return conn, err
 		}
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if c.ca != "" && c.ca != systemCA {
+	if t.ca != "" && t.ca != systemCA {
 		config.RootCAs = x509.NewCertPool()
-		config.RootCAs.AppendCertsFromPEM([]byte(c.ca))
+		config.RootCAs.AppendCertsFromPEM([]byte(t.ca))
 	}
 	return dial(config)
 }
 
-func (c credentials) verifyPin(state tls.ConnectionState) error {
-	sum := sha256.Sum256(state.PeerCertificates[0].RawSubjectPublicKeyInfo)
-	if hex.EncodeToString(sum[:16]) != c.pin {
-		return errWrongCluster
+func pinnedConfig(pin string) *tls.Config {
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13,
+		// A node has several certificates during a key rotation. The server name selects one.
+		ServerName:         pin,
+		InsecureSkipVerify: true, // The pin replaces the checks of name, dates and chain.
+		VerifyConnection: func(state tls.ConnectionState) error {
+			if pinOfCertificate(state.PeerCertificates[0]) != pin {
+				return errWrongCluster
+			}
+			return nil
+		},
 	}
-	return nil
 }

@@ -1,11 +1,19 @@
 package holdfast
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/base64"
+	"encoding/hex"
+	"encoding/pem"
 	"errors"
 	"io"
 	"log"
+	"math/big"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,6 +21,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 )
 
 func makeKey(pin []byte) string {
@@ -20,6 +29,8 @@ func makeKey(pin []byte) string {
 	sum := sha256.Sum256(content)
 	return "hfk_" + base64.RawURLEncoding.EncodeToString(append(content, sum[:4]...))
 }
+
+const token = "eyJhbGciOiJFUzI1NiJ9.e30.c2ln-_"
 
 var otherKey = makeKey([]byte("another cluster."))
 
@@ -29,32 +40,94 @@ func clearEnvironment(t *testing.T) {
 	}
 }
 
-func TestKeyIsSentOnlyToThePinnedServerAndIsReloadedForANewPin(t *testing.T) {
-	clearEnvironment(t)
+// serveTLS starts a server that counts its requests. It returns the URL, and the counter.
+func serveTLS(t *testing.T, certificate tls.Certificate) (string, *atomic.Int32) {
 	var requests atomic.Int32
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		requests.Add(1)
 		w.WriteHeader(http.StatusNoContent)
 	}))
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
 	server.StartTLS()
-	defer server.Close()
-	key := otherKey
-	client, err := New(Config{Nodes: []string{server.URL}, KeyFunc: func() (string, error) { return key, nil }})
-	wantError(t, err, nil)
+	t.Cleanup(server.Close)
+	return server.URL, &requests
+}
 
-	_, err = client.cluster.transport.send(background, server.URL, request{})
+// newCertificate creates a certificate with a unique subject. It is self-signed if issuer is nil.
+func newCertificate(t *testing.T, template x509.Certificate, issuer *tls.Certificate) tls.Certificate {
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	wantError(t, err, nil)
+	template.SerialNumber, template.Subject.CommonName = big.NewInt(1), hex.EncodeToString(public)
+	template.NotAfter, template.BasicConstraintsValid = time.Now().Add(time.Hour), true
+	if issuer == nil {
+		issuer = &tls.Certificate{Leaf: &template, PrivateKey: private}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, &template, issuer.Leaf, public, issuer.PrivateKey)
+	wantError(t, err, nil)
+	leaf, err := x509.ParseCertificate(der)
+	wantError(t, err, nil)
+	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private, Leaf: leaf}
+}
+
+func TestKeyIsSentOnlyToThePinnedServerAndIsReloadedForANewPin(t *testing.T) {
+	clearEnvironment(t)
+	certificate := newCertificate(t, x509.Certificate{}, nil)
+	url, requests := serveTLS(t, certificate)
+	key := otherKey
+	client, err := New(Config{Nodes: []string{url}, KeyFunc: func() (string, error) { return key, nil }})
+	wantError(t, err, nil)
+	pin := sha256.Sum256(certificate.Leaf.RawSubjectPublicKeyInfo)
+	key = makeKey(pin[:])
+
+	transport := client.cluster.transport
+	_, err = transport.send(background, url, request{})
 	if !errors.Is(err, errWrongCluster) || requests.Load() != 0 {
 		t.Fatalf("got %v after %d requests", err, requests.Load())
 	}
-
-	pin := sha256.Sum256(server.Certificate().RawSubjectPublicKeyInfo)
-	key = makeKey(pin[:])
-	_, err = client.cluster.transport.send(background, server.URL, request{})
+	transport.credentials.awaitPending(background)
+	_, err = transport.send(background, url, request{})
 	wantError(t, err, nil)
 }
 
-func TestKeyFileIsReadAsEditorsSaveIt(t *testing.T) {
+func TestIdentityTokenIsSentOnlyToAVerifiedServer(t *testing.T) {
+	clearEnvironment(t)
+	loopback := x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
+	cluster, rotated := newCertificate(t, x509.Certificate{}, nil), newCertificate(t, x509.Certificate{}, nil)
+	ca := newCertificate(t, x509.Certificate{IsCA: true}, nil)
+	otherHost := newCertificate(t, x509.Certificate{DNSNames: []string{"holdfast"}}, &ca)
+	var bundle []byte
+	for _, trusted := range []tls.Certificate{ca, cluster, rotated, otherHost} {
+		bundle = append(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: trusted.Leaf.Raw})...)
+	}
+	caFile := filepath.Join(t.TempDir(), "ca.pem")
+	wantError(t, os.WriteFile(caFile, bundle, 0o600), nil)
+
+	for name, test := range map[string]struct {
+		server tls.Certificate
+		caFile string
+		want   int32
+	}{
+		"the cluster":                    {cluster, caFile, 1},
+		"the cluster after a rotation":   {rotated, caFile, 1},
+		"a proxy that the CA has signed": {newCertificate(t, loopback, &ca), caFile, 1},
+		"a certificate for another host": {otherHost, caFile, 0},
+		"the certificate of the CA":      {ca, caFile, 0},
+		"another cluster":                {newCertificate(t, loopback, nil), caFile, 0},
+		"the cluster without a CA file":  {cluster, "", 0},
+	} {
+		url, requests := serveTLS(t, test.server)
+		client, err := New(Config{Nodes: []string{url}, Key: token, CAFile: test.caFile})
+		wantError(t, err, nil)
+		_, err = client.cluster.transport.send(background, url, request{})
+		client.cluster.transport.credentials.awaitPending(background)
+		if got := requests.Load(); got != test.want {
+			t.Errorf("%s: got %d requests and error %v, want %d requests", name, got, err, test.want)
+		}
+	}
+}
+
+func TestKeyFileIsDecodedInEachEncoding(t *testing.T) {
 	clearEnvironment(t)
 	path := filepath.Join(t.TempDir(), "key")
 	t.Setenv("HOLDFAST_KEY_FILE", path)
@@ -71,13 +144,16 @@ func TestInvalidConfigIsRejectedWithoutShowingSecrets(t *testing.T) {
 	clearEnvironment(t)
 	encrypted := []string{"https://node"}
 	for want, config := range map[string]Config{
-		"no nodes":           {},
-		"not a node URL":     {Nodes: []string{"127.0.0.1:7081"}},
-		"or password":        {Nodes: []string{"https://ann:secret@node"}},
-		"only sent over TLS": {Nodes: []string{"https://a", "http://b"}, Key: otherKey},
-		"not an access key":  {Nodes: encrypted, Key: otherKey[:51]},
-		"invalid checksum":   {Nodes: encrypted, Key: strings.Replace(otherKey, "c3Nz", "c3Ny", 1)},
-		"no PEM certificate": {Nodes: encrypted, CAFile: os.DevNull},
+		"no nodes":             {},
+		"not a node URL":       {Nodes: []string{"127.0.0.1:7081"}},
+		"or password":          {Nodes: []string{"https://ann:secret@node"}},
+		"start with https://":  {Nodes: []string{"http://a"}, Key: token},
+		"more than 4000 bytes": {Nodes: encrypted, Key: token + strings.Repeat("secret", 700)},
+		"or an identity token": {Nodes: encrypted, Key: token + ".secret"},
+		"sent only over TLS":   {Nodes: []string{"https://a", "http://b"}, Key: otherKey},
+		"not an access key":    {Nodes: encrypted, Key: otherKey[:51]},
+		"invalid checksum":     {Nodes: encrypted, Key: strings.Replace(otherKey, "c3Nz", "c3Ny", 1)},
+		"no PEM certificate":   {Nodes: encrypted, CAFile: os.DevNull},
 	} {
 		_, err := New(config)
 		if err == nil || !strings.Contains(err.Error(), want) {

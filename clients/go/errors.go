@@ -25,8 +25,8 @@ var (
 	ErrModeConflict    error = problemType("mode-conflict")   // The lock is in use with a different number of permits.
 	ErrInvalidRequest  error = problemType("invalid-request") // The name or an option is outside the cluster's limits.
 	ErrNodeTooOld      error = problemType("node-too-old")    // A node runs a release that does not support an option.
-	ErrUnauthenticated error = problemType("unauthenticated") // The access key is missing, unknown, expired or revoked.
-	ErrForbidden       error = problemType("forbidden")       // The access key lacks a permission.
+	ErrUnauthenticated error = problemType("unauthenticated") // The key or identity token is missing, invalid or expired.
+	ErrForbidden       error = problemType("forbidden")       // The account lacks a permission.
 
 	errSessionExpired error = problemType("session-expired")
 )
@@ -53,7 +53,7 @@ type LossReason string
 // The reasons for a loss.
 const (
 	ReasonExpired      LossReason = "expired"       // The lease could not be renewed in time.
-	ReasonSessionEnded LossReason = "session-ended" // The cluster ended the session, or rejected the access key.
+	ReasonSessionEnded LossReason = "session-ended" // The cluster ended the session, or rejected the credentials.
 	ReasonFreed        LossReason = "freed"         // An operator or another client revoked the lock.
 	ReasonClosed       LossReason = "closed"        // The client was closed.
 	ReasonReleased     LossReason = "released"      // The holder released the lock.

@@ -18,10 +18,10 @@ const (
 	warnAfter           = 3 * time.Second
 )
 
-// hedgeDelay is short enough to try three nodes between the time when a renewal is due and the loss of the lease.
+// hedgeDelay is how long to wait for a node before also trying the next. A renewal can try three nodes in time.
 func hedgeDelay(ttl time.Duration) time.Duration { return earliest(maxHedgeDelay, ttl/6) }
 
-// A cluster gets a definite response from any of its nodes.
+// A cluster retries a request across the nodes until one of them accepts or rejects it.
 //
 // Every request of this package is idempotent, so it can be sent to several nodes. If a node is slow, the request also
 // goes to the next one, and the first attempt stays open. That matters for waiters: a node removes a waiter from the
@@ -61,8 +61,14 @@ type call struct {
 	deadline   time.Duration
 
 	attempts int
+	inFlight []attempt // Oldest first.
 	results  chan result
 	failures map[string]string
+}
+
+type attempt struct {
+	number int
+	cancel context.CancelFunc
 }
 
 type result struct {
@@ -71,7 +77,7 @@ type result struct {
 	failure       string
 }
 
-// send makes a call whose attempts are all the same.
+// send makes a call that uses the same request for every attempt.
 func (c *cluster) send(ctx context.Context, req request, hedgeDelay, deadline time.Duration) (*response, error) {
 	return (&call{cluster: c, request: func() request { return req }, hedgeDelay: hedgeDelay, deadline: deadline}).do(ctx)
 }
@@ -81,16 +87,14 @@ func (c *call) do(ctx context.Context) (*response, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.results, c.failures = make(chan result), map[string]string{}
-	var inFlight []context.CancelFunc
 	warnAt := forever
 	node, changed := c.preference()
 	for {
-		if len(inFlight) == maxAttemptsInFlight {
-			inFlight[0]()
-			inFlight = inFlight[1:]
+		if len(c.inFlight) == maxAttemptsInFlight {
+			c.finish(c.inFlight[0].number)
 		}
 		req := c.request()
-		inFlight = append(inFlight, c.start(ctx, node, req))
+		c.start(ctx, node, req)
 		won, next := c.wait(ctx, node, changed, earliest(req.blocks+c.hedgeDelay, c.deadline-c.now()))
 		switch {
 		case won != nil:
@@ -108,10 +112,11 @@ func (c *call) do(ctx context.Context) (*response, error) {
 	}
 }
 
-// start sends another attempt, and returns a function that abandons it.
-func (c *call) start(ctx context.Context, node int, req request) context.CancelFunc {
+// start sends another attempt in the background.
+func (c *call) start(ctx context.Context, node int, req request) {
 	c.attempts++
 	ctx, cancel := context.WithCancel(ctx)
+	c.inFlight = append(c.inFlight, attempt{c.attempts, cancel})
 	r, sentAt := result{attempt: c.attempts, node: node}, c.now()
 	go func() {
 		switch resp, err := c.transport.send(ctx, c.urls[node], req); {
@@ -130,12 +135,22 @@ func (c *call) start(ctx context.Context, node int, req request) context.CancelF
 			}
 		}
 	}()
-	return cancel
+}
+
+// finish cancels an attempt if it is still running, and stops counting it toward maxAttemptsInFlight.
+func (c *call) finish(number int) {
+	for i, a := range c.inFlight {
+		if a.number == number {
+			a.cancel()
+			c.inFlight = append(c.inFlight[:i], c.inFlight[i+1:]...)
+			return
+		}
+	}
 }
 
 // wait returns a definite result, or else the node for the next attempt. That attempt is due after the timeout, after
-// the latest attempt has failed, or when another call has failed over. The last rule is how a waiter, whose requests
-// are slow by design, leaves a frozen node.
+// the latest attempt has failed, or when another call has failed over. The last rule moves a waiter, whose long poll
+// is expected to be slow, away from a frozen node.
 func (c *call) wait(ctx context.Context, node int, changed <-chan struct{}, timeout time.Duration) (*result, int) {
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
@@ -144,8 +159,9 @@ func (c *call) wait(ctx context.Context, node int, changed <-chan struct{}, time
 	for {
 		select {
 		case r := <-c.results:
+			c.finish(r.attempt)
 			isLatest := r.attempt == c.attempts
-			// "Still waiting" from an older attempt must not cancel the attempt that now has the place.
+			// A 202 for an older attempt must not cancel the latest attempt, which holds the place in the queue.
 			if r.resp != nil && (isLatest || r.resp.status != http.StatusAccepted) {
 				return &r, node
 			}
@@ -184,7 +200,7 @@ func (c *call) accept(r *result) (*response, error) {
 	return r.resp, nil
 }
 
-// backoff is 0 until every node has been tried, and then grows exponentially, with jitter.
+// backoff returns 0 within a round over all nodes, and an exponential delay with jitter between rounds.
 func (c *call) backoff() time.Duration {
 	if c.attempts%len(c.urls) != 0 {
 		return 0
@@ -196,7 +212,7 @@ func (c *call) backoff() time.Duration {
 	return time.Duration(float64(earliest(delay, c.hedgeDelay)) * (1 - rand.Float64()/2))
 }
 
-// isDefinite reports whether a node has decided the request. A page from a proxy is neither a success nor a rejection.
+// isDefinite reports whether a node accepted or rejected the request. A page from a proxy counts as neither.
 func isDefinite(req request, resp *response) bool {
 	if resp.status/100 == 2 {
 		return req.succeeded(resp)

@@ -48,7 +48,26 @@ func TestLostResponseIsRetriedAndYieldsTheSameGrant(t *testing.T) {
 	}
 }
 
-func TestOutageIsUnavailableAndNamesEachNode(t *testing.T) {
+func TestFailedAttemptsDoNotDisplaceASlowAttempt(t *testing.T) {
+	h := newHarness(t)
+	h.inject("bc", down)
+	var isSlowAttemptSent atomic.Bool
+	h.inject("a", func(r *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		if isSlowAttemptSent.Swap(true) {
+			return down(r, serve)
+		}
+		for h.count("/v1/lock") < 2*maxAttemptsInFlight {
+			time.Sleep(time.Millisecond)
+		}
+		return serve()
+	})
+	ctx, cancel := context.WithTimeout(background, timeout)
+	defer cancel()
+	_, err := h.Holders(ctx, "x")
+	wantError(t, err, nil)
+}
+
+func TestOutageReturnsErrUnavailableWithTheErrorOfEachNode(t *testing.T) {
 	h := newHarness(t)
 	h.inject("ab", down)
 	h.inject("c", frozen)
@@ -108,12 +127,12 @@ func TestWaiterFollowsAFailoverAndKeepsItsOldRequestOpen(t *testing.T) {
 	wantError(t, receive(t, waiter), nil)
 }
 
-func TestStaleStillWaitingResponseIsIgnored(t *testing.T) {
+func TestStatus202ForAnOlderAttemptIsIgnored(t *testing.T) {
 	h := newHarness(t)
 	c := &call{cluster: h.cluster, attempts: 2, results: make(chan result, 2)}
 	c.results <- result{attempt: 1, resp: &response{status: http.StatusAccepted}}
 	c.results <- result{attempt: 2, resp: &response{status: http.StatusOK}}
 	if won, _ := c.wait(background, 0, nil, timeout); won.attempt != 2 {
-		t.Fatal("the older attempt ended the call, which would cancel the attempt that has the place in the queue")
+		t.Fatal("the older attempt ended the call, which would cancel the attempt that holds the place in the queue")
 	}
 }

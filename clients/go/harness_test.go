@@ -64,7 +64,7 @@ func (h *harness) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (h *harness) setClock(now time.Duration) { h.clock.Store(int64(now)) }
 
-// inject sets the fault of each node in the string. A nil fault heals them.
+// inject sets the fault of each node in the string. A nil fault restores normal service.
 func (h *harness) inject(nodes string, f fault) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -10,12 +10,12 @@ type Lock struct {
 	session   *session
 	ctx       context.Context
 	token     int64
-	keepUntil time.Duration // The end of WithAtLeast.
+	keepUntil time.Duration // When the minimum hold (WithAtLeast) ends.
 }
 
 // A Notice is a request to release a lock.
 type Notice struct {
-	By       string    // Who revokes the lock.
+	By       string    // The operator or client that revokes the lock.
 	Reason   string    // May be empty.
 	Deadline time.Time // When the lock will be lost.
 }

@@ -1,6 +1,9 @@
 package holdfast
 
-import "time"
+import (
+	"time"
+	"unicode/utf8"
+)
 
 // An Option changes how a lock is acquired.
 type Option func(*claim)
@@ -13,7 +16,7 @@ type claim struct {
 	permits, take                 int
 }
 
-// WithTTL sets how long the lock outlives a holder that has crashed. The default is [Config.TTL].
+// WithTTL sets how long the lock stays held after its holder crashes. The default is [Config.TTL].
 func WithTTL(ttl time.Duration) Option { return func(c *claim) { c.ttl = ttl } }
 
 // WithWait limits the wait, which then fails with [ErrWaitTimeout]. A limit of 0 fails with [ErrLockHeld] at once.
@@ -41,10 +44,12 @@ func WithLockDelay(delay time.Duration) Option { return func(c *claim) { c.lockD
 // With it, a job that is scheduled on several hosts runs only once.
 func WithAtLeast(d time.Duration) Option { return func(c *claim) { c.atLeast = earliest(d, forever) } }
 
-// validate rejects the values that the cluster would not see, or would treat as absent.
+// validate rejects invalid values that the cluster cannot detect, because encoding would change or omit them.
 func (c *claim) validate() error {
 	var detail string
 	switch {
+	case !utf8.ValidString(c.name) || !utf8.ValidString(c.value):
+		detail = "the name and the value must be valid UTF-8"
 	case c.ttl <= 0:
 		detail = "the TTL must be positive"
 	case c.wait < 0 || c.atLeast < 0 || c.lockDelay < 0:
@@ -57,13 +62,13 @@ func (c *claim) validate() error {
 	return &RejectedError{Type: "invalid-request", Detail: detail}
 }
 
-// pollInterval is how long one request of a wait stays open. If the response with a grant is lost, the lock is idle
-// until the next request: no longer than after a crash.
+// pollInterval is the length of one long poll. If a grant's response is lost, the lock is idle until the next poll.
+// A crashed holder costs as much time.
 func (c *claim) pollInterval() time.Duration {
 	return earliest(latest(c.ttl, time.Second), 30*time.Second)
 }
 
-// request returns the next request of a wait that has this much time left.
+// request returns the next acquire request, given the time left until the wait limit.
 func (c *claim) request(session string, left time.Duration) request {
 	body := fields{
 		"name": c.name, "session": session, "value": c.value,

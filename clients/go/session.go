@@ -15,7 +15,8 @@ const (
 	minTTL             = time.Second
 )
 
-// usable is the part of a lease that the client relies on. The rest allows for clock drift, and for the work to stop.
+// usable returns the 90% of a lease during which the lock counts as held. The rest allows for clock drift, and for the
+// work to stop.
 func usable(lease time.Duration) time.Duration { return lease / 10 * 9 }
 
 // A session is the lease under which one lock is requested and held.
@@ -67,7 +68,7 @@ func (s *session) statusLocked() (time.Duration, LossReason) {
 	return 0, reason
 }
 
-// stop stops relying on the lock, and stops renewing. The cluster keeps the lock until end is called or the TTL ends.
+// stop marks the lock as no longer held, and stops renewing. The cluster keeps it until end is called or the TTL ends.
 func (s *session) stop(reason LossReason) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,7 +84,7 @@ func (s *session) sinceRenewal() time.Duration {
 	return s.now() - s.renewedAt
 }
 
-// watchLease stops the session when the lease runs out, even if nobody checks it.
+// watchLease stops the session when the lease runs out, even if the application never checks the lock.
 func (s *session) watchLease() {
 	for left, _ := s.status(); left > 0; left, _ = s.status() {
 		s.pause(left)
@@ -96,14 +97,14 @@ func (s *session) keepAlive() {
 		if dueIn := s.claim.ttl/3 - s.sinceRenewal(); dueIn > 0 {
 			s.pause(dueIn)
 		} else if err := s.renew(s.ctx); err != nil && s.ctx.Err() == nil {
-			// This rejection says nothing about the session, so the lease stands.
+			// The session may still exist, so the lease stays valid and the renewal is retried.
 			s.logf("holdfast: cannot renew lock %q: %v", s.claim.name, err)
 			s.pause(forever)
 		}
 	}
 }
 
-// pause sleeps for at most d, and returns in time for the next check of the clock.
+// pause sleeps for d or clockCheckInterval, whichever is shorter, or until the session stops.
 func (s *session) pause(d time.Duration) {
 	timer := time.NewTimer(earliest(d, clockCheckInterval))
 	defer timer.Stop()
@@ -144,7 +145,7 @@ func (s *session) extend(resp *response) {
 	s.statusLocked()
 }
 
-// waitForGrant returns the fencing token. It is interrupted when the session stops.
+// waitForGrant waits for the lock and returns its fencing token. The wait is interrupted when the session stops.
 func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Duration) (int64, error) {
 	ctx, cancel := until(ctx, s.ctx.Done())
 	defer cancel()
@@ -169,8 +170,8 @@ func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Dur
 	}
 }
 
-// end releases the lock or leaves the queue, in the background. If the lock was held until now, the cluster keeps it
-// for the duration keep.
+// end releases the lock or leaves the queue, in the background. Unless the lock was lost or is being revoked, the
+// cluster keeps it for the duration keep.
 func (s *session) end(keep time.Duration) {
 	s.endOnce.Do(func() {
 		s.stop(ReasonReleased)
@@ -200,7 +201,7 @@ func (s *session) sendEnd(keep, deadline time.Duration) error {
 		if err != nil || len(resp.Notices) == 0 {
 			return err
 		}
-		// The lock is being revoked, so someone is waiting for it.
+		// The lock is being revoked, so release it instead of keeping it.
 	}
 	req := request{path: "/v1/sessions/end", body: fields{"session": s.id}, succeeded: hasNoContent}
 	_, err := s.send(ctx, req, hedgeDelay(s.claim.ttl), deadline)

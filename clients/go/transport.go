@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -22,7 +22,7 @@ type request struct {
 	path      string
 	body      fields               // Nil for a GET.
 	succeeded func(*response) bool // Distinguishes a node's success from, say, a proxy's login page.
-	blocks    time.Duration        // How long the node may hold the request before it responds.
+	blocks    time.Duration        // The length of the long poll: how long the node may wait before it responds.
 }
 
 // A response has the fields of all responses that this package reads.
@@ -38,76 +38,84 @@ type response struct {
 	Type, Detail string
 
 	status int
-	sentAt time.Duration // When the attempt that got this response was sent. A lease counts from here.
+	sentAt time.Duration // When the successful attempt was sent. A renewed lease starts at this time.
 }
 
 func hasLease(r *response) bool     { return r.ExpiresInMs != nil }
 func hasHolders(r *response) bool   { return r.Holders != nil }
 func hasNoContent(r *response) bool { return r.status == http.StatusNoContent }
 
-// A transport sends one request to one node, and reloads the credentials when they stop working.
+// A transport sends one request to one node, with the current credentials.
 type transport struct {
-	config   Config
-	reloadMu sync.Mutex
-	current  atomic.Pointer[connections]
-}
+	credentials *credentialCache
+	custom      http.RoundTripper // Config.Transport.
 
-// connections are bound to credentials, so that a key is never sent over a connection that another pin has verified.
-type connections struct {
-	credentials
-	http.RoundTripper
-}
-
-func (t *transport) use(c credentials) {
-	next := &connections{c, t.config.Transport}
-	if next.RoundTripper == nil {
-		next.RoundTripper = &http.Transport{
-			DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
-			DialTLSContext:      c.dialTLS,
-			MaxIdleConnsPerHost: 32,
-			IdleConnTimeout:     time.Minute,
-		}
-	}
-	t.closeIdleConnections()
-	t.current.Store(next)
-}
-
-func (t *transport) closeIdleConnections() {
-	if current := t.current.Load(); current != nil && t.config.Transport == nil {
-		current.RoundTripper.(*http.Transport).CloseIdleConnections()
-	}
+	mu        sync.Mutex
+	pool      *http.Transport
+	poolTrust trust // How the connections of the pool were verified.
 }
 
 func (t *transport) send(ctx context.Context, node string, req request) (*response, error) {
-	used := t.current.Load()
-	resp, err := used.exchange(ctx, node, req)
-	// A failed connection can also mean a rotation: a new cluster key comes with a new pin.
-	if isEncrypted(node) && ctx.Err() == nil && (err != nil || resp.status == http.StatusUnauthorized) {
-		if current := t.reload(); current != used {
-			return current.exchange(ctx, node, req)
-		}
+	if !isEncrypted(node) {
+		return t.exchange(ctx, node, req, credentials{trust: t.credentials.cached().trust})
 	}
-	return resp, err
-}
-
-func (t *transport) reload() *connections {
-	t.reloadMu.Lock()
-	defer t.reloadMu.Unlock()
-	loaded, err := t.config.loadCredentials()
+	used := t.credentials.get(ctx)
+	resp, err := t.exchange(ctx, node, req, used)
+	if err != nil && ctx.Err() == nil {
+		t.credentials.connectionFailed()
+	}
+	if err != nil || resp.status != http.StatusUnauthorized {
+		return resp, err
+	}
+	current, err := t.credentials.reload(ctx)
 	if err != nil {
-		t.config.Logf("%v; keeping the previous credentials", err)
-	} else if loaded != t.current.Load().credentials {
-		t.use(loaded)
+		// The file may be half written. A rejection would end the lease, so report a failure that is retried.
+		return nil, fmt.Errorf("the credentials were rejected, and cannot be reloaded: %w", err)
 	}
-	return t.current.Load()
+	if current == used {
+		return resp, nil
+	}
+	// Resend only once, because KeyFunc may return a new identity token on every call.
+	return t.exchange(ctx, node, req, current)
 }
 
-func (c *connections) exchange(ctx context.Context, node string, req request) (*response, error) {
-	message, err := c.encode(ctx, node, req)
+// roundTripper returns connections that were verified with this trust, so that a key never reaches another cluster.
+func (t *transport) roundTripper(required trust) http.RoundTripper {
+	if t.custom != nil {
+		return t.custom
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.pool != nil && t.poolTrust == required {
+		return t.pool
+	}
+	if t.pool != nil {
+		go t.pool.CloseIdleConnections() // Closing a TLS connection can block.
+	}
+	t.poolTrust, t.pool = required, &http.Transport{
+		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		DialTLSContext:      required.dialTLS,
+		MaxIdleConnsPerHost: 32,
+		IdleConnTimeout:     time.Minute,
+	}
+	return t.pool
+}
+
+func (t *transport) closeIdleConnections() {
+	t.mu.Lock()
+	pool := t.pool
+	t.mu.Unlock()
+	if pool != nil {
+		pool.CloseIdleConnections()
+	}
+}
+
+func (t *transport) exchange(ctx context.Context, node string, req request, c credentials) (*response, error) {
+	message, err := req.encode(ctx, node, c.key)
 	if err != nil {
 		return nil, err
 	}
-	raw, err := c.RoundTrip(message)
+	raw, err := t.roundTripper(c.trust).RoundTrip(message)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +131,7 @@ func (c *connections) exchange(ctx context.Context, node string, req request) (*
 	return resp, nil
 }
 
-func (c *connections) encode(ctx context.Context, node string, req request) (*http.Request, error) {
+func (req request) encode(ctx context.Context, node, key string) (*http.Request, error) {
 	method, body := http.MethodGet, io.Reader(http.NoBody)
 	if req.body != nil {
 		data, err := json.Marshal(req.body)
@@ -137,8 +145,8 @@ func (c *connections) encode(ctx context.Context, node string, req request) (*ht
 		return nil, err
 	}
 	message.Header.Set("Content-Type", "application/json")
-	if c.key != "" && isEncrypted(node) {
-		message.Header.Set("Authorization", "Bearer "+c.key)
+	if key != "" {
+		message.Header.Set("Authorization", "Bearer "+key)
 	}
 	return message, nil
 }
