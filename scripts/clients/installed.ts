@@ -14,7 +14,7 @@ import { until } from "../../test/e2e/harness/Until.ts"
 import { exec, goPackage, pythonPackage } from "./tools.ts"
 import { buildWheel } from "./wheel.ts"
 
-/** The work under the lock. It lasts until the file `killed` exists. */
+/** The shell script that runs under the lock. It runs until the file `killed` exists. */
 const work = `echo "$1 begins" >> log
 while [ ! -e killed ]; do sleep 0.1; done
 sleep 0.2

@@ -1,5 +1,5 @@
 /**
- * `npm run check -- clients`: everything about the Python and Go packages. It runs their linters and unit tests, the
+ * `npm run check -- clients`: checks the Python and Go packages. It runs their linters and unit tests, the
  * conformance suite for all three languages, and the README programs from installed packages. `--only TEXT` runs only
  * the conformance scenarios whose titles contain the text. Without the tools, it exits with 77.
  */

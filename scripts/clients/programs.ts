@@ -8,7 +8,7 @@ import type { Program } from "../../test/conformance/Adapter.ts"
 import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
 import { adapters, exec, findPython, goPackage, missingGo, pythonPackage } from "./tools.ts"
 
-/** Replaces one piece of source text. */
+/** An injected bug: the text `from` in a source file is replaced with `to`. */
 export interface Bug {
   readonly file: string
   readonly from: string

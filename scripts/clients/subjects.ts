@@ -20,7 +20,11 @@ export const subjects: ReadonlyArray<Subject> = [
   },
   {
     name: "Python that ignores the pin",
-    program: pythonAdapter("threads", { file: "_credentials.py", from: ".startswith(pin)", to: "" }),
+    program: pythonAdapter("threads", {
+      file: "_credentials.py",
+      from: "_pin_of_certificate(certificate) != pin",
+      to: "False"
+    }),
     mustFail: { scenario: Faults.impostor, message: /sent a request to the impostor/ }
   },
   {

@@ -16,7 +16,7 @@ export interface Program {
 export interface RunOptions {
   readonly name: string
   readonly ttlMs: number
-  /** 0 tries once. Without it, the wait has no limit. */
+  /** The wait limit. 0 tries the lock once, and an absent value waits indefinitely. */
   readonly waitMs?: number
   readonly shared?: boolean
   readonly permits?: number
@@ -43,7 +43,7 @@ export type Event =
   | { readonly event: "opened" }
   | { readonly event: "closed" }
   | { readonly event: "leader"; readonly value: string | null }
-  /** In place of `leader`, if the request has failed. */
+  /** Replaces the `leader` event if the request failed. */
   | { readonly event: "failed" }
   /** Optional, before `granted`: the session of the run, for clients whose lock owner is derived from it. */
   | { readonly event: "session"; readonly session: string }
@@ -72,7 +72,7 @@ class Inbox {
     for (const listener of this.#listeners) listener()
   }
 
-  /** Removes and returns the oldest event of one of these kinds, if there is one. */
+  /** Removes and returns the oldest pending event that has any of the given kinds. */
   poll<K extends Kind>(...kinds: ReadonlyArray<K>): EventOf<K> | undefined {
     const index = this.#events.findIndex(({ event }) => kinds.includes(event as K))
     return index < 0 ? undefined : this.#events.splice(index, 1)[0] as EventOf<K>
@@ -99,7 +99,7 @@ class Inbox {
   }
 }
 
-/** Generous, because the machine may be busy. No correct client comes near it. */
+/** How long to wait for an adapter event. The limit is generous, because the machine may be busy. */
 const eventTimeoutMillis = 60_000
 
 export interface Run {

@@ -1,6 +1,6 @@
 /**
- * The cluster of the conformance suite: three real nodes that require TLS and access keys. The suite inspects and
- * changes it as an operator, independently of the clients under test.
+ * The cluster of the conformance suite: three real nodes that require TLS and an access key or identity token. The
+ * suite inspects and changes the cluster as an operator, independently of the clients under test.
  */
 import { Effect, Schedule } from "effect"
 import { writeFileSync } from "node:fs"
@@ -11,9 +11,17 @@ import { request } from "../e2e/harness/Http.ts"
 import { longTimeouts, makeNodes, settled, tempDir } from "../e2e/harness/TestCluster.ts"
 import type { TestNode } from "../e2e/harness/TestNode.ts"
 import { until } from "../e2e/harness/Until.ts"
+import * as MockIssuer from "../server/identity/MockIssuer.ts"
+
+interface Holder {
+  readonly token: number
+  readonly expiresInMs: number
+  readonly account?: string
+  readonly kept?: true
+}
 
 interface LockState {
-  readonly holders: ReadonlyArray<{ readonly token: number; readonly expiresInMs: number; readonly kept?: true }>
+  readonly holders: ReadonlyArray<Holder>
   readonly queueLength: number
 }
 
@@ -21,19 +29,30 @@ export type Cluster = Effect.Success<typeof make>
 
 export const urlOf = (port: number): string => `https://127.0.0.1:${port}`
 
-export const make = Effect.gen(function*() {
+const may = ["acquire:app/*", "acquire:invoices"]
+
+const startNodes = Effect.gen(function*() {
   const directory = yield* tempDir
+  const issuer = yield* MockIssuer.start
   const [keyFile, caFile] = [join(directory, "cluster.pem"), join(directory, "ca.pem")]
+  const certificateFile = join(directory, "certificate.pem")
   const [clusterKey, proxyKey] = [newKey([]), newKey(["127.0.0.1"])]
   writeFileSync(keyFile, format([clusterKey]), { mode: 0o600 })
   writeFileSync(caFile, proxyKey.certificate)
-  const nodes = yield* makeNodes(3, [...longTimeouts, `--cluster-key-file=${keyFile}`])
+  writeFileSync(certificateFile, clusterKey.certificate)
+  const oidc = [`--oidc-issuers=${issuer.url}`, `--oidc-ca-file=${issuer.caFile}`]
+  const nodes = yield* makeNodes(3, [...longTimeouts, `--cluster-key-file=${keyFile}`, ...oidc])
   yield* Effect.forEach(nodes, ({ start }) => start, { concurrency: "unbounded", discard: true })
+  return { directory, issuer, nodes, clusterKey, certificateFile, proxy: { key: proxyKey, caFile } }
+})
+
+export const make = Effect.gen(function*() {
+  const { certificateFile, clusterKey, directory, issuer, nodes, proxy } = yield* startNodes
   let roles = yield* settled(nodes)
-  /** The leader first, as of the last `refreshRoles`. */
+  /** Returns the nodes with the leader first, as of the last `refreshRoles`. */
   const byRole = (): ReadonlyArray<TestNode> => [roles.leader, ...roles.followers]
 
-  /** Uses the last follower, which no scenario freezes or kills. */
+  /** Sends an operator request to the last follower, which no scenario freezes or kills. */
   const send = <A>(method: string, path: string, body?: object) =>
     Effect.suspend(() =>
       request(method, `http://127.0.0.1:${roles.followers.at(-1)!.httpPort}${path}`, body, clusterKey)
@@ -45,22 +64,26 @@ export const make = Effect.gen(function*() {
       Effect.orDie
     )
   const inspect = (name: string) => send<LockState>("GET", `/v1/lock?name=${encodeURIComponent(name)}`)
+  /** Waits until the state of a lock satisfies the predicate. */
+  const waitFor = (name: string, what: string, predicate: (state: LockState) => boolean) =>
+    Effect.orDie(until(
+      `${name}: ${what}`,
+      Effect.flatMap(inspect(name), (state) =>
+        predicate(state) ? Effect.succeed(state) : Effect.as(Effect.sleep(250), null))
+    ))
   return {
     directory,
-    /** The clients trust this certificate in addition to the cluster's own. */
-    proxy: { key: proxyKey, caFile },
+    issuer,
+    certificateFile,
+    /** The certificate of a TLS proxy. Clients with an access key trust it in addition to the cluster's certificate. */
+    proxy,
     nodes: byRole,
     urls: () => byRole().map(({ httpPort }) => urlOf(httpPort)),
     refreshRoles: Effect.map(settled(nodes), (current) => void (roles = current)),
     send,
     inspect,
-    /** Waits until the state of a lock satisfies the predicate. */
-    waitFor: (name: string, what: string, predicate: (state: LockState) => boolean) =>
-      Effect.orDie(until(
-        `${name}: ${what}`,
-        Effect.flatMap(inspect(name), (state) =>
-          predicate(state) ? Effect.succeed(state) : Effect.as(Effect.sleep(250), null))
-      )),
+    waitFor,
+    waitForRenewal: (name: string) => waitFor(name, "the lease is renewed", renewalDetector()),
     /** Acquires a lock as a competing client, waiting if necessary. */
     acquire: (name: string) =>
       Effect.map(
@@ -69,7 +92,21 @@ export const make = Effect.gen(function*() {
       ),
     free: (name: string, withinMs: number) => send("POST", "/v1/locks/free", { name, withinMs }),
     /** Creates a key, and its account if necessary. */
-    createKey: (account: string) =>
-      send<{ id: string; key: string }>("POST", "/access/keys", { account, may: ["acquire:app/*", "acquire:invoices"] })
+    createKey: (account: string) => send<{ id: string; key: string }>("POST", "/access/keys", { account, may }),
+    /** Maps identity tokens whose subject is the account's name to the account. */
+    mapIdentity: (account: string) =>
+      send("PUT", "/access/accounts", {
+        accounts: [{ account, may, identities: [{ issuer: issuer.url, subject: account }] }]
+      })
   }
 })
+
+/** Returns a predicate that is true when the holder's remaining TTL has increased since the previous call. */
+const renewalDetector = (): (state: LockState) => boolean => {
+  let left = Infinity
+  return ({ holders: [current] }) => {
+    const before = left
+    left = current?.expiresInMs ?? 0
+    return left > before + 1_000
+  }
+}

@@ -4,8 +4,6 @@
 import { Effect } from "effect"
 import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
-import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
-import { until } from "../e2e/harness/Until.ts"
 import * as Proxy from "./Proxy.ts"
 import {
   attempt,
@@ -16,6 +14,7 @@ import {
   handOver,
   hold,
   lossReason,
+  rejectsImpostor,
   type Scenario,
   shortTtlMs
 } from "./Scenario.ts"
@@ -52,18 +51,11 @@ export const lostResponse: Scenario = {
 }
 
 export const impostor: Scenario = {
-  title: "TLS: the key goes to a proxy that HOLDFAST_CA_FILE vouches for, and not to an impostor",
-  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
-    const { httpPort } = cluster.nodes()[0]!
-    const trusted = yield* Proxy.terminating(cluster.proxy.key, httpPort)
-    const untrusted = yield* Proxy.terminating(newKey(["127.0.0.1"]), httpPort)
-    const deceived = yield* adapter.open([untrusted.url])
-    const run = yield* deceived.run({ name: `${name}/impostor`, ttlMs: 60_000 })
-    const { seen } = untrusted
-    const hasDecided = Effect.sync(() => seen.bytes > 0 || seen.closed >= 6 ? true : null)
-    yield* Effect.orDie(until("the client hangs up repeatedly", hasDecided))
-    assert.equal(seen.bytes, 0, "the client sent a request to the impostor")
-    assert.equal(yield* run.cancel, "cancelled")
+  title: "TLS: the access key is sent to a proxy whose certificate is in HOLDFAST_CA_FILE, but not to an impostor",
+  run: Effect.fnUntraced(function*(context) {
+    const { adapter, cluster, name } = context
+    yield* rejectsImpostor(context)
+    const trusted = yield* Proxy.terminating(cluster.proxy.key, cluster.nodes()[0]!.httpPort)
     yield* finish(yield* hold(yield* adapter.open([trusted.url]), { name }))
   })
 }
@@ -81,7 +73,7 @@ export const pausedClient: Scenario = {
 }
 
 export const revokedKey: Scenario = {
-  title: "access keys: a rotated key keeps the lock, and a revoked key loses it",
+  title: "access keys: the holder keeps its lock when its key is rotated, and loses it when its key is revoked",
   run: Effect.fnUntraced(function*({ account, client, cluster, name }) {
     assert.equal(yield* failure(client, { name: "outside the prefix" }), "forbidden")
     const holder = yield* hold(client, { name, ttlMs: 12_000 })
@@ -92,13 +84,8 @@ export const revokedKey: Scenario = {
     const revoke = (id: string) => cluster.send("DELETE", `/access/accounts/${account.name}/keys/${id}`)
     const rotated = yield* replace
     yield* revoke(account.keyId)
-    let left = Infinity
-    yield* cluster.waitFor(name, "the lease is renewed", ({ holders: [current] }) => {
-      const before = left
-      left = current?.expiresInMs ?? 0
-      return left > before + 1_000
-    })
-    assert.ok(yield* holder.isHeld, "the rotation has lost the lock")
+    yield* cluster.waitForRenewal(name)
+    assert.ok(yield* holder.isHeld, "the lock was lost during the rotation")
     yield* revoke(rotated.id)
     assert.equal(yield* lossReason(holder), "session-ended")
     assert.equal(yield* failure(client, { name: `${name}/other` }), "unauthenticated")
@@ -120,7 +107,7 @@ export const frozenNode: Scenario = {
     const proxies = yield* Effect.forEach(cluster.nodes(), ({ httpPort }) => Proxy.faulty(httpPort))
     const frozen = proxies[1]!
     const healthy = proxies.filter((proxy) => proxy !== frozen)
-    // Whichever node a client prefers, it settles on the one that is about to freeze.
+    // The healthy nodes refuse connections at first, so that every client selects the node that will freeze.
     yield* Effect.forEach(healthy, ({ refuse }) => refuse(true))
     const affected = yield* adapter.open([frozen, ...healthy].map(({ url }) => url))
     const unaffected = yield* adapter.open(cluster.urls().toSpliced(1, 1))

@@ -1,5 +1,5 @@
 /**
- * Servers that stand between a client and a node: a TCP proxy that injects network faults, and a TLS endpoint with a
+ * Proxies between a client and a node. They inject network faults, record plaintext requests, or terminate TLS with a
  * certificate that is not the cluster's.
  */
 import { Effect } from "effect"
@@ -50,17 +50,30 @@ export const faulty = Effect.fnUntraced(function*(port: number) {
   })
   return {
     url,
-    /** How many connections it has accepted. */
+    /** Returns the number of connections that the proxy has forwarded. */
     connections: () => links.length,
-    /** Whether to close new connections at once. */
+    /** Sets whether the proxy closes new connections at once. */
     refuse: (value: boolean) => Effect.sync(() => void (refuses = value)),
-    /** Drops everything from now on, without closing any connection. */
+    /** Drops all traffic from now on, without closing any connection. */
     partition: Effect.sync(() => void (isPartitioned = true)),
     /** Drops the responses on the open connections. The node does not notice. */
     dropResponses: Effect.sync(() => links.forEach((link) => (link.dropsResponses = true))),
     /** Closes the client's side of the connections that drop responses. */
     reset: Effect.sync(() => links.forEach(({ client, dropsResponses }) => dropsResponses && client.destroy()))
   }
+})
+
+/** Forwards plain HTTP to a node, and records everything that clients send. */
+export const recording = Effect.fnUntraced(function*(port: number) {
+  const server = createServer()
+  const { track, url } = yield* listen(server)
+  let sent = ""
+  server.on("connection", (client) => {
+    client.on("data", (bytes) => (sent += bytes.toString("latin1"))).pipe(track(connect(port, "127.0.0.1"))).pipe(
+      client
+    )
+  })
+  return { url: url.replace("https:", "http:"), sent: () => sent }
 })
 
 /** Terminates TLS with this certificate, and forwards to a node. It counts closed connections and request bytes. */

@@ -6,17 +6,23 @@
  */
 import { Effect, type Scope } from "effect"
 import assert from "node:assert/strict"
+import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
+import { until } from "../e2e/harness/Until.ts"
 import type { Adapter, Client, Run, RunOptions } from "./Adapter.ts"
 import type { Cluster } from "./Cluster.ts"
+import * as Proxy from "./Proxy.ts"
+import type { Workload } from "./Workload.ts"
 
 export interface Context {
   readonly cluster: Cluster
   readonly adapter: Adapter
-  /** A client of all nodes, which the subject's scenarios share. */
+  /** A second process of the same client library and account, with an identity token instead of an access key. */
+  readonly workload: Workload
+  /** A client that is connected to all nodes. The scenarios of one client library share it. */
   readonly client: Client
-  /** A lock name that no other scenario or subject uses. */
+  /** A lock name that no other scenario or client library uses. */
   readonly name: string
-  /** The subject's account, and the file that `HOLDFAST_KEY_FILE` names. */
+  /** The account of the client library under test, and the file that `HOLDFAST_KEY_FILE` names. */
   readonly account: { readonly name: string; readonly keyId: string; readonly keyFile: string }
 }
 
@@ -26,7 +32,7 @@ export type Scenario =
   & { readonly title: string }
   & (
     | { readonly run: (context: Context) => Step }
-    /** All subjects `prepare`, then the cluster gets the `fault` once, and then each runs the step it has returned. */
+    /** `prepare` runs for every client library, then `fault` runs once, and then the steps that `prepare` returned. */
     | { readonly prepare: (context: Context) => Step<Step>; readonly fault: (cluster: Cluster) => Step }
   )
 
@@ -47,7 +53,7 @@ export const hold = Effect.fnUntraced(function*(client: Client, options: Options
   return { ...run, token: yield* granted(run) }
 })
 
-/** Returns once the request is in the lock's queue. */
+/** Starts an acquire, and returns when the request is in the lock's queue. */
 export const enqueue = Effect.fnUntraced(function*(cluster: Cluster, client: Client, options: Options) {
   const { queueLength: before } = yield* cluster.inspect(options.name)
   const run = yield* client.run({ ttlMs: longTtlMs, ...options })
@@ -62,7 +68,7 @@ export const attempt = Effect.fnUntraced(function*(client: Client, options: Opti
 
 const unknownOutcomes: ReadonlySet<string | null> = new Set(["unavailable", "outcome-unknown", "no-leader"])
 
-/** The rejection of an acquire. A stalled machine can make the outcome unknown, so that is retried. */
+/** Returns the error of an acquire that must be rejected. It retries unknown outcomes, which a stall can cause. */
 export const failure = Effect.fnUntraced(function*(client: Client, options: Options) {
   const { outcome } = yield* Effect.repeat(attempt(client, options), {
     while: ({ outcome }) => outcome.event === "done" && unknownOutcomes.has(outcome.error),
@@ -74,10 +80,24 @@ export const failure = Effect.fnUntraced(function*(client: Client, options: Opti
 
 export const finish = (run: Run) => Effect.map(run.finish, (error) => assert.equal(error, null))
 
+const failIfGranted = (run: Run) =>
+  Effect.map(run.events.next("granted"), () => assert.fail("a waiter lost its place in the queue"))
+
 export const lossReason = (run: Run) => Effect.map(run.events.next("lost"), ({ reason }) => reason)
 
 export const becomesFree = (cluster: Cluster, name: string) =>
   cluster.waitFor(name, "no holder or waiter is left", (state) => state.holders.length + state.queueLength === 0)
+
+/** Checks that a client sends no request to a server whose certificate is valid for the address but is not trusted. */
+export const rejectsImpostor = Effect.fnUntraced(function*({ adapter, cluster, name }: Context) {
+  const { seen, url } = yield* Proxy.terminating(newKey(["127.0.0.1"]), cluster.nodes()[0]!.httpPort)
+  const client = yield* adapter.open([url])
+  const run = yield* client.run({ name: `${name}/impostor`, ttlMs: 60_000 })
+  const hasDecided = Effect.sync(() => seen.bytes > 0 || seen.closed >= 6 ? true : null)
+  yield* Effect.orDie(until("the client disconnects repeatedly", hasDecided))
+  assert.equal(seen.bytes, 0, "the client sent a request to the impostor")
+  assert.equal(yield* run.cancel, "cancelled")
+})
 
 /** Finishes the holder, and checks that the waiters then get the lock one at a time, in this order. */
 export const handOver = Effect.fnUntraced(function*(
@@ -91,9 +111,9 @@ export const handOver = Effect.fnUntraced(function*(
     assert.ok(yield* current.isHeld, "the holder has lost the lock")
     for (const behind of waiters.slice(index)) assert.equal(behind.events.poll("granted"), undefined, "two holders")
     yield* finish(current)
-    const next = yield* granted(waiter)
+    const next = yield* Effect.raceAllFirst([granted(waiter), ...waiters.slice(index + 1).map(failIfGranted)])
     assert.ok(next > token, `token ${next} follows ${token}`)
-    assert.deepEqual((yield* cluster.inspect(name)).holders.map((one) => one.token), [next])
+    assert.deepEqual((yield* cluster.inspect(name)).holders.map((held) => held.token), [next])
     token = next
     current = waiter
   }

@@ -8,8 +8,10 @@ import { join } from "node:path"
 import * as Adapter from "./Adapter.ts"
 import type { Cluster } from "./Cluster.ts"
 import * as Faults from "./FaultScenarios.ts"
+import * as Identity from "./IdentityScenarios.ts"
 import * as Locking from "./LockingScenarios.ts"
 import { type Context, finish, hold, type Scenario, type Step } from "./Scenario.ts"
+import * as Workload from "./Workload.ts"
 
 export interface Subject {
   readonly name: string
@@ -18,9 +20,18 @@ export interface Subject {
   readonly mustFail?: { readonly scenario: Scenario; readonly message: RegExp }
 }
 
-/** The scenarios of a stage run concurrently. One that affects a whole process or node has a stage of its own. */
+/** The scenarios of a stage run concurrently. A scenario that affects a whole process or node runs alone. */
 const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
-  [Locking.contention, Locking.modes, Locking.endedWaits, Locking.atLeast, Locking.shutdown, Faults.lostResponse],
+  [
+    Locking.contention,
+    Locking.modes,
+    Locking.endedWaits,
+    Locking.atLeast,
+    Locking.shutdown,
+    Faults.lostResponse,
+    Identity.authentication,
+    Identity.unverifiedNode
+  ],
   [
     Locking.renewal,
     Locking.election,
@@ -28,7 +39,8 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
     Locking.ignoredNotice,
     Locking.stuckShutdown,
     Faults.partition,
-    Faults.impostor
+    Faults.impostor,
+    Identity.rotation
   ],
   [Faults.pausedClient],
   [Faults.revokedKey],
@@ -36,11 +48,11 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
   [Faults.killedLeader]
 ]
 
-type Running = Subject & Pick<Context, "account" | "adapter" | "client">
+type Running = Subject & Pick<Context, "account" | "adapter" | "client" | "workload">
 
 const concurrently = { concurrency: "unbounded" } as const
 
-/** Runs the scenarios whose titles contain `filter`, and returns whether all passed. The last one kills a node. */
+/** Runs the scenarios whose titles contain `filter`, and returns whether all passed. The last stage kills a node. */
 export const run = Effect.fnUntraced(function*(cluster: Cluster, subjects: ReadonlyArray<Subject>, filter: string) {
   const running = yield* Effect.forEach(subjects, (subject, index) => start(cluster, subject, index), {
     concurrency: 2
@@ -58,21 +70,23 @@ const start = Effect.fnUntraced(function*(cluster: Cluster, subject: Subject, in
   const { id: keyId, key } = yield* cluster.createKey(name)
   const keyFile = join(cluster.directory, `${name}.key`)
   writeFileSync(keyFile, `${key}\n`)
+  const program = yield* subject.program
+  const workload = yield* Workload.start(cluster, program, name)
   const env = { HOLDFAST_KEY_FILE: keyFile, HOLDFAST_CA_FILE: cluster.proxy.caFile }
-  const adapter = yield* Adapter.start({ ...yield* subject.program, env })
+  const adapter = yield* Adapter.start({ ...program, env })
   const client = yield* adapter.open(cluster.urls())
-  // The first lock loads code and opens connections. Keep that out of the scenarios.
+  // The first lock loads code and opens connections. That delay must not affect the scenarios.
   yield* finish(yield* hold(client, { name: `app/${name}` }))
-  const running: Running = { ...subject, adapter, client, account: { name, keyId, keyFile } }
+  const running: Running = { ...subject, adapter, client, workload, account: { name, keyId, keyFile } }
   return running
 })
 
 const play = Effect.fnUntraced(function*(cluster: Cluster, scenario: Scenario, all: ReadonlyArray<Running>) {
   const subjects = all.filter(({ mustFail }) => mustFail === undefined || mustFail.scenario === scenario)
-  const prepare = Effect.fnUntraced(function*({ account, adapter, client }: Running) {
+  const prepare = Effect.fnUntraced(function*({ account, adapter, client, workload }: Running) {
     // The name has spaces, slashes and characters that need escaping.
     const name = `app/${account.name}/é+&%/${scenario.title}`
-    const context: Context = { account, adapter, client, cluster, name }
+    const context: Context = { account, adapter, client, cluster, name, workload }
     return "run" in scenario ? scenario.run(context) : yield* scenario.prepare(context)
   })
   const prepared = yield* Effect.forEach(subjects, (subject) => Effect.exit(prepare(subject)), concurrently)

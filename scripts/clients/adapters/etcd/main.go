@@ -57,7 +57,7 @@ func campaign(ctx context.Context, session *concurrency.Session, c command) (*gr
 	if err := election.Campaign(ctx, c.Value); err != nil {
 		return nil, err
 	}
-	// Rev is the revision at which the candidate joined the queue. A read of its key has that of the grant.
+	// Rev is the revision at which the candidate joined the queue. Reading its key gives the grant's revision.
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	resp, err := session.Client().Get(ctx, election.Key())

@@ -1,4 +1,4 @@
-"""What the two Python adapters share. test/conformance/Adapter.ts defines the protocol."""
+"""Helpers for both Python adapters. test/conformance/Adapter.ts defines the protocol."""
 
 import json
 import logging
