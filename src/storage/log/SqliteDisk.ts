@@ -80,8 +80,7 @@ export const makeSqliteDisk = (options: Options): Disk => {
   return {
     tail: () => tail,
     positionAt: (index) => attempt(dataDir, () => select.get(index) as unknown as Position),
-    store: (change) =>
-      Effect.andThen(checkpoint.before, attemptWithRetry(dataDir, () => checkpoint.count(commit(change)))),
+    store: (change) => checkpoint.before(attemptWithRetry(dataDir, () => checkpoint.count(commit(change)))),
     sync: recorded(wal.sync),
     syncInBackground: ({ entries }) => bytesOf(entries) < backgroundSyncBytesMin ? null : syncInBackground
   }
@@ -104,11 +103,12 @@ const makeCheckpoint = (database: DatabaseSync, dataDir: string, storeId: StoreI
     () => Effect.void
   )
   return {
-    before: Effect.suspend(() => {
-      if (bytes < checkpointBytes) return Effect.void
-      bytes = 0
-      return run
-    }),
+    before: (write: Effect.Effect<void, LogStoreError>) =>
+      Effect.suspend(() => {
+        if (bytes < checkpointBytes) return write
+        bytes = 0
+        return Effect.andThen(run, write)
+      }),
     count: (written: number) => {
       bytes += written
     }

@@ -47,6 +47,7 @@ export const open = (dataDir: string): WalSync => {
     if (!isSyncing) syncNext()
   }))
   const sync = Effect.suspend(() => {
+    if (failed !== undefined) return failed
     if (isSyncing) return syncInBackground
     try {
       fdatasyncSync(file)
@@ -55,6 +56,5 @@ export const open = (dataDir: string): WalSync => {
       return fail(thrown)
     }
   })
-  const unlessFailed = (effect: Effect.Effect<void, LogStoreError>) => Effect.suspend(() => failed ?? effect)
-  return { sync: unlessFailed(sync), syncInBackground: unlessFailed(syncInBackground), close: () => closeSync(file) }
+  return { sync, syncInBackground: Effect.suspend(() => failed ?? syncInBackground), close: () => closeSync(file) }
 }

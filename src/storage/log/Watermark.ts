@@ -10,7 +10,7 @@
  */
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs"
 import { join } from "node:path"
-import { crc32 } from "../../data/Checksum.ts"
+import { crc32 } from "node:zlib"
 import type { StoreId } from "../../raft/Membership.ts"
 
 export const pathIn = (dataDir: string): string => join(dataDir, "log.watermark")
@@ -18,12 +18,12 @@ export const pathIn = (dataDir: string): string => join(dataDir, "log.watermark"
 /** The size of the watermark record. It is smaller than a disk sector, so that it is written atomically. */
 const recordBytes = 256
 
-const checksumOf = (text: Buffer): string => crc32(text).toString(16).padStart(8, "0")
+const checksumOf = (text: string): string => crc32(text).toString(16).padStart(8, "0")
 
 /** The sequence number of the last write known to be durable in this store, or 0. */
 export const read = (dataDir: string, storeId: StoreId): number => {
   const [checksum, sequence, owner] = readOrCreate(pathIn(dataDir)).split(" ")
-  const isValid = owner === storeId && checksum === checksumOf(Buffer.from(`${Number(sequence)} ${owner}`, "latin1"))
+  const isValid = owner === storeId && checksum === checksumOf(`${Number(sequence)} ${owner}`)
   return isValid ? Number(sequence) : 0
 }
 
@@ -50,8 +50,8 @@ export const open = (dataDir: string, storeId: StoreId): Watermark => {
   let unwritten: number | null = null
   const write = (): void => {
     if (unwritten === null) return
-    const length = line.write(`${unwritten} ${storeId}`, textAt, "latin1")
-    line.write(checksumOf(line.subarray(textAt, textAt + length)), "latin1")
+    const text = `${unwritten} ${storeId}`
+    line.write(`${checksumOf(text)} ${text}`, "latin1")
     unwritten = null
     try {
       writeSync(file, line, 0, recordBytes, 0)
@@ -70,6 +70,3 @@ export const open = (dataDir: string, storeId: StoreId): Watermark => {
     }
   }
 }
-
-/** The offset of the text in the watermark record, after the checksum and a space. */
-const textAt = 9
