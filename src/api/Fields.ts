@@ -180,7 +180,7 @@ export const makeFields = (limits: Limits) => {
     issuer: described("issuer", Schema.String.check(Schema.isPattern(/^(kubernetes|https:\/\/[!-~]{1,1024})$/))),
     subject: described(
       "subject",
-      Schema.String.check(Schema.isPattern(/^(?!.*\*)[ -~\u00a1-\u2027\u202a-\uffff]{1,1024}$/))
+      Schema.String.check(Schema.isPattern(/^(?!.*\*)[ -~\u00a1-\u2027\u202a-\ud7ff\ue000-\uffff]{1,1024}$/))
     ),
     now: described("now", Schema.Literals(["true", "false"])),
     raft: described("raft", Address),

@@ -65,6 +65,7 @@ it.each<readonly [string, string | Buffer, string]>([
   ["a reserved name", sample.replace("billing", "operator"), "2: \"operator\" must be"],
   ["an issuer without TLS", sample.replace("kubernetes", "http://a"), "8: `issuer` must be kubernetes or an https://"],
   ["a wildcard subject", sample.replace("worker", "*"), "9: `subject` must be"],
+  ["a subject with a lone surrogate", sample.replace(/system:.*/, String.raw`"a\ud800"`), "9: `subject` must be"],
   ["a numeric subject", sample.replace(/system.*/, "104729384756102938475"), "9: `subject` must be"],
   ["an identity of anonymous", sample.replace("billing", "anonymous"), "8: anonymous stands for"],
   ["an identity in two accounts", sample + sample.replace("accounts:\n  billing", "  other"), "16: the subject"],
