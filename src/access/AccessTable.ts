@@ -113,12 +113,13 @@ export class AccessTable {
   }
 
   /**
-   * Applies the commands of one log entry. `revoked` lists the accounts that lost their last key or must lose their
-   * locks.
+   * Applies the commands of one log entry. `revoked` lists the accounts that lost their last key or identity, or
+   * must lose their locks.
    */
   applyAll(commands: ReadonlyArray<AccessCommand>, wallMillis: number) {
     const revoked: Array<{ readonly account: string; readonly by: string; readonly isNow: boolean }> = []
     const replies = commands.map((command) => {
+      const unmapped = command._tag === "ApplyAccounts" ? this.#losingLastIdentity(command) : []
       const reply = this.apply(command, wallMillis)
       if (command._tag === "Revoke" && reply._tag === "AccessChanged") {
         const { account, by, now: isNow = false } = command
@@ -126,11 +127,19 @@ export class AccessTable {
         if (isNow || (keys.length === 0 && identities === undefined)) revoked.push({ account, by, isNow })
       }
       if (command._tag === "ApplyAccounts" && reply._tag === "AccessChanged") {
-        for (const account of command.remove) revoked.push({ account, by: command.by, isNow: false })
+        for (const account of [...command.remove, ...unmapped]) revoked.push({ account, by: command.by, isNow: false })
       }
       return { request: command.request, reply }
     })
     return { replies, revoked }
+  }
+
+  /** The accounts without keys from which the command removes all identities. */
+  #losingLastIdentity({ put }: Extract<AccessCommand, { _tag: "ApplyAccounts" }>): ReadonlyArray<string> {
+    return put.filter(({ account, identities = [] }) => {
+      const current = this.#accounts.get(account)
+      return identities.length === 0 && current?.identities !== undefined && current.keys.length === 0
+    }).map(({ account }) => account)
   }
 
   /** A canonical string of the table's state. Two tables with the same digest behave identically. */

@@ -91,6 +91,15 @@ describe("The ApplyAccounts command", () => {
     assert.deepStrictEqual([table.holderOf("k"), table.accountFor(pod)], [undefined, undefined])
   })
 
+  it("removing an account's last identity revokes its sessions only if the account has no key", () => {
+    const unmap = (table: AccessTable, changes: number) =>
+      table.applyAll([applying(changes, [{ account: "worker", may: ["see"] }])], 9).revoked
+    assert.deepStrictEqual(unmap(withWorker(), 2), [])
+    const withoutKey = withWorker()
+    withoutKey.apply({ _tag: "Revoke", ...sender, account: "worker", key: "k" }, 8)
+    assert.deepStrictEqual(unmap(withoutKey, 3), [{ account: "worker", by: "ann", isNow: false }])
+  })
+
   it("an account with identities keeps its sessions when its last key is revoked", () => {
     const { replies, revoked } = withWorker().applyAll([{ _tag: "Revoke", ...sender, account: "worker", key: "k" }], 9)
     assert.deepStrictEqual([replies[0]?.reply._tag, revoked], ["AccessChanged", []])
