@@ -63,16 +63,21 @@ export interface Revoked {
 }
 
 /**
- * Removes a revoked account's waiters and rejects further renewals of its sessions. The account keeps its locks until
- * those sessions expire.
+ * Removes the waiters of revoked accounts and rejects further renewals of their sessions. The accounts keep their locks
+ * until those sessions expire. The sessions are scanned only once, because one entry can revoke hundreds of accounts.
  */
-export const revoke = (state: LockState, { account, by, isNow }: Revoked): void => {
-  if (state.accounts.of(account) === undefined) return
-  const sessions = [...state.sessionOrder.from(0)].filter((session) => session.account === account)
-  for (const session of sessions) {
-    state.changing(session).takenBack = { by, reason: "revoked", until: 0 }
-    state.sessionsToNotify.add(session.hash)
-    if (isNow) state.endSession(session, "expired")
-    else leaveQueues(state, session)
+export const revoke = (state: LockState, revoked: ReadonlyArray<Revoked>): void => {
+  const active = revoked.filter(({ account }) => state.accounts.of(account) !== undefined)
+  if (active.length === 0) return
+  const sessionsByAccount = Map.groupBy(state.sessionOrder.from(0), ({ account }) => account)
+  for (const { account, by, isNow } of active) {
+    for (const session of sessionsByAccount.get(account) ?? []) {
+      // An earlier revocation in the same entry may have ended the session.
+      if (state.sessions.get(session.hash) !== session) continue
+      state.changing(session).takenBack = { by, reason: "revoked", until: 0 }
+      state.sessionsToNotify.add(session.hash)
+      if (isNow) state.endSession(session, "expired")
+      else leaveQueues(state, session)
+    }
   }
 }

@@ -36,7 +36,7 @@ export const applyEntry = (
   state.revisions.beginStep()
   expireDue(state)
   if (revoked.length > 0) {
-    for (const account of revoked) revoke(state, account)
+    revoke(state, revoked)
     state.wake()
   }
   for (const command of commands) {
