@@ -124,7 +124,7 @@ describe("npm run check -- history", () => {
   it("the command reports a linearizable history and exits with 0", () => {
     const file = join(folder, "good/sequential-holders.jsonl")
     const stdout = execFileSync(process.execPath, [main, file], { encoding: "utf8" })
-    assert.match(stdout, /: 4 operations on 1 locks: 2 grants, 0 of unknown outcome\nlinearizable\n$/)
+    assert.match(stdout, /: 4 operations on 1 lock: 2 grants, 0 of unknown outcome\nlinearizable\n$/)
   })
 
   it("the checker applies a default lease to operations that have none", () => {

@@ -8,10 +8,13 @@ import type { Operation } from "./Operation.ts"
 
 const faultsShownMax = 10
 
+const count = (value: number, noun: string): string => `${value} ${noun}${value === 1 ? "" : "s"}`
+
 export const formatVerdict = (verdict: Verdict): string => {
   const { faults, grants, locks, operations, undecided, unknown } = verdict
   return [
-    `${operations} operations on ${locks} locks: ${grants} grants, ${unknown} of unknown outcome`,
+    `${count(operations, "operation")} on ${count(locks, "lock")}: ${count(grants, "grant")}, ` +
+    `${unknown} of unknown outcome`,
     ...faults.slice(0, faultsShownMax).flatMap((fault) => ["", ...formatFault(fault)]),
     ...(faults.length > faultsShownMax ? ["", `and ${faults.length - faultsShownMax} more faults`] : []),
     ...undecided.map((lock) => `UNDECIDED lock ${JSON.stringify(lock)}: too many orderings to search`),
