@@ -150,8 +150,8 @@ const checkClone = Effect.fnUntraced(function*(
 })
 
 /**
- * Waits for one keep-alive period, in which a live peer is certain to send something (at least every 500 ms). Bytes
- * received during this wait may also be leftovers from a dead peer.
+ * Waits for one keep-alive period, or until the connection ends. A live peer sends at least every 500 ms. The wait does
+ * not end at the first received bytes, because a dead peer's last bytes may still be in flight.
  */
 const awaitKeepAlive = Effect.fnUntraced(function*(isAttached: () => boolean) {
   for (let millis = 0; millis < 600 && isAttached(); millis += 50) yield* Effect.sleep(50)
