@@ -40,7 +40,7 @@ describe("An access key", () => {
   })
 
   it.each(["", "hfk_", pinned.slice(0, -1), `${pinned}A`, pinned.slice(4), pinned.toUpperCase(), "0123456789"])(
-    "an access key cannot be %j, and the error describes the expected format",
+    "parsing %j as an access key fails with an error that describes the expected format",
     (text) => {
       assert.deepStrictEqual(
         AccessKey.parse(text),

@@ -144,8 +144,8 @@ const commandOf = ({ does, key, may, who }: typeof Move.Type): AccessCommand => 
   }
 }
 
-describe("For any command sequence", () => {
-  it.prop("a restored access table behaves like the original", {
+describe("Access table snapshots", () => {
+  it.prop("a restored access table behaves like the original for any command sequence", {
     before: Arbitrary.array(Arbitrary.schema(Move), { maxLength: 30 }),
     after: Arbitrary.array(Arbitrary.schema(Move), { maxLength: 30 })
   }, ({ after, before }) => {

@@ -27,14 +27,14 @@ const withWorker = (): AccessTable => {
   return table
 }
 
-describe("The plan", () => {
+describe("The plan for applying declared accounts", () => {
   it("the plan is empty if a declaration differs only in order, repetition and limits of 0", () => {
     const same = { ...worker, may: ["look:*", "see", "see"], limits: { locks: 0, rate: 5 } }
     assert.deepStrictEqual(planFor(withWorker().state.accounts, [same], true), { changes: [], unlisted: [] })
   })
 
   it.each([{ may: ["see"] }, { limits: {} }, { limits: { rate: 6 } }, { identities: [] }])(
-    "the plan of an apply lists an account that is declared with %j instead",
+    "the plan contains a change for an account whose declaration differs by %j",
     (other) => assert.lengthOf(planFor(withWorker().state.accounts, [{ ...worker, ...other }], false).changes, 1)
   )
 

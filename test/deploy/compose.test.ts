@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { parse } from "yaml"
 
-it("One service builds the image, and the others wait for it instead of pulling it", () => {
+it("One Compose service builds the image, and no service pulls it from a registry", () => {
   const { services } = parse(readFileSync(join(import.meta.dirname, "../../compose.yaml"), "utf8"), { merge: true })
   const all: ReadonlyArray<Readonly<Record<string, unknown>>> = Object.values(services)
   assert.lengthOf(all.filter(({ build }) => build !== undefined), 1)

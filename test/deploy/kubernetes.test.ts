@@ -102,7 +102,7 @@ describe("deploy/kubernetes", () => {
     assert.strictEqual(misspelled, "/spec/template/spec/containers/0/redinessProbe is no field")
   })
 
-  it("starts no pod without the cluster key, so a mistyped name cannot disable authentication", () => {
+  it("a pod cannot start without the cluster key, so a mistyped name cannot disable authentication", () => {
     const { spec: { template: { spec: pod } } } = parse(read("statefulset.yaml"))
     const { secret } = pod.volumes.find(({ name }: { readonly name: string }) => name === "key")
     assert.isUndefined(secret.optional)
@@ -111,9 +111,9 @@ describe("deploy/kubernetes", () => {
   })
 
   it.each([
-    ["founds a cluster while no node has entries", "", "\"lastLogIndex\": 0", false],
-    ["joins a cluster that has a leader", "\"leaderId\": \"holdfast-0\"", "", true],
-    ["joins a node that waits with a restored backup", "\"leaderId\": null", "\"lastLogIndex\": 42", true]
+    ["a starting pod bootstraps a cluster if no node has log entries", "", "\"lastLogIndex\": 0", false],
+    ["a starting pod joins a cluster that has a leader", "\"leaderId\": \"holdfast-0\"", "", true],
+    ["a starting pod joins a node that has restored a backup", "\"leaderId\": null", "\"lastLogIndex\": 42", true]
   ])("%s", (_does, members, status, joins) => {
     const { said } = run("holdfast-1", "start", { members, status })
     assert.match(said, /^start --node-id holdfast-1 --peers holdfast-0@holdfast-0.holdfast.locks.svc:9081,/)
@@ -121,20 +121,23 @@ describe("deploy/kubernetes", () => {
   })
 
   it.each([
-    ["empties the disk of a node that has left", "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-0\"", []],
-    ["keeps it if the node could not leave", "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-3\"", [
+    ["a pod that left erases its data at startup", "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-0\"", []],
+    ["a starting member pod keeps its data", "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-3\"", [
       "left",
       "log"
     ]],
-    ["keeps it while nobody can say", "\"leaderId\": null, \"nodeId\": \"holdfast-0\"", ["left", "log"]],
-    ["keeps it while nobody answers", "", ["left", "log"]]
+    ["a starting pod keeps its data without a leader", "\"leaderId\": null, \"nodeId\": \"holdfast-0\"", [
+      "left",
+      "log"
+    ]],
+    ["a starting pod keeps its data if no node responds", "", ["left", "log"]]
   ])("%s", (_does, members, kept) => {
     const { files, said } = run("holdfast-3", "start", { members }, ["left", "log"])
     assert.deepStrictEqual(files, kept)
     assert.match(said, /,holdfast-3@holdfast-3.holdfast.locks.svc:9081 --join$/)
   })
 
-  it.each(["holdfast-0", "holdfast-3"])("gives %s time to stop after its hook, and others time to see that", (name) => {
+  it.each(["holdfast-0", "holdfast-3"])("the preStop hook of %s waits and ends within the grace period", (name) => {
     const { spec: { template: { spec: pod } } } = parse(read("statefulset.yaml"))
     const { said } = run(name, "leave")
     const seconds = said.split("\n").map(Number)
@@ -142,7 +145,7 @@ describe("deploy/kubernetes", () => {
     assert.isAtMost(seconds.reduce((sum, each) => sum + each, 10), pod.terminationGracePeriodSeconds)
   })
 
-  it("lists every manifest in the kustomization, except the one for the Prometheus Operator", () => {
+  it("the kustomization lists every manifest except the one for the Prometheus Operator", () => {
     const { resources }: { readonly resources: ReadonlyArray<string> } = parse(read("kustomization.yaml"))
     assert.sameMembers([...resources, "monitor.yaml"], files)
   })

@@ -46,7 +46,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a no
     return yield* ask({ target: "/metrics" })
   })
 
-  it.effect.skipIf(isMissing)(`pass promtool's checks${whyNot}`, () =>
+  it.effect.skipIf(isMissing)(`a node's metrics pass promtool's checks${whyNot}`, () =>
     Effect.gen(function*() {
       const { body, headers, status } = yield* scrape
       assert.strictEqual(status, 200)
@@ -54,7 +54,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a no
       assert.deepInclude(promtool(["check", "metrics"], body), { said: "", status: 0 })
     }))
 
-  it.effect("count the operations performed", () =>
+  it.effect("the metrics count grants, fencing rejections, HTTP requests and commits", () =>
     Effect.gen(function*() {
       const before = valuesOf((yield* scrape).body)
       const after = valuesOf((yield* scrape).body)
@@ -68,7 +68,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a no
       assert.isAbove(rose("holdfast_raft_commit_duration_seconds_count"), 0)
     }))
 
-  it.effect("group locks by the configured prefixes, and include the dashboard's URL", () =>
+  it.effect("the metrics group locks by the configured prefixes and include the dashboard URL", () =>
     Effect.gen(function*() {
       const values = valuesOf((yield* scrape).body)
       const { http } = yield* RealNode.RealNode
@@ -76,7 +76,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a no
       assert.strictEqual(values.get(`holdfast_dashboard_info{url="http://${http}"}`), 1)
     }))
 
-  it.effect("contain no lock name, session or client label", () =>
+  it.effect("the metrics contain no lock name, session ID or client label", () =>
     Effect.gen(function*() {
       yield* ask(post("/v1/locks/very-secret/acquire", { ttlMs: 5000, label: "very-secret" }))
       yield* ask({ target: "/v1/sessions/very-secret/renew", method: "POST" })
@@ -84,7 +84,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a no
       assert.notInclude((yield* scrape).body, "very-secret")
     }))
 
-  it.effect("include every metric that the alerts and the dashboard query", () =>
+  it.effect("a node exports every metric that the alerts and the Grafana dashboard query", () =>
     Effect.gen(function*() {
       const { body } = yield* scrape
       const had = new Set([...body.matchAll(/^# TYPE (\S+)/gm)].map(([, name]) => name))
@@ -114,12 +114,12 @@ const valuesOf = (text: string): ReadonlyMap<string, number> =>
 
 const testFiles = ["prometheus/alerts.test.yml", "prometheus/backups.test.yml"]
 
-describe("Every alert", () => {
+describe("Prometheus alerts", () => {
   const rules: ReadonlyArray<{ alert: string; annotations: { runbook: string } }> =
     parse(read("prometheus/alerts.yml")).groups[0].rules
   const names = rules.map(({ alert }) => alert)
 
-  it("has a promtool test in which it fires", () => {
+  it("every alert has a promtool test in which it fires", () => {
     const cases: ReadonlyArray<{ alertname: string; exp_alerts?: unknown }> = testFiles
       .flatMap((file) => parse(read(file)).tests)
       .flatMap((test) => test.alert_rule_test ?? [])
@@ -127,7 +127,7 @@ describe("Every alert", () => {
     assert.sameMembers([...fired], names)
   })
 
-  it("links to its own entry in the runbook", () => {
+  it("every alert links to its own entry in the runbook", () => {
     assert.sameMembers([...read("../docs/runbook.md").match(/(?<=^### ).+/gm) ?? []], names)
     for (const { alert, annotations } of rules) {
       assert.strictEqual(annotations.runbook, `docs/runbook.md#${alert.toLowerCase()}`)
@@ -138,19 +138,19 @@ describe("Every alert", () => {
 describe.skipIf(isMissing)(`The alert rules${whyNot}`, () => {
   const rules = (...args: ReadonlyArray<string>) => promtool(args.map((arg) => arg.replace("deploy", deploy)))
 
-  it("are valid", () => {
+  it("the alert rules and the Prometheus configuration pass promtool check", () => {
     assert.strictEqual(rules("check", "rules", "deploy/prometheus/alerts.yml").status, 0)
     assert.strictEqual(rules("check", "config", "deploy/prometheus/prometheus.yml").status, 0)
   })
 
-  it("fire when they should, and not before", () => {
+  it("the alert rules fire at the times that their promtool tests expect", () => {
     const { said, status } = rules("test", "rules", ...testFiles.map((file) => `deploy/${file}`))
     assert.strictEqual(status, 0, said)
   })
 })
 
 describe("The Grafana dashboard", () => {
-  it("has unique panel IDs, and the variables that its queries use", () => {
+  it("the Grafana dashboard has unique panel IDs and defines the variables that its queries use", () => {
     const { panels, templating } = JSON.parse(read("grafana/holdfast.json"))
     const ids = panels.map(({ id }: { readonly id: number }) => id)
     assert.strictEqual(new Set(ids).size, ids.length)

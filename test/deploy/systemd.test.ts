@@ -30,7 +30,7 @@ const written = (text: string) =>
   })
 
 describe("The systemd unit", () => {
-  it.effect.skipIf(isMissing)(`passes verification by systemd-analyze${whyNot}`, () =>
+  it.effect.skipIf(isMissing)(`the systemd unit passes systemd-analyze verify${whyNot}`, () =>
     Effect.gen(function*() {
       const wrong = analyze("verify", yield* written(unit.replace("Restart=on-failure", "Restart=sometimes")))
       assert.match(wrong.said, /sometimes/)
@@ -39,7 +39,7 @@ describe("The systemd unit", () => {
     }))
 
   it.effect.skipIf(isMissing)(
-    `stays within the exposure threshold of systemd-analyze${whyNot}`,
+    `the systemd unit stays within the exposure threshold of systemd-analyze security${whyNot}`,
     () =>
       Effect.gen(function*() {
         const { said, status } = analyze("security", "--offline=yes", "--threshold=15", yield* written(unit))
@@ -47,7 +47,7 @@ describe("The systemd unit", () => {
       })
   )
 
-  it.effect("has example settings that a node accepts", () =>
+  it.effect("a node accepts the example settings in holdfast.env", () =>
     Effect.gen(function*() {
       const lines = readFileSync(join(root, "deploy/systemd/holdfast.env"), "utf8").split("\n")
       const given = Object.fromEntries(lines.filter((line) => /^\w/.test(line)).map((line) => line.split("=")))

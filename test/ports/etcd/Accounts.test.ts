@@ -82,8 +82,8 @@ const port = Effect.fnUntraced(function*({ isMixed = false } = {}) {
 
 const plainKey = Buffer.from("jobs/a")
 
-describe("The key of a client without an access key", () => {
-  it.effect("is shown with its lease only to accounts that may acquire the lock", () =>
+describe("etcd keys of anonymous clients", () => {
+  it.effect("an anonymous client's key name and lease are visible only to accounts that may acquire the lock", () =>
     Effect.gen(function*() {
       const { keyless, reader, worker } = yield* port()
       const lease = yield* keyless.lease
@@ -97,7 +97,7 @@ describe("The key of a client without an access key", () => {
       }
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("can be changed only by accounts that may acquire the lock", () =>
+  it.effect("only accounts that may acquire the lock can change an anonymous client's queue key", () =>
     Effect.gen(function*() {
       const { keyless, reader, view, worker } = yield* port()
       const lease = yield* keyless.lease
@@ -110,7 +110,7 @@ describe("The key of a client without an access key", () => {
     }).pipe(Effect.provide(cluster)))
 
   it.effect.each([false, true])(
-    "cannot be deleted by a read-only account if it is a plain key (mixed cluster: %s)",
+    "a read-only account cannot delete an anonymous client's plain key (mixed cluster: %s)",
     (isMixed) =>
       Effect.gen(function*() {
         const { keyless, reader, worker } = yield* port({ isMixed })
@@ -120,7 +120,7 @@ describe("The key of a client without an access key", () => {
       }).pipe(Effect.provide(cluster))
   )
 
-  it.effect("can be deleted by its client after that client has lost the permission to acquire the lock", () =>
+  it.effect("an anonymous client can delete its queue key after losing the acquire permission", () =>
     Effect.gen(function*() {
       const { keyless } = yield* port()
       const lease = yield* keyless.lease
@@ -140,7 +140,7 @@ it.effect("The permission to see a lock covers its queue keys, but not the locks
     assert.strictEqual((yield* Effect.flip(range({ key: Buffer.from("jobs/a/secret") }))).status, "permissionDenied")
   }).pipe(Effect.provide(cluster)))
 
-describe("In a mixed cluster, an account that loses the permission to acquire", () => {
+describe("Loss of the acquire permission in a mixed-version cluster", () => {
   const waiting = Effect.gen(function*() {
     const { keyless, view, worker } = yield* port({ isMixed: true })
     yield* keyless.createPlain(plainKey, yield* keyless.lease)
@@ -150,7 +150,7 @@ describe("In a mixed cluster, an account that loses the permission to acquire", 
     return { view, release: keyless.remove(plainKey), deny: Effect.andThen(deny, TestClock.adjust("1 second")) }
   })
 
-  it.effect("keeps a grant whose reply has not arrived, because its client can read it at another node", () =>
+  it.effect("an account that loses the acquire permission keeps a grant whose reply has not arrived", () =>
     Effect.gen(function*() {
       const { deny, release, view } = yield* waiting
       yield* release
@@ -158,7 +158,7 @@ describe("In a mixed cluster, an account that loses the permission to acquire", 
       assert.lengthOf((yield* view).holders, 1)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("has its waiter removed from the queue", () =>
+  it.effect("a waiter is removed from the queue when its account loses the acquire permission", () =>
     Effect.gen(function*() {
       const { deny, view } = yield* waiting
       yield* deny

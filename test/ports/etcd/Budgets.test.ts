@@ -11,7 +11,7 @@ const client = Effect.flatMap(RealNode.RealNode, ({ etcd }) => mutexClient(etcd)
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etcd port", (it) => {
   it.effect(
-    "rejects waiting calls beyond 1,900, so that the connection can still unlock",
+    "the etcd port rejects waiting calls beyond 1,900 per connection, so that the client can still unlock",
     () =>
       Effect.gen(function*() {
         const { client: connection, enqueue, unlock } = yield* client
@@ -27,7 +27,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etcd 
   )
 
   it.effect(
-    "rejects incomplete messages beyond the connection's budget, and frees it when they are canceled",
+    "the etcd port rejects incomplete messages beyond a connection's memory budget until they are canceled",
     () =>
       Effect.gen(function*() {
         const { client: connection, range } = yield* client
@@ -44,7 +44,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etcd 
   )
 
   it.effect(
-    "rejects the watch after a connection's 10,000th, and accepts one again after a cancellation",
+    "the etcd port rejects a connection's 10,001st watch, and accepts a new watch after a cancellation",
     () =>
       Effect.gen(function*() {
         const { client: connection, enqueue } = yield* client
@@ -59,7 +59,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etcd 
     90_000
   )
 
-  it.effect("rejects a message that is too long, compressed or malformed", () =>
+  it.effect("the etcd port rejects a message that is too long, compressed or malformed", () =>
     Effect.gen(function*() {
       const { client: connection } = yield* client
       const statusOf = (...bytes: ReadonlyArray<number>) =>

@@ -67,7 +67,7 @@ it.live("A node with a cluster key survives a client that cancels more calls tha
   }))
 
 layer(RealNode.layer, { excludeTestServices: true })("A node", (it) => {
-  it.effect("answers all of 1,000 calls that a client starts at once", () =>
+  it.effect("the etcd port responds to all 1,000 calls that a client starts at once", () =>
     Effect.gen(function*() {
       const { etcd } = yield* RealNode.RealNode
       const socket = yield* openSocket(portOf(etcd))

@@ -34,7 +34,7 @@ const untilQueued = (lock: string, length: number) =>
   Effect.repeat(http<View>(lock), { until: ({ queueLength }) => queueLength === length, schedule: Schedule.spaced(10) })
 
 layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
-  it.effect("grants waiters in order, with the fencing token as the revision of the deciding response", () =>
+  it.effect("waiters get the lock in order, and the response revision is the fencing token", () =>
     Effect.gen(function*() {
       const [first, second, third] = [yield* client, yield* client, yield* client]
       assert.strictEqual(yield* first.enqueue("turns"), yield* tokenOf("turns"))
@@ -53,7 +53,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       assert.strictEqual((yield* third.ahead("turns", three)).answer!.kvs[0]!.createRevision, two)
     }))
 
-  it.effect("reads at an earlier revision in a transaction whose other branch writes", () =>
+  it.effect("a transaction can read at an earlier revision even if its other branch writes", () =>
     Effect.gen(function*() {
       const holder = yield* client
       const [key, revision] = [queueKey("history", holder.lease), yield* holder.enqueue("history")]
@@ -66,7 +66,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       assert.strictEqual((yield* holder.txn(request)).answer!.responses[0]!.range!.kvs[0]!.createRevision, revision)
     }))
 
-  it.effect("never reports an empty queue to a client whose own key is gone", () =>
+  it.effect("a query for earlier waiters fails with NotFound if the client's own key was deleted", () =>
     Effect.gen(function*() {
       const holder = yield* client
       const revision = yield* holder.enqueue("gone")
@@ -74,7 +74,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       assert.strictEqual((yield* holder.ahead("gone", revision)).status, statuses.notFound)
     }))
 
-  it.effect("makes an etcd client wait for native holders and waiters, and tokens rise across protocols", () =>
+  it.effect("an etcd client waits behind HTTP clients, and fencing tokens increase across protocols", () =>
     Effect.gen(function*() {
       const acquire = http<{ session: string; token: number }>("mixed/acquire", { ttlMs: 60_000, waitMs: 60_000 })
       const first = yield* acquire
@@ -92,7 +92,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       assert.strictEqual(third, yield* tokenOf("mixed"))
     }))
 
-  it.effect("removes a waiter before it reports the deadline, and after a cancellation", () =>
+  it.effect("a Lock call leaves the queue when its deadline expires or the client cancels it", () =>
     Effect.gen(function*() {
       const [holder, waiter] = [yield* client, yield* client]
       yield* holder.lock("deadline")
@@ -104,7 +104,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       yield* untilQueued("deadline", 0)
     }))
 
-  it.effect("keeps a grant when a duplicate of its request is canceled", () =>
+  it.effect("a holder keeps its lock when a duplicate of its request is canceled", () =>
     Effect.gen(function*() {
       const holder = yield* client
       const token = yield* holder.enqueue("kept")
@@ -120,7 +120,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       assert.strictEqual(yield* tokenOf("kept"), token)
     }))
 
-  it.effect("fails a waiting Lock call when its lease is revoked", () =>
+  it.effect("a waiting Lock call fails with NotFound when its lease is revoked", () =>
     Effect.gen(function*() {
       const [holder, waiter] = [yield* client, yield* client]
       yield* holder.lock("revoked")
@@ -130,7 +130,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       assert.strictEqual((yield* Fiber.join(waiting)).status, statuses.notFound)
     }))
 
-  it.effect("streams each leader and proclamation to an observer", () =>
+  it.effect("Observe streams each new leader and each change of the leader's value", () =>
     Effect.gen(function*() {
       const [ann, bob] = [yield* client, yield* client]
       const name = Buffer.from("chief")
@@ -155,7 +155,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       assert.strictEqual((yield* Fiber.join(elected)).answer!.leader!.rev, observer.responses[2]!.kv!.createRevision)
     }))
 
-  it.effect("keeps a watch after the client has closed its side of the call", () =>
+  it.effect("a watch keeps delivering events after the client half-closes the call", () =>
     Effect.gen(function*() {
       const { client: connection, enqueue } = yield* client
       const watch = connection.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse)
@@ -166,7 +166,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
     }))
 
   it.effect.each(["", "a\0b", "x".repeat(513)])(
-    "rejects a lock name that other protocols could not use",
+    "Lock rejects a name that is empty, too long or contains a NUL byte",
     (name) =>
       Effect.gen(function*() {
         const { message, status } = yield* (yield* client).lock(name)
@@ -175,7 +175,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       })
   )
 
-  it.effect("reports its status, its members and its health", () =>
+  it.effect("the etcd port reports the node's status, the members and the node's health", () =>
     Effect.gen(function*() {
       const { call } = yield* client
       const status = (yield* call("Maintenance/Status", Messages.Empty, {}, Messages.StatusResponse)).answer!
@@ -201,7 +201,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       )
     }))
 
-  it.effect("rejects and counts unsupported calls and fields", () =>
+  it.effect("unsupported calls and fields fail with Unimplemented and are counted in a metric", () =>
     Effect.gen(function*() {
       const { call, lease, txn } = yield* client
       const put = yield* call("KV/Put", Messages.PutRequest, { key: Buffer.from("a"), lease }, Messages.HeaderResponse)
@@ -217,7 +217,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       for (const name of ["KV/Put", "KV/Txn"]) assert.include(metrics, `holdfast_etcd_refusals_total{call="${name}"} 1`)
     }))
 
-  it.effect("answers an HTTP/1.1 request with an error that says it serves only gRPC", () =>
+  it.effect("an HTTP/1.1 request gets status 505 with the explanation that there is no JSON gateway", () =>
     Effect.gen(function*() {
       const { etcd } = yield* RealNode.RealNode
       const response = yield* Effect.promise(() => fetch(`http://${etcd}/version`))

@@ -14,15 +14,15 @@ const clientOf = Effect.fnUntraced(function*(account: string, ...may: ReadonlyAr
   return { ...yield* mutexClient(at.etcd, { token: key }), token: key, keyId: id }
 })
 
-layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With authentication, the etcd port", (it) => {
-  it.effect("rejects a call without a key before any of its body is sent", () =>
+layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etcd port with authentication", (it) => {
+  it.effect("a call without an access key is rejected before the client sends its body", () =>
     Effect.gen(function*() {
       const { client } = yield* open((yield* ClosedNode).at.etcd)
       const watch = client.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse)
       assert.strictEqual((yield* Effect.promise(() => watch.ended)).status, statuses.unauthenticated)
     }))
 
-  it.effect("shows a lease and its queue key only to the same account", () =>
+  it.effect("a lease ID and its queue key are visible only to the account that owns the lease", () =>
     Effect.gen(function*() {
       const [owner, other] = [yield* clientOf("owner", "acquire:shown"), yield* clientOf("other", "acquire:shown")]
       const revision = yield* owner.enqueue("shown")
@@ -32,7 +32,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With au
       assert.deepStrictEqual(yield* first(other), [`shown/holder-${revision}`, -1n])
     }))
 
-  it.effect("rejects a range or a watch instead of omitting a lock that the account may not see", () =>
+  it.effect("a range or watch fails if it covers a lock that the account may not read", () =>
     Effect.gen(function*() {
       const [narrow, wide] = [yield* clientOf("narrow", "acquire:part"), yield* clientOf("wide", "acquire:part*")]
       const watch = narrow.client.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse, {
@@ -49,7 +49,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With au
       assert.deepInclude(watch.responses[1], { canceled: true, events: [] })
     }))
 
-  it.effect("removes a waiter whose account loses the permission to acquire", () =>
+  it.effect("a waiter is removed from the queue when its account loses the acquire permission", () =>
     Effect.gen(function*() {
       const [holder, waiter] = [yield* clientOf("holder", "acquire:lost"), yield* clientOf("waiter", "acquire:lost")]
       yield* holder.enqueue("lost")
@@ -63,7 +63,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With au
       yield* Effect.repeat(count, { until: (keys) => keys === 1, schedule: Schedule.spaced(50) })
     }))
 
-  it.effect("supervises a waiter again when its lease is renewed, and removes it when it loses the permission", () =>
+  it.effect("a waiter whose lease is renewed with a new access key is removed when it loses its permission", () =>
     Effect.gen(function*() {
       const { access } = (yield* ClosedNode).operator
       const [holder, waiter] = [yield* clientOf("first", "acquire:moved"), yield* clientOf("moved", "acquire:moved")]

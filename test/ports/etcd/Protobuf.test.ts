@@ -31,7 +31,7 @@ const txnOf = (rng: Rng) => {
 }
 
 describe("The Protocol Buffers codec", () => {
-  it("decodes what it has encoded, also with unknown fields of every wire type", () => {
+  it("an encoded message round-trips, even with unknown fields of every wire type", () => {
     const unknown = Buffer.from([0x78, 0x80, 1, 0x79, ...Buffer.alloc(8), 0x7a, 1, 0, 0x7d, ...Buffer.alloc(4)])
     for (let seed = 0; seed < 500; seed++) {
       const txn = txnOf(new Rng(seed))
@@ -43,7 +43,7 @@ describe("The Protocol Buffers codec", () => {
     }
   })
 
-  it("either decodes mutated bytes to a stable value or throws MalformedMessage", () => {
+  it("decoding mutated bytes either returns a stable value or throws MalformedMessage", () => {
     const outcomes = new Set<string>()
     for (let seed = 0; seed < 5_000; seed++) {
       const rng = new Rng(seed)
@@ -64,14 +64,14 @@ describe("The Protocol Buffers codec", () => {
     assert.sameMembers([...outcomes], ["decoded", "malformed"])
   })
 
-  it("reads repeated numbers packed and unpacked, and keeps the last field of a oneof", () => {
+  it("the decoder accepts packed and unpacked repeated numbers, and keeps the last field of a oneof", () => {
     assert.deepStrictEqual(Messages.WatchCreateRequest.decode(Buffer.from([0x28, 1, 0x2a, 2, 0, 1])).filters, [1, 0, 1])
     assert.deepInclude(Messages.Compare.decode(Buffer.from([0x20, 3, 0x28, 4])), { version: 0, createRevision: 4n })
   })
 })
 
-describe("A range of bytes", () => {
-  it("contains the same keys as its translation to strings, all of which have its prefix", () => {
+describe("Key ranges", () => {
+  it("a byte range converted to strings contains the same keys, and all of them share its prefix", () => {
     const pieces = ["", "a", "/", "0", "\u007f", "ÿ", "\ud7ff", "\ue000", "\uffff", "\u{10000}", "\u{10ffff}"]
     const rng = new Rng(1)
     const text = () => rng.pick(pieces) + rng.pick(pieces) + rng.pick(pieces)
@@ -95,7 +95,7 @@ describe("A range of bytes", () => {
     assert.isAbove(invalid, 500)
   })
 
-  it("is the queue of a lock only if it is exactly the lock's name and a slash", () => {
+  it("queueLockOf returns a lock only if the range is exactly the prefix of the lock name plus a slash", () => {
     const lockOf = (key: string, end: string) => queueLockOf(rangeOf(Buffer.from(key), Buffer.from(end)))
     assert.deepStrictEqual([lockOf("a/b/", "a/b0"), lockOf("a/b/\0", "a/b0")], ["a/b", "a/b"])
     for (const [key, end] of [["a/b", "a/c"], ["a/b/", "a/c0"], ["a/", "\0"], ["a/b/", "a/b1"]] as const) {

@@ -16,8 +16,8 @@ import { ClosedNode } from "../../server/access/SecuredNode.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
 import { open } from "./support/RawRedis.ts"
 
-layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("When authentication is required", (it) => {
-  it.effect("the password is an access key, with or without TLS on the same port", () =>
+layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Redis authentication", (it) => {
+  it.effect("the Redis port requires an access key as the password, with or without TLS", () =>
     Effect.gen(function*() {
       const { at, keys } = yield* ClosedNode
       const port = Number(at.redis.split(":")[1])
@@ -50,8 +50,8 @@ const full = Effect.fnUntraced(function*(port: number) {
   yield* Layer.build(served)
 })
 
-describe("At the connection limit, the port", () => {
-  it.live("closes new connections and keeps serving the others", () =>
+describe("The connection limit", () => {
+  it.live("at the connection limit, the Redis port closes new connections and serves existing ones", () =>
     Effect.gen(function*() {
       const [port = 0] = yield* freePorts(1)
       yield* full(port)

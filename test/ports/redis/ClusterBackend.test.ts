@@ -31,7 +31,7 @@ const queueLength = Effect.flatMap(Locks, (locks) => Effect.map(locks.get("a", "
 const sessions = Effect.flatMap(Locks, (locks) => locks.sessions({ limit: 9, consistency: "stale" }))
 
 describe("A Redis lock", () => {
-  it.effect("expires exactly after its TTL, which another connection can change", () =>
+  it.effect("a Redis lock expires exactly at its TTL, which another connection can change", () =>
     Effect.gen(function*() {
       const [one, other] = [yield* connect(), yield* connect()]
       yield* one.ask(acquire)
@@ -43,13 +43,13 @@ describe("A Redis lock", () => {
       assert.strictEqual(yield* one.ask("EXISTS a"), 0)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("is not reentrant: a second SET NX with the same value fails", () =>
+  it.effect("a Redis lock is not reentrant: a second SET NX with the same value fails", () =>
     Effect.gen(function*() {
       const { pipeline } = yield* connect()
       assert.deepStrictEqual(yield* pipeline(acquire, acquire, "PING"), ["OK", null, "PONG"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("is not extended through a session that has outlived its grant", () =>
+  it.effect("PEXPIRE returns 0 if the lock was deleted concurrently but its session still exists", () =>
     Effect.gen(function*() {
       const other = yield* connect({
         locks: (locks) => ({
@@ -66,7 +66,7 @@ describe("A Redis lock", () => {
       assert.deepStrictEqual(yield* client.receive(1), [0])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("reports an uncertain outcome if its TTL has changed but the leader is lost before the reply", () =>
+  it.effect("PEXPIRE fails with UNCERTAIN if the TTL changed but the leader was lost before the reply", () =>
     Effect.gen(function*() {
       const noLeader = Effect.fail(new NoLeader({}))
       const client = yield* connect({
@@ -77,7 +77,7 @@ describe("A Redis lock", () => {
       assert.strictEqual(yield* client.ask("PTTL a"), 2_000)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("cannot be extended beyond its TTL while it is being revoked", () =>
+  it.effect("a Redis lock cannot be extended beyond its TTL while it is being revoked", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect()
       yield* ask("SET a v NX PX 10000")
@@ -90,7 +90,7 @@ describe("A Redis lock", () => {
       assert.strictEqual(yield* ask("SET a w NX PX 10000"), "OK")
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("stays granted when its node reports an unknown outcome", () =>
+  it.effect("a committed SET NX keeps its lock even if the client receives UNCERTAIN", () =>
     Effect.gen(function*() {
       const node = yield* RaftNode
       const pending: Array<(outcome: Outcome) => void> = []
@@ -110,7 +110,7 @@ describe("A Redis lock", () => {
       assert.strictEqual(yield* (yield* connect()).ask("GET a"), "v")
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("without an account can be changed only by a client that may acquire it", () =>
+  it.effect("only a client with the acquire permission can change a Redis lock that has no account", () =>
     Effect.gen(function*() {
       yield* (yield* connect()).pipeline(acquire, "SETNX b v")
       const { ask, pipeline } = yield* connect({ mayAcquire: (_, name) => name === "b" })
@@ -120,7 +120,7 @@ describe("A Redis lock", () => {
       assert.deepStrictEqual(yield* pipeline("GET a", "PTTL a", "DEL b"), ["v", 5_000, 1])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("leaves no session in the lock table after its release", () =>
+  it.effect("a released Redis lock leaves no session in the lock table", () =>
     Effect.gen(function*() {
       const { holder, waiter } = yield* holderAndWaiter
       yield* waiter.send("PING")
@@ -128,7 +128,7 @@ describe("A Redis lock", () => {
       assert.deepStrictEqual((yield* sessions).sessions, [])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("is reported for the audit when another client deletes it without comparing the value", () =>
+  it.effect("deleting another client's lock without comparing its value is reported for auditing", () =>
     Effect.gen(function*() {
       const reported: Array<string> = []
       const onForeignRelease = (_: unknown, { name }: { readonly name: string }) => void reported.push(name)
@@ -141,7 +141,7 @@ describe("A Redis lock", () => {
       assert.deepStrictEqual(reported, ["foreign"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("is rejected, and not reported as held, while a restored cluster grants nothing", () =>
+  it.effect("SET NX and MSETNX fail with REJECTED while a restored cluster withholds grants", () =>
     Effect.gen(function*() {
       const [node, other] = [yield* LocalNode, yield* connect()]
       const held = { _tag: "Conflict" } as const
@@ -168,7 +168,7 @@ describe("A lock in lock-delay", () => {
     exists: number
   ) => ["EVAL", `if redis.call('exists', 'a') == ${exists} then return redis.call('setnx', 'b', 'v') end return -1`, 0]
 
-  it.effect("appears as a key with its remaining delay, from a single read", () =>
+  it.effect("a lock in lock-delay appears as a key whose TTL is the remaining delay, in a single read", () =>
     Effect.gen(function*() {
       yield* delayed
       const { ask } = yield* connect({ locks: () => ({ get: () => Effect.die("unexpected second read") }) })
@@ -177,7 +177,7 @@ describe("A lock in lock-delay", () => {
     }).pipe(Effect.provide(cluster)))
 
   it.effect.each([["begins", 0], ["ends", 1]] as const)(
-    "makes a script run again if the delay %s before its commit",
+    "a script runs again if a lock-delay %s before the script commits",
     ([, exists]) =>
       Effect.gen(function*() {
         const client = yield* connect()
@@ -191,7 +191,7 @@ describe("A lock in lock-delay", () => {
 })
 
 describe("An acquire of a held lock", () => {
-  it.effect("waits in the queue for 50 ms", () =>
+  it.effect("SET NX on a held lock waits in the queue for 50 ms before it returns null", () =>
     Effect.gen(function*() {
       const { waiter } = yield* holderAndWaiter
       yield* TestClock.adjust(50)
@@ -200,7 +200,7 @@ describe("An acquire of a held lock", () => {
       assert.deepStrictEqual(yield* waiter.receive(1), [null])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("gets the lock with its full TTL if it is released during the wait", () =>
+  it.effect("a waiting SET NX gets the lock with its full TTL if the holder releases it", () =>
     Effect.gen(function*() {
       const { holder, waiter } = yield* holderAndWaiter
       yield* TestClock.adjust(40)
@@ -208,7 +208,7 @@ describe("An acquire of a held lock", () => {
       assert.deepStrictEqual([yield* waiter.receive(1), yield* holder.ask("PTTL a")], [["OK"], 5_000])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("leaves the queue before it replies when the next command arrives", () =>
+  it.effect("when the next command arrives, a waiting SET NX leaves the queue before it replies", () =>
     Effect.gen(function*() {
       const { waiter } = yield* holderAndWaiter
       yield* waiter.pause
@@ -218,7 +218,7 @@ describe("An acquire of a held lock", () => {
       assert.deepStrictEqual([yield* waiter.receive(2), yield* queueLength], [[null, "PONG"], 0])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("succeeds if the lock is granted while it is leaving the queue", () =>
+  it.effect("a SET NX succeeds if the lock is granted while the request is leaving the queue", () =>
     Effect.gen(function*() {
       const { holder, waiter } = yield* holderAndWaiter
       yield* waiter.pause
@@ -228,14 +228,14 @@ describe("An acquire of a held lock", () => {
       assert.deepStrictEqual([yield* waiter.receive(2), yield* holder.ask("GET a")], [["OK", "PONG"], "w"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("leaves the queue when its client disconnects", () =>
+  it.effect("a waiting SET NX leaves the queue when its client disconnects", () =>
     Effect.gen(function*() {
       const { waiter } = yield* holderAndWaiter
       yield* Effect.andThen(waiter.end, waiter.closed)
       assert.strictEqual(yield* queueLength, 0)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("does not wait if it has no TTL, because a node failure could orphan such a grant", () =>
+  it.effect("SETNX without a TTL does not wait, because a node failure could orphan the grant", () =>
     Effect.gen(function*() {
       const { ask, operations } = yield* connect()
       assert.deepStrictEqual([yield* ask("SETNX a v"), yield* ask("SETNX a w")], [1, 0])
@@ -244,7 +244,7 @@ describe("An acquire of a held lock", () => {
 })
 
 describe("FLUSHDB", () => {
-  it.effect("under holdfast dev ends the Redis locks of the selected database, and tokens keep rising", () =>
+  it.effect("under holdfast dev, FLUSHDB releases the selected database's Redis locks without resetting tokens", () =>
     Effect.gen(function*() {
       const { ask, pipeline } = yield* connect({ flush: yield* Effect.provide(makeFlush, FakeGuard.layer()) })
       const request = { ttlMs: 9_000, waitMs: 0, label: "", owner: "", mode: "exclusive", permits: 1 } as const
@@ -257,7 +257,7 @@ describe("FLUSHDB", () => {
       assert.lengthOf((yield* sessions).sessions, 2)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("needs the permission to free the locks", () =>
+  it.effect("FLUSHDB fails with NOPERM without the `free` permission", () =>
     Effect.gen(function*() {
       const guard = FakeGuard.layer(new Forbidden({ detail: "free:* is missing" }))
       const { pipeline } = yield* connect({ flush: yield* Effect.provide(makeFlush, guard) })

@@ -14,7 +14,7 @@ const unique = "0123456789abcdef"
 const repeat = (count: number, line: Line): ReadonlyArray<Line> => Array.from({ length: count }, () => line)
 
 describe("A pipeline", () => {
-  it.effect("submits a change only after the previous one has committed, so that a resend cannot reorder them", () =>
+  it.effect("a pipeline submits each write only after the previous write has committed", () =>
     Effect.gen(function*() {
       const client = yield* connect()
       yield* client.pipeline(`SETNX a ${unique}`, `SETNX b ${unique}`, "SETNX c short")
@@ -32,7 +32,7 @@ describe("A pipeline", () => {
       assert.deepStrictEqual(client.operations, ["Release", "RenewSession", "Release", "Acquire"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("reads a lock only after an earlier change to another lock has committed", () =>
+  it.effect("a pipelined read waits until an earlier write to another lock has committed", () =>
     Effect.gen(function*() {
       const [client, other] = [yield* connect(), yield* connect()]
       yield* client.pause
@@ -43,7 +43,7 @@ describe("A pipeline", () => {
       assert.deepStrictEqual(yield* client.receive(2), [1, "v"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("orders commands on one lock and its token", () =>
+  it.effect("pipelined commands on one lock and its fencing token run in order", () =>
     Effect.gen(function*() {
       const client = yield* connect()
       yield* client.pause
@@ -53,7 +53,7 @@ describe("A pipeline", () => {
       assert.deepStrictEqual(yield* client.receive(4), [1, 1, 1, "2"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("returns the current value from GETDEL when the node's own copy of the lock is stale", () =>
+  it.effect("GETDEL returns the current value even if the node's copy of the lock is stale", () =>
     Effect.gen(function*() {
       const other = yield* connect()
       yield* other.ask(`SETNX a ${unique}`)
@@ -68,7 +68,7 @@ describe("A pipeline", () => {
       assert.deepStrictEqual(yield* client.receive(3), [1, "changed", 1])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("retries a change after a conflict, before the next command starts", () =>
+  it.effect("a pipelined write that conflicts is retried before the next command starts", () =>
     Effect.gen(function*() {
       const [client, other] = [yield* connect(), yield* connect()]
       yield* client.ask(`SETNX a ${unique}`)
@@ -82,24 +82,27 @@ describe("A pipeline", () => {
     }).pipe(Effect.provide(cluster)))
 })
 
-describe("A connection completes and answers all received commands before it closes", () => {
+describe("Connection shutdown", () => {
   it.effect.each(
     [
       ["after QUIT", `${encode(["QUIT"])}SETNX c v\r\n`, ["OK"]],
       ["after a protocol error", "*1\r\nnonsense\r\n", ["-ERR Protocol error: expected '$', got 'n'"]],
       ["at the end of its input", "", []]
     ] as const
-  )("%s", ([, ending, last]) =>
-    Effect.gen(function*() {
-      const [client, other] = [yield* connect(), yield* connect()]
-      yield* client.ask("SETNX a v")
-      yield* client.pause
-      yield* client.write(`DEL a\r\nSETNX b v\r\nEXPIRE b 60\r\n${ending}`)
-      if (ending === "") yield* client.end
-      yield* Effect.andThen(client.resume, client.closed)
-      assert.deepStrictEqual<unknown>(yield* Queue.takeAll(client.output), [1, 1, 1, ...last])
-      assert.deepStrictEqual(yield* other.pipeline("EXISTS a c", "TTL b"), [0, 60])
-    }).pipe(Effect.provide(cluster)))
+  )(
+    "a connection completes and answers all received commands before it closes %s",
+    ([, ending, last]) =>
+      Effect.gen(function*() {
+        const [client, other] = [yield* connect(), yield* connect()]
+        yield* client.ask("SETNX a v")
+        yield* client.pause
+        yield* client.write(`DEL a\r\nSETNX b v\r\nEXPIRE b 60\r\n${ending}`)
+        if (ending === "") yield* client.end
+        yield* Effect.andThen(client.resume, client.closed)
+        assert.deepStrictEqual<unknown>(yield* Queue.takeAll(client.output), [1, 1, 1, ...last])
+        assert.deepStrictEqual(yield* other.pipeline("EXISTS a c", "TTL b"), [0, 60])
+      }).pipe(Effect.provide(cluster))
+  )
 })
 
 describe("The node's time slices", () => {
@@ -119,15 +122,15 @@ describe("The node's time slices", () => {
     return first
   }, Effect.provide(cluster))
 
-  it.effect("interrupt a long pipeline of small commands", () =>
+  it.effect("a long pipeline of small commands is spread over several time slices", () =>
     Effect.map(inFirstSlice(1, repeat(2_000, "PING")), (count) => assert.isTrue(count > 0 && count <= 250, `${count}`)))
 
-  it.effect("run only one expensive script each, even if eight connections send one", () =>
+  it.effect("a time slice runs only one expensive script, even if eight connections each send one", () =>
     Effect.map(inFirstSlice(8, [["EVAL", "while true do end", 0]]), (count) => assert.strictEqual(count, 1)))
 })
 
 describe("A connection", () => {
-  it.effect("waits for the next time slice after it has parsed many empty lines", () =>
+  it.effect("a connection waits for the next time slice after parsing many empty lines", () =>
     Effect.gen(function*() {
       const slices: Array<() => void> = []
       const client = yield* connect({ pacer: new Pacer((resume) => slices.push(resume)) })
@@ -138,7 +141,7 @@ describe("A connection", () => {
       assert.deepStrictEqual(yield* client.receive(1), ["PONG"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("closes and reports a rejection when it receives an HTTP request", () =>
+  it.effect("a connection that receives an HTTP request is closed and reported as a rejection", () =>
     Effect.gen(function*() {
       const client = yield* connect()
       yield* Effect.andThen(client.write("POST / HTTP/1.1\r\nSETNX a v\r\n"), client.closed)
@@ -161,13 +164,13 @@ describe("A transaction", () => {
     ["100000 steps", repeat(10, ["COMMAND", "INFO", ...Array.from({ length: 1_000 }, () => "get")])],
     ["100 locks", Array.from({ length: 100 }, (_, at) => `GET ${at}`)]
   ])(
-    "is rejected without effect above %s (case %#)",
+    "a transaction that exceeds %s is rejected and has no effect (case %#)",
     ([limit, lines]) => Effect.map(exec(lines), (error) => assert.include(error, limit))
   )
 })
 
 describe("Client memory", () => {
-  it.effect("closes the connection that uses the most when the node's limit is exceeded", () =>
+  it.effect("the connection that uses the most memory is closed when the node's limit is exceeded", () =>
     Effect.gen(function*() {
       const memory = new ClientMemory(100_000)
       const [small, large] = [yield* connect({ memory }), yield* connect({ memory })]
@@ -182,14 +185,14 @@ describe("Client memory", () => {
   it.effect.each<readonly [string, ReadonlyArray<Line>]>([
     ["client names", ["LIB-NAME", "LIB-VER"].map((attribute) => ["CLIENT", "SETINFO", attribute, "x".repeat(15_000)])],
     ["watched keys", Array.from({ length: 80 }, (_, at) => ["WATCH", `${at}`.padEnd(500, "x")])]
-  ])("counts %s toward the node's limit", ([, lines]) =>
+  ])("%s count toward the node's client memory limit", ([, lines]) =>
     Effect.gen(function*() {
       const client = yield* connect({ memory: new ClientMemory(40_000) })
       for (const line of lines) yield* client.send(line)
       assert.deepStrictEqual(client.rejections, ["memory"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("closes a connection whose client does not read its replies", () =>
+  it.effect("a connection is closed if its client does not read its replies", () =>
     Effect.gen(function*() {
       const client = yield* connect()
       client.socket.writableLength = 5_000_000

@@ -10,10 +10,10 @@ import { redisProtocol } from "./differential/Concurrent.ts"
 import { runDifferential } from "./differential/Runner.ts"
 import { isInstalled, RealRedis } from "./support/RealRedis.ts"
 
-describe.runIf(isInstalled)("The Redis port, compared with redis-server,", () => {
+describe.runIf(isInstalled)("Comparison with redis-server", () => {
   layer(Layer.merge(RealRedis.layer, RealNode.layer), { excludeTestServices: true })((it) => {
     it.effect(
-      "answers generated commands with the same replies, a rejection or a listed difference",
+      "generated commands get the same replies as from Redis, except for rejections and listed differences",
       () =>
         Effect.gen(function*() {
           const holdfast = [Number((yield* RealNode.RealNode).redis.split(":")[1])]
@@ -27,13 +27,17 @@ describe.runIf(isInstalled)("The Redis port, compared with redis-server,", () =>
       120_000
     )
 
-    it.effect("gives concurrent clients a linearizable history, as Redis does", () =>
-      Effect.gen(function*() {
-        const holdfast = redisProtocol("holdfast", [Number((yield* RealNode.RealNode).redis.split(":")[1])])
-        for (const protocol of [redisProtocol("redis", [(yield* RealRedis).port]), holdfast]) {
-          const options = { seed: 1, sequences: 40, concurrency: 8 }
-          assert.deepStrictEqual(problemsOf(yield* Effect.promise(() => runConcurrently(protocol, options))), [])
-        }
-      }), 120_000)
+    it.effect(
+      "concurrent clients observe a linearizable history on both Holdfast and Redis",
+      () =>
+        Effect.gen(function*() {
+          const holdfast = redisProtocol("holdfast", [Number((yield* RealNode.RealNode).redis.split(":")[1])])
+          for (const protocol of [redisProtocol("redis", [(yield* RealRedis).port]), holdfast]) {
+            const options = { seed: 1, sequences: 40, concurrency: 8 }
+            assert.deepStrictEqual(problemsOf(yield* Effect.promise(() => runConcurrently(protocol, options))), [])
+          }
+        }),
+      120_000
+    )
   })
 })

@@ -41,7 +41,7 @@ const setUp = Effect.gen(function*() {
 const hostsIn = (reply: unknown) => JSON.stringify(reply).match(/10\.0\.0\.\d(?=[":])/g)
 
 describe("A node with a quorum", () => {
-  it.effect("is the master, and lists its peers as replicas and sentinels", () =>
+  it.effect("a node with a quorum reports itself as the master and its peers as replicas and sentinels", () =>
     Effect.gen(function*() {
       const { ask } = yield* setUp
       assert.deepStrictEqual(yield* ask("SENTINEL get-master-addr-by-name any"), ["10.0.0.1", "6379"])
@@ -52,7 +52,7 @@ describe("A node with a quorum", () => {
       assert.deepStrictEqual([yield* ask("SENTINEL CKQUORUM any"), yield* ask("ROLE")], ["OK", ["master", 0, []]])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("publishes +switch-master once for each requested master name when it loses a peer", () =>
+  it.effect("a node that loses a peer publishes +switch-master once for each requested master name", () =>
     Effect.gen(function*() {
       const { ask, change, events } = yield* setUp
       yield* ask("SENTINEL get-master-addr-by-name locks")
@@ -63,7 +63,7 @@ describe("A node with a quorum", () => {
 })
 
 describe("A node without a quorum", () => {
-  it.effect("publishes +switch-master for a peer that is still down when it regains its quorum", () =>
+  it.effect("a node that regains its quorum publishes +switch-master for a peer that is still down", () =>
     Effect.gen(function*() {
       const { change, events } = yield* setUp
       yield* change({ ageMillis: 2_000, down: [2, 3] })
@@ -72,7 +72,7 @@ describe("A node without a quorum", () => {
       assert.deepStrictEqual(events, ["mymaster 10.0.0.2 6379 10.0.0.1 6379"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("names a peer beyond the partition as the master, and closes its connections once", () =>
+  it.effect("a node without a quorum reports an unreachable peer as the master and closes connections once", () =>
     Effect.gen(function*() {
       const { ask, change, events } = yield* setUp
       yield* change({ ageMillis: 2_000, down: [3] })
@@ -84,7 +84,7 @@ describe("A node without a quorum", () => {
       assert.match(String(yield* ask("SENTINEL CKQUORUM any")), /^-NOQUORUM/)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("redirects only cluster clients with MOVED, and serves them again with a quorum", () =>
+  it.effect("a node sends MOVED only to cluster clients, and only while it has no quorum", () =>
     Effect.gen(function*() {
       const { ask, change, failover } = yield* setUp
       const standalone = yield* connect({ failover, from: "10.0.0.8" })
@@ -98,7 +98,7 @@ describe("A node without a quorum", () => {
 })
 
 describe("A subscription", () => {
-  it("receives the messages that match its channel or pattern", () => {
+  it("a subscription receives the messages that match its channel or pattern", () => {
     const subscriptions = new Subscriptions()
     subscriptions.subscribe("SUBSCRIBE", ["+switch-master"])
     subscriptions.subscribe("PSUBSCRIBE", ["switch-master", "[-+]sdown", "+s*", "-sdown", "+slave"])
@@ -107,7 +107,7 @@ describe("A subscription", () => {
     assert.deepStrictEqual(matched("+sdown"), ["[-+]sdown", "+s*"])
   })
 
-  it.effect("is limited to sentinel channels, and restricts a RESP2 connection as in Redis", () =>
+  it.effect("SUBSCRIBE accepts only sentinel channels, and restricts a RESP2 connection as Redis does", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect()
       assert.match(String(yield* ask("SUBSCRIBE +slave released")), /^-ERR unknown command 'SUBSCRIBE'/)

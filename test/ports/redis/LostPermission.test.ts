@@ -34,7 +34,7 @@ const place = { position: 1, waitedMs: 0, ttlMs: 5_000, expiresInMs: 5_000, isMi
 
 describe("An acquire that loses its permission", () => {
   it.effect.each([["has no waiter", null], ["still shows the waiter", place]] as const)(
-    "keeps a committed grant if its node's copy of the queue %s",
+    "an acquire that loses its permission keeps a committed grant if the node's copy of the queue %s",
     ([, position]) =>
       Effect.gen(function*() {
         const { perform } = yield* Locks
@@ -54,7 +54,7 @@ describe("An acquire that loses its permission", () => {
       }).pipe(Effect.provide(cluster))
   )
 
-  it.effect("fails with NOPERM and leaves the queue if it is waiting", () =>
+  it.effect("a waiting acquire that loses its permission fails with NOPERM and leaves the queue", () =>
     Effect.gen(function*() {
       const [holder, waiter] = [yield* connect(), yield* connectGuarded()]
       yield* holder.ask("SETNX a v")

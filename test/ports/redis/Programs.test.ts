@@ -21,7 +21,7 @@ const portOf = (address: string): number => Number(address.split(":")[1])
 describe.runIf(isInstalled)("A lock program (needs redis-server)", () => {
   layer(Layer.merge(RealRedis.layer, RealNode.layer), { excludeTestServices: true })((it) => {
     it.effect.each(Object.entries(programs))(
-      "gets the same replies as from Redis: %s",
+      "a lock library's commands get the same replies as from Redis: %s",
       ([, lines]) =>
         Effect.gen(function*() {
           const expected = yield* play((yield* RealRedis).port, lines)

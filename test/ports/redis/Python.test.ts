@@ -16,7 +16,7 @@ const story = join(import.meta.dirname, "../../../scripts/redis/story.py")
 
 describe.runIf(isInstalled && python !== undefined)("redis-py (needs redis-server and python3-redis)", () => {
   layer(Layer.merge(RealRedis.layer, RealNode.layer), { excludeTestServices: true })((it) => {
-    it.effect("gets the same results from its locks as on Redis", () =>
+    it.effect("redis-py locks give the same results on Holdfast as on Redis", () =>
       Effect.gen(function*() {
         const ports = [(yield* RealRedis).port, (yield* RealNode.RealNode).redis.split(":")[1]]
         const [real, ours] = yield* Effect.forEach(ports, (port) => runProgram(python!, [story, `${port}`]), {

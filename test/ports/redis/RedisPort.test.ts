@@ -22,7 +22,7 @@ const request = Effect.fnUntraced(function*(method: string, path: string, body?:
 type SlotRanges = readonly [readonly [from: number, to: number, node: readonly [host: string, port: number]]]
 
 layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
-  it.effect("labels a lock with the client's name, library and address", () =>
+  it.effect("a Redis lock is labeled with the client's name, library and address", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       assert.strictEqual(yield* ask("SET", "label/1", "v", "NX", "PX", 9_000), "OK")
@@ -37,7 +37,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       )
     }))
 
-  it.effect("accepts any password while authentication is optional", () =>
+  it.effect("the Redis port accepts any password while authentication is disabled", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       assert.strictEqual(yield* ask("AUTH", "secret"), "OK")
@@ -45,7 +45,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.strictEqual(yield* ask("SET", "password", "v", "NX", "PX", 9_000), "OK")
     }))
 
-  it.effect("shows a lock without a TTL as never expiring, and an operator can free it", () =>
+  it.effect("the HTTP API shows a Redis lock without a TTL as never expiring, and can force-release it", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       assert.strictEqual(yield* ask("SETNX", "endless", "v"), 1)
@@ -55,7 +55,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.strictEqual(yield* ask("GET", "endless"), null)
     }))
 
-  it.effect("shares locks and the token sequence with HTTP clients", () =>
+  it.effect("Redis and HTTP clients share the same locks and fencing token sequence", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       const acquire = { ttlMs: 9_000, waitMs: 0 }
@@ -70,7 +70,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.strictEqual((yield* request("POST", "/v1/locks/shared/acquire", acquire)).title, "The lock is held")
     }))
 
-  it.effect("rejects unsupported commands and exceeded limits, and counts each rejection", () =>
+  it.effect("the Redis port rejects unsupported commands and exceeded limits, and counts the rejections", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       const rejected = [["INCR", "n"], ["incr", "n"], ["HSET", "h", "f", "1"], [
@@ -104,7 +104,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.include(metrics, `holdfast_redis_refusals_total{command="SET"} 4`)
     }))
 
-  it.effect("closes the connection after an HTTP request or a protocol error", () =>
+  it.effect("the Redis port closes the connection after an HTTP request or a protocol error", () =>
     Effect.gen(function*() {
       const page = yield* connect
       page.write("POST / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSET k v NX\r\n")
@@ -115,7 +115,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.strictEqual(yield* other.next, null)
     }))
 
-  it.effect("aborts EXEC if a watched lock was acquired and released in between", () =>
+  it.effect("EXEC aborts if a watched lock was acquired and released after WATCH", () =>
     Effect.gen(function*() {
       const [client, other] = [yield* connect, yield* connect]
       yield* client.ask("WATCH", "watched")
@@ -127,14 +127,14 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       ])
     }))
 
-  it.effect("acquires many locks in one pipeline", () =>
+  it.effect("one pipeline can acquire 100 locks", () =>
     Effect.gen(function*() {
       const { askAll } = yield* connect
       const commands = Array.from({ length: 100 }, (_, at) => ["SET", `many/${at}`, "v", "NX", "PX", 9_000])
       assert.deepStrictEqual(yield* askAll(commands), commands.map(() => "OK"))
     }))
 
-  it.effect("replies in order, and ends a wait when the next command arrives", () =>
+  it.effect("pipelined commands are answered in order, and the next command ends a waiting SET NX", () =>
     Effect.gen(function*() {
       const [holder, other] = [yield* connect, yield* connect]
       yield* holder.ask("SET", "order", "v", "NX", "PX", 9_000)
@@ -144,7 +144,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.strictEqual(queueLength, 0)
     }))
 
-  it.effect("presents itself as the master of all slots to sentinel and cluster clients", () =>
+  it.effect("a node presents itself to sentinel and cluster clients as the master of all slots", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       const port = portOf((yield* RealNode.RealNode).redis)
@@ -156,7 +156,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.deepStrictEqual(yield* ask("COMMAND", "INFO", "SET", "INCR"), [set, null])
     }))
 
-  it.effect("accepts subscriptions to sentinel channels only", () =>
+  it.effect("the Redis port accepts subscriptions only to sentinel channels", () =>
     Effect.gen(function*() {
       const { ask, next } = yield* connect
       assert.deepStrictEqual(yield* ask("PSUBSCRIBE", "switch-master", "[-+]sdown"), ["psubscribe", "switch-master", 1])
@@ -168,7 +168,7 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.match(String(yield* ask("SUBSCRIBE")), /^-ERR wrong number of arguments/)
     }))
 
-  it.effect("supports RESP2 and RESP3", () =>
+  it.effect("HELLO switches a connection between RESP2 and RESP3, and rejects other versions", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect
       assert.include(yield* ask("HELLO", 3, "SETNAME", "x"), { proto: 3, role: "master" })

@@ -40,7 +40,7 @@ const randomCommands = (rng: Rng): ReadonlyArray<ReadonlyArray<string>> => {
 }
 
 describe("The command parser", () => {
-  it("returns the encoded commands however they are split, and skips oversized ones", () => {
+  it("the parser returns the same commands however the input is split, and skips oversized commands", () => {
     const rng = new Rng(7)
     for (let count = 0; count < 300; count++) {
       const commands = randomCommands(rng)
@@ -50,7 +50,7 @@ describe("The command parser", () => {
     }
   })
 
-  it("gives corrupted input the same result however it is split, in bounded memory", () => {
+  it("corrupted input parses to the same result however it is split, in bounded memory", () => {
     const rng = new Rng(8)
     let errors = 0
     for (let count = 0; count < 500; count++) {
@@ -65,7 +65,7 @@ describe("The command parser", () => {
     assert.isAbove(errors, 50)
   })
 
-  it("parses inline commands with quotes, and ignores empty ones", () => {
+  it("the parser accepts inline commands with quotes, and ignores empty commands", () => {
     assert.deepStrictEqual(parse([" PING  now \r\n\r\n*0\r\n*-1\r\nSET \"a b\" '' NX\n"]), [
       ["PING", "now"],
       ["SET", "a b", "", "NX"]
@@ -81,7 +81,7 @@ describe("The command parser", () => {
     "GET \"a\r\n",
     "GET \"a\\n\"\r\n",
     "x".repeat(1_100)
-  ])("reports a protocol error after the preceding command (case %#)", (bytes) => {
+  ])("the parser returns the preceding command before it reports a protocol error (case %#)", (bytes) => {
     assert.deepStrictEqual(parse([`PING\r\n${bytes}`]), [["PING"], "error"])
   })
 })

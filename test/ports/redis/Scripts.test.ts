@@ -7,7 +7,7 @@ import { cluster, connect } from "./support/MemoryPort.ts"
 
 describe("The script cache", () => {
   it.each([["count", 600, 10], ["size", 20, 16_000]])(
-    "evicts the least recently used script by %s",
+    "the script cache evicts the least recently used script when it exceeds its %s limit",
     (_, count, bytes) => {
       const cache = new ScriptCache()
       const load = (number: number) => cache.load(`return ${number}`.padEnd(bytes), new Budget())
@@ -20,7 +20,7 @@ describe("The script cache", () => {
     }
   )
 
-  it.effect("is emptied by SCRIPT FLUSH", () =>
+  it.effect("SCRIPT FLUSH empties the script cache", () =>
     Effect.gen(function*() {
       const { ask, pipeline } = yield* connect()
       const sha = String(yield* ask(["SCRIPT", "LOAD", "return 7"]))
@@ -31,7 +31,7 @@ describe("The script cache", () => {
 })
 
 describe("A script that calls an unsupported command", () => {
-  it.effect("has no effect, unless it catches the error; the rejection is reported once either way", () =>
+  it.effect("an unsupported command rolls back its script unless pcall catches it, and is reported once", () =>
     Effect.gen(function*() {
       const { ask, rejections } = yield* connect()
       const release = (call: string) => ["EVAL", `redis.call('del', 'a') redis.${call}('publish', 'c', 1) return 1`, 0]

@@ -82,7 +82,7 @@ const atomicCases: ReadonlyArray<Case> = [
   ]]
 ]
 
-describe("With a concurrent change between read and commit", () => {
+describe("A concurrent change between read and commit", () => {
   it.effect.each([...grantCases, ...atomicCases])(
     "%s",
     ([, setUp, line, rival, check, expected]) =>
@@ -103,7 +103,7 @@ const withOlderMember: Options = {
   })
 }
 
-describe("While a member runs an older release", () => {
+describe("A cluster with a member on an older release", () => {
   it.effect.each(grantCases)("%s", ([, setUp, line, rival, check, expected]) =>
     Effect.map(
       race({ setUp, line, rival, check }, withOlderMember),
@@ -129,14 +129,14 @@ describe("While a member runs an older release", () => {
 })
 
 describe("A command", () => {
-  it.effect("on one lock uses only commands of earlier releases, and acquires without a read", () =>
+  it.effect("single-lock commands use only operations of earlier releases, and acquire without a read", () =>
     Effect.gen(function*() {
       const { operations, pipeline } = yield* connect({ locks: () => ({ keys: () => Effect.die("unexpected read") }) })
       assert.deepStrictEqual(yield* pipeline(...held, script(extend, "a"), script(release, "a")), ["OK", 1, 1])
       assert.deepStrictEqual(operations, ["Acquire", "RenewSession", "Release"])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("never replies from the node's stale copy of a lock", () =>
+  it.effect("a command never replies from the node's stale copy of a lock", () =>
     Effect.gen(function*() {
       const other = yield* connect()
       yield* other.ask("SETNX a old")
@@ -151,7 +151,7 @@ describe("A command", () => {
       assert.deepStrictEqual(replies, ["new", 5_000, 0, "new", 0])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("returns the token of the lock that it acquires, also behind a key prefix", () =>
+  it.effect("GET holdfast:token:NAME returns the token within the acquiring script and with a key prefix", () =>
     Effect.gen(function*() {
       const { ask, pipeline } = yield* connect()
       const acquire = "redis.call('setnx', KEYS[1], 1) return redis.call('get', 'holdfast:token:' .. KEYS[1])"
@@ -159,7 +159,7 @@ describe("A command", () => {
       assert.deepStrictEqual(yield* ask("MGET app:a app:holdfast:token:a holdfast:token:b"), ["1", "2", null])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("fails with TRYAGAIN if every attempt conflicts", () =>
+  it.effect("a command fails with TRYAGAIN if every attempt conflicts", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect({
         locks: () => ({ perform: (_, __, settle) => (settle({ _tag: "Conflict" }), () => {}) })
@@ -167,7 +167,7 @@ describe("A command", () => {
       assert.match(String(yield* ask("MSETNX a 1 b 1")), /^-TRYAGAIN .* Nothing was done/)
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("changes the value with SET XX and keeps the token, but cannot replace the holder blindly", () =>
+  it.effect("SET XX changes the value and keeps the token, but a script cannot blindly replace the holder", () =>
     Effect.gen(function*() {
       const { ask, pipeline } = yield* connect()
       const replies = yield* pipeline(...held, "SET a w XX PX 3000", "MGET a holdfast:token:a", "PTTL a")
@@ -179,7 +179,7 @@ describe("A command", () => {
       }
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("cannot change the lock of another kind of client, and the error names the way to free it", () =>
+  it.effect("changing a native client's lock fails with an error that suggests holdfast free", () =>
     Effect.gen(function*() {
       const { ask } = yield* connect()
       const request = { ttlMs: 9_000, waitMs: 0, label: "", owner: "", mode: "exclusive", permits: 1 } as const
@@ -200,7 +200,7 @@ describe("WATCH", () => {
     return (yield* client.pipeline("WATCH a", "MULTI", "SELECT 0", "SET a mine PX 5000", "EXEC")).at(-1)
   }, Effect.provide(cluster))
 
-  it.effect("allows a plain SET of the watched key", () =>
+  it.effect("a transaction can SET a watched key without NX", () =>
     Effect.map(execAfter([], []), (reply) => assert.deepStrictEqual(reply, ["OK", "OK"])))
 
   it.effect.each<readonly [string, ReadonlyArray<Line>, ReadonlyArray<Line>]>([
@@ -208,11 +208,11 @@ describe("WATCH", () => {
     ["renewed", held, ["PEXPIRE a 9000"]],
     ["given another value and then the first again", held, ["SET a w XX KEEPTTL", "SET a v XX KEEPTTL"]]
   ])(
-    "aborts EXEC if the lock was %s since it was first watched",
+    "EXEC aborts if the lock was %s after the first WATCH",
     ([, setUp, rival]) => Effect.map(execAfter(setUp, rival), (reply) => assert.isNull(reply))
   )
 
-  it.effect("is limited to 100 locks for each connection", () =>
+  it.effect("a connection can watch at most 100 locks", () =>
     Effect.gen(function*() {
       const { ask, pipeline } = yield* connect()
       const replies = yield* pipeline(...Array.from({ length: 300 }, (_, at) => `WATCH ${at % 100}`))

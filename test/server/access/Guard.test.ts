@@ -43,7 +43,7 @@ const isForAdministrators = (operation: Operation) =>
 const tagOf = (guard: Guard["Service"], caller: Caller, operation: Operation) =>
   guard.authorize(caller, operation, "jobs/a")?._tag ?? "allowed"
 
-describe("With authentication enabled", () => {
+describe("Authorization with authentication enabled", () => {
   it.effect.each(operations)(
     "with authentication enabled, %s requires the permission %s",
     ([operation, right]) =>
@@ -68,7 +68,7 @@ describe("With authentication enabled", () => {
   )
 })
 
-describe("With authentication disabled", () => {
+describe("Authorization with authentication disabled", () => {
   it.effect.each(operations)(
     "with authentication disabled, %s needs no key, unless it administers access",
     ([operation]) =>

@@ -42,7 +42,7 @@ const secretsFor = (
 const leakedSecrets = (node: ClosedNode["Service"], kind: string, does: Operation | null, said: string) =>
   secretsFor(node, kind, does).filter((secret) => said.includes(secret))
 
-layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With authentication enabled", (it) => {
+layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Authorization on every port", (it) => {
   for (const [port, probesOf] of Object.entries(ports)) {
     for (const [kind, keyFor] of Object.entries(kinds)) {
       it.effect(`over ${port}, a caller with ${kind} gets only what it is allowed, and no secrets`, () =>
@@ -102,7 +102,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("With au
       }
     }))
 
-  it.effect("no other caller has affected an account's session", () =>
+  it.effect("an account's session still holds its lock after all requests by other callers", () =>
     Effect.gen(function*() {
       // All earlier requests targeted this session and its lock.
       const { operator } = yield* ClosedNode

@@ -30,7 +30,7 @@ const accounts = Effect.andThen(
   change({ _tag: "MakeKey", account: "old", may: ["admin"], hash: "old", endsAt: -1 })
 )
 
-describe("A caller that", () => {
+describe("Caller permissions", () => {
   it.effect.each(callers)(
     "a caller that %s has the same permissions with authentication enabled or disabled",
     ([, caller, ...may]) =>

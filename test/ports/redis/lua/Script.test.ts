@@ -97,7 +97,7 @@ const scripts = [
 
 describe.runIf(isInstalled)("A script (needs redis-server)", () => {
   layer(RealRedis.layer, { excludeTestServices: true })((it) => {
-    it.effect("returns the same result as in Redis", () =>
+    it.effect("each sample Lua script returns the same result as in Redis", () =>
       Effect.gen(function*() {
         const { ask } = yield* open({ port: (yield* RealRedis).port })
         for (const source of scripts) {
@@ -138,7 +138,7 @@ describe("An invalid or unsupported script", () => {
 
 const long = "local s = 'x' for i = 1, 16 do s = s .. s end local t = {} "
 
-describe("A script is stopped by a limit if it", () => {
+describe("Script limits", () => {
   it.each([
     ["loops forever", "while true do end"],
     ["catches errors in an endless loop", "while true do pcall(function() while true do end end) end"],
@@ -163,11 +163,11 @@ describe("A script is stopped by a limit if it", () => {
     ["nests parentheses deeply", `return ${"(".repeat(50_000)}1`],
     ["nests unary operators deeply", `return ${"not ".repeat(50_000)}1`],
     ["exhausts the stack with chains", `local function f() return f()${"+1".repeat(900)} end return f()`]
-  ])("%s", (_, source) => assert.match(String(run(source)), /^-ERR Holdfast allows /))
+  ])("a limit stops a script that %s", (_, source) => assert.match(String(run(source)), /^-ERR Holdfast allows /))
 })
 
 describe("Mutated scripts", () => {
-  it("always produce one well-formed reply", () => {
+  it("a randomly mutated script always produces exactly one well-formed reply", () => {
     const rng = new Rng(15)
     const extra = [
       "0/0",
