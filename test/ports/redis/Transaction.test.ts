@@ -84,7 +84,7 @@ const atomicCases: ReadonlyArray<Case> = [
 
 describe("A concurrent change between read and commit", () => {
   it.effect.each([...grantCases, ...atomicCases])(
-    "%s",
+    "with a change between read and commit, %s",
     ([, setUp, line, rival, check, expected]) =>
       Effect.map(race({ setUp, line, rival, check }), (replies) => assert.deepStrictEqual<unknown>(replies, expected))
   )
@@ -104,11 +104,14 @@ const withOlderMember: Options = {
 }
 
 describe("A cluster with a member on an older release", () => {
-  it.effect.each(grantCases)("%s", ([, setUp, line, rival, check, expected]) =>
-    Effect.map(
-      race({ setUp, line, rival, check }, withOlderMember),
-      (replies) => assert.deepStrictEqual<unknown>(replies, expected)
-    ))
+  it.effect.each(grantCases)(
+    "with a member on an older release, %s",
+    ([, setUp, line, rival, check, expected]) =>
+      Effect.map(
+        race({ setUp, line, rival, check }, withOlderMember),
+        (replies) => assert.deepStrictEqual<unknown>(replies, expected)
+      )
+  )
 
   it.effect("multi-lock scripts, TTL conditions and WATCH are accepted, and a value change is rejected", () =>
     Effect.gen(function*() {

@@ -15,11 +15,11 @@ const live = Layer.provideMerge(Guard.layer, [MemoryNode.layer, serverDefaults])
 const asked: ReadonlyArray<readonly [Operation, string?]> = [["Acquire", "jobs/a"], ["Acquire", "b"], ["makeKey"]]
 
 const callers: ReadonlyArray<readonly [who: string, Caller, ...open: ReadonlyArray<boolean>]> = [
-  ["has shown the cluster key", operator, true, true, true],
+  ["presents the cluster key", operator, true, true, true],
   ["has a valid access key", withKey("worker"), true, false, false],
-  ["has a key that has ended", withKey("old"), false, false, false],
-  ["has a key that is unknown", withKey("other"), false, false, false],
-  ["has sent its key where others can read it", { ...noCredentials, key: "worker" }, false, false, false]
+  ["has an expired access key", withKey("old"), false, false, false],
+  ["has an unknown access key", withKey("other"), false, false, false],
+  ["sends its access key in plaintext", { ...noCredentials, key: "worker" }, false, false, false]
 ]
 
 const mayEach = (caller: Caller) =>
