@@ -39,7 +39,7 @@ const withRealTime = [
 ]
 
 /** Tests that measure V8's heap, which must not contain the objects of other tests. */
-const withOwnHeap = ["test/lock/RecordList.test.ts", "test/cli/daemon/HeapBudget.test.ts"]
+const withOwnHeap = ["test/lock/RecordList.test.ts", "test/cli/daemon/LockStateMemoryLimit.test.ts"]
 
 /**
  * The slowest files, in the order in which they start. Started last, each would leave all other cores idle. Files that

@@ -1,6 +1,6 @@
 /**
  * The container image's health check: exits with 0 if this container's node responds. The node's side of the socket is
- * in `src/cli/daemon/HealthSocket.ts`.
+ * in `src/cli/daemon/HealthCheckSocket.ts`.
  */
 import { readlinkSync } from "node:fs"
 import { connect } from "node:net"

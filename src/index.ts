@@ -15,7 +15,7 @@ export {
   SessionExpired,
   WaitTimeout
 } from "./api/Problems.ts"
-export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/VersionedProblems.ts"
+export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/ProblemsAfterFirstRelease.ts"
 export {
   type AcquireError,
   type AskError,
@@ -32,7 +32,7 @@ export { LeaseClock } from "./client/LeaseClock.ts"
 export { CurrentLock, type Lock } from "./client/Lock.ts"
 export { type ElectionOf, LockClient } from "./client/LockClient.ts"
 export { type LockEvent } from "./client/LockEvents.ts"
-export { type LockOptions, type ModeOptions, type WorkOptions } from "./client/LockOptions.ts"
+export { type LockOptions, type ModeOptions, type WorkOptions } from "./client/LockOptionsValidation.ts"
 export { createClient } from "./client/promise/PromiseClient.ts"
 export { type Notice } from "./client/RevocationNotice.ts"
 export { ClientTransport } from "./client/transport/ClientTransport.ts"

@@ -13,7 +13,7 @@ export {
   SessionExpired,
   WaitTimeout
 } from "./api/Problems.ts"
-export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/VersionedProblems.ts"
+export { Deadlock, Forbidden, NodeTooOld, Unauthenticated } from "./api/ProblemsAfterFirstRelease.ts"
 export { LockLost, type LossReason, NoNodeAnswers, Unavailable } from "./client/ClientErrors.ts"
 export type { Freed } from "./client/ForceRelease.ts"
 export type {

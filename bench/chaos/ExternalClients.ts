@@ -3,7 +3,7 @@
  */
 import { etcdAdapter, goAdapter, missingEtcdClient, pythonAdapter } from "../../scripts/clients/programs.ts"
 import { missingGo, missingPython } from "../../scripts/clients/tools.ts"
-import { ownerOf, sessionOf } from "../../src/ports/etcd/Leases.ts"
+import { ownerOf, sessionOf } from "../../src/ports/etcd/LeaseIds.ts"
 import type { ExternalClient } from "./ExternalWorkers.ts"
 
 const python = { protocol: "http", missing: () => missingPython("httpx") } as const

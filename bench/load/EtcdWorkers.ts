@@ -6,7 +6,7 @@
 import { Effect, Random } from "effect"
 import { statuses } from "../../src/ports/etcd/grpc/GrpcError.ts"
 import type { Message } from "../../src/ports/etcd/grpc/Protobuf.ts"
-import { ownerOf, sessionOf } from "../../src/ports/etcd/Leases.ts"
+import { ownerOf, sessionOf } from "../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../src/ports/etcd/Messages.ts"
 import { open } from "../../test/ports/etcd/support/RawEtcd.ts"
 import type { Operation } from "../../test/spec/history/Operation.ts"

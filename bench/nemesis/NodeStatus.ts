@@ -2,7 +2,7 @@
  * Queries the status of the nodes in a chaos run. A node that does not respond in time yields null.
  */
 import { Effect } from "effect"
-import type { Status } from "../../src/api/Cluster.ts"
+import type { Status } from "../../src/api/ClusterEndpoints.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 
 const responseMillisMax = 1_000

@@ -3,7 +3,7 @@
  * of its TTL, with one operation per session. Renewals are spread evenly over time.
  */
 import { Console, Effect } from "effect"
-import type { SessionId } from "../../src/api/Fields.ts"
+import type { SessionId } from "../../src/api/FieldSchemas.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as BatchClient from "./BatchClient.ts"
 import * as NodeProbe from "./NodeProbe.ts"

@@ -3,7 +3,7 @@
  * them.
  */
 import { Effect } from "effect"
-import type { SessionId } from "../../src/api/Fields.ts"
+import type { SessionId } from "../../src/api/FieldSchemas.ts"
 import type { Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import type { BatchClient } from "./BatchClient.ts"
 

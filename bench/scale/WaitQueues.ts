@@ -2,7 +2,7 @@
  * Fills the wait queues of a set of locks, and drains them. It throws if any request is rejected.
  */
 import { Effect } from "effect"
-import type { SessionId } from "../../src/api/Fields.ts"
+import type { SessionId } from "../../src/api/FieldSchemas.ts"
 import type { Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import type * as BatchClient from "./BatchClient.ts"
 import * as Sessions from "./Sessions.ts"

@@ -5,7 +5,7 @@
 import { join } from "node:path"
 import type { Plugin } from "rolldown"
 
-const readers = ["src/ports/http/DashboardFiles.ts", "src/ports/http/LearnFile.ts"]
+const readers = ["src/ports/http/DashboardFiles.ts", "src/ports/http/TutorialHtmlBuilder.ts"]
 
 export const inlineAssets = (root: string): Plugin => ({
   name: "inline-assets",

@@ -28,7 +28,10 @@ const layers: ReadonlyArray<Layer> = [
   { name: "access", may: [], why: "accounts and permissions are independent of consensus, locks and I/O" },
   {
     name: "config",
-    may: ["^src/(data|raft|lock)/", "^src/transport/(Transport|keys/Certificate(Authority)?)\\.ts$"],
+    may: [
+      "^src/(data|raft|lock)/",
+      "^src/transport/(Transport|keys/(OperatorCertificate|PkiPeerAuthentication))\\.ts$"
+    ],
     why: "settings import only the types of what they configure"
   },
   { name: "storage", may: ["^src/(data|raft|config)/"], why: "the stores are replaceable layers below the node" },
@@ -40,7 +43,7 @@ const layers: ReadonlyArray<Layer> = [
   { name: "node", may: [`^src/(${belowNode})/`], why: "the node joins the two cores and is independent of clients" },
   {
     name: "api",
-    may: ["^src/(data|raft|lock|access)/", "^src/net/(Framing|WireSchema)\\.ts$"],
+    may: ["^src/(data|raft|lock|access)/", "^src/net/(Framing|SchemaValidatedCodec)\\.ts$"],
     why: "clients import schemas and endpoints without a server"
   },
   {
@@ -144,7 +147,7 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     name: "no-dev-dependency",
     comment: "a new dependency needs an ADR. The build replaces the two exempt files with static assets",
     severity: "error",
-    from: { path: "^src/", pathNot: "^src/ports/http/(LearnFile|DashboardFiles)\\.ts$" },
+    from: { path: "^src/", pathNot: "^src/ports/http/(TutorialHtmlBuilder|DashboardFiles)\\.ts$" },
     to: {
       dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"],
       pathNot:

@@ -1,7 +1,7 @@
 /**
  * Generates `docs/settings.md` from the setting definitions.
  */
-import { flagName, type Setting, variableName } from "../../src/config/Setting.ts"
+import { flagName, type Setting, variableName } from "../../src/config/SettingDefinition.ts"
 import { sections } from "../../src/config/Settings.ts"
 
 const head = `# Settings

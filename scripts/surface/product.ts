@@ -7,12 +7,12 @@ import { OpenApi } from "effect/http-api"
 import { problems } from "../../src/api/Problems.ts"
 import * as ExitCodes from "../../src/cli/ExitCodes.ts"
 import * as Logging from "../../src/cli/output/LogOutput.ts"
-import { flagName, variableName } from "../../src/config/Setting.ts"
+import { flagName, variableName } from "../../src/config/SettingDefinition.ts"
 import * as Settings from "../../src/config/Settings.ts"
 import * as TraceSettings from "../../src/config/TraceSettings.ts"
 import { Api } from "../../src/index.ts"
-import { commandNames, noResponseNames, responseNames } from "../../src/node/tracing/PublicNames.ts"
-import { operationNames, permissionNames, problemNames } from "../../src/server/PublicNames.ts"
+import { commandNames, noResponseNames, responseNames } from "../../src/node/tracing/SpanAttributeValues.ts"
+import { operationNames, permissionNames, problemNames } from "../../src/server/AuditAndMetricLabels.ts"
 
 export const openApi = (): object => OpenApi.fromApi(Api)
 

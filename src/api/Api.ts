@@ -5,17 +5,17 @@
  * TypeScript types do not depend on the limits, so a client can always use the default `Api`.
  */
 import { HttpApi, HttpApiMiddleware, OpenApi } from "effect/http-api"
-import { makeAccessGroup } from "./Access.ts"
+import { makeAccessGroup } from "./AccessEndpoints.ts"
 import { Authentication } from "./Authentication.ts"
-import { makeClusterGroup } from "./Cluster.ts"
+import { makeClusterGroup } from "./ClusterEndpoints.ts"
 import { makeEventsGroup } from "./Events.ts"
-import { makeFields } from "./Fields.ts"
-import { HealthGroup } from "./Health.ts"
+import { makeFields } from "./FieldSchemas.ts"
+import { HealthGroup } from "./HealthEndpoints.ts"
 import { defaults, type Limits } from "./Limits.ts"
-import { makeLocksGroup } from "./Locks.ts"
+import { makeLocksGroup } from "./LockEndpoints.ts"
 import { transformOpenApi } from "./OpenApiTransform.ts"
 import { InternalError } from "./Problems.ts"
-import { makeSessionsGroup } from "./Sessions.ts"
+import { makeSessionsGroup } from "./SessionEndpoints.ts"
 
 /** Middleware for every endpoint that turns invalid requests and internal errors into RFC 9457 problem responses. */
 export class RequestCheck extends HttpApiMiddleware.Service<RequestCheck>()("api/RequestCheck", {

@@ -3,7 +3,7 @@
  */
 import { HttpApiMiddleware } from "effect/http-api"
 import { unreadable } from "./Problems.ts"
-import { Forbidden, Unauthenticated } from "./VersionedProblems.ts"
+import { Forbidden, Unauthenticated } from "./ProblemsAfterFirstRelease.ts"
 
 export class Authentication extends HttpApiMiddleware.Service<Authentication>()("api/Authentication", {
   error: [Unauthenticated, Forbidden, ...unreadable]

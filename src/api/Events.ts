@@ -7,7 +7,7 @@
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
 import { departures, losses, returns } from "../lock/EndReason.ts"
-import { type Fields, LockMode, optionalAccount } from "./Fields.ts"
+import { type Fields, LockMode, optionalAccount } from "./FieldSchemas.ts"
 import { openEnum } from "./OpenEnum.ts"
 import { InvalidRequest, OverloadedResponse } from "./Problems.ts"
 

@@ -1,5 +1,5 @@
 /**
- * The OpenAPI description of each field. The valid values of each field are described in `Fields.ts`.
+ * The OpenAPI description of each field. The valid values of each field are described in `FieldSchemas.ts`.
  *
  * An entry keyed by `field` applies in every schema, unless there is a more specific `Schema.field` entry. A test
  * checks that every field has an entry.

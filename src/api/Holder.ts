@@ -2,7 +2,7 @@
  * The representation of a lock's holder, shared by reads and errors.
  */
 import { Schema } from "effect"
-import { expires, kept, LockMode, optionalAccount } from "./Fields.ts"
+import { expires, kept, LockMode, optionalAccount } from "./FieldSchemas.ts"
 
 /** A current holder of a lock. The session ID is omitted because it is a credential. */
 export const Holder = Schema.Struct({

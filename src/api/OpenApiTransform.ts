@@ -8,7 +8,7 @@
  */
 import { securitySchemes } from "./Authentication.ts"
 import { fieldDescription } from "./FieldDescriptions.ts"
-import { describeConstraints } from "./Fields.ts"
+import { describeConstraints } from "./FieldSchemas.ts"
 import type { Limits } from "./Limits.ts"
 import { operationDescriptions, parameterExamples } from "./OperationDescriptions.ts"
 

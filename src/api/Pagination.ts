@@ -5,7 +5,7 @@
  * changes between two pages, every entry that exists throughout still appears exactly once.
  */
 import { Effect, Schema, SchemaIssue, SchemaTransformation } from "effect"
-import type { Fields } from "./Fields.ts"
+import type { Fields } from "./FieldSchemas.ts"
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 

@@ -9,11 +9,11 @@
  */
 import { Effect, Schema } from "effect"
 import { HttpApiError, HttpApiSchema } from "effect/http-api"
-import { matchInstanceofByName } from "./ErrorIdentity.ts"
-import { LockMode } from "./Fields.ts"
+import { matchInstanceofByName } from "./ErrorInstanceOf.ts"
+import { LockMode } from "./FieldSchemas.ts"
 import { Holder } from "./Holder.ts"
 import { detail, kind, problems, type Slug } from "./ProblemKinds.ts"
-import { Deadlock, InCircle, NodeTooOld } from "./VersionedProblems.ts"
+import { Deadlock, InCircle, NodeTooOld } from "./ProblemsAfterFirstRelease.ts"
 
 export { Deadlock, Holder, NodeTooOld, problems, type Slug }
 

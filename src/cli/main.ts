@@ -2,7 +2,7 @@
  * The entry point of the `holdfast` process.
  */
 import { run } from "./commands/Holdfast.ts"
-import { normalizeEnv } from "./process/EnvNormalization.ts"
+import { normalizeEnv } from "./process/EnvLineEndings.ts"
 import { runMain } from "./process/ExitHandler.ts"
 
 normalizeEnv(process.env)

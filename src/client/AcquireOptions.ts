@@ -1,8 +1,8 @@
 /**
  * The acquire options that the Effect and promise clients share. The two clients differ only in their duration types.
  */
-import type { LockMode } from "../api/Fields.ts"
-import type { LockRef } from "./engine/AcquireRequest.ts"
+import type { LockMode } from "../api/FieldSchemas.ts"
+import type { LockRef } from "./engine/AcquireRequestParams.ts"
 
 export interface AcquireOptions<Duration> {
   /** How long the lock stays held after its holder crashes, from 1 second to 1 day. Default: the client's `ttl`. */

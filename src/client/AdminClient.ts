@@ -7,10 +7,16 @@
 import { Context, Effect, Layer, Result, type Scope, Stream } from "effect"
 import type { RpcClientError } from "effect/rpc"
 import type { HostAndPort } from "../api/Address.ts"
-import { firstRelease, type Leadership, type Members, type SnapshotTaken, type Status } from "../api/Cluster.ts"
-import type { NodeId } from "../api/Fields.ts"
-import type { Explanation, History } from "../api/LockDiagnostics.ts"
-import type { LockPage } from "../api/Locks.ts"
+import {
+  firstRelease,
+  type Leadership,
+  type Members,
+  type SnapshotTaken,
+  type Status
+} from "../api/ClusterEndpoints.ts"
+import type { Explanation, History } from "../api/ExplainAndHistorySchemas.ts"
+import type { NodeId } from "../api/FieldSchemas.ts"
+import type { LockPage } from "../api/LockEndpoints.ts"
 import {
   type ChangeInProgress,
   type ChangeRefused,
@@ -20,7 +26,7 @@ import {
   type Unavailable,
   type Unreadable
 } from "../api/Problems.ts"
-import type { NotAllowed } from "../api/VersionedProblems.ts"
+import type { NotAllowed } from "../api/ProblemsAfterFirstRelease.ts"
 import {
   describeRpcError,
   isConnectionError,
@@ -30,7 +36,7 @@ import {
   unreachableError
 } from "./ClientErrors.ts"
 import { connect, type RpcNode } from "./RpcNodeConnection.ts"
-import { expandNodes } from "./transport/NodeResolution.ts"
+import { expandNodes } from "./transport/DnsDiscovery.ts"
 
 type NotChanged = ChangeInProgress | ChangeRefused | NotAllowed | Unavailable
 

@@ -3,10 +3,10 @@
  */
 import { Schema } from "effect"
 import { RpcClientError } from "effect/rpc"
-import { matchInstanceofByName } from "../api/ErrorIdentity.ts"
+import { matchInstanceofByName } from "../api/ErrorInstanceOf.ts"
+import { Forbidden, type NotAllowed, Unauthenticated } from "../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../api/rpc/StreamProtocol.ts"
 import { ProtocolMismatch } from "../api/rpc/Wire.ts"
-import { Forbidden, type NotAllowed, Unauthenticated } from "../api/VersionedProblems.ts"
 
 /** The error for a single node that did not respond. */
 export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", {

@@ -8,7 +8,7 @@ import { Effect, type Exit, Stream } from "effect"
 import type { WatchEvent } from "../api/Events.ts"
 import type { Holder } from "../api/Problems.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "./ClientErrors.ts"
-import type { AcquireRequest } from "./engine/AcquireRequest.ts"
+import type { AcquireRequest } from "./engine/AcquireRequestParams.ts"
 import type { Client } from "./engine/Client.ts"
 import { acquireHeld, asWorkOf, CurrentLock, lockOf, whileHeld } from "./Lock.ts"
 

@@ -4,7 +4,7 @@
  */
 import { Context, Effect } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
-import type { GetHeldLocks } from "./engine/AcquireRequest.ts"
+import type { GetHeldLocks } from "./engine/AcquireRequestParams.ts"
 import type { HeldLock } from "./engine/HeldLock.ts"
 
 const storage = Symbol.for("holdfast/keeping")

@@ -6,8 +6,8 @@ import { type InvalidRequest, type NodeTooOld, NotHolder } from "../api/Problems
 import type { Free } from "../api/rpc/StreamProtocol.ts"
 import type { AskError } from "./ClientErrors.ts"
 import type { Client } from "./engine/Client.ts"
-import { notHeldMessage } from "./LockMessages.ts"
-import { type DurationInput, invalidField, isSendableString, isToken, millisOf } from "./LockOptions.ts"
+import { notHeldMessage } from "./LockErrorMessages.ts"
+import { type DurationInput, invalidField, isSendableString, isToken, millisOf } from "./LockOptionsValidation.ts"
 
 /**
  * The options of a force-release.

@@ -3,10 +3,10 @@
  */
 import { Context, Effect, type Scope } from "effect"
 import type { AcquireError, LockLost } from "./ClientErrors.ts"
-import type { AcquireRequest } from "./engine/AcquireRequest.ts"
+import type { AcquireRequest } from "./engine/AcquireRequestParams.ts"
 import { type Client, EnclosingWork } from "./engine/Client.ts"
 import type { HeldLock, LockState } from "./engine/HeldLock.ts"
-import { gettersFor } from "./HandleGetters.ts"
+import { gettersFor } from "./LockHandleGetters.ts"
 
 /**
  * A lock that is held until it is released or lost.

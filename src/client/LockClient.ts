@@ -5,9 +5,9 @@
  * If a node fails, the leader changes or a response is lost, the client retries until the caller's deadline.
  */
 import { Context, Effect, Layer, type Scope, Stream } from "effect"
-import type { LockView } from "../api/Locks.ts"
+import type { LockView } from "../api/LockEndpoints.ts"
 import type { InvalidRequest } from "../api/Problems.ts"
-import type { NotAllowed } from "../api/VersionedProblems.ts"
+import type { NotAllowed } from "../api/ProblemsAfterFirstRelease.ts"
 import type { AcquireError, AskError, LockLost, NoNodeAnswers } from "./ClientErrors.ts"
 import { type ClientOptions, engineOf, type EngineOptions } from "./ClientOptions.ts"
 import * as Election from "./Election.ts"
@@ -25,7 +25,7 @@ import {
   remainingWait,
   requestOf,
   type WorkOptions
-} from "./LockOptions.ts"
+} from "./LockOptionsValidation.ts"
 import type { ClientTransport } from "./transport/ClientTransport.ts"
 
 type Acquired = Effect.Effect<Lock, AcquireError, Scope.Scope>

@@ -9,10 +9,10 @@ import { Effect, Stream } from "effect"
 import type { HostAndPort } from "../api/Address.ts"
 import type { WatchEvent } from "../api/Events.ts"
 import { Overloaded } from "../api/Problems.ts"
-import { isNotAllowed, type NotAllowed, Unauthenticated } from "../api/VersionedProblems.ts"
+import { isNotAllowed, type NotAllowed, Unauthenticated } from "../api/ProblemsAfterFirstRelease.ts"
 import { connectToAny } from "./AdminClient.ts"
 import { describeRpcError, isConnectionError, NoAnswer, type NoNodeAnswers, unreachableError } from "./ClientErrors.ts"
-import { expandNodes } from "./transport/NodeResolution.ts"
+import { expandNodes } from "./transport/DnsDiscovery.ts"
 import { WatchCursor } from "./WatchCursor.ts"
 
 /** A change in the state of the watch's connection. */

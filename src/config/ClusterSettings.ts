@@ -6,7 +6,7 @@ import { Result } from "effect"
 import type { NodeId } from "../raft/Membership.ts"
 import type { Address } from "../transport/Transport.ts"
 import { isWildcard, parsePeers, type Peers } from "./PeerList.ts"
-import { flagName, variableName } from "./Setting.ts"
+import { flagName, variableName } from "./SettingDefinition.ts"
 import type { Key, ParsedSettings } from "./SettingsReader.ts"
 
 export interface Cluster {

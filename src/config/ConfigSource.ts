@@ -5,7 +5,7 @@
 import { Effect, FileSystem, Schema } from "effect"
 import * as ConfigFile from "./ConfigFile.ts"
 import { describeFileError } from "./FileErrors.ts"
-import { flagName, variableName } from "./Setting.ts"
+import { flagName, variableName } from "./SettingDefinition.ts"
 import { keys } from "./Settings.ts"
 import { SettingsError, shown, unknownSetting } from "./SettingsError.ts"
 

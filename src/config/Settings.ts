@@ -6,7 +6,7 @@ import { Schema } from "effect"
 import { defaultLimits as limit } from "../lock/Limits.ts"
 import { NodeId } from "../raft/Membership.ts"
 import { asymmetricAlgorithms, isHttpsUrl, isIssuer } from "./IdentitySettings.ts"
-import { choice, count, list, millis, port, type Setting, text } from "./Setting.ts"
+import { choice, count, list, millis, port, type Setting, text } from "./SettingDefinition.ts"
 
 const HostName = Schema.String.check(Schema.isPattern(/^[A-Za-z0-9:._%-]+$/))
 

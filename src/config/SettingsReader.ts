@@ -4,7 +4,7 @@
  */
 import { type Config, ConfigProvider, Effect } from "effect"
 import type { ConfigSource } from "./ConfigSource.ts"
-import type { Setting } from "./Setting.ts"
+import type { Setting } from "./SettingDefinition.ts"
 import { settings, type Values } from "./Settings.ts"
 import { shown } from "./SettingsError.ts"
 

@@ -1,8 +1,8 @@
 /**
  * The settings for operator-supplied certificates, and the dependencies between them.
  */
-import type { CertificateFiles } from "../transport/keys/Certificate.ts"
-import type { AuthorityFiles } from "../transport/keys/CertificateAuthority.ts"
+import type { CertificateFiles } from "../transport/keys/OperatorCertificate.ts"
+import type { AuthorityFiles } from "../transport/keys/PkiPeerAuthentication.ts"
 import type { Values } from "./Settings.ts"
 import type { Key, ParsedSettings } from "./SettingsReader.ts"
 

@@ -4,7 +4,7 @@
 import type { Cluster } from "./ClusterSettings.ts"
 import type { ConfigSource } from "./ConfigSource.ts"
 import { formatAddress } from "./PeerList.ts"
-import { variableName } from "./Setting.ts"
+import { variableName } from "./SettingDefinition.ts"
 import { keys } from "./Settings.ts"
 import { unknownSetting } from "./SettingsError.ts"
 import type { ParsedSettings } from "./SettingsReader.ts"

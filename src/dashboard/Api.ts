@@ -3,13 +3,13 @@
  *
  * Paths are relative to the page, which may be served under a path prefix by a proxy.
  */
-import type { WhoAmI } from "../api/Access.ts"
-import type { Status, Transfer } from "../api/Cluster.ts"
+import type { WhoAmI } from "../api/AccessEndpoints.ts"
+import type { Status, Transfer } from "../api/ClusterEndpoints.ts"
 import type { Overview, Past } from "../api/ClusterOverview.ts"
-import type { Explanation, History } from "../api/LockDiagnostics.ts"
-import type { AcquireAlone, Free, Freed, Grant, LockPage, LockView, Release } from "../api/Locks.ts"
-import type { SearchOptions } from "../api/LockSearch.ts"
-import type { SessionPage } from "../api/Sessions.ts"
+import type { Explanation, History } from "../api/ExplainAndHistorySchemas.ts"
+import type { AcquireAlone, Free, Freed, Grant, LockPage, LockView, Release } from "../api/LockEndpoints.ts"
+import type { SearchOptions } from "../api/LockListQuery.ts"
+import type { SessionPage } from "../api/SessionEndpoints.ts"
 
 /** The error for a request that received no HTTP response. */
 export class NetworkError extends Error {}

@@ -4,11 +4,11 @@
 import { html } from "htm/preact"
 import { type ComponentChildren, h } from "preact"
 import { useState } from "preact/hooks"
-import type { Grant } from "../api/Locks.ts"
+import type { Grant } from "../api/LockEndpoints.ts"
 import { commands, errorMessage, type ProcessAction, queries } from "./Api.ts"
-import { button, type Confirm, srOnly } from "./Controls.ts"
 import { leaderOf, type Member, type Members, quorumOf } from "./Health.ts"
 import { usePolling } from "./Polling.ts"
+import { button, type Confirm, srOnly } from "./SharedComponents.ts"
 import { FallbackLinks } from "./Staleness.ts"
 
 /** Whether this node was started by `holdfast dev`. The node sets this flag in a `meta` tag of the page. */

@@ -4,25 +4,25 @@
 import { html } from "htm/preact"
 import { h } from "preact"
 import { useEffect, useState } from "preact/hooks"
-import { note } from "./Controls.ts"
 import { subscribe } from "./EventStream.ts"
 import {
   emptyWindow,
   type EventKind,
-  type EventWindow,
+  type EventThrottle,
   type FeedEvent,
   makeEventWindow,
   type RawEvent
-} from "./EventWindow.ts"
+} from "./EventThrottle.ts"
 import { clientName, count, duration, timeOfDay } from "./Format.ts"
 import { lockHref } from "./Router.ts"
+import { note } from "./SharedComponents.ts"
 
 /** Events are batched because a busy cluster produces thousands per second, and each update renders. */
 const batchMs = 250
 
 const rowsMax = 12
 
-export const useEvents = (prefix: string, capacity: number): EventWindow => {
+export const useEvents = (prefix: string, capacity: number): EventThrottle => {
   const [current, setCurrent] = useState(emptyWindow)
   useEffect(() => {
     setCurrent(emptyWindow)
@@ -52,7 +52,7 @@ export const useEvents = (prefix: string, capacity: number): EventWindow => {
 export const ClusterEventFeed = () => h(EventFeed, useEvents("", 100))
 
 /** The live event list. Updates pause while the list is hovered or has the keyboard focus. */
-export const EventFeed = ({ events, perSecond }: EventWindow) => {
+export const EventFeed = ({ events, perSecond }: EventThrottle) => {
   const [paused, setPaused] = useState<ReadonlyArray<FeedEvent> | null>(null)
   const pause = () => setPaused((before) => before ?? events)
   const resume = () => setPaused(null)

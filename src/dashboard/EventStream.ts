@@ -8,7 +8,7 @@
  * catches up when it becomes visible again.
  */
 import { enumVersionParam } from "./Api.ts"
-import { eventKinds, type RawEvent } from "./EventWindow.ts"
+import { eventKinds, type RawEvent } from "./EventThrottle.ts"
 
 /** The delay before reconnecting, with jitter so that open pages do not all reconnect at once. */
 const retryDelayMs = () => 1000 + 2000 * Math.random()

@@ -6,12 +6,12 @@ import { html } from "htm/preact"
 import { type ComponentChildren, h } from "preact"
 import { useEffect, useState } from "preact/hooks"
 import type { Holder } from "../api/Holder.ts"
-import type { Freed, LockView } from "../api/Locks.ts"
+import type { Freed, LockView } from "../api/LockEndpoints.ts"
 import { commands, errorMessage, queries } from "./Api.ts"
-import { button, errorAlert, srOnly, useConfirm } from "./Controls.ts"
 import { clientName, duration, timeOfDay } from "./Format.ts"
 import { usePermissions } from "./Permissions.ts"
 import { usePolling } from "./Polling.ts"
+import { button, errorAlert, srOnly, useConfirm } from "./SharedComponents.ts"
 
 /** Renders the button for one holder, or nothing if the user lacks permission. */
 export type ForceReleaseButton = (name: string, holder: Holder) => ComponentChildren

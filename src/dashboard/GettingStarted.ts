@@ -4,9 +4,9 @@
 import { html } from "htm/preact"
 import { useEffect, useRef, useState } from "preact/hooks"
 import { commands, errorMessage } from "./Api.ts"
-import { button, errorAlert } from "./Controls.ts"
 import { isDev } from "./DevControls.ts"
 import { usePermissions } from "./Permissions.ts"
+import { button, errorAlert } from "./SharedComponents.ts"
 
 const acquireCommand = (needsKey: boolean) =>
   [

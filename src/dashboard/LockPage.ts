@@ -4,17 +4,17 @@
 import { html } from "htm/preact"
 import { h } from "preact"
 import { useState } from "preact/hooks"
+import type { Explanation, Hold } from "../api/ExplainAndHistorySchemas.ts"
 import type { Holder } from "../api/Holder.ts"
-import type { Explanation, Hold } from "../api/LockDiagnostics.ts"
 import { queries } from "./Api.ts"
-import { button, errorAlert, note } from "./Controls.ts"
 import { isDev, LockControls } from "./DevControls.ts"
 import { EventFeed, useEvents } from "./EventFeed.ts"
 import { useForceRelease } from "./ForceRelease.ts"
 import { clientName, count, dateTime, duration, expiry, plural, shortDuration } from "./Format.ts"
-import { ClientLink, lockLink, permitsTaken, waitChain } from "./LockTable.ts"
+import { ClientNetwork, lockLink, permitsTaken, waitChain } from "./LockTable.ts"
 import { usePermissions } from "./Permissions.ts"
 import { usePolling } from "./Polling.ts"
+import { button, errorAlert, note } from "./SharedComponents.ts"
 import { Staleness } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
 import { hasTimeout, newcomerEstimate, type Waiter, waiterEstimate } from "./WaitEstimate.ts"
@@ -94,7 +94,7 @@ const Holders = ({ holders, name, notices = [] }: Explanation) => {
   const columns: ReadonlyArray<Column<Holder>> = [
     {
       name: "Held by",
-      cell: (holder) => [h(ClientLink, holder), holder.value && lockValue(holder.value), noticesOf(holder)]
+      cell: (holder) => [h(ClientNetwork, holder), holder.value && lockValue(holder.value), noticesOf(holder)]
     },
     { name: "Token", isNumeric: true, cell: ({ token }) => token },
     { name: "Held for", isNumeric: true, cell: ({ heldMs }) => duration(heldMs) },
@@ -119,7 +119,7 @@ const Queue = (lock: Explanation) => {
   const items = isExpanded ? queue : queue.slice(0, initialQueueRows)
   const columns: ReadonlyArray<Column<Waiter>> = [
     { name: "#", isNumeric: true, cell: ({ position }) => position },
-    { name: "Client", cell: (waiter) => [h(ClientLink, waiter), waiter.mode === "shared" && ", shared"] },
+    { name: "Client", cell: (waiter) => [h(ClientNetwork, waiter), waiter.mode === "shared" && ", shared"] },
     { name: "Waited", isNumeric: true, cell: ({ waitedMs }) => duration(waitedMs) },
     { name: "Estimated wait", isNumeric: true, cell: (waiter) => waiterEstimate(lock, waiter) },
     {
@@ -141,7 +141,7 @@ const timestamp = (time: string | null) => html`<span title=${time}>${dateTime(t
 
 const historyColumns: ReadonlyArray<Column<Hold>> = [
   { name: "Token", isNumeric: true, cell: ({ token }) => token },
-  { name: "Held by", cell: (hold) => h(ClientLink, hold) },
+  { name: "Held by", cell: (hold) => h(ClientNetwork, hold) },
   { name: "From", cell: ({ grantedAt }) => timestamp(grantedAt) },
   { name: "To", cell: ({ ended, endedAt }) => ended === null ? "–" : timestamp(endedAt) },
   { name: "Held for", isNumeric: true, cell: ({ heldMs }) => duration(heldMs) },

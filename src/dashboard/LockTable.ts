@@ -4,11 +4,11 @@
 import { html } from "htm/preact"
 import { type ComponentChildren, h } from "preact"
 import type { Holder } from "../api/Holder.ts"
-import type { LockView } from "../api/Locks.ts"
+import type { LockView } from "../api/LockEndpoints.ts"
 import type { LockSearch } from "./Api.ts"
 import type { ForceReleaseButton } from "./ForceRelease.ts"
 import { clientName, count, shortDuration, visibleOwner } from "./Format.ts"
-import { groupCountMax, type LockGroup, type LockListing } from "./LockGroups.ts"
+import { groupCountMax, type LockGroup, type LockListing } from "./LocksByPrefix.ts"
 import { usePermissions } from "./Permissions.ts"
 import { lockHref, routeHref } from "./Router.ts"
 
@@ -105,14 +105,14 @@ const holderCell = ({ holders, lockDelayLeftMs, mode, permits, waitingOn }: Lock
     permits > 1 ? `${count(permitsTaken(holders))} of ${count(permits)} permits` : "",
     liveness(first)
   ].filter(Boolean).join(", ")
-  return html`${h(ClientLink, first)}${holders.length > 1 && ` and ${count(holders.length - 1)} more`}
+  return html`${h(ClientNetwork, first)}${holders.length > 1 && ` and ${count(holders.length - 1)} more`}
     <small class=${waitingOn === undefined ? "usual" : ""}>${
     // With a single step, the blocker is usually visible in the next row.
     waitingOn === undefined ? details : waitChain(waitingOn, waitingOn.length > 1)}</small>`
 }
 
 /** Renders the name of a holder or waiter. The link finds its sessions by label, because session IDs are secret. */
-export const ClientLink = ({ label, owner }: Pick<Holder, "label" | "owner">) => {
+export const ClientNetwork = ({ label, owner }: Pick<Holder, "label" | "owner">) => {
   const canSeeSessions = usePermissions().has("see")
   if (label === "") return html`${clientName({ label, owner })}`
   const suffix = visibleOwner(owner) && html` <span class="quiet">/ ${owner}</span>`

@@ -4,10 +4,10 @@
  */
 import { html } from "htm/preact"
 import { useEffect, useRef, useState } from "preact/hooks"
-import type { WhoAmI } from "../api/Access.ts"
+import type { WhoAmI } from "../api/AccessEndpoints.ts"
 import { commands, errorMessage, HttpError, NetworkError, onUnauthenticated, queries } from "./Api.ts"
-import { button } from "./Controls.ts"
 import { usePolling } from "./Polling.ts"
+import { button } from "./SharedComponents.ts"
 
 export type User = Pick<WhoAmI, "account" | "may">
 

@@ -6,11 +6,11 @@ import { html } from "htm/preact"
 import { h } from "preact"
 import { useState } from "preact/hooks"
 import { commands, errorMessage, NetworkError } from "./Api.ts"
-import { button, errorAlert, srOnly, useConfirm } from "./Controls.ts"
 import { type ActionContext, isDev, linkButton, ProcessControls } from "./DevControls.ts"
 import { count, duration, plural } from "./Format.ts"
 import { describeNode, isPartitioned, leaderOf, type Member, type Members, pairsOf, quorumOf } from "./Health.ts"
 import { usePermissions } from "./Permissions.ts"
+import { button, errorAlert, srOnly, useConfirm } from "./SharedComponents.ts"
 import { nodeLink } from "./Staleness.ts"
 
 interface NodeProps {

@@ -3,12 +3,12 @@
  */
 import { html } from "htm/preact"
 import { h } from "preact"
-import type { SessionPage } from "../api/Sessions.ts"
+import type { SessionPage } from "../api/SessionEndpoints.ts"
 import { queries } from "./Api.ts"
-import { errorAlert, note, onValue, preventDefault, srOnly } from "./Controls.ts"
 import { count, duration, expiry, plural } from "./Format.ts"
 import { usePolling } from "./Polling.ts"
 import { replaceRoute, type Route, routeHref } from "./Router.ts"
+import { errorAlert, note, onValue, preventDefault, srOnly } from "./SharedComponents.ts"
 import { Staleness } from "./Staleness.ts"
 import { colored, type Column, Table } from "./Table.ts"
 

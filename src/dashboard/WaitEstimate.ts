@@ -1,7 +1,7 @@
 /**
  * Presents the node's wait estimates, and withholds those that the data does not support.
  */
-import type { Explanation } from "../api/LockDiagnostics.ts"
+import type { Explanation } from "../api/ExplainAndHistorySchemas.ts"
 import { duration, shortDuration } from "./Format.ts"
 
 export type Waiter = Explanation["queue"][number]

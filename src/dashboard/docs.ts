@@ -5,7 +5,6 @@ import { html } from "htm/preact"
 import { type ComponentChildren, h, render } from "preact"
 import { useEffect, useRef, useState } from "preact/hooks"
 import { errorMessage, get } from "./Api.ts"
-import { errorAlert, note, onValue, preventDefault } from "./Controls.ts"
 import {
   bodyOf,
   type Field,
@@ -18,7 +17,8 @@ import {
   typeName,
   variantsOf
 } from "./OpenApi.ts"
-import { AccessKeyContext, RequestForm } from "./RequestForm.ts"
+import { errorAlert, note, onValue, preventDefault } from "./SharedComponents.ts"
+import { AccessKeyContext, TryItForm } from "./TryItForm.ts"
 
 const App = () => {
   const [api, setApi] = useState<OpenApiDocument | null>(null)
@@ -79,7 +79,7 @@ const OperationPanel = ({ operation, schemas }: { readonly operation: Operation;
     ${
     isOpen && html`<div class="pair">
       <div>${requestSection(operation, schemas)}</div>
-      <div>${h(RequestForm, { operation })}<h3>Responses</h3><dl class="fields">${
+      <div>${h(TryItForm, { operation })}<h3>Responses</h3><dl class="fields">${
       Object.entries(operation.responses).map(([status, response]) =>
         html`<dt>${status}</dt><dd>${(Number(status) >= 400 ? problemLinks : responseFields)(response, schemas)}</dd>`
       )

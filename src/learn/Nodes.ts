@@ -10,9 +10,9 @@ import { ClusterId, type Member, type NodeId, StoreId } from "../raft/Membership
 import * as RaftCore from "../raft/RaftCore.ts"
 import * as RaftLog from "../raft/RaftLog.ts"
 import { defaultSettings, initial, isLeading, isRemoved, type RaftState } from "../raft/RaftState.ts"
+import { respond } from "./ClientResponses.ts"
 import { announce } from "./Clients.ts"
 import { randomBetween, send } from "./Network.ts"
-import { respond } from "./Responses.ts"
 import * as StateMachine from "./StateMachine.ts"
 import { changeNode, type Draft, logEvent, type Node, nodeOf, schedule, type Task, timings } from "./World.ts"
 

@@ -2,7 +2,7 @@
  * Encodes a scenario in a URL fragment: the seed, the current time, and the timed user actions. The simulation is
  * deterministic, so the link reproduces the same state for everyone.
  */
-import type { TimedAction } from "./Timeline.ts"
+import type { TimedAction } from "./ActionTimeline.ts"
 import type { UserAction } from "./UserActions.ts"
 
 export interface Scenario {

@@ -2,11 +2,11 @@
  * The actions that a user can perform. Each is a verb with its targets, so that a permalink can encode it; the verbs
  * are therefore part of the URL format. Unknown actions, as in an edited link, have no effect.
  */
-import * as Changes from "../raft/Changes.ts"
 import * as Compaction from "../raft/Compaction.ts"
 import { logIndex } from "../raft/Entry.ts"
 import { Event } from "../raft/Event.ts"
 import { NodeId } from "../raft/Membership.ts"
+import * as MembershipChanges from "../raft/MembershipChanges.ts"
 import { isLeading, isRemoved } from "../raft/RaftState.ts"
 import * as Clients from "./Clients.ts"
 import { connect, isCut, linkOf } from "./Network.ts"
@@ -76,7 +76,7 @@ const nodeActions: Readonly<Record<string, (draft: Draft, node: Node) => void>> 
   remove: (draft, { id }) => {
     const change = { _tag: "Remove", nodeId: id } as const
     for (const node of draft.nodes.filter((one) => one.isUp && !one.isFrozen && isLeading(one.state))) {
-      const reason = Changes.refusal(node.state, change)
+      const reason = MembershipChanges.refusal(node.state, change)
       const outcome = reason === null ? `starts removing ${id}` : `cannot remove ${id}: ${reason}`
       logEvent(draft, "log", `${node.id} ${outcome}`)
       step(draft, node.id, Event.ChangeRequested({ change }))

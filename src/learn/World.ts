@@ -9,7 +9,7 @@ import type { Event } from "../raft/Event.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import type { RaftMessage } from "../raft/RaftMessage.ts"
 import type { RaftState } from "../raft/RaftState.ts"
-import type { Snapshot } from "../raft/Snapshot.ts"
+import type { Snapshot } from "../raft/SnapshotMetadata.ts"
 import type { StateMachine } from "./StateMachine.ts"
 
 export interface Timer {

@@ -2,7 +2,7 @@
  * Queries on the simulated cluster, which the chapters use to detect what is on screen.
  */
 import { LockName } from "../lock/Identifiers.ts"
-import type { LockExplanation } from "../lock/LockDetails.ts"
+import type { LockExplanation } from "../lock/QueueAndHistoryViews.ts"
 import { logIndex } from "../raft/Entry.ts"
 import * as RaftLog from "../raft/RaftLog.ts"
 import { membersOf, quorumOf, type RaftState } from "../raft/RaftState.ts"

@@ -5,12 +5,12 @@
  * Releases, renewals and session ends are never limited, because rejecting them would lose locks.
  */
 import type { AccountLimits, AccountUsage } from "./AccountUsage.ts"
+import { leaveQueues } from "./BulkWaiterRemoval.ts"
 import type { Lock } from "./Lock.ts"
 import type { Acquire } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import type { Session } from "./Session.ts"
-import { leaveQueues } from "./WaiterRemoval.ts"
 
 type Reached = Extract<LockReply, { readonly _tag: "LimitReached" }>
 

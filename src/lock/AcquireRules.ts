@@ -7,6 +7,7 @@
  * only one place, and no request overtakes another.
  */
 import { checkClaimLimits, checkSessionLimit } from "./AccountRules.ts"
+import { leaveAll } from "./BulkWaiterRemoval.ts"
 import { Claim } from "./Claim.ts"
 import { findDeadlock } from "./Deadlock.ts"
 import { forceReleaseBlockers } from "./ForceReleaseRules.ts"
@@ -16,10 +17,9 @@ import type { Acquire, Mint } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { bytesOfParams } from "./RecordList.ts"
-import { expiredReply, grantedReply, lockHeldReply, ttlOf } from "./ReplyFields.ts"
+import { expiredReply, grantedReply, lockHeldReply, ttlOf } from "./ReplyBuilders.ts"
 import type { Session } from "./Session.ts"
 import type { AcquireOutcome, Outcome } from "./SessionDedup.ts"
-import { leaveAll } from "./WaiterRemoval.ts"
 
 interface Conflict {
   readonly mode: LockMode

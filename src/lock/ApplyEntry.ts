@@ -5,17 +5,17 @@
 import { elapsedAt } from "../data/DeadlineHeap.ts"
 import { revoke, type Revoked } from "./AccountRules.ts"
 import { acquire } from "./AcquireRules.ts"
-import { grantAfterRestoreDelay } from "./AfterRestore.ts"
 import { Claim } from "./Claim.ts"
 import type { Note } from "./EventRecorder.ts"
 import { free } from "./ForceReleaseRules.ts"
-import { applyKeyTxn } from "./keys/KeyTxnRules.ts"
+import { applyKeyTxn } from "./keys/EtcdTxnRules.ts"
 import { formatFor, type LockCommand } from "./LockCommand.ts"
 import type { Settled } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
+import { transact } from "./MultiLockTransactions.ts"
 import { abandon, release, setValue } from "./ReleaseRules.ts"
 import { endSession, openSession, renewSession } from "./SessionRules.ts"
-import { transact } from "./TransactRules.ts"
+import { grantAfterRestoreDelay } from "./StateAfterRestore.ts"
 
 export interface TableEntry {
   readonly time: number

@@ -8,11 +8,11 @@
  * Only `LockState` mutates this record (see `LockState.changing`). There may be a million claims, so rarely used fields
  * are kept in a separate object.
  */
-import type { Created } from "../data/CreationList.ts"
 import { absent, type Due } from "../data/DeadlineHeap.ts"
+import type { Created } from "../data/IntrusiveList.ts"
 import type { AcquireParams } from "./AcquireParams.ts"
 import type { FencingToken, LockMode, Owner, RequestId } from "./Identifiers.ts"
-import type { ClaimKey } from "./keys/KeyView.ts"
+import type { ClaimKey } from "./keys/LocksAsEtcdKeys.ts"
 import type { Lock } from "./Lock.ts"
 import type { Session } from "./Session.ts"
 

@@ -8,7 +8,7 @@ import type { Claim, Notice } from "./Claim.ts"
 import { type EndReason, losses } from "./EndReason.ts"
 import type { LockEvent } from "./LockEvent.ts"
 import { LockHistory } from "./LockHistory.ts"
-import { accountField } from "./ReplyFields.ts"
+import { accountField } from "./ReplyBuilders.ts"
 
 /** Metadata that the leader adds to a log entry for events and history. It never affects who holds a lock. */
 export interface Note {

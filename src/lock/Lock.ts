@@ -6,7 +6,7 @@
  * Lookup by (session, owner) or by token is O(1): a short list is scanned, and a long list is indexed. Only `LockState`
  * mutates this record (see `changing`).
  */
-import type { Created } from "../data/CreationList.ts"
+import type { Created } from "../data/IntrusiveList.ts"
 import type { Claim } from "./Claim.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 import type { Session } from "./Session.ts"

@@ -7,7 +7,7 @@
 import { Schema } from "effect"
 import { AcquireParams, acquireParamsOf, fitsCompactEncoding } from "./AcquireParams.ts"
 import { FencingToken, LockName, Ms, msWithWireName, Owner, RequestId, Seq, SessionHash } from "./Identifiers.ts"
-import { KeyTxn } from "./keys/KeySchema.ts"
+import { KeyTxn } from "./keys/EtcdTxnSchemas.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
 
 /**

@@ -7,7 +7,7 @@
  * Each lock keeps only its latest few grants, and there is also a limit on the total. Above that limit, the histories
  * of the least recently used locks are evicted. The limit is a setting of the leader, replicated through the log.
  */
-import { type Created, CreationList } from "../data/CreationList.ts"
+import { type Created, IntrusiveList } from "../data/IntrusiveList.ts"
 import { ShardedMap } from "../data/ShardedMap.ts"
 import type { EndReason } from "./EndReason.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
@@ -48,7 +48,7 @@ export class LockHistoryEntry implements Created<LockHistoryEntry> {
 export class LockHistory {
   readonly #byName = new ShardedMap<LockName, LockHistoryEntry>()
   /** The history of each lock, ordered by the end time of its latest grant. */
-  readonly #pasts = new CreationList<LockHistoryEntry>()
+  readonly #pasts = new IntrusiveList<LockHistoryEntry>()
   #count = 0
   #max = 0
 

@@ -3,11 +3,11 @@
  */
 import { Schema } from "effect"
 import { Count, FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
-import { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/KeySchema.ts"
-import { LockExplanation, LockHolds } from "./LockDetails.ts"
+import { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/EtcdTxnSchemas.ts"
 import { SearchQuery, SearchResult } from "./LockSearch.ts"
 import type { LockTable } from "./LockTable.ts"
 import { HolderWithSession, LockKeys, LockView, OwnClaim, SessionDetail, SessionView } from "./LockView.ts"
+import { LockExplanation, LockHolds } from "./QueueAndHistoryViews.ts"
 
 export const LockQuery = Schema.TaggedUnion({
   Lock: { lock: LockName },

@@ -20,7 +20,7 @@ import type {
   SessionPageOptions,
   SessionView
 } from "./LockView.ts"
-import { accountField, holdersOf, lease, lockDelayLeft, minimumHoldField } from "./ReplyFields.ts"
+import { accountField, holdersOf, lease, lockDelayLeft, minimumHoldField } from "./ReplyBuilders.ts"
 import type { Session } from "./Session.ts"
 
 export const lock = (state: LockState, name: LockName, now: number): LockView => {

@@ -6,7 +6,7 @@
  */
 import { Schema } from "effect"
 import { Count, FencingToken, LockMode, LockName, Ms, msWithWireName, Owner, RequestId } from "./Identifiers.ts"
-import { KeyOutcome } from "./keys/KeySchema.ts"
+import { KeyOutcome } from "./keys/EtcdTxnSchemas.ts"
 
 /** The client's authenticated account. Absent if the client presented no key. */
 export const account = Schema.optionalKey(Schema.String)

@@ -11,7 +11,7 @@ import type { Lock } from "./Lock.ts"
 import { lockView } from "./LockReader.ts"
 import type { LockState } from "./LockState.ts"
 import { LockView } from "./LockView.ts"
-import { withRenewals } from "./ReplyFields.ts"
+import { withRenewals } from "./ReplyBuilders.ts"
 import { waitingOn, WaitingStep } from "./WaitForChain.ts"
 
 export const LockOrder = Schema.Literals(["name", "holder", "held", "waiting", "waited"])

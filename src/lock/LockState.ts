@@ -18,6 +18,7 @@ import { acquireParamsOf } from "./AcquireParams.ts"
 import { Claim } from "./Claim.ts"
 import type { EndReason } from "./EndReason.ts"
 import { EventRecorder, hasQueuedEvent } from "./EventRecorder.ts"
+import { FirstWaiterIndex } from "./FirstWaiterIndex.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "./Identifiers.ts"
 import { Revisions } from "./keys/Revisions.ts"
 import { Lock } from "./Lock.ts"
@@ -25,14 +26,13 @@ import type { Acquire, Mint } from "./LockCommand.ts"
 import type { LockReply, Settled } from "./LockReply.ts"
 import { recordLoss } from "./LossNotifications.ts"
 import { PendingRevocations } from "./PendingRevocations.ts"
-import { QueueHeads } from "./QueueHeads.ts"
-import { addClaim, addLock, addSession } from "./RecordInsertion.ts"
 import { bytesOfParams, RecordList } from "./RecordList.ts"
-import { departureOutcome, grantedReply, grantOutcome } from "./ReplyFields.ts"
+import { departureOutcome, grantedReply, grantOutcome } from "./ReplyBuilders.ts"
 import { Session } from "./Session.ts"
 import type { AcquireOutcome, DedupResult, Departure, Numbered, Outcome, ReleaseOutcome } from "./SessionDedup.ts"
 import type { FormatVersion } from "./snapshot/Format.ts"
 import type { SnapshotEncoder } from "./snapshot/SnapshotEncoder.ts"
+import { addClaim, addLock, addSession } from "./TableInsertion.ts"
 import { WaitForIndex } from "./WaitForIndex.ts"
 
 export class LockState {
@@ -59,7 +59,7 @@ export class LockState {
   readonly recorder = new EventRecorder()
   readonly revisions: Revisions = new Revisions(this)
   readonly waitFor = new WaitForIndex()
-  readonly queueHeads = new QueueHeads()
+  readonly queueHeads = new FirstWaiterIndex()
   readonly accounts = new AccountUsageTable()
   /** The grants that are being force-released, and the sessions that have yet to be notified. */
   readonly noticed = new PendingRevocations()

@@ -7,24 +7,21 @@
  */
 import type { Revoked } from "./AccountRules.ts"
 import type { LimitsOf } from "./AccountUsage.ts"
-import { type AfterRestore, afterRestore, type RestoreOptions } from "./AfterRestore.ts"
 import { applyEntry, nextDeadline } from "./ApplyEntry.ts"
-import { prepareForLog } from "./CommandVersioning.ts"
+import { prepareForLog } from "./CommandRewriting.ts"
 import type { Note } from "./EventRecorder.ts"
 import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
-import { keyEvents, touchedKeys } from "./keys/KeyEvents.ts"
-import type { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/KeySchema.ts"
-import { readKeys } from "./keys/KeyTxnRules.ts"
+import { readKeys } from "./keys/EtcdTxnRules.ts"
+import type { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/EtcdTxnSchemas.ts"
+import { keyEvents, touchedKeys } from "./keys/EtcdWatchEvents.ts"
 import type { LockCommand } from "./LockCommand.ts"
-import * as LockDetails from "./LockDetails.ts"
-import type { LockExplanation, LockHolds } from "./LockDetails.ts"
 import type { LockEvent } from "./LockEvent.ts"
 import * as LockReader from "./LockReader.ts"
 import type { Settled } from "./LockReply.ts"
 import * as LockSearch from "./LockSearch.ts"
 import type { SearchQuery, SearchResult } from "./LockSearch.ts"
 import { LockState } from "./LockState.ts"
-import { type LockSummary, summaries } from "./LockSummary.ts"
+import { type LockSummary, summaries } from "./LockSummaryForMetrics.ts"
 import type {
   HolderWithSession,
   LockKeys,
@@ -39,11 +36,14 @@ import type {
   Totals
 } from "./LockView.ts"
 import { checkQuota, type QuotaExceeded } from "./MemoryQuota.ts"
+import { lockKeys } from "./MultiLockTransactions.ts"
+import * as QueueAndHistoryViews from "./QueueAndHistoryViews.ts"
+import type { LockExplanation, LockHolds } from "./QueueAndHistoryViews.ts"
 import type { FormatVersion, Part } from "./snapshot/Format.ts"
 import { SnapshotDecoder } from "./snapshot/SnapshotDecoder.ts"
 import { SnapshotEncoder } from "./snapshot/SnapshotEncoder.ts"
-import * as StateDigest from "./StateDigest.ts"
-import { lockKeys } from "./TransactRules.ts"
+import { type AfterRestore, afterRestore, type RestoreOptions } from "./StateAfterRestore.ts"
+import * as StateTextDump from "./StateTextDump.ts"
 
 export interface LockTable {
   /**
@@ -214,7 +214,7 @@ const tableOf = (initial: LockState): LockTable => {
     checkQuota: (command, inFlight, bytesMax) => checkQuota(state, command, state.records.bytes + inFlight, bytesMax),
     nextDeadline: () => nextDeadline(state),
     ...readsOf(() => state),
-    digest: () => [...StateDigest.lines(state)].join("\n"),
+    digest: () => [...StateTextDump.lines(state)].join("\n"),
     snapshot: (blockBytes = blockBytesDefault, parts = noParts) => snapshotOf(state, blockBytes, parts),
     get format() {
       return state.format
@@ -236,8 +236,8 @@ const readsOf = (state: () => LockState) =>
     search: (query, now) => LockSearch.search(state(), query, now),
     summaries: (after, now) => summaries(state(), after, now),
     sessions: (options, now) => LockReader.sessions(state(), options, now),
-    explain: (name, now) => LockDetails.explain(state(), name, now),
-    history: (name, now) => LockDetails.history(state(), name, now),
+    explain: (name, now) => QueueAndHistoryViews.explain(state(), name, now),
+    history: (name, now) => QueueAndHistoryViews.history(state(), name, now),
     holders: (name, now) => LockReader.holders(state(), name, now),
     claim: (name, session, owner) => LockReader.claim(state(), name, session, owner),
     session: (session, now) => LockReader.session(state(), session, now),

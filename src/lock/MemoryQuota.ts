@@ -8,7 +8,7 @@
  * duplicate requests use no additional memory, and are never rejected.
  */
 import { plain } from "./AcquireParams.ts"
-import type { KeyOperation } from "./keys/KeySchema.ts"
+import type { KeyOperation } from "./keys/EtcdTxnSchemas.ts"
 import type { LockChange, LockCommand } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"

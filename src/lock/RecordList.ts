@@ -6,15 +6,15 @@
  * counted in each claim. This overestimates locks with long queues. Only the leader uses the estimate, before logging a
  * command; no locking rule depends on it. `test/lock/RecordList.test.ts` compares the estimate with V8's heap.
  */
-import { CreationList } from "../data/CreationList.ts"
-import { bytesOf } from "../data/StringSize.ts"
+import { IntrusiveList } from "../data/IntrusiveList.ts"
+import { bytesOf } from "../data/StringMemorySize.ts"
 import { type AcquireParams, plain } from "./AcquireParams.ts"
 import { Claim } from "./Claim.ts"
-import type { ClaimKey } from "./keys/KeyView.ts"
+import type { ClaimKey } from "./keys/LocksAsEtcdKeys.ts"
 import type { Lock } from "./Lock.ts"
 import { Session } from "./Session.ts"
 
-export class RecordList extends CreationList<Session | Lock | Claim> {
+export class RecordList extends IntrusiveList<Session | Lock | Claim> {
   bytes = 0
 
   override add(record: Session | Lock | Claim): void {

@@ -9,8 +9,8 @@
 import { Claim } from "./Claim.ts"
 import { Lock } from "./Lock.ts"
 import type { LockState } from "./LockState.ts"
-import { addClaim, addLock, addSession } from "./RecordInsertion.ts"
 import { Session } from "./Session.ts"
+import { addClaim, addLock, addSession } from "./TableInsertion.ts"
 
 /** Copies the sessions, locks and grants that survive a restore to the new state, in creation order. */
 export const copySurvivingGrants = (from: LockState, to: LockState): void => {

@@ -6,8 +6,8 @@
  *
  * Only `LockState` mutates this record (see `LockState.changing`).
  */
-import type { Created } from "../data/CreationList.ts"
 import { absent, type Due } from "../data/DeadlineHeap.ts"
+import type { Created } from "../data/IntrusiveList.ts"
 import type { AccountUsage } from "./AccountUsage.ts"
 import type { Claim, Notice } from "./Claim.ts"
 import type { Loss } from "./EndReason.ts"

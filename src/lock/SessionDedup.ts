@@ -7,7 +7,7 @@
  * rather than stored.
  */
 import { ShortLivedMap } from "../data/ShortLivedMap.ts"
-import { bytesOf } from "../data/StringSize.ts"
+import { bytesOf } from "../data/StringMemorySize.ts"
 import type { Claim } from "./Claim.ts"
 import type { FencingToken, LockMode, LockName, Owner } from "./Identifiers.ts"
 import type { Deadlock } from "./LockReply.ts"

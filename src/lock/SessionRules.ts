@@ -2,13 +2,13 @@
  * Rules for opening, renewing and ending sessions.
  */
 import { assignAccount, checkSessionLimit } from "./AccountRules.ts"
+import { leaveQueues } from "./BulkWaiterRemoval.ts"
 import { noticesForSession } from "./ForceReleaseRules.ts"
 import { type EndSession, isPlainRenewal, type OpenSession, type RenewSession } from "./LockCommand.ts"
 import type { LockState } from "./LockState.ts"
 import { mustExpireToNotify } from "./LossNotifications.ts"
-import { expiredReply, lease } from "./ReplyFields.ts"
+import { expiredReply, lease } from "./ReplyBuilders.ts"
 import type { Session } from "./Session.ts"
-import { leaveQueues } from "./WaiterRemoval.ts"
 
 export const openSession = (state: LockState, command: OpenSession): void => {
   const { account, notices = false, request, session } = command

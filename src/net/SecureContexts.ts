@@ -5,7 +5,7 @@
  */
 import { constants } from "node:crypto"
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls"
-import type { ClusterKey } from "./ClusterKey.ts"
+import type { ClusterKey } from "./ClusterKeyFile.ts"
 
 export type { SecureContext }
 

@@ -22,7 +22,7 @@ import {
   type Server,
   TLSSocket
 } from "node:tls"
-import type { ClusterKey } from "./ClusterKey.ts"
+import type { ClusterKey } from "./ClusterKeyFile.ts"
 import { contextOf, optionsOf, type SecureContext } from "./SecureContexts.ts"
 
 export type { ConnectionOptions, TLSSocket }

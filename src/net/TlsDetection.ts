@@ -6,11 +6,11 @@
  */
 import { Effect, Semaphore } from "effect"
 import type { Socket } from "node:net"
-import { isHoldfastClient, keyForServerName } from "./ClientHello.ts"
-import type { ClusterKey } from "./ClusterKey.ts"
+import type { ClusterKey } from "./ClusterKeyFile.ts"
 import type { IdleConnections, Negotiate } from "./ConnectionLimiter.ts"
 import { contextOf, type SecureContext } from "./SecureContexts.ts"
 import { accept, type TLSSocket } from "./Tls.ts"
+import { isHoldfastClient, keyForServerName } from "./TlsClientHelloHints.ts"
 import { plainHost, recordOperator } from "./TlsIdentity.ts"
 
 export interface Options {

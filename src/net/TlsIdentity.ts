@@ -4,7 +4,7 @@
  */
 import type { X509Certificate } from "node:crypto"
 import type { Socket } from "node:net"
-import { type ClusterKey, pinOf } from "./ClusterKey.ts"
+import { type ClusterKey, pinOf } from "./ClusterKeyFile.ts"
 import { isEncrypted, type TLSSocket } from "./Tls.ts"
 
 export interface TlsIdentity {

@@ -4,15 +4,15 @@
  * the previous leader explicitly rejected it.
  */
 import { Effect, Queue } from "effect"
-import * as Changes from "../raft/Changes.ts"
 import type { LogIndex, Term } from "../raft/Entry.ts"
 import { Event } from "../raft/Event.ts"
+import * as LeadershipTransfer from "../raft/LeadershipTransfer.ts"
 import type { NodeId } from "../raft/Membership.ts"
+import * as MembershipChanges from "../raft/MembershipChanges.ts"
 import * as RaftCore from "../raft/RaftCore.ts"
 import * as RaftLog from "../raft/RaftLog.ts"
 import { isLeading, leaderOf, memberOf, membersOf, type RaftState, wasMember } from "../raft/RaftState.ts"
-import { andThen, type Step } from "../raft/Step.ts"
-import * as Transfer from "../raft/Transfer.ts"
+import { andThen, type Step } from "../raft/StepResult.ts"
 import type { AdminOutcome, AdminRefusal, AdminRequest } from "../transport/AdminRequest.ts"
 import type { PeerMessageOf } from "../transport/PeerMessage.ts"
 import type { Environment } from "./Environment.ts"
@@ -209,18 +209,21 @@ const validate = (state: RaftState, ask: AdminRequest): AdminRefusal | "done" | 
     ? validateChange(state, ask.change)
     : ask.to === state.self
     ? "done"
-    : Transfer.refusal(state, ask.to)
+    : LeadershipTransfer.refusal(state, ask.to)
   if (result === "not-leader") throw new Error("only the leader validates administrative requests")
   return result
 }
 
-const validateChange = (state: RaftState, change: Changes.Change): AdminRefusal | "done" | "not-leader" | null => {
-  if (change._tag === "Remove") return Changes.refusal(state, change)
+const validateChange = (
+  state: RaftState,
+  change: MembershipChanges.Change
+): AdminRefusal | "done" | "not-leader" | null => {
+  if (change._tag === "Remove") return MembershipChanges.refusal(state, change)
   const members = membersOf(state)
   const existing = members.find(({ nodeId }) => nodeId === change.nodeId)
   if (existing?.raft === change.raft) return "done"
   if (!existing && members.some(({ raft }) => raft === change.raft)) return "address-in-use"
-  return Changes.refusal(state, change)
+  return MembershipChanges.refusal(state, change)
 }
 
 /** Returns the outcome of an administrative request, or null while the request is in progress. */
@@ -249,7 +252,7 @@ const changeOutcome = (state: RaftState, index: LogIndex, term: Term): AdminOutc
 const transferOutcome = (state: RaftState, term: Term): AdminOutcome | null => {
   const leader = leaderOf(state)
   if (state.term > term) return leader === null ? null : done(leader, state.term)
-  return Transfer.isRunning(state) ? null : { _tag: "Refused", reason: "unreachable" }
+  return LeadershipTransfer.isRunning(state) ? null : { _tag: "Refused", reason: "unreachable" }
 }
 
 const done = (leaderId: NodeId, term: Term): AdminOutcome => ({ _tag: "Done", leaderId, term })

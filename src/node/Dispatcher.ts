@@ -10,9 +10,9 @@ import type { RaftMessage } from "../raft/RaftMessage.ts"
 import type { PeerMessage } from "../transport/PeerMessage.ts"
 import type { TransportEvent } from "../transport/Transport.ts"
 import type { NodeEvent } from "./Inbox.ts"
-import type { ReceivedRejection } from "./peers/Rejections.ts"
-import type { Replica } from "./Replica.ts"
-import type { Pending } from "./requests/Requests.ts"
+import type { ReceivedRejection } from "./peers/ShutdownOnRejection.ts"
+import type { Replica } from "./ReplicaAssembly.ts"
+import type { Pending } from "./requests/PendingRequests.ts"
 
 export interface TurnInput {
   readonly events: Array<Event>

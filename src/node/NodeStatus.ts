@@ -8,7 +8,7 @@ import type { Member, NodeId } from "../raft/Membership.ts"
 import { isLeading, leaderOf, memberOf, membersOf, type RaftState } from "../raft/RaftState.ts"
 import type { MemoryUsage } from "./MemoryQuota.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
-import type { Replica } from "./Replica.ts"
+import type { Replica } from "./ReplicaAssembly.ts"
 
 export interface MemberStatus {
   readonly nodeId: NodeId

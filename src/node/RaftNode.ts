@@ -13,37 +13,37 @@ import type { AccessTable } from "../access/AccessTable.ts"
 import { ownAddresses, ownCompatAddresses } from "../config/AdvertisedAddresses.ts"
 import { NodeConfig } from "../config/NodeConfig.ts"
 import { formatAddress } from "../config/PeerList.ts"
-import { version } from "../config/Version.ts"
+import { version } from "../config/ReleaseVersion.ts"
 import type { LockName, Owner, RequestId, SessionHash } from "../lock/Identifiers.ts"
 import type { LockCommand } from "../lock/LockCommand.ts"
 import type { LockQuery, LockQueryResult } from "../lock/LockQuery.ts"
 import type { LockReply } from "../lock/LockReply.ts"
-import type { LockSummary } from "../lock/LockSummary.ts"
+import type { LockSummary } from "../lock/LockSummaryForMetrics.ts"
 import type { Place } from "../lock/LockView.ts"
 import type { Member } from "../raft/Membership.ts"
 import { defaultSettings, initial, isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
-import type { Snapshot } from "../raft/Snapshot.ts"
+import type { Snapshot } from "../raft/SnapshotMetadata.ts"
 import { LogStore, type LogStoreError } from "../storage/LogStore.ts"
 import { SnapshotStore, type SnapshotStoreError, type StoredSnapshot } from "../storage/SnapshotStore.ts"
 import { monotonicMillis } from "../time/Timer.ts"
 import type { AdminOutcome, AdminRequest } from "../transport/AdminRequest.ts"
 import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import { Transport } from "../transport/Transport.ts"
+import * as ClusterKeyStartupCheck from "./ClusterKeyStartupCheck.ts"
 import type { Answer, Query } from "./Command.ts"
 import { type Environment, makeFibers } from "./Environment.ts"
 import type { EventLog } from "./EventLog.ts"
 import { inboxLengthMax, type NodeEvent } from "./Inbox.ts"
-import * as KeyRequirement from "./KeyRequirement.ts"
 import { LockStore } from "./LockStore.ts"
 import { MemoryLimit } from "./MemoryQuota.ts"
 import { type Readings, readingsOf } from "./metrics/MetricsSample.ts"
 import { NodeMetrics } from "./metrics/NodeMetrics.ts"
 import type { NodeRefused, RequestFailed, SnapshotRefused } from "./NodeErrors.ts"
 import { compatPortsOf, type MemberPorts, type NodeStatus, statusOf } from "./NodeStatus.ts"
-import * as KeyHolders from "./peers/KeyHolders.ts"
+import * as KeyHolders from "./peers/MembersRequiringClusterKey.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
-import * as Replica from "./Replica.ts"
-import type { Outcome } from "./requests/Requests.ts"
+import * as ReplicaAssembly from "./ReplicaAssembly.ts"
+import type { Outcome } from "./requests/PendingRequests.ts"
 import * as Submitter from "./requests/Submitter.ts"
 import * as Role from "./Role.ts"
 import { mint } from "./SecureBootstrap.ts"
@@ -130,13 +130,13 @@ export class RaftNode extends Context.Service<RaftNode, {
 
 const start = Effect.gen(function*() {
   const recovered = yield* Recovery.restore
-  yield* KeyRequirement.check((yield* LockStore).access(), recovered.entries)
+  yield* ClusterKeyStartupCheck.check((yield* LockStore).access(), recovered.entries)
   const replica = yield* makeReplica(yield* initialState(recovered), recovered.snapshot)
   const { administration, applier, env, inbox, lockStore, memoryQuota, requests, router } = replica
   const state = () => replica.state
   replica.electionTimer.start(replica.state)
 
-  const keyRequiredUntil = KeyRequirement.lastIndexRequiringKey(recovered.entries)
+  const keyRequiredUntil = ClusterKeyStartupCheck.lastIndexRequiringKey(recovered.entries)
   const needsKey = () => applier.index < keyRequiredUntil || lockStore.access().needsKey
   const processId = yield* randomHex(6)
   replica.outbox.attach(yield* openTransport(replica, needsKey, processId))
@@ -150,7 +150,7 @@ const start = Effect.gen(function*() {
 })
 
 const makeOperations = (
-  replica: Replica.Replica,
+  replica: ReplicaAssembly.Replica,
   submitter: Submitter.Submitter,
   processId: string
 ): Omit<RaftNode["Service"], "join" | "needsKey"> => {
@@ -226,11 +226,11 @@ const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snap
     fibers: yield* makeFibers((defect) => Queue.failCause(inbox, Cause.die(defect)))
   }
   const stores = { lockStore: yield* LockStore, logStore: yield* LogStore, snapshotStore: yield* SnapshotStore }
-  return Replica.make({ env, inbox, ...stores, memoryLimit: yield* MemoryLimit }, state, snapshot)
+  return ReplicaAssembly.make({ env, inbox, ...stores, memoryLimit: yield* MemoryLimit }, state, snapshot)
 })
 
 const openTransport = Effect.fnUntraced(
-  function*(replica: Replica.Replica, needsKey: () => boolean, processId: string) {
+  function*(replica: ReplicaAssembly.Replica, needsKey: () => boolean, processId: string) {
     const { admission, env: { config }, inbox } = replica
     const { nodeId: self, peers } = config
     const transport = yield* Transport
@@ -260,7 +260,7 @@ const openTransport = Effect.fnUntraced(
  * gives the new leader time to answer the pending requests. A timeout ends the wait if the transfer cannot succeed, as
  * in a single-node cluster or without a quorum.
  */
-const handOver = (replica: Replica.Replica, request: string): Effect.Effect<void> =>
+const handOver = (replica: ReplicaAssembly.Replica, request: string): Effect.Effect<void> =>
   Effect.suspend(() => {
     if (!isLeading(replica.state)) return Effect.void
     const startedAt = replica.env.now()

@@ -14,7 +14,7 @@ import { Event } from "../raft/Event.ts"
 import { leaderOf, type RaftState } from "../raft/RaftState.ts"
 import * as Timer from "../time/Timer.ts"
 import * as Replicators from "./peers/Replicators.ts"
-import type { Replica } from "./Replica.ts"
+import type { Replica } from "./ReplicaAssembly.ts"
 import { type LeaderFibers, runTurn, TaskObserver, type TurnError } from "./TurnRunner.ts"
 
 /** A state of the role state machine. Each new term starts a new role, even if a follower remains a follower. */

@@ -10,12 +10,12 @@ import type { Action } from "../raft/Action.ts"
 import type { Entry, LogIndex, Position } from "../raft/Entry.ts"
 import * as RaftCore from "../raft/RaftCore.ts"
 import { isLeading, type RaftState } from "../raft/RaftState.ts"
-import { andThen, nothing, type Step } from "../raft/Step.ts"
+import { andThen, nothing, type Step } from "../raft/StepResult.ts"
 import type { LogWrite } from "../storage/LogStore.ts"
 import type { Command } from "./Command.ts"
 import type { TurnInput } from "./Dispatcher.ts"
-import type { Replica } from "./Replica.ts"
-import type { Pending } from "./requests/Requests.ts"
+import type { Replica } from "./ReplicaAssembly.ts"
+import type { Pending } from "./requests/PendingRequests.ts"
 
 type ActionOf<Tag extends Action["_tag"]> = Extract<Action, { readonly _tag: Tag }>
 

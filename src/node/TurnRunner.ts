@@ -13,9 +13,9 @@ import { dispatch } from "./Dispatcher.ts"
 import type { NodeEvent } from "./Inbox.ts"
 import type { NodeRefused } from "./NodeErrors.ts"
 import type { Outbox } from "./peers/Outbox.ts"
-import * as Rejections from "./peers/Rejections.ts"
 import type { Replicators } from "./peers/Replicators.ts"
-import type { Replica } from "./Replica.ts"
+import * as ShutdownOnRejection from "./peers/ShutdownOnRejection.ts"
+import type { Replica } from "./ReplicaAssembly.ts"
 import { type Task, type TaskOf, turn } from "./Turn.ts"
 
 /** Handles to the fibers that the leader role owns. */
@@ -42,7 +42,9 @@ export function* runTurn(
   const { env: { metrics, now }, housekeeping, staleStores, state: before } = replica
   const startedAt = now()
   const batch = dispatch(replica, events)
-  if (batch.rejections.length > 0 || staleStores.hasNewMarks) yield* Rejections.check(replica, before, batch.rejections)
+  if (batch.rejections.length > 0 || staleStores.hasNewMarks) {
+    yield* ShutdownOnRejection.check(replica, before, batch.rejections)
+  }
   for (const work of batch.snapshotWork) yield* work
 
   const tasks = turn(replica, before, batch)

@@ -3,13 +3,13 @@
  * control the `holdfast dev` process.
  */
 import { Layer } from "effect"
-import { DevControl } from "../server/DevControl.ts"
-import { LinkCuts, makeLinkCuts } from "../transport/LinkCuts.ts"
+import { DevControl } from "../server/DevControlEndpoint.ts"
+import { makeLinkCuts, SimulatedPartitions } from "../transport/SimulatedPartitions.ts"
 import { ProductionNode } from "./ProductionNode.ts"
 
 const layer = (control: DevControl) =>
   ProductionNode.layer.pipe(
-    Layer.provide([Layer.succeed(DevControl, control), Layer.sync(LinkCuts, makeLinkCuts)])
+    Layer.provide([Layer.succeed(DevControl, control), Layer.sync(SimulatedPartitions, makeLinkCuts)])
   )
 
 export type { DevControl }

@@ -9,28 +9,28 @@ import { NodeConfig } from "../config/NodeConfig.ts"
 import { LockStore } from "../node/LockStore.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { AccessAdmin } from "../server/access/AccessAdmin.ts"
+import { Guard } from "../server/access/AuthorizationGuard.ts"
 import { PlainHttp } from "../server/access/Caller.ts"
 import * as ExpiryWarnings from "../server/access/ExpiryWarnings.ts"
-import { Guard } from "../server/access/Guard.ts"
 import * as GuardedServices from "../server/access/GuardedServices.ts"
 import * as NoAuthWarning from "../server/access/NoAuthWarning.ts"
 import { ClusterAdmin } from "../server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../server/cluster/ClusterStatus.ts"
-import { ClusterView } from "../server/cluster/ClusterView.ts"
+import { DashboardOverview } from "../server/cluster/DashboardOverview.ts"
 import { PeerHttp } from "../server/cluster/PeerHttp.ts"
 import { Events } from "../server/events/Events.ts"
 import * as JwtVerifier from "../server/identity/JwtVerifier.ts"
-import { LocalNode } from "../server/LocalNode.ts"
+import { LocalNode } from "../server/LocalNodeState.ts"
 import * as ClusterLocks from "../server/locks/ClusterLocks.ts"
 import * as PostRestoreDelay from "../server/locks/PostRestoreDelay.ts"
 import { Metrics } from "../server/metrics/Metrics.ts"
 import { layerTraffic } from "../server/metrics/TrafficCounters.ts"
 import * as LogStoreSqlite from "../storage/log/LogStoreSqlite.ts"
 import * as SnapshotStoreFile from "../storage/snapshots/SnapshotStoreFile.ts"
-import * as Certificate from "../transport/keys/Certificate.ts"
 import * as ClusterKeys from "../transport/keys/ClusterKeys.ts"
+import * as OperatorCertificate from "../transport/keys/OperatorCertificate.ts"
 import { FileStates } from "../transport/keys/WatchedKeyFiles.ts"
-import * as LinkCuts from "../transport/LinkCuts.ts"
+import * as SimulatedPartitions from "../transport/SimulatedPartitions.ts"
 import * as TransportTcp from "../transport/TransportTcp.ts"
 import * as EtcdPort from "./etcd/EtcdPort.ts"
 import { OwnOrigins } from "./http/CrossOriginCheck.ts"
@@ -46,7 +46,7 @@ const logStore = fromConfig(({ dataDir, nodeId }) => LogStoreSqlite.layer({ data
 
 const snapshotStore = fromConfig(({ dataDir }) => SnapshotStoreFile.layer({ dataDir }))
 
-const transport = LinkCuts.layerTransport.pipe(
+const transport = SimulatedPartitions.layerTransport.pipe(
   Layer.provide(
     fromConfig(({ host, raftPort }) => TransportTcp.layerWithKeys({ listen: { host, port: raftPort } }))
   )
@@ -90,7 +90,7 @@ const services = Layer.mergeAll(
   ClusterAdmin.layer,
   AccessAdmin.layer,
   Metrics.layer,
-  Layer.provide(ClusterView.layer, PeerHttp.layer)
+  Layer.provide(DashboardOverview.layer, PeerHttp.layer)
 ).pipe(Layer.provideMerge(ClusterStatus.layer))
 
 /** The services that the client ports use, wrapped in permission checks. */
@@ -107,7 +107,7 @@ const layer = leadershipTransfer.pipe(
     fromConfig(({ clusterKeyFile, identity, limits, tls: { authority, certificate, plainHttp } }) =>
       Layer.mergeAll(
         ClusterKeys.layer(clusterKeyFile, authority),
-        Certificate.layer(certificate),
+        OperatorCertificate.layer(certificate),
         JwtVerifier.layer(identity),
         Layer.succeed(Limits, limits),
         Layer.succeed(PlainHttp, plainHttp)

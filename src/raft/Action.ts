@@ -8,7 +8,7 @@ import { Data } from "effect"
 import type { Entry, LogIndex, Term } from "./Entry.ts"
 import type { NodeId } from "./Membership.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
-import type { Snapshot } from "./Snapshot.ts"
+import type { Snapshot } from "./SnapshotMetadata.ts"
 
 /** The term and the vote, which must survive a crash along with the log (figure 2, "persistent state"). */
 export interface HardState {

@@ -10,7 +10,7 @@ import type { NodeId } from "./Membership.ts"
 import * as RaftLog from "./RaftLog.ts"
 import { RaftMessage } from "./RaftMessage.ts"
 import { appendEntries, followerOf, type RaftState, truncateAfter } from "./RaftState.ts"
-import { andThen, nothing, type Step, violated } from "./Step.ts"
+import { andThen, nothing, type Step, violated } from "./StepResult.ts"
 import { adoptTerm, arm } from "./TermRule.ts"
 
 type AppendEntries = Extract<RaftMessage, { _tag: "AppendEntries" }>

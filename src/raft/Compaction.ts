@@ -9,8 +9,8 @@ import { type LogIndex, logIndex } from "./Entry.ts"
 import type { Progress } from "./Progress.ts"
 import * as RaftLog from "./RaftLog.ts"
 import { configAt, isLeading, type RaftState } from "./RaftState.ts"
-import type { Snapshot } from "./Snapshot.ts"
-import { nothing, type Step } from "./Step.ts"
+import type { Snapshot } from "./SnapshotMetadata.ts"
+import { nothing, type Step } from "./StepResult.ts"
 
 /** Returns the metadata for a snapshot taken after entry `index`. That entry must still be in the log. */
 export const snapshotAt = (state: RaftState, index: LogIndex): Snapshot => {

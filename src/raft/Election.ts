@@ -13,7 +13,7 @@ import { counts } from "./Quorum.ts"
 import * as RaftLog from "./RaftLog.ts"
 import { RaftMessage } from "./RaftMessage.ts"
 import { hardStateOf, memberOf, membersOf, quorumOf, type RaftState, type Votes } from "./RaftState.ts"
-import { andThen, nothing, type Step } from "./Step.ts"
+import { andThen, nothing, type Step } from "./StepResult.ts"
 import { adoptTerm, arm } from "./TermRule.ts"
 
 type RequestVote = Extract<RaftMessage, { _tag: "RequestVote" }>

@@ -3,11 +3,11 @@
  * state.
  */
 import { Data } from "effect"
-import type { Change } from "./Changes.ts"
 import type { LogIndex, Term } from "./Entry.ts"
 import type { NodeId, StoreId } from "./Membership.ts"
+import type { Change } from "./MembershipChanges.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
-import type { Snapshot } from "./Snapshot.ts"
+import type { Snapshot } from "./SnapshotMetadata.ts"
 
 export type Event = Data.TaggedEnum<{
   Received: { readonly from: NodeId; readonly message: RaftMessage }

@@ -11,8 +11,8 @@ import type { NodeId } from "./Membership.ts"
 import * as RaftLog from "./RaftLog.ts"
 import { RaftMessage } from "./RaftMessage.ts"
 import type { RaftState } from "./RaftState.ts"
-import type { Snapshot } from "./Snapshot.ts"
-import { andThen, nothing, type Step } from "./Step.ts"
+import type { Snapshot } from "./SnapshotMetadata.ts"
+import { andThen, nothing, type Step } from "./StepResult.ts"
 
 type InstallSnapshot = Extract<RaftMessage, { _tag: "InstallSnapshot" }>
 

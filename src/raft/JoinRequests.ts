@@ -5,12 +5,13 @@
  * For a replaced disk, a single entry removes the old voter and adds the learner. A server is identified by its node ID
  * together with its store ID. The learner is therefore a new server, and is not bound by the old server's votes.
  */
-import * as ChangeRule from "./ChangeRule.ts"
 import type { Membership, NodeId } from "./Membership.ts"
+import * as MembershipChangeRule from "./MembershipChangeRule.ts"
 import { type Leading, type Link, memberOf, wasMember } from "./RaftState.ts"
 
 /**
- * Returns a membership that admits the next joining node, or null if no node is waiting. Requires `ChangeRule.isOpen`.
+ * Returns a membership that admits the next joining node, or null if no node is waiting. Requires
+ * `MembershipChangeRule.isOpen`.
  */
 export const due = (state: Leading): Membership | null => {
   for (const [peer, link] of state.links) {
@@ -32,5 +33,5 @@ const admitted = (state: Leading, nodeId: NodeId, link: Link & { readonly joins:
   // The member has no recorded store ID, so its votes have never counted. The new ID is recorded as on a first start.
   if (member.storeId === null) return null
   const members = membership.members.map((other) => other === member ? learner : other)
-  return ChangeRule.keepsMajority(state, members) ? { ...membership, members } : null
+  return MembershipChangeRule.keepsMajority(state, members) ? { ...membership, members } : null
 }

@@ -2,13 +2,13 @@
  * The leader: it opens its term, appends proposals, handles responses, commits, and steps down if it loses its quorum
  * (§5.3, §5.4.2, §8; dissertation §6.2).
  */
-import * as ChangeRule from "./ChangeRule.ts"
-import * as Changes from "./Changes.ts"
 import * as Compaction from "./Compaction.ts"
 import { type Entry, entryBytes, type LogIndex, logIndex, type Payload } from "./Entry.ts"
-import * as Followers from "./Followers.ts"
 import * as JoinRequests from "./JoinRequests.ts"
+import * as LeadershipTransfer from "./LeadershipTransfer.ts"
 import type { Membership, NodeId } from "./Membership.ts"
+import * as MembershipChangeRule from "./MembershipChangeRule.ts"
+import * as MembershipChanges from "./MembershipChanges.ts"
 import * as Progress from "./Progress.ts"
 import * as Promotion from "./Promotion.ts"
 import { majorityOf } from "./Quorum.ts"
@@ -17,12 +17,12 @@ import type { RaftMessage } from "./RaftMessage.ts"
 import { appendEntries, isLeading, type Leading, memberOf, type RaftState, type Votes } from "./RaftState.ts"
 import * as ReadIndex from "./ReadIndex.ts"
 import * as Replication from "./Replication.ts"
-import type { Snapshot } from "./Snapshot.ts"
+import * as ReplicationTargets from "./ReplicationTargets.ts"
+import type { Snapshot } from "./SnapshotMetadata.ts"
 import * as SnapshotTransfer from "./SnapshotTransfer.ts"
-import { andThen, nothing, type Step } from "./Step.ts"
-import * as StoreRecords from "./StoreRecords.ts"
+import { andThen, nothing, type Step } from "./StepResult.ts"
+import * as StoreIdRecords from "./StoreIdRecords.ts"
 import { adoptTerm, stepDown } from "./TermRule.ts"
-import * as Transfer from "./Transfer.ts"
 
 type Appended = Extract<RaftMessage, { _tag: "Appended" }>
 type AppendRejected = Extract<RaftMessage, { _tag: "AppendRejected" }>
@@ -33,7 +33,7 @@ export const begin = (state: RaftState, votes: Votes): Step => {
     ...state,
     role: {
       _tag: "Leader",
-      progress: Followers.of(state, state.log.lastIndex),
+      progress: ReplicationTargets.of(state, state.log.lastIndex),
       opening: logIndex(state.log.lastIndex + 1),
       persisted: logIndex(0),
       round: 0,
@@ -60,7 +60,9 @@ const openingPayload = (state: RaftState, votes: Votes): Payload => {
 
 /** Appends a batch of commands as one entry. Does nothing on a non-leader or during a leadership transfer. */
 export const propose = (state: RaftState, bytes: Uint8Array<ArrayBuffer>, time: number): Step =>
-  isLeading(state) && !Transfer.isRunning(state) ? append(state, { _tag: "Command", bytes }, time) : nothing(state)
+  isLeading(state) && !LeadershipTransfer.isRunning(state)
+    ? append(state, { _tag: "Command", bytes }, time)
+    : nothing(state)
 
 /**
  * Appends an entry that only advances the replicated clock. Unlike a proposal, this entry is allowed during a
@@ -86,7 +88,7 @@ const append = (state: Leading, payload: Payload, time: number): Step => {
   const appended = appendEntries(state, [entry])
   // If the entry adds a member, it is sent to that node too.
   const progress = payload._tag === "Config"
-    ? Followers.of(appended, state.log.lastIndex, state.role.progress)
+    ? ReplicationTargets.of(appended, state.log.lastIndex, state.role.progress)
     : state.role.progress
   const leading: Leading = { ...appended, role: { ...state.role, progress, uncommittedBytes } }
   return andThen([leading, [{ _tag: "PersistEntries", entries: [entry] }]], (s) => replicate(s))
@@ -146,7 +148,7 @@ const handleResponse = (
 
 /** After a follower's response, completes a pending leadership transfer or drops the follower if it was removed. */
 const afterResponse = (state: RaftState, from: NodeId): Step =>
-  isLeading(state) ? andThen(Followers.dismiss(state, from), Transfer.handOver) : nothing(state)
+  isLeading(state) ? andThen(ReplicationTargets.dismiss(state, from), LeadershipTransfer.handOver) : nothing(state)
 
 /** Commits up to the last entry stored on a majority, if that entry is from the current term (§5.4.2, figure 8). */
 const advanceCommit = (state: RaftState): Step => {
@@ -160,7 +162,7 @@ const advanceCommit = (state: RaftState): Step => {
   const uncommittedBytes = role.uncommittedBytes - bytesBetween(state, state.commitIndex, index)
   const committed: Leading = { ...state, commitIndex: index, role: { ...role, uncommittedBytes } }
   const step: Step = [committed, [{ _tag: "Commit", index }]]
-  // The next membership change waits until both of these entries are committed: see `ChangeRule.isOpen`.
+  // The next membership change waits until both of these entries are committed: see `MembershipChangeRule.isOpen`.
   const awaited = Math.max(role.opening, state.configs.at(-1)?.index ?? 0)
   return state.commitIndex < awaited && awaited <= index ? andThen(step, changeMembers) : step
 }
@@ -174,15 +176,15 @@ const bytesBetween = ({ log, role }: Leading, from: LogIndex, to: LogIndex): num
 export const changeMembers = (state: RaftState): Step => {
   if (!isLeading(state)) return nothing(state)
   if (isRemovalCommitted(state)) return resign(state)
-  return ChangeRule.isOpen(state)
-    ? appendMembers(state, StoreRecords.due(state) ?? JoinRequests.due(state))
+  return MembershipChangeRule.isOpen(state)
+    ? appendMembers(state, StoreIdRecords.due(state) ?? JoinRequests.due(state))
     : nothing(state)
 }
 
 /** Applies a membership change that an operator requested. A rejected change has no effect. */
-export const changeRequested = (state: RaftState, change: Changes.Change): Step =>
-  isLeading(state) && Changes.refusal(state, change) === null
-    ? appendMembers(state, Changes.changed(state, change))
+export const changeRequested = (state: RaftState, change: MembershipChanges.Change): Step =>
+  isLeading(state) && MembershipChanges.refusal(state, change) === null
+    ? appendMembers(state, MembershipChanges.changed(state, change))
     : nothing(state)
 
 const appendMembers = (state: Leading, membership: Membership | null): Step =>
@@ -198,7 +200,7 @@ const isRemovalCommitted = (state: Leading): boolean =>
  * the node remains leader but does not count itself toward the quorum (dissertation §4.2.2).
  */
 const resign = (state: Leading): Step =>
-  andThen(andThen(Replication.heartbeat(state), Transfer.pickSuccessor), stepDown)
+  andThen(andThen(Replication.heartbeat(state), LeadershipTransfer.pickSuccessor), stepDown)
 
 /** A leader steps down if no quorum has responded within an election timeout (dissertation §6.2). */
 export const checkQuorum = (state: RaftState): Step => {
@@ -207,12 +209,15 @@ export const checkQuorum = (state: RaftState): Step => {
   const hasQuorum = majorityOf(state, (id) => id === state.self || role.progress.get(id)?.active ? 1 : 0) === 1
   if (!hasQuorum) return stepDown(state)
   const progress = new Map([...role.progress].map(([id, follower]) => [id, { ...follower, active: false }]))
-  const checked = Transfer.checked({ ...state, role: { ...role, progress, lastChecked: state.log.lastIndex } })
+  const checked = LeadershipTransfer.checked({
+    ...state,
+    role: { ...role, progress, lastChecked: state.log.lastIndex }
+  })
   return promote(state, checked)
 }
 
 /** Promotes a learner that has caught up since the previous quorum check (dissertation §4.2.1). */
 const promote = (before: Leading, state: Leading): Step => {
-  const membership = ChangeRule.isOpen(state) ? Promotion.due(before) : null
+  const membership = MembershipChangeRule.isOpen(state) ? Promotion.due(before) : null
   return membership ? appendMembers(state, membership) : changeMembers(state)
 }

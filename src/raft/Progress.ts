@@ -7,7 +7,7 @@
  */
 import { type LogIndex, logIndex } from "./Entry.ts"
 import type { StoreId } from "./Membership.ts"
-import type { Snapshot } from "./Snapshot.ts"
+import type { Snapshot } from "./SnapshotMetadata.ts"
 
 interface Inflight {
   readonly index: LogIndex

@@ -9,19 +9,21 @@
  * - The current voters can form a quorum without the learner. Otherwise a series of new nodes that fail right after
  *   promotion could leave the healthy nodes without a quorum. A cluster with a single voter is exempt.
  */
-import * as ChangeRule from "./ChangeRule.ts"
 import type { LogIndex } from "./Entry.ts"
 import type { Member, Membership } from "./Membership.ts"
+import * as MembershipChangeRule from "./MembershipChangeRule.ts"
 import type { Leading } from "./RaftState.ts"
 
-/** Returns a membership that promotes a learner, or null if no learner is ready. Requires `ChangeRule.isOpen`. */
+/**
+ * Returns a membership that promotes a learner, or null if no learner is ready. Requires `MembershipChangeRule.isOpen`.
+ */
 export const due = (state: Leading): Membership | null => {
   const { index, membership } = state.configs.at(-1)!
   const ready = membership.members.find((member) => !member.voter && hasCaughtUp(state, member, index))
   const members = membership.members.map((member) => member === ready ? { ...member, voter: true } : member)
   const hasSingleVoter = membership.members.filter(({ voter }) => voter).length === 1
   const excluded = hasSingleVoter ? undefined : ready?.nodeId
-  return ready && ChangeRule.keepsMajority(state, members, excluded) ? { ...membership, members } : null
+  return ready && MembershipChangeRule.keepsMajority(state, members, excluded) ? { ...membership, members } : null
 }
 
 const hasCaughtUp = ({ links, role }: Leading, { nodeId, storeId }: Member, latest: LogIndex): boolean => {

@@ -11,14 +11,14 @@ import * as Election from "./Election.ts"
 import type { Event } from "./Event.ts"
 import * as InstallSnapshotHandler from "./InstallSnapshotHandler.ts"
 import * as Leadership from "./Leadership.ts"
+import * as LeadershipTransfer from "./LeadershipTransfer.ts"
 import type { NodeId } from "./Membership.ts"
 import * as NonMemberMessages from "./NonMemberMessages.ts"
-import * as PeerConnections from "./PeerConnections.ts"
+import * as PeerConnectionEvents from "./PeerConnectionEvents.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
 import { memberOf, type RaftState } from "./RaftState.ts"
 import * as ReadIndex from "./ReadIndex.ts"
-import { nothing, type Step } from "./Step.ts"
-import * as Transfer from "./Transfer.ts"
+import { nothing, type Step } from "./StepResult.ts"
 
 export const step = (state: RaftState, event: Event): Step => {
   switch (event._tag) {
@@ -37,7 +37,7 @@ export const step = (state: RaftState, event: Event): Step => {
     case "ClockMoved":
       return Leadership.moveClock(state, event.bytes, event.time)
     case "TransferRequested":
-      return Transfer.request(state, event.to)
+      return LeadershipTransfer.request(state, event.to)
     case "ChangeRequested":
       return Leadership.changeRequested(state, event.change)
     case "ReadRequested":
@@ -49,14 +49,14 @@ export const step = (state: RaftState, event: Event): Step => {
     case "SnapshotFailed":
       return Leadership.snapshotFailed(state, event.peer, event.index)
     case "PeerConnected":
-      return PeerConnections.connected(state, event.peer, {
+      return PeerConnectionEvents.connected(state, event.peer, {
         storeId: event.storeId,
         hasEntries: event.hasEntries,
         joins: event.joins,
         listed: event.listed
       })
     case "PeerDisconnected":
-      return PeerConnections.disconnected(state, event.peer)
+      return PeerConnectionEvents.disconnected(state, event.peer)
   }
 }
 

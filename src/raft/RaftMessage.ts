@@ -6,7 +6,7 @@
  */
 import { Schema } from "effect"
 import { Entry, LogIndex, Term } from "./Entry.ts"
-import { Snapshot } from "./Snapshot.ts"
+import { Snapshot } from "./SnapshotMetadata.ts"
 
 export const RaftMessage = Schema.TaggedUnion({
   /**

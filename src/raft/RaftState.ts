@@ -7,8 +7,8 @@ import { type Entry, type LogIndex, logIndex, type Position, Term } from "./Entr
 import type { ClusterId, Member, Membership, NodeId, StoreId } from "./Membership.ts"
 import type { Progress } from "./Progress.ts"
 import * as RaftLog from "./RaftLog.ts"
-import type { Snapshot } from "./Snapshot.ts"
-import { violated } from "./Step.ts"
+import type { Snapshot } from "./SnapshotMetadata.ts"
+import { violated } from "./StepResult.ts"
 
 export interface Settings {
   /** The maximum size of the entries in one AppendEntries. */

@@ -9,7 +9,7 @@ import { logIndex } from "./Entry.ts"
 import { majorityOf } from "./Quorum.ts"
 import { isLeading, type Leading, type RaftState } from "./RaftState.ts"
 import * as Replication from "./Replication.ts"
-import { andThen, nothing, type Step } from "./Step.ts"
+import { andThen, nothing, type Step } from "./StepResult.ts"
 
 /** Starts a linearizable read on the leader. Does nothing on other nodes, where the request router handles the read. */
 export const request = (state: RaftState, read: number): Step => {

@@ -10,7 +10,7 @@ import * as RaftLog from "./RaftLog.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
 import { type Leading, memberOf, quorumOf } from "./RaftState.ts"
 import * as SnapshotTransfer from "./SnapshotTransfer.ts"
-import type { Step } from "./Step.ts"
+import type { Step } from "./StepResult.ts"
 
 /** Sends each follower its missing entries, within the limits on messages and bytes in flight. */
 export const replicate = (state: Leading): Step => replicateTo(state, [...state.role.progress.keys()])

@@ -10,7 +10,7 @@ import type { NodeId } from "./Membership.ts"
 import * as Progress from "./Progress.ts"
 import * as RaftLog from "./RaftLog.ts"
 import type { Leading, RaftState } from "./RaftState.ts"
-import { nothing, type Step, violated } from "./Step.ts"
+import { nothing, type Step, violated } from "./StepResult.ts"
 
 /** Whether the entry that the follower needs next has been compacted away. */
 export const isNeeded = ({ log }: RaftState, follower: Progress.Progress): boolean =>

@@ -5,7 +5,7 @@
 import { Action } from "./Action.ts"
 import type { Term } from "./Entry.ts"
 import { followerOf, hardStateOf, type RaftState } from "./RaftState.ts"
-import { andThen, nothing, type Step } from "./Step.ts"
+import { andThen, nothing, type Step } from "./StepResult.ts"
 
 /** Restarts the election timer, which makes earlier timers stale. */
 export const arm = (state: RaftState, after: "timeout" | "lost-leader"): Step => {

@@ -4,10 +4,10 @@
  */
 import { Effect, Exit } from "effect"
 import type { HttpServerRequest, HttpServerResponse } from "effect/http"
-import { noResponseNames, responseNames } from "../node/tracing/PublicNames.ts"
+import { noResponseNames, responseNames } from "../node/tracing/SpanAttributeValues.ts"
 import { parentOf, type Tracing } from "../node/tracing/Tracing.ts"
+import { operationNames, problemNames } from "./AuditAndMetricLabels.ts"
 import type { Perform } from "./locks/SessionOperations.ts"
-import { operationNames, problemNames } from "./PublicNames.ts"
 
 type Handler<E, R> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, R>
 

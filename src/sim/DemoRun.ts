@@ -2,13 +2,13 @@
  * The demonstration run of `holdfast simulate`: a cluster runs for some simulated hours under a series of faults.
  * Events are printed as a timeline, and every invariant is checked after every step.
  */
-import { unpacedMax } from "../node/requests/RenewalPacer.ts"
+import { unpacedMax } from "../node/requests/RenewalBatcher.ts"
 import { defaultSettings } from "../raft/RaftState.ts"
 import { simulate } from "./core/Simulation.ts"
-import { type Fault, type FaultKind, pickAt } from "./Fault.ts"
+import { type Fault, type FaultKind, pickAt } from "./FaultSchedule.ts"
 import { Rng } from "./Rng.ts"
 import { clockSpreadMax, production, type Scenario } from "./Scenario.ts"
-import { type Paint, Timeline } from "./Timeline.ts"
+import { type Paint, Timeline } from "./TimelinePrinter.ts"
 import { Violation } from "./Violation.ts"
 
 export interface ShowOptions {

@@ -5,9 +5,9 @@
  *
  * The field names are stored in `test/sim/regressions`.
  */
-import { unpacedMax } from "../node/requests/RenewalPacer.ts"
+import { unpacedMax } from "../node/requests/RenewalBatcher.ts"
 import { defaultSettings, type Settings } from "../raft/RaftState.ts"
-import { drawFaults, type Fault, type FaultKind, faultKinds } from "./Fault.ts"
+import { drawFaults, type Fault, type FaultKind, faultKinds } from "./FaultSchedule.ts"
 import { Rng } from "./Rng.ts"
 
 export interface Scenario {

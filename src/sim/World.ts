@@ -9,7 +9,7 @@ import type { Member, Membership, NodeId, StoreId } from "../raft/Membership.ts"
 import * as RaftLog from "../raft/RaftLog.ts"
 import type { RaftMessage } from "../raft/RaftMessage.ts"
 import type { Config, RaftState } from "../raft/RaftState.ts"
-import type { Snapshot } from "../raft/Snapshot.ts"
+import type { Snapshot } from "../raft/SnapshotMetadata.ts"
 
 /** The state of a node that survives a crash. */
 export interface Disk {

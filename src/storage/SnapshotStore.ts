@@ -5,7 +5,7 @@
  * never guesses.
  */
 import { Context, type Effect, Schema, type Stream } from "effect"
-import { Snapshot } from "../raft/Snapshot.ts"
+import { Snapshot } from "../raft/SnapshotMetadata.ts"
 
 export const StoredSnapshot = Schema.Struct({
   snapshot: Snapshot,

@@ -3,7 +3,7 @@
  * session, and the client is notified immediately.
  */
 import { Effect, Scheduler } from "effect"
-import type { SessionId } from "../api/Fields.ts"
+import type { SessionId } from "../api/FieldSchemas.ts"
 import type { Client } from "../client/engine/Client.ts"
 import type { HeldLock } from "../client/engine/HeldLock.ts"
 

@@ -12,7 +12,7 @@ import type { Settled } from "../lock/LockReply.ts"
 import { type LockTable, makeLockTable } from "../lock/LockTable.ts"
 import { EventLog } from "../node/EventLog.ts"
 import { RaftNode } from "../node/RaftNode.ts"
-import type { Outcome } from "../node/requests/Requests.ts"
+import type { Outcome } from "../node/requests/PendingRequests.ts"
 
 const eventsKept = 1_000
 

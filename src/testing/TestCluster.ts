@@ -5,7 +5,7 @@
  * The cluster responds to every request immediately. Time passes only when the test advances the clock.
  */
 import { Context, Effect, Layer, type Scope } from "effect"
-import type { LockView } from "../api/Locks.ts"
+import type { LockView } from "../api/LockEndpoints.ts"
 import type { InvalidRequest } from "../api/Problems.ts"
 import type { EngineOptions } from "../client/ClientOptions.ts"
 import { fromEngine, LockClient } from "../client/LockClient.ts"

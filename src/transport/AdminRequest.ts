@@ -2,9 +2,9 @@
  * The schemas of administrative requests (membership changes and leadership transfers) and of their outcomes.
  */
 import { Schema } from "effect"
-import { Change } from "../raft/Changes.ts"
 import { Term } from "../raft/Entry.ts"
 import { NodeId } from "../raft/Membership.ts"
+import { Change } from "../raft/MembershipChanges.ts"
 
 export const AdminRequest = Schema.TaggedUnion({
   /** A membership change. */

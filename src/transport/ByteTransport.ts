@@ -3,7 +3,7 @@
  * carries the bytes of one connection. All code above this layer is independent of the medium.
  */
 import { Effect, Schema, type Scope } from "effect"
-import type { ClusterKey } from "../net/ClusterKey.ts"
+import type { ClusterKey } from "../net/ClusterKeyFile.ts"
 import type { BytePull } from "../net/Framing.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import type { Address, TransportError } from "./Transport.ts"

@@ -5,13 +5,13 @@
  * Bytes are read only on demand. A connection ends once, with one reason, and emits no frames afterward.
  */
 import { Cause, Effect, type Pull, type Scope, Stream } from "effect"
-import type { ClusterKey } from "../net/ClusterKey.ts"
+import type { ClusterKey } from "../net/ClusterKeyFile.ts"
 import * as Framing from "../net/Framing.ts"
 import * as CoalescedTimers from "../time/CoalescedTimers.ts"
 import { ConnectionEnded, type EndReason, type OpenWire, type Side, type Wire } from "./ByteTransport.ts"
 import { decodeFrame, encodeFrame, Frame, frameFormat } from "./Frame.ts"
 import { decodePreamble, preambleFormat, type Versions } from "./Preamble.ts"
-import { type Version, versionOf } from "./Protocol.ts"
+import { type Version, versionOf } from "./ProtocolVersions.ts"
 
 const keepAliveMillis = 250
 

@@ -13,10 +13,10 @@ import { Data, Result, Schema } from "effect"
 import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
 import * as Framing from "../net/Framing.ts"
-import { fromBytes, type Layout } from "../net/WireSchema.ts"
+import { fromBytes, type Layout } from "../net/SchemaValidatedCodec.ts"
+import { ReplicationMessage } from "./AppendEntriesCodec.ts"
 import { ConnectionEnded } from "./ByteTransport.ts"
 import { PeerMessage } from "./PeerMessage.ts"
-import { ReplicationMessage } from "./ReplicationLayout.ts"
 import { Hello, Refusal } from "./Transport.ts"
 
 const KeyOffer = Schema.Struct({

@@ -10,13 +10,13 @@
  * receives a message knows that the sender considers this direction established.
  */
 import { Data, Effect } from "effect"
-import type { ClusterKey } from "../net/ClusterKey.ts"
+import type { ClusterKey } from "../net/ClusterKeyFile.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import { ConnectionEnded, type Side } from "./ByteTransport.ts"
 import type { Connection } from "./Connection.ts"
 import { Frame, type KeyOffer, smallBodyBytesMax } from "./Frame.ts"
 import { agree, encodePreamble, formatVersions, type Versions } from "./Preamble.ts"
-import { oldestWithKeys } from "./Protocol.ts"
+import { oldestWithKeys } from "./ProtocolVersions.ts"
 import type { Hello, OpenOptions, Refusal } from "./Transport.ts"
 
 export interface LinkOptions extends OpenOptions {

@@ -6,7 +6,7 @@ import { Schema } from "effect"
 import { Term } from "../raft/Entry.ts"
 import { StoreId } from "../raft/Membership.ts"
 import { RaftMessage } from "../raft/RaftMessage.ts"
-import { Snapshot } from "../raft/Snapshot.ts"
+import { Snapshot } from "../raft/SnapshotMetadata.ts"
 import { PeerMark } from "../storage/StoreHighWaterMark.ts"
 import { AdminOutcome, AdminRequest } from "./AdminRequest.ts"
 

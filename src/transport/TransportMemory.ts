@@ -4,11 +4,11 @@
  */
 import { Effect, Layer } from "effect"
 import type { LinkOptions } from "./Handshake.ts"
-import { openLinks } from "./Links.ts"
 import { MemoryNetwork } from "./MemoryNetwork.ts"
 import type { Versions } from "./Preamble.ts"
-import { ourVersions } from "./Protocol.ts"
+import { ourVersions } from "./ProtocolVersions.ts"
 import { type Address, Transport } from "./Transport.ts"
+import { openLinks } from "./TransportAssembly.ts"
 
 interface Options {
   /** The address at which peers reach this node. Default: every address. */

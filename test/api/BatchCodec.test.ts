@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Redacted } from "effect"
-import { SessionId } from "../../src/api/Fields.ts"
+import { SessionId } from "../../src/api/FieldSchemas.ts"
 import { LockHeld, NoLeader } from "../../src/api/Problems.ts"
 import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type { Acquire, Group, Outcome } from "../../src/api/rpc/StreamProtocol.ts"

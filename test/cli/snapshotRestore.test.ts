@@ -13,8 +13,8 @@ import * as Backup from "../../src/node/backup/Backup.ts"
 import { restore as restoreBackup } from "../../src/node/backup/Restore.ts"
 import { LogIndex } from "../../src/raft/Entry.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
+import * as IncompleteRestoreMarker from "../../src/storage/log/IncompleteRestoreMarker.ts"
 import * as LogStoreSqlite from "../../src/storage/log/LogStoreSqlite.ts"
-import * as RestoreMarker from "../../src/storage/log/RestoreMarker.ts"
 import { LogStore, type LogStoreError } from "../../src/storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../src/storage/SnapshotStore.ts"
@@ -227,7 +227,7 @@ describe("An interrupted restore", () => {
       yield* restore(at)
       assert.match((yield* restore(at)).stderr, / already contains a node's data .* start that node, or choose/)
       const error = Effect.try({
-        try: () => RestoreMarker.clear(at.dataDir),
+        try: () => IncompleteRestoreMarker.clear(at.dataDir),
         catch: (thrown) => thrown as LogStoreError
       })
       assert.strictEqual((yield* Effect.flip(error)).reason, "in-use")

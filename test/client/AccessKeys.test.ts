@@ -4,22 +4,22 @@
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { type AddressInfo, createServer, type Server } from "node:net"
-import * as AccessKey from "../../src/access/AccessKey.ts"
+import * as AccessKeyFormat from "../../src/access/AccessKeyFormat.ts"
+import { Forbidden } from "../../src/api/ProblemsAfterFirstRelease.ts"
 import { preamble } from "../../src/api/rpc/Wire.ts"
-import { Forbidden } from "../../src/api/VersionedProblems.ts"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { AdminClient } from "../../src/client/AdminClient.ts"
 import { CredentialsError } from "../../src/client/ClientErrors.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
+import { describeHttpError } from "../../src/client/transport/ConnectionErrorHints.ts"
 import {
   type Credentials,
   credentialsFromKey,
   CurrentCredentials,
   type KeySource
 } from "../../src/client/transport/Credentials.ts"
-import { describeHttpError } from "../../src/client/transport/HttpErrors.ts"
 import { makeApiClient } from "../../src/client/transport/HttpOperations.ts"
-import type { ClusterKey } from "../../src/net/ClusterKey.ts"
+import type { ClusterKey } from "../../src/net/ClusterKeyFile.ts"
 import { ClusterKeys } from "../../src/transport/keys/ClusterKeys.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
@@ -27,7 +27,7 @@ import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
 const [present, older, foreign] = [newKey([]), newKey([]), newKey([])]
 const keys = Layer.succeed(ClusterKeys, Effect.succeed([present, older]))
 const live = { excludeTestServices: true }
-const keyFor = ({ pin }: ClusterKey) => AccessKey.format(AccessKey.make(new Uint8Array(16).fill(7), pin))
+const keyFor = ({ pin }: ClusterKey) => AccessKeyFormat.format(AccessKeyFormat.make(new Uint8Array(16).fill(7), pin))
 
 const get = (node: string, key: KeySource) =>
   Effect.provide(

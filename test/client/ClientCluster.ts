@@ -3,7 +3,7 @@
  * in-memory connections on which a test can inject faults.
  */
 import { type Cause, Clock, Context, Deferred, Effect, Layer, Queue, Stream } from "effect"
-import type { SessionId } from "../../src/api/Fields.ts"
+import type { SessionId } from "../../src/api/FieldSchemas.ts"
 import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import { NoAnswer } from "../../src/client/ClientErrors.ts"
 import type { ClientOptions } from "../../src/client/ClientOptions.ts"

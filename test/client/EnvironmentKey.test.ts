@@ -6,17 +6,17 @@ import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Fiber, FileSystem, Layer, Logger, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { readFile } from "node:fs/promises"
-import * as AccessKey from "../../src/access/AccessKey.ts"
+import * as AccessKeyFormat from "../../src/access/AccessKeyFormat.ts"
+import { Unauthenticated } from "../../src/api/ProblemsAfterFirstRelease.ts"
 import type { Operation, Outcome } from "../../src/api/rpc/StreamProtocol.ts"
-import { Unauthenticated } from "../../src/api/VersionedProblems.ts"
 import { NoAnswer, NoNodeAnswers } from "../../src/client/ClientErrors.ts"
 import { LeaseClock } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
+import { withEnvironmentKey } from "../../src/client/transport/AccessKeyFromEnv.ts"
 import { ClientTransport, type Link } from "../../src/client/transport/ClientTransport.ts"
 import { CurrentCredentials } from "../../src/client/transport/Credentials.ts"
-import { withEnvironmentKey } from "../../src/client/transport/EnvironmentKey.ts"
 
-const key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(7), null))
+const key = AccessKeyFormat.format(AccessKeyFormat.make(new Uint8Array(16).fill(7), null))
 
 const rejection = new Unauthenticated({ detail: "the cluster asks for a key" })
 
@@ -153,7 +153,7 @@ describe("A client whose HOLDFAST_KEY_FILE is empty", () => {
       const { accepted, path, run, write } = yield* start(key)
       yield* run(read)
       yield* write("")
-      accepted.key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(8), null))
+      accepted.key = AccessKeyFormat.format(AccessKeyFormat.make(new Uint8Array(16).fill(8), null))
       const pending = yield* Effect.forkChild(run(read))
       // Each step also waits for file I/O, so that the client's reads of the key file keep up with the clock.
       const step = Effect.andThen(Effect.promise(() => readFile(path)), TestClock.adjust(10))

@@ -4,7 +4,7 @@
  */
 import { Context, Effect, Layer, Redacted } from "effect"
 import { FetchHttpClient } from "effect/http"
-import type { SessionId } from "../../src/api/Fields.ts"
+import type { SessionId } from "../../src/api/FieldSchemas.ts"
 import { NoLeader } from "../../src/api/Problems.ts"
 import type { ClientOptions } from "../../src/client/ClientOptions.ts"
 import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"

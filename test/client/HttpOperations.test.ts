@@ -4,10 +4,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Redacted } from "effect"
 import { FetchHttpClient } from "effect/http"
-import { SessionId } from "../../src/api/Fields.ts"
+import { SessionId } from "../../src/api/FieldSchemas.ts"
 import { makeApiClient, outcomeOf, problemOf } from "../../src/client/transport/HttpOperations.ts"
 import { probeVersion } from "../../src/older/client/HttpSessions.ts"
-import { NodeVersion } from "../../src/older/client/NodeVersion.ts"
+import { NodeVersion } from "../../src/older/client/NodeVersionTracker.ts"
 import { makeRecording } from "../tracing/Recording.ts"
 
 describe("An operation over HTTP", () => {

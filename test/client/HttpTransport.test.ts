@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Redacted } from "effect"
 import { FetchHttpClient } from "effect/http"
-import { SessionId } from "../../src/api/Fields.ts"
+import { SessionId } from "../../src/api/FieldSchemas.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
 import { statusOfNobody } from "./HttpCluster.ts"

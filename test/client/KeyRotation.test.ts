@@ -5,11 +5,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Redacted, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import * as AccessKey from "../../src/access/AccessKey.ts"
-import { SessionId } from "../../src/api/Fields.ts"
+import * as AccessKeyFormat from "../../src/access/AccessKeyFormat.ts"
+import { SessionId } from "../../src/api/FieldSchemas.ts"
 import { InvalidRequest } from "../../src/api/Problems.ts"
+import { Unauthenticated } from "../../src/api/ProblemsAfterFirstRelease.ts"
 import type { Operation, Outcome } from "../../src/api/rpc/StreamProtocol.ts"
-import { Unauthenticated } from "../../src/api/VersionedProblems.ts"
 import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
@@ -19,7 +19,7 @@ import { inCluster } from "../testing/inCluster.ts"
 import { makeManualEngine } from "./ManualEngine.ts"
 
 const [older, newer] = [1, 2].map((byte) =>
-  AccessKey.format(AccessKey.make(new Uint8Array(16).fill(byte), "0".repeat(64)))
+  AccessKeyFormat.format(AccessKeyFormat.make(new Uint8Array(16).fill(byte), "0".repeat(64)))
 )
 
 /** A node that serves every request on a connection with the valid key, and rejects all others. */

@@ -3,10 +3,10 @@
  * request, and decides whether and when it is applied, rejected, delivered or lost.
  */
 import { Clock, Effect, Redacted, Scheduler } from "effect"
-import { SessionId } from "../../src/api/Fields.ts"
+import { SessionId } from "../../src/api/FieldSchemas.ts"
 import type { Group, Operation, Outcome, Problem } from "../../src/api/rpc/StreamProtocol.ts"
 import type { AcquireError } from "../../src/client/ClientErrors.ts"
-import type { AcquireRequest } from "../../src/client/engine/AcquireRequest.ts"
+import type { AcquireRequest } from "../../src/client/engine/AcquireRequestParams.ts"
 import { Acquisition } from "../../src/client/engine/Acquisition.ts"
 import { Dispatcher } from "../../src/client/engine/Dispatcher.ts"
 import type { HeldLock } from "../../src/client/engine/HeldLock.ts"

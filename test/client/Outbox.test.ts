@@ -3,8 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Scheduler } from "effect"
-import type { Call } from "../../src/client/engine/Call.ts"
 import { Outbox } from "../../src/client/engine/Outbox.ts"
+import type { Call } from "../../src/client/engine/PendingCall.ts"
 
 const callOf = (id: number) => ({ id, isInOutbox: false }) as Call
 

@@ -4,12 +4,12 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { AcquireFields } from "../../src/api/rpc/StreamProtocol.ts"
-import { OwnedClaim } from "../../src/client/engine/OwnedClaim.ts"
+import { PerOwnerSerializer } from "../../src/client/engine/PerOwnerSerializer.ts"
 import { makeManualEngine } from "./ManualEngine.ts"
 
-describe("OwnedClaim", () => {
-  it("OwnedClaim treats all tokens up to the highest released token as released", () => {
-    const claim = new OwnedClaim(() => {})
+describe("PerOwnerSerializer", () => {
+  it("PerOwnerSerializer treats all tokens up to the highest released token as released", () => {
+    const claim = new PerOwnerSerializer(() => {})
     assert.isFalse(claim.hasReleased(1))
     for (const token of [7, 5]) {
       claim.beginRelease(token)

@@ -4,7 +4,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { NoLeader, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
-import type { AcquireRequest } from "../../src/client/engine/AcquireRequest.ts"
+import type { AcquireRequest } from "../../src/client/engine/AcquireRequestParams.ts"
 import { Rng } from "../../src/sim/Rng.ts"
 import { type AcquireState, makeManualEngine, type Sent } from "./ManualEngine.ts"
 

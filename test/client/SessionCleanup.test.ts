@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Redacted, Stream } from "effect"
 import { TestClock } from "effect/testing"
-import { SessionId } from "../../src/api/Fields.ts"
+import { SessionId } from "../../src/api/FieldSchemas.ts"
 import type { Outcome } from "../../src/api/rpc/StreamProtocol.ts"
 import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"

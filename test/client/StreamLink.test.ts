@@ -9,14 +9,14 @@ import { createServer, type Server, type Socket } from "node:net"
 import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type * as StreamProtocol from "../../src/api/rpc/StreamProtocol.ts"
 import { framed, preamble } from "../../src/api/rpc/Wire.ts"
-import * as StreamLink from "../../src/client/transport/StreamLink.ts"
+import * as StreamProtocolClient from "../../src/client/transport/StreamProtocolClient.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
 
 /** Opens a link that records its outcomes. `until` waits for a number of them. */
 const open = Effect.fnUntraced(function*(port: number) {
   const received: Array<StreamProtocol.Outcome> = []
   const more = Latch.makeUnsafe(false)
-  const link = yield* StreamLink.open({ host: "127.0.0.1", port }, (outcomes) => {
+  const link = yield* StreamProtocolClient.open({ host: "127.0.0.1", port }, (outcomes) => {
     received.push(...outcomes)
     more.openUnsafe()
   })

@@ -7,7 +7,7 @@ import { Cause, Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import { ourVersions } from "../../src/transport/Protocol.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>

@@ -23,7 +23,7 @@ import * as SnapshotStoreMemory from "../../src/storage/snapshots/SnapshotStoreM
 import { SnapshotStore } from "../../src/storage/SnapshotStore.ts"
 import { MemoryNetwork } from "../../src/transport/MemoryNetwork.ts"
 import type { Versions } from "../../src/transport/Preamble.ts"
-import { ourVersions } from "../../src/transport/Protocol.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import * as TransportMemory from "../../src/transport/TransportMemory.ts"
 import { snapshotChunksOf } from "../lock/support/snapshots.ts"
 import { serverDefaults } from "../support/ServerDefaults.ts"

@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import type { Entry } from "../../src/raft/Entry.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
-import { ourVersions } from "../../src/transport/Protocol.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>

@@ -5,7 +5,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { Waiting } from "../../src/api/Locks.ts"
+import { Waiting } from "../../src/api/LockEndpoints.ts"
 import type { Locks } from "../../src/server/locks/Locks.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"

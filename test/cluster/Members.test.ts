@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import type { AdminOutcome } from "../../src/transport/AdminRequest.ts"
-import { ourVersions } from "../../src/transport/Protocol.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>

@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import { Rng } from "../../src/sim/Rng.ts"
-import { ourVersions } from "../../src/transport/Protocol.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import { clusterTest, makeCluster } from "./Cluster.ts"
 
 type Cluster = Effect.Success<ReturnType<typeof makeCluster>>

@@ -7,7 +7,7 @@ import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
-import { ourVersions } from "../../src/transport/Protocol.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }

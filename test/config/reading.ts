@@ -3,8 +3,8 @@
  */
 import { Effect } from "effect"
 import * as Source from "../../src/config/ConfigSource.ts"
+import { profile } from "../../src/config/LocalNodeProfiles.ts"
 import { NodeConfig } from "../../src/config/NodeConfig.ts"
-import { profile } from "../../src/config/Profile.ts"
 
 export type Variables = Readonly<Record<string, string>>
 

@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { once } from "node:events"
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net"
 import * as Tls from "node:tls"
-import type { ClusterKey } from "../../src/net/ClusterKey.ts"
+import type { ClusterKey } from "../../src/net/ClusterKeyFile.ts"
 import { urlOf } from "./Cluster.ts"
 
 /** Listens on loopback until the scope closes. Returns the URL, and a function that registers a socket for cleanup. */

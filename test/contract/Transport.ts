@@ -4,7 +4,7 @@
  */
 import { describe, type Vitest } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
-import { ourVersions } from "../../src/transport/Protocol.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import { congestion } from "./transport/Congestion.ts"
 import { faults } from "./transport/Faults.ts"
 import { type Harness, n1, type VersionsOf } from "./transport/Harness.ts"

@@ -8,7 +8,7 @@ import { execFile } from "node:child_process"
 import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { importAll } from "../../scripts/package/programs.ts"
-import { version } from "../../src/config/Version.ts"
+import { version } from "../../src/config/ReleaseVersion.ts"
 import { tempDir } from "./harness/TestCluster.ts"
 
 const root = join(import.meta.dirname, "../..")

@@ -6,7 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer, type Scope } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
-import type { CheckEffect } from "../../src/fencing/TokenAdmission.ts"
+import type { CheckEffect } from "../../src/fencing/HttpRequestAdmission.ts"
 import { headersOf, listen, replyOf, type Send } from "./support/HttpServer.ts"
 
 interface Behavior {

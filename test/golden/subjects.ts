@@ -3,23 +3,23 @@
  * fixtures never change.
  */
 import { Effect, Redacted, Result } from "effect"
-import * as AccessKey from "../../src/access/AccessKey.ts"
+import * as AccessKeyFormat from "../../src/access/AccessKeyFormat.ts"
 import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import { NodeRpcs } from "../../src/api/rpc/NodeRpcs.ts"
 import { encodeKey, framed, layerSerialization, preamble, streamPreamble } from "../../src/api/rpc/Wire.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
 import { LockStore } from "../../src/node/LockStore.ts"
 import * as SecureBootstrap from "../../src/node/SecureBootstrap.ts"
-import { latestWords } from "../../src/older/api/EnumOptIn.ts"
-import * as EtcdKeys from "../../src/older/ports/etcd/LegacyClaims.ts"
-import * as EtcdLeases from "../../src/ports/etcd/Leases.ts"
-import { sessionPrefix } from "../../src/ports/redis/ClusterBackend.ts"
+import { latestWords } from "../../src/older/api/EnumOptInHeader.ts"
+import * as EtcdKeys from "../../src/older/ports/etcd/LegacyKeyMapping.ts"
+import * as EtcdLeases from "../../src/ports/etcd/LeaseIds.ts"
+import { sessionPrefix } from "../../src/ports/redis/LockBackend.ts"
 import { Keyspace, TransactionView } from "../../src/ports/redis/TransactionView.ts"
 import { encodeValue } from "../../src/server/locks/BinaryValueEncoding.ts"
 import * as SessionIds from "../../src/server/locks/SessionIds.ts"
 import { decodeFrame, encodeFrame, type Frame } from "../../src/transport/Frame.ts"
 import { agree, decodePreamble, encodePreamble } from "../../src/transport/Preamble.ts"
-import { ourVersions, versionOf } from "../../src/transport/Protocol.ts"
+import { ourVersions, versionOf } from "../../src/transport/ProtocolVersions.ts"
 import { RpcCodec } from "./RpcCodec.ts"
 import { snapshotCodec } from "./SnapshotCodec.ts"
 
@@ -92,8 +92,8 @@ const redisLockName = (database: string, key: string): string =>
 /** The functions that compute derived names. An empty account stands for a client without an access key. */
 export const derivations: Readonly<Record<string, (...input: Array<string>) => string>> = {
   "session hash": (id, account) => SessionIds.hashOf(Redacted.make(id), account || null),
-  "access key": (secret, pin) => AccessKey.format({ secret, pin: pin || null }),
-  "access key hash": (key) => AccessKey.hashOf(Result.getOrThrow(AccessKey.parse(key))),
+  "access key": (secret, pin) => AccessKeyFormat.format({ secret, pin: pin || null }),
+  "access key hash": (key) => AccessKeyFormat.hashOf(Result.getOrThrow(AccessKeyFormat.parse(key))),
   "id of a cluster bootstrapped with a key": (random) => SecureBootstrap.mint(random, true),
   "lock value": (bytes) => encodeValue(Buffer.from(bytes, "hex")),
   "redis lock name": redisLockName,

@@ -1,9 +1,9 @@
 /** The tutorial never makes the user wait long without an explanation, and grants the lock in request order. */
 import { assert, describe, it } from "@effect/vitest"
+import { Timeline } from "../../src/learn/ActionTimeline.ts"
 import { chapters } from "../../src/learn/Chapters.ts"
 import type { Chapter } from "../../src/learn/chapters/Chapter.ts"
 import { blockedReason, rateOf, waitReason } from "../../src/learn/PlaybackSpeed.ts"
-import { Timeline } from "../../src/learn/Timeline.ts"
 import { holds, isRunning, leaderOf, leadersOf, lockOf } from "../../src/learn/WorldQueries.ts"
 import { Rng } from "../../src/sim/Rng.ts"
 

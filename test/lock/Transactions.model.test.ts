@@ -5,7 +5,7 @@
 import { assert, it } from "@effect/vitest"
 import { Arbitrary, Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
-import type { KeyRange, KeyValue } from "../../src/lock/keys/KeySchema.ts"
+import type { KeyRange, KeyValue } from "../../src/lock/keys/EtcdTxnSchemas.ts"
 import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
 import { Rng } from "../../src/sim/Rng.ts"

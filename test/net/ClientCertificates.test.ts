@@ -9,7 +9,7 @@ import { dialVerified } from "../../src/client/transport/TlsDial.ts"
 import { IdleConnections } from "../../src/net/ConnectionLimiter.ts"
 import * as TlsDetection from "../../src/net/TlsDetection.ts"
 import { identityOf } from "../../src/net/TlsIdentity.ts"
-import { authorityFiles } from "../../src/transport/keys/CertificateAuthority.ts"
+import { authorityFiles } from "../../src/transport/keys/PkiPeerAuthentication.ts"
 import { a, authority, e, files, intermediate, type Pair, web } from "../transport/keys/Pki.ts"
 
 const ownOf = ({ certificate, privateKey }: Pair) => ({ cert: certificate, key: privateKey })

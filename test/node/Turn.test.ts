@@ -5,23 +5,23 @@
 import { assert, describe, it } from "@effect/vitest"
 import { RequestId } from "../../src/lock/Identifiers.ts"
 import type { TurnInput } from "../../src/node/Dispatcher.ts"
-import type { Replica } from "../../src/node/Replica.ts"
-import { makePending, type Outcome, type Pending } from "../../src/node/requests/Requests.ts"
+import type { Replica } from "../../src/node/ReplicaAssembly.ts"
+import { makePending, type Outcome, type Pending } from "../../src/node/requests/PendingRequests.ts"
 import { type Task, turn } from "../../src/node/Turn.ts"
 import { LogIndex } from "../../src/raft/Entry.ts"
 import { Event } from "../../src/raft/Event.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import type { RaftMessage } from "../../src/raft/RaftMessage.ts"
 import type { RaftState } from "../../src/raft/RaftState.ts"
-import { encode, SimMachine } from "../../src/sim/core/SimMachine.ts"
 import { makeReplica } from "../../src/sim/core/SimReplica.ts"
+import { encode, SimStateMachine } from "../../src/sim/core/SimStateMachine.ts"
 import { draw } from "../../src/sim/Scenario.ts"
 import { open } from "../lock/support/commands.ts"
 import { appended, from, leader, node, play, requestVote, snapshotOf, synced } from "../raft/support/build.ts"
 
 /** A replica that has applied its log up to `appliedTo`. */
 const replicaOf = (state: RaftState, appliedTo: number): Replica => {
-  const machine = new SimMachine()
+  const machine = new SimStateMachine()
   machine.index = appliedTo
   const place = { scenario: draw(1), now: () => 0, machine: () => machine, applied: () => {} }
   return makeReplica(place, state, snapshotOf(appliedTo, state.term))

@@ -5,9 +5,9 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Compaction from "../../src/raft/Compaction.ts"
 import { type Entry, LogIndex, logIndex, Term } from "../../src/raft/Entry.ts"
 import { Event } from "../../src/raft/Event.ts"
-import * as Followers from "../../src/raft/Followers.ts"
 import { type Membership, NodeId } from "../../src/raft/Membership.ts"
 import * as RaftState from "../../src/raft/RaftState.ts"
+import * as ReplicationTargets from "../../src/raft/ReplicationTargets.ts"
 import {
   addRequested,
   appended,
@@ -116,7 +116,7 @@ describe("A follower that has been removed", () => {
 
   it("the loss of an unknown node does not change the leader's state", () => {
     const state = leading()
-    assert.strictEqual(Followers.lost(state, NodeId.make("n9")), state)
+    assert.strictEqual(ReplicationTargets.lost(state, NodeId.make("n9")), state)
   })
 })
 

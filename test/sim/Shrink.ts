@@ -3,8 +3,8 @@
  * same invariant. The result contains only what is needed to reproduce the failure.
  */
 import { Effect } from "effect"
-import { unpacedMax } from "../../src/node/requests/RenewalPacer.ts"
-import type { Fault } from "../../src/sim/Fault.ts"
+import { unpacedMax } from "../../src/node/requests/RenewalBatcher.ts"
+import type { Fault } from "../../src/sim/FaultSchedule.ts"
 import type { Scenario } from "../../src/sim/Scenario.ts"
 
 /** Returns the violation that a scenario causes, or null. */

@@ -4,10 +4,10 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Redacted, Tracer } from "effect"
-import { SessionId } from "../../src/api/Fields.ts"
+import { SessionId } from "../../src/api/FieldSchemas.ts"
 import { makeApiClient, outcomeOf } from "../../src/client/transport/HttpOperations.ts"
 import * as Tracing from "../../src/node/tracing/Tracing.ts"
-import { NodeVersion } from "../../src/older/client/NodeVersion.ts"
+import { NodeVersion } from "../../src/older/client/NodeVersionTracker.ts"
 import { knownSession } from "../ports/http/FakeLocks.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import { post, send } from "../ports/http/RawHttp.ts"

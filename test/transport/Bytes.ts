@@ -3,7 +3,7 @@
  */
 import { encodeFrame, Frame } from "../../src/transport/Frame.ts"
 import { encodePreamble } from "../../src/transport/Preamble.ts"
-import { ourVersions, versionOf } from "../../src/transport/Protocol.ts"
+import { ourVersions, versionOf } from "../../src/transport/ProtocolVersions.ts"
 
 export const newest = versionOf(ourVersions.newest)
 

@@ -8,7 +8,7 @@ import type { ConnectionEnded, Medium, OpenWire } from "../../src/transport/Byte
 import { Connection } from "../../src/transport/Connection.ts"
 import { Frame } from "../../src/transport/Frame.ts"
 import { asAcceptor, asDialer, type HandshakeRejected } from "../../src/transport/Handshake.ts"
-import { ourVersions } from "../../src/transport/Protocol.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import type { Hello } from "../../src/transport/Transport.ts"
 import { helloOf } from "./Node.ts"
 

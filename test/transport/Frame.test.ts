@@ -10,7 +10,7 @@ import { Connection } from "../../src/transport/Connection.ts"
 import { bodyBytesMax, Frame, frameHeaderBytes, smallBodyBytesMax } from "../../src/transport/Frame.ts"
 import { PeerMessage } from "../../src/transport/PeerMessage.ts"
 import { agree, encodePreamble, type Versions } from "../../src/transport/Preamble.ts"
-import { ourVersions } from "../../src/transport/Protocol.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import { Hello, Refusal } from "../../src/transport/Transport.ts"
 import { bytesOf } from "./Bytes.ts"
 

@@ -6,7 +6,7 @@ import { Context, type Duration, Effect, Fiber, Layer, type Scope } from "effect
 import { TestClock } from "effect/testing"
 import { NodeId } from "../../src/raft/Membership.ts"
 import { MemoryNetwork } from "../../src/transport/MemoryNetwork.ts"
-import { ourVersions } from "../../src/transport/Protocol.ts"
+import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
 import * as TransportMemory from "../../src/transport/TransportMemory.ts"
 import type { Harness, VersionsOf } from "../contract/transport/Harness.ts"
 import { openNode } from "./Node.ts"

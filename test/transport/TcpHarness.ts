@@ -8,7 +8,7 @@
 import { assert } from "@effect/vitest"
 import { Clock, Context, Duration, Effect, Layer, Logger, type Scope } from "effect"
 import * as Net from "node:net"
-import type { ClusterKey } from "../../src/net/ClusterKey.ts"
+import type { ClusterKey } from "../../src/net/ClusterKeyFile.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import type { Address, TransportError } from "../../src/transport/Transport.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"

@@ -43,7 +43,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a cluster with authentication enabled serves clients without a key",
-    file: "server/access/Guard.ts",
+    file: "server/access/AuthorizationGuard.ts",
     from: "const isOpen = !table.isClosed && ",
     to: "const isOpen = ",
     drive: "node",
@@ -131,14 +131,14 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a new cluster key invalidates browser logins while the old key is still valid",
-    file: "server/access/Logins.ts",
+    file: "server/access/BrowserLogins.ts",
     from: "all.some((secret)",
     to: "all.slice(0, 1).some((secret)",
     test: "test/server/access/Rules.test.ts"
   },
   {
     name: "an acquire can list another account's locks as held",
-    file: "lock/CommandVersioning.ts",
+    file: "lock/CommandRewriting.ts",
     from: "holder !== undefined && holder.session.account === account",
     to: "holder !== undefined",
     test: "test/server/access/AccountIsolation.test.ts"

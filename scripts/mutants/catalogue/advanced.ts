@@ -42,7 +42,7 @@ export const advancedMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a node restored from a snapshot sends no revocation notices",
-    file: "lock/RecordInsertion.ts",
+    file: "lock/TableInsertion.ts",
     from: "  else if (claim.notice !== undefined) state.noticed.add(claim)\n",
     to: ""
   },

@@ -144,7 +144,7 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a new disk inherits the old disk's acknowledgments",
-    file: "raft/PeerConnections.ts",
+    file: "raft/PeerConnectionEvents.ts",
     from: "follower.storeId === link.storeId",
     to: "follower.storeId !== null"
   },

@@ -12,13 +12,13 @@ export const membershipMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "membership changes overlap",
-    file: "raft/ChangeRule.ts",
+    file: "raft/MembershipChangeRule.ts",
     from: "(configs.at(-1)?.index ?? Infinity) <= commitIndex && ",
     to: ""
   },
   {
     name: "the membership changes before an entry of the term is committed",
-    file: "raft/ChangeRule.ts",
+    file: "raft/MembershipChangeRule.ts",
     from: " && role.opening <= commitIndex",
     to: ""
   },
@@ -43,7 +43,7 @@ export const membershipMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "the last reachable voters can be removed",
-    file: "raft/Changes.ts",
+    file: "raft/MembershipChanges.ts",
     from: "ChangeRule.keepsMajority(state, changed(state, change).members) ? null",
     to: "state.commitIndex > 0 ? null"
   },

@@ -15,14 +15,14 @@ export const redisMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a transaction is not conditional on the locks that it only read",
-    file: "ports/redis/ClusterBackend.ts",
+    file: "ports/redis/LockBackend.ts",
     from: "{ _tag: \"Transact\", expect, changes }",
     to: "{ _tag: \"Transact\", expect: [], changes }",
     ...drive
   },
   {
     name: "a waiter is told \"not acquired\" while it is still in the queue",
-    file: "ports/redis/ClusterBackend.ts",
+    file: "ports/redis/LockBackend.ts",
     from: "if (waiter.pollUnsafe() !== undefined) return yield* Fiber.join(waiter)",
     to: "return waiter.pollUnsafe() === undefined ? null : yield* Fiber.join(waiter)",
     ...drive

@@ -40,7 +40,7 @@ if (values.mutant !== undefined) {
 const { run } = await import("./Harness.ts")
 const { draw } = await import("../../../src/sim/Scenario.ts")
 const { shrink } = await import("../../../test/sim/Shrink.ts")
-const { Timeline } = await import("../../../src/sim/Timeline.ts")
+const { Timeline } = await import("../../../src/sim/TimelinePrinter.ts")
 
 /** The limit of shrink attempts. A run of the node harness takes about a second. */
 const triesMax = harness === "core" ? 400 : 120

@@ -8,7 +8,7 @@ import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
 import { bySchema, kindBySchema, type Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { newerParamNames } from "../../lock/AcquireParams.ts"
-import { fromBytes, type Layout } from "../../net/WireSchema.ts"
+import { fromBytes, type Layout } from "../../net/SchemaValidatedCodec.ts"
 import { type Acquire, Group, Operation, Outcome } from "./StreamProtocol.ts"
 
 /**

@@ -5,13 +5,13 @@
 import { Schema } from "effect"
 import { Headers } from "effect/http"
 import { Rpc, RpcGroup, RpcMiddleware } from "effect/rpc"
-import { latestWords } from "../../older/api/EnumOptIn.ts"
+import { latestWords } from "../../older/api/EnumOptInHeader.ts"
 import { Address } from "../Address.ts"
-import { Leadership, Members, SnapshotTaken, Status } from "../Cluster.ts"
+import { Leadership, Members, SnapshotTaken, Status } from "../ClusterEndpoints.ts"
 import { WatchEvent } from "../Events.ts"
-import { Consistency, EventId, NodeId } from "../Fields.ts"
-import { Explanation, History } from "../LockDiagnostics.ts"
-import { LockPage } from "../Locks.ts"
+import { Explanation, History } from "../ExplainAndHistorySchemas.ts"
+import { Consistency, EventId, NodeId } from "../FieldSchemas.ts"
+import { LockPage } from "../LockEndpoints.ts"
 import {
   ChangeInProgress,
   ChangeRefused,
@@ -21,8 +21,8 @@ import {
   Overloaded,
   SnapshotFailed
 } from "../Problems.ts"
-import { SessionPage } from "../Sessions.ts"
-import { Forbidden, Unauthenticated } from "../VersionedProblems.ts"
+import { Forbidden, Unauthenticated } from "../ProblemsAfterFirstRelease.ts"
+import { SessionPage } from "../SessionEndpoints.ts"
 
 const changeErrors = [ChangeInProgress, ChangeRefused, NoLeader, OutcomeUnknown, Overloaded] as const
 

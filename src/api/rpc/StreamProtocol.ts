@@ -7,8 +7,8 @@
  */
 import { Schema } from "effect"
 import { later } from "../../lock/AcquireParams.ts"
-import { LockMode, SessionId } from "../Fields.ts"
-import { LockView } from "../Locks.ts"
+import { LockMode, SessionId } from "../FieldSchemas.ts"
+import { LockView } from "../LockEndpoints.ts"
 import {
   Deadlock,
   InvalidRequest,
@@ -23,7 +23,7 @@ import {
   SessionExpired,
   WaitTimeout
 } from "../Problems.ts"
-import { Forbidden, Unauthenticated } from "../VersionedProblems.ts"
+import { Forbidden, Unauthenticated } from "../ProblemsAfterFirstRelease.ts"
 
 /** The fields of an acquire that an older node may not support. */
 export { newerParamNames } from "../../lock/AcquireParams.ts"

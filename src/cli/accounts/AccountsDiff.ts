@@ -2,7 +2,7 @@
  * Formats the result of `holdfast accounts apply` as a diff: `+` adds, `-` removes, and `~` marks a changed account.
  */
 import type { DeclaredAccount } from "../../access/AccessState.ts"
-import type { AccountsApplied } from "../../api/Access.ts"
+import type { AccountsApplied } from "../../api/AccessEndpoints.ts"
 import type { Style } from "../output/Style.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { truncatedList } from "../requests/AccessRequests.ts"

@@ -7,7 +7,7 @@ import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocume
 import { AccountLimits, type DeclaredAccount, identitiesMax, type Identity } from "../../access/AccessState.ts"
 import { conflictsIn } from "../../access/AccountPlan.ts"
 import { checked, permissionsMax } from "../../access/Permissions.ts"
-import { describeConstraints, makeFields } from "../../api/Fields.ts"
+import { describeConstraints, makeFields } from "../../api/FieldSchemas.ts"
 import { defaults } from "../../api/Limits.ts"
 import { textOf } from "../../config/ConfigFile.ts"
 import { nearestOf } from "../../config/SpellingSuggestion.ts"

@@ -5,7 +5,7 @@
 import { Effect, type Option } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
 import { anonymous } from "../../access/AccessState.ts"
-import type { ActView } from "../../api/Access.ts"
+import type { ActView } from "../../api/AccessEndpoints.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import { failed } from "../ExitCodes.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"

@@ -3,8 +3,8 @@
  */
 import { Effect, FileSystem } from "effect"
 import { Command, Flag } from "effect/cli"
-import { plan } from "../dev/ClusterPlan.ts"
 import * as Cluster from "../dev/DevCluster.ts"
+import { plan } from "../dev/NodeArguments.ts"
 import { clusterKeyFileIn } from "../dev/Secrets.ts"
 import * as LogOutput from "../output/LogOutput.ts"
 import * as StopSignal from "../process/StopSignal.ts"

@@ -3,8 +3,8 @@
  */
 import { Effect } from "effect"
 import { Command } from "effect/cli"
-import type { Explanation } from "../../api/LockDiagnostics.ts"
-import { deadlockMessage } from "../../client/LockMessages.ts"
+import type { Explanation } from "../../api/ExplainAndHistorySchemas.ts"
+import { deadlockMessage } from "../../client/LockErrorMessages.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { watched, watchFlag } from "../flags/WatchFlag.ts"
@@ -14,7 +14,7 @@ import { show } from "../output/Print.ts"
 import { type Style, styleFor } from "../output/Style.ts"
 import { accountColumn, clientName, table } from "../output/Table.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
-import { withAdminClient } from "../requests/AdminRequests.ts"
+import { withAdminClient } from "../requests/AdminClientSetup.ts"
 
 const flags = {
   nodes: nodesFlag,

@@ -6,9 +6,9 @@
  */
 import { Effect, Option } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
-import type { Freed } from "../../api/Locks.ts"
+import type { Freed } from "../../api/LockEndpoints.ts"
 import { userLabel } from "../../client/DefaultLabel.ts"
-import { notHeldMessage } from "../../client/LockMessages.ts"
+import { notHeldMessage } from "../../client/LockErrorMessages.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { lost } from "../ExitCodes.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"

@@ -3,7 +3,7 @@
  */
 import { DateTime, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import type { Hold } from "../../api/LockDiagnostics.ts"
+import type { Hold } from "../../api/ExplainAndHistorySchemas.ts"
 import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
@@ -11,7 +11,7 @@ import { localTimeOf, type Period, period } from "../output/LocalTime.ts"
 import { show } from "../output/Print.ts"
 import { type Color, styleFor } from "../output/Style.ts"
 import { accountColumn, clientName, table } from "../output/Table.ts"
-import { withAdminClient } from "../requests/AdminRequests.ts"
+import { withAdminClient } from "../requests/AdminClientSetup.ts"
 
 const flags = {
   nodes: nodesFlag,

@@ -3,7 +3,7 @@
  */
 import { Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"
-import type { LockView } from "../../api/Locks.ts"
+import type { LockView } from "../../api/LockEndpoints.ts"
 import type { AdminClient } from "../../client/AdminClient.ts"
 import { prefixArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
@@ -12,7 +12,7 @@ import { duration, expiry } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
 import { type Style, styleFor } from "../output/Style.ts"
 import { accountColumn, clientName, type Row, table } from "../output/Table.ts"
-import { withAdminClient } from "../requests/AdminRequests.ts"
+import { withAdminClient } from "../requests/AdminClientSetup.ts"
 
 const flags = {
   nodes: nodesFlag,

@@ -3,14 +3,14 @@
  */
 import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
-import type { Members } from "../../api/Cluster.ts"
+import type { Members } from "../../api/ClusterEndpoints.ts"
 import { UsageError } from "../CommandErrors.ts"
 import { addressArgument, newNodeArgument, nodeArgument } from "../flags/MemberArguments.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { show } from "../output/Print.ts"
 import { styleFor } from "../output/Style.ts"
 import { type Row, table } from "../output/Table.ts"
-import { withAdminClient } from "../requests/AdminRequests.ts"
+import { withAdminClient } from "../requests/AdminClientSetup.ts"
 
 const flags = { nodes: nodesFlag, json: jsonFlag }
 

@@ -15,7 +15,7 @@ import { addressFlag, nodeFlag } from "../flags/MemberArguments.ts"
 import { jsonFlag } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
-import { quoteIfNeeded } from "../output/ShellOutput.ts"
+import { quoteIfNeeded } from "../output/ShellQuoting.ts"
 
 const flags = {
   json: jsonFlag,

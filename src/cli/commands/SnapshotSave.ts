@@ -8,7 +8,7 @@ import { writeAtomically } from "../AtomicFile.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { size } from "../output/Format.ts"
 import { show, warn } from "../output/Print.ts"
-import { withAdminClient } from "../requests/AdminRequests.ts"
+import { withAdminClient } from "../requests/AdminClientSetup.ts"
 
 const flags = {
   nodes: nodesFlag,

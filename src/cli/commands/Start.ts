@@ -5,9 +5,9 @@
 import { Console, Context, Effect, Layer, Option, Stdio, Stream } from "effect"
 import { Command, Flag } from "effect/cli"
 import { environment, file, flags as flagSource } from "../../config/ConfigSource.ts"
+import { profile, profileNames } from "../../config/LocalNodeProfiles.ts"
 import { NodeConfig } from "../../config/NodeConfig.ts"
-import { profile, profileNames } from "../../config/Profile.ts"
-import { flagName, type Setting } from "../../config/Setting.ts"
+import { flagName, type Setting } from "../../config/SettingDefinition.ts"
 import { settings } from "../../config/Settings.ts"
 import * as TraceSettings from "../../config/TraceSettings.ts"
 import { MemoryLimit } from "../../node/MemoryQuota.ts"
@@ -17,17 +17,17 @@ import { type DevControl, DevNode } from "../../ports/DevNode.ts"
 import { ProductionNode } from "../../ports/ProductionNode.ts"
 import { setAsideOnce } from "../../storage/log/MoveDataAside.ts"
 import { ExitWith } from "../CommandErrors.ts"
-import * as HealthSocket from "../daemon/HealthSocket.ts"
-import * as HeapBudget from "../daemon/HeapBudget.ts"
-import * as HeapGrowth from "../daemon/HeapGrowth.ts"
+import * as HealthCheckSocket from "../daemon/HealthCheckSocket.ts"
+import * as HeapGrowthLimit from "../daemon/HeapGrowthLimit.ts"
+import { listenHost } from "../daemon/Ipv4Fallback.ts"
+import * as LockStateMemoryLimit from "../daemon/LockStateMemoryLimit.ts"
 import * as OpenFileMonitor from "../daemon/OpenFileMonitor.ts"
 import { readyLine } from "../daemon/ReadyLine.ts"
 import * as ReloadSignal from "../daemon/ReloadSignal.ts"
 import * as RuntimeMetrics from "../daemon/RuntimeMetrics.ts"
 import * as Systemd from "../daemon/Systemd.ts"
-import { listenHost } from "../daemon/WildcardAddress.ts"
 import * as YoungGeneration from "../daemon/YoungGeneration.ts"
-import { controlIn } from "../dev/DevEnvironment.ts"
+import { controlIn } from "../dev/DevEnvVariables.ts"
 import * as LogOutput from "../output/LogOutput.ts"
 import * as StopSignal from "../process/StopSignal.ts"
 import { codeOf } from "../run/Signals.ts"
@@ -88,7 +88,7 @@ export const start = Command.make(
       const prepare = rejoin ? setAsideOnce(nodeConfig.dataDir) : Effect.void
       yield* Effect.andThen(prepare, serve([...warnings, ...traces.warnings], untilStdinEnds)).pipe(
         Effect.provideService(NodeConfig, nodeConfig),
-        Effect.provideService(MemoryLimit, HeapBudget.forThisProcess(nodeConfig)),
+        Effect.provideService(MemoryLimit, LockStateMemoryLimit.forThisProcess(nodeConfig)),
         Effect.provide(Otlp.layer(traces.settings, nodeConfig.nodeId)),
         Effect.annotateLogs({ node: nodeConfig.nodeId }),
         Effect.provide(LogOutput.layer(logging))
@@ -127,8 +127,8 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
     RaftNode
   )
   yield* Console.log(readyLine(config))
-  yield* HealthSocket.serve
-  yield* Effect.forkScoped(HeapGrowth.watch())
+  yield* HealthCheckSocket.serve
+  yield* Effect.forkScoped(HeapGrowthLimit.watch())
   yield* Effect.forkScoped(OpenFileMonitor.watch())
   yield* Effect.forkScoped(Systemd.watch(process.env))
   return yield* node.join

@@ -6,7 +6,7 @@ import { Argument, Command } from "effect/cli"
 import { nodeArgument } from "../flags/MemberArguments.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { show } from "../output/Print.ts"
-import { withAdminClient } from "../requests/AdminRequests.ts"
+import { withAdminClient } from "../requests/AdminClientSetup.ts"
 
 const flags = {
   nodes: nodesFlag,

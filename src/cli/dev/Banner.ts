@@ -3,12 +3,12 @@
  */
 import { compatPortSettings, enabledCompatPorts } from "../../config/CompatPorts.ts"
 import { formatAddress } from "../../config/PeerList.ts"
-import { version } from "../../config/Version.ts"
+import { version } from "../../config/ReleaseVersion.ts"
 import { defaultNodes } from "../flags/NodesFlag.ts"
-import { quoted } from "../output/ShellOutput.ts"
+import { quoted } from "../output/ShellQuoting.ts"
 import type { Style } from "../output/Style.ts"
 import { type Row, table } from "../output/Table.ts"
-import type { PlannedNode } from "./ClusterPlan.ts"
+import type { PlannedNode } from "./NodeArguments.ts"
 
 export interface ShownNode {
   readonly node: PlannedNode

@@ -14,15 +14,15 @@ import * as LogOutput from "../output/LogOutput.ts"
 import { plain, styleFor } from "../output/Style.ts"
 import { credentialsFromEnv } from "../requests/CliCredentials.ts"
 import { banner } from "./Banner.ts"
-import { type NamedPort, type Plan, type PlannedNode, portsOf } from "./ClusterPlan.ts"
 import * as ControlServer from "./ControlServer.ts"
-import { environmentOf } from "./DevEnvironment.ts"
+import { environmentOf } from "./DevEnvVariables.ts"
 import { DevFailed } from "./DevFailed.ts"
 import * as DevJson from "./DevJson.ts"
+import { type NamedPort, type Plan, type PlannedNode, portsOf } from "./NodeArguments.ts"
 import * as NodeProcess from "./NodeProcess.ts"
 import * as RunningNodes from "./RunningNodes.ts"
 import * as Secrets from "./Secrets.ts"
-import * as StartupLog from "./StartupLog.ts"
+import * as StartupLogFilter from "./StartupLogFilter.ts"
 
 export interface Security {
   /** Whether the nodes have a cluster key. */
@@ -47,7 +47,7 @@ const runAll = Effect.fnUntraced(function*(dataDir: string, plan: Plan, security
   yield* Effect.logInfo(`Starting ${plan.length === 1 ? "1 node" : `${plan.length} nodes`}`)
   const { begin, control } = yield* ControlServer.open()
   const format = yield* LogOutput.resolveFormat(plan[0].logging)
-  const startupLog = StartupLog.make(format === "pretty" && plan[0].logging.level === "info")
+  const startupLog = StartupLogFilter.make(format === "pretty" && plan[0].logging.level === "info")
   const spawn = makeSpawn(plan, control, format, startupLog)
   const processes = yield* Effect.forEach(plan, spawn)
   const running = yield* RunningNodes.make(processes, devJson, spawn)
@@ -60,7 +60,12 @@ const runAll = Effect.fnUntraced(function*(dataDir: string, plan: Plan, security
   return yield* new DevFailed({ message: "all nodes have exited" })
 })
 
-const makeSpawn = (plan: Plan, control: DevControl, format: "json" | "pretty", startupLog: StartupLog.StartupLog) => {
+const makeSpawn = (
+  plan: Plan,
+  control: DevControl,
+  format: "json" | "pretty",
+  startupLog: StartupLogFilter.StartupLog
+) => {
   const style = format === "pretty" ? styleFor(process.stderr) : plain
   const env = { ...(style === plain ? {} : { FORCE_COLOR: "1" }), ...environmentOf(control, plan.length) }
   return (node: PlannedNode) => {

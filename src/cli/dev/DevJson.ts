@@ -6,8 +6,8 @@ import { Effect, FileSystem, Path, Semaphore } from "effect"
 import { enabledCompatPorts } from "../../config/CompatPorts.ts"
 import { describeFileError } from "../../config/FileErrors.ts"
 import { formatAddress } from "../../config/PeerList.ts"
-import type { PlannedNode } from "./ClusterPlan.ts"
 import { DevFailed } from "./DevFailed.ts"
+import type { PlannedNode } from "./NodeArguments.ts"
 
 export interface DevJson {
   /** Records the nodes' process IDs, with null for a node that has exited. */

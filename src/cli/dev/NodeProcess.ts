@@ -8,7 +8,7 @@
 import { Deferred, Effect, Fiber, type PlatformError, Stream } from "effect"
 import { ChildProcess } from "effect/process"
 import { isReadyLine } from "../daemon/ReadyLine.ts"
-import type { PlannedNode } from "./ClusterPlan.ts"
+import type { PlannedNode } from "./NodeArguments.ts"
 
 export interface NodeProcess {
   readonly node: PlannedNode

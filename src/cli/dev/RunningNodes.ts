@@ -4,9 +4,9 @@
  */
 import { Deferred, Effect, type Scope } from "effect"
 import { statusOf } from "../../client/AdminClient.ts"
-import type { PlannedNode } from "./ClusterPlan.ts"
 import type { Action, ClusterControl, State } from "./ControlServer.ts"
 import type { DevJson } from "./DevJson.ts"
+import type { PlannedNode } from "./NodeArguments.ts"
 import type { NodeProcess } from "./NodeProcess.ts"
 
 interface Entry {

@@ -4,15 +4,15 @@
  */
 import { Effect, FileSystem, Path, Result, Stream } from "effect"
 import { Buffer } from "node:buffer"
-import { hashOf, parse } from "../../access/AccessKey.ts"
+import { hashOf, parse } from "../../access/AccessKeyFormat.ts"
 import { idOf } from "../../access/AccessState.ts"
 import { makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { formatAddress } from "../../config/PeerList.ts"
-import { format } from "../../net/ClusterKey.ts"
+import { format } from "../../net/ClusterKeyFile.ts"
 import { writeAtomically } from "../AtomicFile.ts"
 import { newKey } from "../ClusterKeyGenerator.ts"
-import type { PlannedNode } from "./ClusterPlan.ts"
 import { DevFailed } from "./DevFailed.ts"
+import type { PlannedNode } from "./NodeArguments.ts"
 
 export const clusterKeyFileIn = (dataDir: string): string => `${dataDir}/cluster.pem`
 

@@ -4,7 +4,7 @@
 import { Option, Schema } from "effect"
 import { Argument, Flag } from "effect/cli"
 import { parseAddress } from "../../api/Address.ts"
-import { NodeId } from "../../api/Fields.ts"
+import { NodeId } from "../../api/FieldSchemas.ts"
 
 const decodeNode = Schema.decodeUnknownOption(NodeId)
 const expectedNode = () => "1 to 64 letters, digits, dots, dashes or underscores, starting with a letter or digit"

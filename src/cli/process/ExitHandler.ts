@@ -7,7 +7,7 @@ import { CliError } from "effect/cli"
 import { ExitWith } from "../CommandErrors.ts"
 import { bug, failed, noCluster, notAllowed, usage } from "../ExitCodes.ts"
 import * as Stdout from "../output/Stdout.ts"
-import { restoreIgnored } from "./IgnoredSignals.ts"
+import { restoreIgnored } from "./SignalsIgnoredAtStart.ts"
 
 interface ExitStatus {
   readonly message: string | null

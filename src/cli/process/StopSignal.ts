@@ -3,7 +3,7 @@
  * second signal cannot interrupt the shutdown. A shutdown that exceeds its timeout is cut short.
  */
 import { Deferred, Effect } from "effect"
-import { ignored } from "./IgnoredSignals.ts"
+import { ignored } from "./SignalsIgnoredAtStart.ts"
 
 const signals = (["SIGINT", "SIGTERM", "SIGHUP"] as const).filter((signal) => !ignored.has(signal))
 

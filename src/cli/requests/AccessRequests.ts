@@ -2,7 +2,7 @@
  * HTTP requests used by the `auth`, `key` and `cluster-key` commands.
  */
 import { Effect, type Option } from "effect"
-import type { LockPage } from "../../api/Locks.ts"
+import type { LockPage } from "../../api/LockEndpoints.ts"
 import { type ApiClient, makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import { failed, notAllowed } from "../ExitCodes.ts"

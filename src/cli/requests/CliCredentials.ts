@@ -10,10 +10,10 @@ import {
   type CredentialsLookup,
   keyFromEnv,
   readKeyFile
-} from "../../client/transport/EnvironmentKey.ts"
+} from "../../client/transport/AccessKeyFromEnv.ts"
 import { withTrustRoots } from "../../client/transport/TrustRoots.ts"
 import { pemOf } from "../../config/ConfigFile.ts"
-import { parse } from "../../net/ClusterKey.ts"
+import { parse } from "../../net/ClusterKeyFile.ts"
 
 export const credentialsFromEnv = (variables: Readonly<Record<string, string | undefined>>): CredentialsLookup => {
   const given = (name: string) => variables[name] === "" ? undefined : variables[name]

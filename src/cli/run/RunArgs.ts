@@ -7,7 +7,7 @@ import { releasedFlags, splitAsReleased, weakensExclusion } from "../../older/cl
 import { UsageError } from "../CommandErrors.ts"
 import { type Flags, flagsInWord, isFlag, joined, type Part, tokenize } from "../flags/Tokenizer.ts"
 import { warn } from "../output/Print.ts"
-import { quoteIfNeeded } from "../output/ShellOutput.ts"
+import { quoteIfNeeded } from "../output/ShellQuoting.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
 
 /** Inserts `--` before the command if it is missing. */

@@ -7,8 +7,8 @@
 import { Effect, Stream } from "effect"
 import { ExitWith } from "../CommandErrors.ts"
 import * as codes from "../ExitCodes.ts"
-import { ignored } from "../process/IgnoredSignals.ts"
-import type { Deadline } from "./Deadline.ts"
+import { ignored } from "../process/SignalsIgnoredAtStart.ts"
+import type { Deadline } from "./CrossProcessDeadline.ts"
 import { codeOf, type Signals } from "./Signals.ts"
 import * as Supervisor from "./Supervisor.ts"
 

@@ -5,7 +5,7 @@
  */
 import { Deferred, Effect, Option } from "effect"
 import { constants } from "node:os"
-import { ignored } from "../process/IgnoredSignals.ts"
+import { ignored } from "../process/SignalsIgnoredAtStart.ts"
 
 /** Signals that terminate a process by default. */
 const terminating = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const

@@ -8,7 +8,7 @@ import { Data, Deferred, Effect, Schema } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
 import { Duplex } from "node:stream"
 import { fileURLToPath } from "node:url"
-import type { Deadline } from "./Deadline.ts"
+import type { Deadline } from "./CrossProcessDeadline.ts"
 
 /** How the command ended. */
 export type Outcome = Data.TaggedEnum<{

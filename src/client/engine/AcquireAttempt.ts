@@ -7,12 +7,12 @@
  */
 import { SessionExpired, WaitTimeout } from "../../api/Problems.ts"
 import type { Acquire, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
-import { type AcquireRequest, waitMillisMax } from "./AcquireRequest.ts"
-import type { Call, CallResult, TimedOut } from "./Call.ts"
+import { type AcquireRequest, waitMillisMax } from "./AcquireRequestParams.ts"
 import { type ClientSession, lostFraction } from "./ClientSession.ts"
 import { graceMillis } from "./Dispatcher.ts"
 import { type Grant, HeldLock } from "./HeldLock.ts"
-import type { OwnedClaim } from "./OwnedClaim.ts"
+import type { Call, CallResult, TimedOut } from "./PendingCall.ts"
+import type { PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 import type { Waiter } from "./SequenceWindow.ts"
 
 /** An acquire that waits for the result of an attempt. */
@@ -46,7 +46,7 @@ export class AcquireAttempt implements Waiter {
   readonly #request: AcquireRequest
   readonly #owner: string
   /** The state shared with other acquires by the same owner. Null unless the caller specified the owner. */
-  readonly #claim: OwnedClaim | null
+  readonly #claim: PerOwnerSerializer | null
   readonly #callers = new Set<AttemptCaller>()
   #call: Call | null = null
   #isSent = false
@@ -56,7 +56,7 @@ export class AcquireAttempt implements Waiter {
   #isGranted = false
   #isOver = false
 
-  constructor(session: ClientSession, request: AcquireRequest, claim: OwnedClaim | null) {
+  constructor(session: ClientSession, request: AcquireRequest, claim: PerOwnerSerializer | null) {
     this.#session = session
     this.#request = request
     this.#owner = request.owner ?? session.nextOwner()

@@ -6,11 +6,11 @@ import { LockHeld, WaitTimeout } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { AcquireError, Unavailable } from "../ClientErrors.ts"
 import { AcquireAttempt, type AttemptCaller } from "./AcquireAttempt.ts"
-import type { AcquireRequest } from "./AcquireRequest.ts"
+import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { closedError, errorOf, overloadedError, unavailableError } from "./CallErrors.ts"
 import { type Dispatcher, requestTimeoutMillis } from "./Dispatcher.ts"
 import type { HeldLock } from "./HeldLock.ts"
-import type { OwnedClaim } from "./OwnedClaim.ts"
+import type { PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 import type { SessionPool } from "./SessionPool.ts"
 
 export interface AcquireListener {
@@ -94,7 +94,7 @@ export class Acquisition implements AttemptCaller {
   }
 
   // A non-blocking acquire would remove this owner's waiter from the queue, so the client reads the lock instead.
-  #readInstead(claim: OwnedClaim): void {
+  #readInstead(claim: PerOwnerSerializer): void {
     const { name: lock } = this.request
     this.#attempt = null
     this.#dispatcher.submit({

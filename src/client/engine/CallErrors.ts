@@ -11,11 +11,11 @@ import {
   Overloaded,
   WaitTimeout
 } from "../../api/Problems.ts"
+import { Forbidden } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import { Forbidden } from "../../api/VersionedProblems.ts"
 import { type AcquireError, Unavailable } from "../ClientErrors.ts"
-import { deadlockMessage, heldMessage, modeConflictMessage } from "../LockMessages.ts"
-import type { AcquireRequest } from "./AcquireRequest.ts"
+import { deadlockMessage, heldMessage, modeConflictMessage } from "../LockErrorMessages.ts"
+import type { AcquireRequest } from "./AcquireRequestParams.ts"
 
 /** Converts a node's rejection of an acquire into a client error whose message uses the client's option names. */
 export const errorOf = (

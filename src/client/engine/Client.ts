@@ -7,10 +7,10 @@
  */
 import { Clock, Context, Effect, FiberSet, Latch, Layer, Random, type Stream, Tracer } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
-import type { LockView } from "../../api/Locks.ts"
+import type { LockView } from "../../api/LockEndpoints.ts"
 import type { InvalidRequest } from "../../api/Problems.ts"
+import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
-import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "../ClientErrors.ts"
 import type { EngineOptions } from "../ClientOptions.ts"
 import type { Freed, FreeError, FreeRequest } from "../ForceRelease.ts"
@@ -23,17 +23,17 @@ import {
   isToken,
   millisOf,
   ttlMillisDefault
-} from "../LockOptions.ts"
+} from "../LockOptionsValidation.ts"
 import { ClientTransport } from "../transport/ClientTransport.ts"
-import type { AcquireRequest } from "./AcquireRequest.ts"
+import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { type AcquireListener, Acquisition } from "./Acquisition.ts"
-import type { CallResult } from "./Call.ts"
 import { closedError, overloadedError, unavailableError } from "./CallErrors.ts"
 import type { Fork } from "./ClientSession.ts"
 import { Connector } from "./Connector.ts"
 import { Dispatcher, requestTimeoutMillis, tickMillis } from "./Dispatcher.ts"
 import type { HeldLock } from "./HeldLock.ts"
 import { Outbox } from "./Outbox.ts"
+import type { CallResult } from "./PendingCall.ts"
 import { SessionPool } from "./SessionPool.ts"
 
 /** Restores the caller's interruptibility, as in `Effect.uninterruptibleMask`. */

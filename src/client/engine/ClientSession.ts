@@ -7,16 +7,16 @@
  * ends the session in the cluster once all holders have stopped.
  */
 import { Effect } from "effect"
-import type { SessionId } from "../../api/Fields.ts"
+import type { SessionId } from "../../api/FieldSchemas.ts"
 import { SessionExpired } from "../../api/Problems.ts"
 import type { Notice, Operation, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { WaitGroup } from "../../data/WaitGroup.ts"
-import { unsupportedField } from "../../older/client/OlderNode.ts"
+import { unsupportedField } from "../../older/client/LegacyRequestTranslation.ts"
 import type { LossReason } from "../ClientErrors.ts"
-import type { Call, CallResult, CallSession } from "./Call.ts"
 import type { Dispatcher } from "./Dispatcher.ts"
-import { OwnedClaims } from "./OwnedClaim.ts"
+import type { Call, CallResult, CallSession } from "./PendingCall.ts"
+import { OwnedClaims } from "./PerOwnerSerializer.ts"
 import { SequenceWindow } from "./SequenceWindow.ts"
 
 /** Runs an effect until the client closes or the returned function is called. */

@@ -9,8 +9,8 @@
 import type { Group, Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
-import type { Call, CallOptions, CallSession } from "./Call.ts"
 import type { Outbox } from "./Outbox.ts"
+import type { Call, CallOptions, CallSession } from "./PendingCall.ts"
 
 export interface DispatcherOptions {
   readonly clock: LeaseClock["Service"]

@@ -8,10 +8,10 @@ import { Effect } from "effect"
 import type { Notice as NoticeMessage } from "../../api/rpc/StreamProtocol.ts"
 import { LockLost, type LossReason } from "../ClientErrors.ts"
 import type { Notice } from "../RevocationNotice.ts"
-import type { CallResult } from "./Call.ts"
 import { notKeptMessage } from "./CallErrors.ts"
 import { type ClientSession, type GrantId, type Handle, lostFraction } from "./ClientSession.ts"
-import type { OwnedClaim } from "./OwnedClaim.ts"
+import type { CallResult } from "./PendingCall.ts"
+import type { PerOwnerSerializer } from "./PerOwnerSerializer.ts"
 
 /**
  * The state of a lock. Without a successful renewal, it changes from `"held"` to `"jeopardy"` after two thirds of the
@@ -32,7 +32,7 @@ export interface Grant extends GrantId {
   /** The time on the lease clock at which `maxHold` ends the lock. `Infinity` if `maxHold` is not set. */
   readonly holdLostAt: number
   /** Set if the caller specified the owner, in which case other handles may share the grant. */
-  readonly claim: OwnedClaim | null
+  readonly claim: PerOwnerSerializer | null
 }
 
 /** The loss reasons after which the grant may still exist in the cluster, so that a release must be sent. */

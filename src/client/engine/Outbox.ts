@@ -4,7 +4,7 @@
  * A busy client waits here once per batch. A `Queue` would do the same job, but creates several effects for each wait.
  */
 import { Effect, type Scheduler } from "effect"
-import type { Call } from "./Call.ts"
+import type { Call } from "./PendingCall.ts"
 
 export class Outbox {
   readonly #scheduler: Scheduler.SchedulerDispatcher

@@ -5,7 +5,7 @@
  */
 import { Effect, Latch } from "effect"
 import { WaitGroup } from "../../data/WaitGroup.ts"
-import type { AcquireRequest } from "./AcquireRequest.ts"
+import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { ClientSession, type SessionOptions } from "./ClientSession.ts"
 
 type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label">

@@ -2,7 +2,7 @@
  * Runs an acquire as a promise. It calls the engine directly, because a fiber would cost more than the acquire itself.
  */
 import { InvalidRequest } from "../../api/Problems.ts"
-import type { AcquireRequest } from "../engine/AcquireRequest.ts"
+import type { AcquireRequest } from "../engine/AcquireRequestParams.ts"
 import type { AcquireListener } from "../engine/Acquisition.ts"
 import type { Client } from "../engine/Client.ts"
 import type { HeldLock } from "../engine/HeldLock.ts"

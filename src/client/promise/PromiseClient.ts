@@ -11,7 +11,7 @@ import { Client as Engine } from "../engine/Client.ts"
 import type { HeldLock } from "../engine/HeldLock.ts"
 import { forceRelease, type Freed } from "../ForceRelease.ts"
 import { isLockEvent } from "../LockEvents.ts"
-import { inLockOrder, readRequest, remainingWait } from "../LockOptions.ts"
+import { inLockOrder, readRequest, remainingWait } from "../LockOptionsValidation.ts"
 import {
   checkNames,
   checkOptions,

@@ -6,7 +6,7 @@
  */
 import { runWhileHolding } from "../EnclosingLocks.ts"
 import { checkOnRead, type HeldLock } from "../engine/HeldLock.ts"
-import { gettersFor } from "../HandleGetters.ts"
+import { gettersFor } from "../LockHandleGetters.ts"
 import type { Lock } from "./Types.ts"
 
 const release = (held: HeldLock): Promise<void> => new Promise((resolve) => held.release(resolve))

@@ -4,8 +4,8 @@
  */
 import { Context, type Effect, type Scope, type Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
+import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Group, Outcome } from "../../api/rpc/StreamProtocol.ts"
-import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import type { NoAnswer, NoNodeAnswers } from "../ClientErrors.ts"
 
 export interface Link {

@@ -3,8 +3,8 @@
  * running program can rotate its key.
  */
 import { Clock, Context, Effect, Layer, Result, Stream } from "effect"
-import * as AccessKey from "../../access/AccessKey.ts"
-import { claimedExpiryOf, isIdentityToken, tokenBytesMax } from "../../access/IdentityToken.ts"
+import * as AccessKeyFormat from "../../access/AccessKeyFormat.ts"
+import { claimedExpiryOf, isIdentityToken, tokenBytesMax } from "../../access/IdentityTokenFormat.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { CredentialsError, NoAnswer } from "../ClientErrors.ts"
 import { ClientTransport } from "./ClientTransport.ts"
@@ -42,7 +42,7 @@ export const CurrentCredentials = Context.Reference<Effect.Effect<ReadonlyArray<
 
 export const credentialsFromKey = (text: string): Result.Result<Credentials, string> => {
   const key = text.trim()
-  if (!isIdentityToken(key)) return Result.map(AccessKey.parse(key), ({ pin }) => ({ pin, key, own: null }))
+  if (!isIdentityToken(key)) return Result.map(AccessKeyFormat.parse(key), ({ pin }) => ({ pin, key, own: null }))
   return key.length <= tokenBytesMax
     ? Result.succeed({ pin: null, key, own: null })
     : Result.fail(`is an identity token of more than ${tokenBytesMax} bytes, which nodes reject`)

@@ -7,14 +7,14 @@
  */
 import { Deferred, Effect, FiberSet, Layer, Queue, Redacted, Schema, Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
+import { isNotAllowed, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Group, Operation } from "../../api/rpc/StreamProtocol.ts"
-import { isNotAllowed, type NotAllowed } from "../../api/VersionedProblems.ts"
 import { CurrentHostNames } from "../../net/HostNames.ts"
-import { NodeVersion } from "../../older/client/NodeVersion.ts"
+import { NodeVersion } from "../../older/client/NodeVersionTracker.ts"
 import { NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.ts"
 import { WatchCursor } from "../WatchCursor.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
-import { describeHttpError } from "./HttpErrors.ts"
+import { describeHttpError } from "./ConnectionErrorHints.ts"
 import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
 import type { HttpNode } from "./NodeUrl.ts"
 

@@ -4,13 +4,13 @@
 import { Effect, Layer, Option, Queue, Stream } from "effect"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
 import type { WatchEvent } from "../../api/Events.ts"
-import type { NotAllowed } from "../../api/VersionedProblems.ts"
-import { toLegacyBatch } from "../../older/client/OlderNode.ts"
+import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
+import { toLegacyBatch } from "../../older/client/LegacyRequestTranslation.ts"
 import { NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
 import { watchEvents, type WatchUpdate } from "../RpcWatch.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
-import { expandNodes } from "./NodeResolution.ts"
-import * as StreamLink from "./StreamLink.ts"
+import { expandNodes } from "./DnsDiscovery.ts"
+import * as StreamProtocolClient from "./StreamProtocolClient.ts"
 
 /** The timeout for a node's first response. */
 const responseMillisMax = 3_000
@@ -50,27 +50,27 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: str
   const noAnswer = (why: string) => new NoAnswer({ address, why })
   // The leader's address comes from a node and may be malformed.
   if (to === null) return yield* noAnswer("invalid address")
-  const latest = yield* Effect.mapError(StreamLink.open(to, onOutcomes), noAnswer)
+  const latest = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes), noAnswer)
   const isOlder = yield* awaitReady(latest).pipe(
     Effect.as(false),
     Effect.catch((why) => latest.isVersionRejected() ? Effect.succeed(true) : Effect.fail(noAnswer(why)))
   )
   if (!isOlder) return toLink(latest, address, noAnswer)
-  const older = yield* Effect.mapError(StreamLink.open(to, onOutcomes, 1), noAnswer)
+  const older = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes, 1), noAnswer)
   yield* Effect.mapError(awaitReady(older), noAnswer)
   const link = toLink(older, address, noAnswer)
   return { ...link, send: (groups) => Effect.suspend(() => link.send(toLegacyBatch(groups, address, onOutcomes))) }
 })
 
 /** Waits, with a timeout, for the node's first frame, which reports the leader. */
-const awaitReady = (link: StreamLink.StreamLink): Effect.Effect<void, string> =>
+const awaitReady = (link: StreamProtocolClient.StreamProtocolClient): Effect.Effect<void, string> =>
   Effect.timeoutOrElse(link.ready, {
     duration: responseMillisMax,
     orElse: () => Effect.fail(`no response within ${responseMillisMax / 1000} s`)
   })
 
 const toLink = (
-  link: StreamLink.StreamLink,
+  link: StreamProtocolClient.StreamProtocolClient,
   address: string,
   noAnswer: (why: string) => NoAnswer
 ): Link => ({

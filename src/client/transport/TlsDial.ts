@@ -4,14 +4,14 @@
 import { Effect } from "effect"
 import { isIP } from "node:net"
 import type { HostAndPort } from "../../api/Address.ts"
-import { defaultServerName, operatorProtocols, serverNameOf } from "../../net/ClientHello.ts"
-import { pinOf } from "../../net/ClusterKey.ts"
+import { pinOf } from "../../net/ClusterKeyFile.ts"
 import * as HostNames from "../../net/HostNames.ts"
 import { anonymousContext, type MinVersion } from "../../net/SecureContexts.ts"
 import * as Tls from "../../net/Tls.ts"
+import { defaultServerName, operatorProtocols, serverNameOf } from "../../net/TlsClientHelloHints.ts"
 import { codeOf, CredentialsError } from "../ClientErrors.ts"
+import { untrustedCertificate } from "./ConnectionErrorHints.ts"
 import type { Credentials } from "./Credentials.ts"
-import { untrustedCertificate } from "./HttpErrors.ts"
 
 /** A node and the IP addresses that its host name resolves to. */
 export interface ResolvedNode extends HostAndPort {

@@ -6,10 +6,10 @@
 import { Config, Effect, Option, Result } from "effect"
 import { X509Certificate } from "node:crypto"
 import { readFile } from "node:fs/promises"
-import { isIdentityToken } from "../../access/IdentityToken.ts"
+import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { pemOf } from "../../config/ConfigFile.ts"
-import { pinOf } from "../../net/ClusterKey.ts"
+import { pinOf } from "../../net/ClusterKeyFile.ts"
 import { CredentialsError } from "../ClientErrors.ts"
 import type { Credentials } from "./Credentials.ts"
 

@@ -5,7 +5,7 @@
 import type { Scenario } from "../Permalink.ts"
 import type { UserAction } from "../UserActions.ts"
 import type { Node, World } from "../World.ts"
-import type { Rule } from "./Rules.ts"
+import type { Rule } from "./RaftRuleReferences.ts"
 
 export interface Step {
   readonly prompt: string

@@ -2,7 +2,7 @@
 import type { World } from "../World.ts"
 import { down, isLeader, leaderOf, leadersOf } from "../WorldQueries.ts"
 import { type Chapter, elected, first, noActions } from "./Chapter.ts"
-import { rules } from "./Rules.ts"
+import { rules } from "./RaftRuleReferences.ts"
 
 /** Detects a split vote: at least two nodes are candidates in the same term, and every running node has voted. */
 const isSplit = ({ nodes }: World): boolean => {

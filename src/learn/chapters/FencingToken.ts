@@ -2,7 +2,7 @@
 import { clientOf, type World } from "../World.ts"
 import { holds, isQueued } from "../WorldQueries.ts"
 import { type Chapter, elected } from "./Chapter.ts"
-import { rules } from "./Rules.ts"
+import { rules } from "./RaftRuleReferences.ts"
 
 const hasWritten = ({ storage }: World, name: string): boolean =>
   storage.writes.some(({ by, isRejected }) => by === name && !isRejected)

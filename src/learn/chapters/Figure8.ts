@@ -6,7 +6,7 @@ import type { UserAction } from "../UserActions.ts"
 import type { World } from "../World.ts"
 import { holds, isFullyReplicated, leaderOf, nodesWithEntry } from "../WorldQueries.ts"
 import type { Chapter } from "./Chapter.ts"
-import { rules } from "./Rules.ts"
+import { rules } from "./RaftRuleReferences.ts"
 
 /** The user actions that reproduce Figure 8 of the Raft paper, where S1 is node1 and S5 is node5. */
 const before: ReadonlyArray<readonly [at: number, ...actions: ReadonlyArray<UserAction>]> = [

@@ -2,7 +2,7 @@
 import { isRemoved } from "../../raft/RaftState.ts"
 import { isFullyReplicated, isMembershipCommitted, leaderOf, leadersOf, learnersOf, votersOf } from "../WorldQueries.ts"
 import { type Chapter, elected, first, noActions } from "./Chapter.ts"
-import { rules } from "./Rules.ts"
+import { rules } from "./RaftRuleReferences.ts"
 
 export const members: Chapter = {
   id: "members",

@@ -2,7 +2,7 @@
 import type { World } from "../World.ts"
 import { holds, isFullyReplicated, isLeader, isolatedNode, leaderOf, leadersOf } from "../WorldQueries.ts"
 import { type Chapter, elected, first, noActions } from "./Chapter.ts"
-import { rules } from "./Rules.ts"
+import { rules } from "./RaftRuleReferences.ts"
 
 const isIsolatedLeader = (world: World): boolean => {
   const alone = isolatedNode(world)

@@ -2,7 +2,7 @@
 import { timings } from "../World.ts"
 import { down, holds, isFullyReplicated, isQueued, leaderOf, runningFollowers, unansweredFor } from "../WorldQueries.ts"
 import { type Chapter, elected, first } from "./Chapter.ts"
-import { rules } from "./Rules.ts"
+import { rules } from "./RaftRuleReferences.ts"
 
 /** How long a request must go unanswered before the user can tell that it is stuck: two round trips, plus a margin. */
 const responseMillis = 5 * timings.delay

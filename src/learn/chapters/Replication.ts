@@ -1,7 +1,7 @@
 /** Chapter 3: how an entry is replicated from the leader's log to all others. */
 import { holds, isFullyReplicated, isQueued, leaderOf, runningFollowers } from "../WorldQueries.ts"
 import { type Chapter, elected, first } from "./Chapter.ts"
-import { rules } from "./Rules.ts"
+import { rules } from "./RaftRuleReferences.ts"
 
 export const replication: Chapter = {
   id: "replication",

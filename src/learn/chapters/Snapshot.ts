@@ -9,7 +9,7 @@ import {
   runningFollowers
 } from "../WorldQueries.ts"
 import { type Chapter, elected, first } from "./Chapter.ts"
-import { rules } from "./Rules.ts"
+import { rules } from "./RaftRuleReferences.ts"
 
 export const snapshot: Chapter = {
   id: "snapshot",

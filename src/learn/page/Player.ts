@@ -2,9 +2,9 @@
  * Playback: advances, pauses and rewinds the timeline.
  */
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks"
+import { Timeline } from "../ActionTimeline.ts"
 import type { Scenario } from "../Permalink.ts"
 import { rateOf } from "../PlaybackSpeed.ts"
-import { Timeline } from "../Timeline.ts"
 import type { UserAction } from "../UserActions.ts"
 import type { World } from "../World.ts"
 

@@ -12,7 +12,7 @@ import type { Claim } from "../Claim.ts"
 import type { LockState } from "../LockState.ts"
 import { bytesOfKey } from "../RecordList.ts"
 import type { Session } from "../Session.ts"
-import { type ClaimImage, type ClaimKey, imageOf } from "./KeyView.ts"
+import { type ClaimImage, type ClaimKey, imageOf } from "./LocksAsEtcdKeys.ts"
 
 export interface Change {
   readonly revision: number

@@ -12,9 +12,9 @@ import type { FencingToken, LockMode, LockName, RequestId, SessionHash } from ".
 import { Lock } from "../Lock.ts"
 import type { Deadlock, InCircle } from "../LockReply.ts"
 import type { LockState } from "../LockState.ts"
-import { addClaim, addLock, addSession } from "../RecordInsertion.ts"
 import { Session } from "../Session.ts"
 import type { Outcome, ReleaseOutcome } from "../SessionDedup.ts"
+import { addClaim, addLock, addSession } from "../TableInsertion.ts"
 import {
   claimFlags,
   extensionCodec,

@@ -6,8 +6,8 @@
  */
 import { ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
 import { crc32 } from "../../data/Checksum.ts"
-import { collectDelayedLocks } from "../AfterRestore.ts"
 import { LockState } from "../LockState.ts"
+import { collectDelayedLocks } from "../StateAfterRestore.ts"
 import {
   blockLengthBytes,
   checksumBytes,

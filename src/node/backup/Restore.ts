@@ -12,13 +12,13 @@ import { basename } from "node:path"
 import { empty, initialWithAuthentication } from "../../access/AccessState.ts"
 import { AccessTable } from "../../access/AccessTable.ts"
 import { describeFileError } from "../../config/FileErrors.ts"
-import type { AfterRestore } from "../../lock/AfterRestore.ts"
 import type { SnapshotReader } from "../../lock/LockTable.ts"
+import type { AfterRestore } from "../../lock/StateAfterRestore.ts"
 import { ClusterId, type NodeId } from "../../raft/Membership.ts"
+import * as IncompleteRestoreMarker from "../../storage/log/IncompleteRestoreMarker.ts"
 import { attempt } from "../../storage/log/LogErrors.ts"
-import * as LogFile from "../../storage/log/LogFile.ts"
 import * as LogStoreSqlite from "../../storage/log/LogStoreSqlite.ts"
-import * as RestoreMarker from "../../storage/log/RestoreMarker.ts"
+import * as SqliteLogFile from "../../storage/log/SqliteLogFile.ts"
 import { LogStore } from "../../storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../storage/SnapshotStore.ts"
@@ -47,7 +47,7 @@ export const restore = Effect.fnUntraced(function*(backup: Backup, options: Opti
   yield* requireEmpty(dataDir)
   const facts = yield* renew(backup, { time: 0, tokensAbove, grantNow })
   const clusterId = yield* newClusterId
-  yield* attempt(dataDir, () => RestoreMarker.mark(dataDir))
+  yield* attempt(dataDir, () => IncompleteRestoreMarker.mark(dataDir))
   yield* Effect.provide(write(backup, clusterId, options), storesIn(options))
   return { ...facts, clusterId, isClosed: backup.access.isClosed } satisfies Restored
 })
@@ -60,8 +60,8 @@ const requireEmpty = Effect.fnUntraced(function*(dataDir: string) {
     Effect.catchIf(({ reason }) => reason._tag === "NotFound", () => Effect.succeed(noNames)),
     Effect.mapError((error) => new BackupRefused({ message: `${dataDir} cannot be used: ${describeFileError(error)}` }))
   )
-  if (names.includes(RestoreMarker.name)) return
-  if (names.includes(basename(LogFile.pathIn(dataDir)))) {
+  if (names.includes(IncompleteRestoreMarker.name)) return
+  if (names.includes(basename(SqliteLogFile.pathIn(dataDir)))) {
     const message = `${dataDir} already contains a node's data and was not modified: start that node, or choose ` +
       "another directory."
     return yield* new BackupRefused({ message })
@@ -81,7 +81,7 @@ const newClusterId = Effect.gen(function*() {
 const storesIn = ({ dataDir, nodeId }: Options) =>
   SnapshotStoreFile.layer({ dataDir }).pipe(
     Layer.provideMerge(
-      LogStoreSqlite.layer({ dataDir, nodeId, prepare: attempt(dataDir, () => RestoreMarker.clear(dataDir)) })
+      LogStoreSqlite.layer({ dataDir, nodeId, prepare: attempt(dataDir, () => IncompleteRestoreMarker.clear(dataDir)) })
     )
   )
 
@@ -99,7 +99,7 @@ const write = Effect.fnUntraced(function*(backup: Backup, clusterId: ClusterId, 
   const snapshot = { ...position, configIndex: index, membership: { clusterId, members } }
   yield* snapshots.write(snapshot, blocksOf(table.snapshot(undefined, partsOf(access))))
   yield* log.write({ hardState: { term, votedFor: null }, reset: position, entries: [] })
-  yield* attempt(dataDir, () => RestoreMarker.unmark(dataDir))
+  yield* attempt(dataDir, () => IncompleteRestoreMarker.unmark(dataDir))
 })
 
 const blocksOf = (reader: SnapshotReader) =>

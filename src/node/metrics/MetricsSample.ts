@@ -7,7 +7,7 @@ import type { NodeId } from "../../raft/Membership.ts"
 import { isLeading, membersOf } from "../../raft/RaftState.ts"
 import { inboxLengthMax } from "../Inbox.ts"
 import { type NodeStatus, statusOf } from "../NodeStatus.ts"
-import type { Replica } from "../Replica.ts"
+import type { Replica } from "../ReplicaAssembly.ts"
 import type { NodeMetrics } from "./NodeMetrics.ts"
 
 export interface PeerReading {

@@ -7,11 +7,11 @@ import type { Action } from "../../raft/Action.ts"
 import type { LogIndex } from "../../raft/Entry.ts"
 import * as RaftCore from "../../raft/RaftCore.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
-import type { Step } from "../../raft/Step.ts"
+import type { Step } from "../../raft/StepResult.ts"
 import type { Applier } from "../Applier.ts"
 import type { Environment } from "../Environment.ts"
 import type { LockStore } from "../LockStore.ts"
-import type { Requests } from "./Requests.ts"
+import type { Requests } from "./PendingRequests.ts"
 
 interface Dependencies {
   readonly applier: Pick<Applier, "index" | "time">

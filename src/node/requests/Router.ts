@@ -3,12 +3,12 @@
  * until a leader is reachable. This module implements both ends of forwarding, including retries and timeouts.
  */
 import { Effect, Queue } from "effect"
-import { readable, responseForOldLeader } from "../../older/node/OldMembers.ts"
+import { readable, responseForOldLeader } from "../../older/node/MixedVersionGate.ts"
 import type { Term } from "../../raft/Entry.ts"
 import * as Leadership from "../../raft/Leadership.ts"
+import * as LeadershipTransfer from "../../raft/LeadershipTransfer.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { isLeading, leaderOf, type Leading, type RaftState } from "../../raft/RaftState.ts"
-import * as Transfer from "../../raft/Transfer.ts"
 import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 import { bodyBytesMax } from "../../transport/Frame.ts"
 import type { PeerMessage, PeerMessageOf } from "../../transport/PeerMessage.ts"
@@ -21,7 +21,6 @@ import type { MemoryQuota } from "../MemoryQuota.ts"
 import type { Outbox } from "../peers/Outbox.ts"
 import type { Peers } from "../peers/Peers.ts"
 import { parentOf } from "../tracing/Tracing.ts"
-import { RequestDedup } from "./RequestDedup.ts"
 import {
   forwardedDeadline,
   type LeaderOfTerm,
@@ -30,7 +29,8 @@ import {
   type Outcome,
   type Pending,
   type Requests
-} from "./Requests.ts"
+} from "./PendingRequests.ts"
+import { RequestDedup } from "./RequestDedup.ts"
 
 /** Pending requests may need to be retried or timed out. */
 export interface RetryDue {
@@ -77,7 +77,7 @@ export class Router {
    */
   retries(before: RaftState, after: RaftState, isRetryDue: boolean, appliedTerm: Term): ReadonlyArray<Pending> {
     const hasChanged = before.term !== after.term || leaderOf(before) !== leaderOf(after) ||
-      Transfer.isRunning(before) !== Transfer.isRunning(after)
+      LeadershipTransfer.isRunning(before) !== LeadershipTransfer.isRunning(after)
     const to = hasChanged || isRetryDue ? this.#reachableLeader(after) : null
     if (to === null) return []
     // A request in this node's own log stays there for as long as the node is leader.
@@ -174,7 +174,7 @@ export class Router {
 
   #acceptLocal(state: Leading, pending: Pending): boolean {
     // During a leadership transfer, commands wait for the next leader (dissertation §3.10).
-    if ("command" in pending.operation && Transfer.isRunning(state)) return false
+    if ("command" in pending.operation && LeadershipTransfer.isRunning(state)) return false
     this.#markSent(pending, { leader: state.self, term: state.term })
     if (hasLogCapacity(state, pending)) return this.#reserveMemory(state, pending)
     this.#reject(pending, "overloaded")
@@ -185,8 +185,9 @@ export class Router {
   #acceptForwarded(state: Leading, pending: Pending): boolean {
     const { operation, request, targetTerm = state.term } = pending
     const isCommand = "command" in operation
-    if (isCommand && (targetTerm !== state.term || Transfer.isRunning(state))) this.#reject(pending, "not-leader")
-    else if (!hasLogCapacity(state, pending)) this.#reject(pending, "overloaded")
+    if (isCommand && (targetTerm !== state.term || LeadershipTransfer.isRunning(state))) {
+      this.#reject(pending, "not-leader")
+    } else if (!hasLogCapacity(state, pending)) this.#reject(pending, "overloaded")
     else if (isCommand && !this.#dedup.add(request)) this.#deps.requests.remove(request)
     else if (this.#reserveMemory(state, pending)) {
       this.#markSent(pending, { leader: state.self, term: state.term })

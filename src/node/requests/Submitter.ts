@@ -6,8 +6,8 @@ import { Effect, Queue, type Scope, type Tracer } from "effect"
 import type { Answer, Reply } from "../Command.ts"
 import type { Environment } from "../Environment.ts"
 import { RequestFailed } from "../NodeErrors.ts"
-import * as RenewalPacer from "./RenewalPacer.ts"
-import { makePending, type Operation, type Outcome, type Pending, type Requests } from "./Requests.ts"
+import { makePending, type Operation, type Outcome, type Pending, type Requests } from "./PendingRequests.ts"
+import * as RenewalBatcher from "./RenewalBatcher.ts"
 
 /** A request from a local caller. */
 export interface Submitted {
@@ -39,7 +39,7 @@ export const make = Effect.fnUntraced(function*(
   requests: Requests,
   inbox: Queue.Enqueue<Submitted>
 ): Effect.fn.Return<Submitter, never, Scope.Scope> {
-  const pacer = yield* RenewalPacer.make((pending) => {
+  const pacer = yield* RenewalBatcher.make((pending) => {
     // While the pacer held the request, it may have been sent or settled.
     if (!requests.isUnsent(pending) || Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })) return
     requests.remove(pending.request)

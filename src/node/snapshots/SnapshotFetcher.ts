@@ -9,7 +9,7 @@ import { Event } from "../../raft/Event.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { RaftMessage } from "../../raft/RaftMessage.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
-import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import {
   type IncomingSnapshot,
   type SnapshotStore,

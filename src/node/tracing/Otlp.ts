@@ -5,8 +5,8 @@
 import { Clock, ConfigProvider, Effect, Layer, type Scope, type Tracer } from "effect"
 import { FetchHttpClient, HttpClient, HttpClientError, type HttpClientRequest } from "effect/http"
 import { OtlpExporter, OtlpSerialization, OtlpTracer } from "effect/observability"
+import { version } from "../../config/ReleaseVersion.ts"
 import type { TraceSettings } from "../../config/TraceSettings.ts"
-import { version } from "../../config/Version.ts"
 import * as Tracing from "./Tracing.ts"
 
 /** How long a stopping node waits for its last spans to be accepted. */

@@ -10,8 +10,8 @@ import type { Entry, LogIndex, Term } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
 import type { Command } from "../Command.ts"
-import type { Outcome, Pending } from "../requests/Requests.ts"
-import { commandNames, type Interruption, noResponseNames, responseNames } from "./PublicNames.ts"
+import type { Outcome, Pending } from "../requests/PendingRequests.ts"
+import { commandNames, type Interruption, noResponseNames, responseNames } from "./SpanAttributeValues.ts"
 import { type Attributes, traceparentOf, type Tracing } from "./Tracing.ts"
 
 /** The trace of one request. */

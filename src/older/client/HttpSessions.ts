@@ -3,11 +3,11 @@
  * them. The client puts the ID in the URL only for nodes of the first release, which accept it nowhere else.
  */
 import { Effect } from "effect"
-import type { SessionId } from "../../api/Fields.ts"
+import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Operation, Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { ApiClient, InSession, NodeClient } from "../../client/transport/HttpOperations.ts"
-import { NodeVersion } from "./NodeVersion.ts"
-import { unsupportedField } from "./OlderNode.ts"
+import { unsupportedField } from "./LegacyRequestTranslation.ts"
+import { NodeVersion } from "./NodeVersionTracker.ts"
 
 export const renewSession = ({ client, version }: NodeClient, session: SessionId) =>
   version.either(

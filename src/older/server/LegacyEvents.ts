@@ -3,7 +3,7 @@
  * enum value that they do not know.
  */
 import type { WatchEvent } from "../../api/Events.ts"
-import type { History } from "../../api/LockDiagnostics.ts"
+import type { History } from "../../api/ExplainAndHistorySchemas.ts"
 
 /** Reports a force-release as `max-hold`, because clients of the first release do not know the reason `freed`. */
 const known = <Reason>(reason: Reason): Reason | "max-hold" => reason === "freed" ? "max-hold" : reason

@@ -4,8 +4,8 @@
  */
 import { Effect } from "effect"
 import type { IncomingHttpHeaders } from "node:http2"
+import type { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { type Caller, type Credential, credentialIn, withCredential } from "../../server/access/Caller.ts"
-import type { Guard } from "../../server/access/Guard.ts"
 import type { Client } from "./Backend.ts"
 import { fromProblem, invalid } from "./Errors.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"

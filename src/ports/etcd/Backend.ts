@@ -4,18 +4,18 @@
 import { Effect, Semaphore } from "effect"
 import type { SecureRandom } from "effect/crypto"
 import type { Limits } from "../../api/Limits.ts"
+import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
+import type { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { type Caller, CurrentCaller } from "../../server/access/Caller.ts"
-import type { Guard } from "../../server/access/Guard.ts"
-import type { LocalNode } from "../../server/LocalNode.ts"
+import type { LocalNode } from "../../server/LocalNodeState.ts"
 import type { Locks } from "../../server/locks/Locks.ts"
 import type { SessionOperation } from "../../server/locks/SessionOperations.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
-import { sessionOf } from "./Leases.ts"
+import { sessionOf } from "./LeaseIds.ts"
 
 export interface Backend {
   readonly locks: Locks["Service"]

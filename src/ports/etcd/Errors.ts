@@ -4,11 +4,11 @@
  */
 import { Effect } from "effect"
 import { InvalidRequest, NoLeader, OutcomeUnknown, Overloaded, SessionExpired } from "../../api/Problems.ts"
+import { isNotAllowed, type NotAllowed, Unauthenticated } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import { isNotAllowed, type NotAllowed, Unauthenticated } from "../../api/VersionedProblems.ts"
-import type { KeysRejected } from "../../lock/keys/KeySchema.ts"
+import type { KeysRejected } from "../../lock/keys/EtcdTxnSchemas.ts"
 import { restoreMessage } from "../../server/locks/PostRestoreDelay.ts"
-import { portMessage } from "../../server/RejectionLog.ts"
+import { portMessage } from "../../server/RejectedRequestLog.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"
 
 export const leaseNotFound = (): GrpcError => new GrpcError("notFound", "etcdserver: requested lease not found")

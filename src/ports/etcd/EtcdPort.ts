@@ -9,7 +9,7 @@ import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLim
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
-import * as Port from "../Port.ts"
+import * as ListenerSetup from "../ListenerSetup.ts"
 import * as Dispatcher from "./Dispatcher.ts"
 
 export interface Options {
@@ -23,9 +23,9 @@ export const layer = (options: Options) =>
   Layer.effectDiscard(Effect.gen(function*() {
     const settings = { maxConcurrentStreams: Dispatcher.callsPerConnectionMax, enablePush: false }
     const server = createServer({ settings })
-    const limiter = yield* Port.makeLimiter({ protocol: "h2", connectionsMax: options.connectionsMax })
+    const limiter = yield* ListenerSetup.makeLimiter({ protocol: "h2", connectionsMax: options.connectionsMax })
     yield* accept(server, limiter)
-    yield* Port.listen(server, "etcd", options)
+    yield* ListenerSetup.listen(server, "etcd", options)
   }))
 
 /** How many calls one connection may start before yielding the event loop to other connections. */

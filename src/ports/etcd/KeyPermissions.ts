@@ -6,7 +6,7 @@
  * only on that lock. The state machine rejects such a read if the range also contains a lock hidden from the account.
  */
 import type { LockPermission, Permissions } from "../../access/Permissions.ts"
-import type { KeyRange } from "../../lock/keys/KeySchema.ts"
+import type { KeyRange } from "../../lock/keys/EtcdTxnSchemas.ts"
 import type { Backend, Client } from "./Backend.ts"
 import { fromProblem, hiddenLock } from "./Errors.ts"
 import { prefixOf, queueLockOf, splitKey } from "./KeyRanges.ts"

@@ -3,7 +3,7 @@
  * clients compute the end of a prefix range by incrementing its last byte.
  */
 import { isUtf8 } from "node:buffer"
-import type { KeyRange } from "../../lock/keys/KeySchema.ts"
+import type { KeyRange } from "../../lock/keys/EtcdTxnSchemas.ts"
 import { invalid } from "./Errors.ts"
 
 /** Decodes a key or lock name. Throws if the bytes are not valid UTF-8. */

@@ -8,14 +8,14 @@
 import { Effect } from "effect"
 import { NodeTooOld } from "../../api/Problems.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
-import type { KeyGet, KeyOutcome, KeysDone, KeyTxn, KeyValue } from "../../lock/keys/KeySchema.ts"
-import { isWrite } from "../../lock/keys/KeyTxnRules.ts"
+import { isWrite } from "../../lock/keys/EtcdTxnRules.ts"
+import type { KeyGet, KeyOutcome, KeysDone, KeyTxn, KeyValue } from "../../lock/keys/EtcdTxnSchemas.ts"
 import * as LegacyKv from "../../older/ports/etcd/LegacyKv.ts"
 import { asClient, type Backend, type Client, perform } from "./Backend.ts"
 import { fromProblem, fromRejection, leaseNotFound, validate } from "./Errors.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
 import { queueLockOf } from "./KeyRanges.ts"
-import { toKeyTxn, toRange, toResponse } from "./KeyRequests.ts"
+import { toKeyTxn, toRange, toResponse } from "./KvRequestTranslation.ts"
 import type * as Messages from "./Messages.ts"
 
 /** Called when a newly created key has to wait in a lock's queue. `revision` is the key's create revision. */

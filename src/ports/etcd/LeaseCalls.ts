@@ -6,7 +6,7 @@ import { NodeTooOld, SessionExpired } from "../../api/Problems.ts"
 import { asClient, type Backend, type Client, leaseSession, localHeader, perform } from "./Backend.ts"
 import { fromProblem, leaseNotFound } from "./Errors.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"
-import { ownerOf, queueKey, randomLease } from "./Leases.ts"
+import { ownerOf, queueKey, randomLease } from "./LeaseIds.ts"
 
 const seconds = (millis: number): number => Math.floor(millis / 1000)
 

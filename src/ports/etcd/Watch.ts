@@ -3,15 +3,15 @@
  * skips an event: it either delivers every event from its start revision on, or is canceled.
  */
 import { Deferred, Effect, Fiber, Schedule, type Scope, Stream } from "effect"
-import type { KeyEvent, KeyRange } from "../../lock/keys/KeySchema.ts"
+import type { KeyEvent, KeyRange } from "../../lock/keys/EtcdTxnSchemas.ts"
 import * as LegacyWatch from "../../older/ports/etcd/LegacyWatch.ts"
 import { type Backend, type Client, localHeader, queryLocal } from "./Backend.ts"
 import { compacted, invalid, validate } from "./Errors.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"
 import type { Send } from "./grpc/Method.ts"
 import type { Decoded } from "./grpc/Protobuf.ts"
-import { toKeyValue, toRange } from "./KeyRequests.ts"
 import { currentRevision } from "./Kv.ts"
+import { toKeyValue, toRange } from "./KvRequestTranslation.ts"
 import * as Messages from "./Messages.ts"
 import { Compacted, Watcher, type WatchHub } from "./WatchHub.ts"
 

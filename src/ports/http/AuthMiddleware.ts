@@ -5,9 +5,11 @@
 import { Context, Effect, Layer, Result } from "effect"
 import { HttpServerRequest } from "effect/http"
 import type { IncomingMessage } from "node:http"
-import { parse } from "../../access/AccessKey.ts"
+import { parse } from "../../access/AccessKeyFormat.ts"
 import { Authentication, cookieName, keyHeader } from "../../api/Authentication.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
+import { Guard } from "../../server/access/AuthorizationGuard.ts"
+import { Logins } from "../../server/access/BrowserLogins.ts"
 import {
   type Credential,
   credentialIn,
@@ -17,8 +19,6 @@ import {
   tokenOf
 } from "../../server/access/Caller.ts"
 import * as DenialMessages from "../../server/access/DenialMessages.ts"
-import { Guard } from "../../server/access/Guard.ts"
-import { Logins } from "../../server/access/Logins.ts"
 
 const makeAuthenticate = Effect.gen(function*() {
   const plainHttp = yield* PlainHttp

@@ -10,7 +10,7 @@ import { Context } from "effect"
 import type { HttpServerRequest } from "effect/http"
 import type { IncomingMessage } from "node:http"
 import { identityOf } from "../../net/TlsIdentity.ts"
-import type { Certificate } from "../../transport/keys/Certificate.ts"
+import type { Certificate } from "../../transport/keys/OperatorCertificate.ts"
 
 /** The `ownOrigins` setting: origins such as `https://locks.example.com` whose pages may send writes. */
 export class OwnOrigins extends Context.Service<OwnOrigins, ReadonlySet<string>>()("server/http/OwnOrigins") {}

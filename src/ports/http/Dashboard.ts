@@ -7,7 +7,7 @@
 import { Effect, Layer } from "effect"
 import { HttpRouter, HttpServerRespondable } from "effect/http"
 import { NotFound } from "../../api/Problems.ts"
-import { DevControl } from "../../server/DevControl.ts"
+import { DevControl } from "../../server/DevControlEndpoint.ts"
 import { type DashboardFiles, readFiles } from "./DashboardFiles.ts"
 import * as StaticAsset from "./StaticAsset.ts"
 

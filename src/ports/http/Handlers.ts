@@ -10,17 +10,17 @@ import { HttpEffect, HttpServerResponse } from "effect/http"
 import { HttpApiBuilder } from "effect/http-api"
 import type { Api } from "../../api/Api.ts"
 import { cookieName } from "../../api/Authentication.ts"
-import type { History } from "../../api/LockDiagnostics.ts"
-import type { SearchOptions } from "../../api/LockSearch.ts"
+import type { History } from "../../api/ExplainAndHistorySchemas.ts"
+import type { SearchOptions } from "../../api/LockListQuery.ts"
 import { NoLeader } from "../../api/Problems.ts"
-import { Unauthenticated } from "../../api/VersionedProblems.ts"
+import { Unauthenticated } from "../../api/ProblemsAfterFirstRelease.ts"
 import { toLegacyHistory } from "../../older/server/LegacyEvents.ts"
 import { AccessAdmin } from "../../server/access/AccessAdmin.ts"
+import { loginMillis, Logins } from "../../server/access/BrowserLogins.ts"
 import { CurrentCaller } from "../../server/access/Caller.ts"
-import { loginMillis, Logins } from "../../server/access/Logins.ts"
 import { ClusterAdmin } from "../../server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
-import { ClusterView } from "../../server/cluster/ClusterView.ts"
+import { DashboardOverview } from "../../server/cluster/DashboardOverview.ts"
 import { Events } from "../../server/events/Events.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import * as SessionApi from "../../server/locks/SessionApi.ts"
@@ -108,7 +108,7 @@ const clusterHandlers = (api: Api) =>
     Effect.fnUntraced(function*(handlers) {
       const admin = yield* ClusterAdmin
       const { status } = yield* ClusterStatus
-      const { overview, overviewPast, view, viewPast } = yield* ClusterView
+      const { overview, overviewPast, view, viewPast } = yield* DashboardOverview
       return handlers.handleAll({
         status: () => status,
         view: () => view,

@@ -9,21 +9,21 @@ import { HttpMiddleware, HttpRouter } from "effect/http"
 import { HttpApiBuilder, OpenApi } from "effect/http-api"
 import { type Api, makeApi } from "../../api/Api.ts"
 import { Limits } from "../../api/Limits.ts"
-import { Logins } from "../../server/access/Logins.ts"
-import { DevControl } from "../../server/DevControl.ts"
+import { Logins } from "../../server/access/BrowserLogins.ts"
+import { DevControl } from "../../server/DevControlEndpoint.ts"
 import { Events } from "../../server/events/Events.ts"
 import { Locks } from "../../server/locks/Locks.ts"
+import { makePaths, type Route, routerConfig } from "./AllowedMethods.ts"
 import * as AuthMiddleware from "./AuthMiddleware.ts"
 import * as Dashboard from "./Dashboard.ts"
-import * as DevRoutes from "./DevRoutes.ts"
+import * as EndpointMiddleware from "./EndpointMiddleware.ts"
+import * as DevRoutes from "./FaultInjectionRoutes.ts"
 import * as Handlers from "./Handlers.ts"
 import { HttpConnections } from "./HttpServerLayer.ts"
-import * as Learn from "./Learn.ts"
 import * as ProblemPages from "./ProblemPages.ts"
-import * as RequestCheck from "./RequestCheck.ts"
 import * as RootMiddleware from "./RootMiddleware.ts"
-import { makePaths, type Route, routerConfig } from "./RouteTable.ts"
 import * as StaticAsset from "./StaticAsset.ts"
+import * as TutorialRoute from "./TutorialRoute.ts"
 
 const openApi = { method: "GET", path: "/openapi.json" } as const
 
@@ -31,7 +31,7 @@ const routes = Layer.unwrap(Effect.gen(function*() {
   const api = makeApi(yield* Limits)
   const endpoints = HttpApiBuilder.layer(api).pipe(
     Layer.provide(Handlers.layer(api)),
-    Layer.provide([RequestCheck.layer, AuthMiddleware.layer])
+    Layer.provide([EndpointMiddleware.layer, AuthMiddleware.layer])
   )
   // Generating this blocks the event loop long enough to trigger an election, so it is done at startup.
   const description = StaticAsset.make("json", JSON.stringify(OpenApi.fromApi(api)))
@@ -40,7 +40,7 @@ const routes = Layer.unwrap(Effect.gen(function*() {
     ...endpointsOf(api),
     openApi,
     ...devRoutes,
-    Learn.route,
+    TutorialRoute.route,
     ...Dashboard.routes,
     ProblemPages.route
   ])
@@ -49,7 +49,7 @@ const routes = Layer.unwrap(Effect.gen(function*() {
     HttpRouter.add(openApi.method, openApi.path, StaticAsset.respond(description)),
     DevRoutes.layer,
     Dashboard.layer,
-    Learn.layer,
+    TutorialRoute.layer,
     ProblemPages.layer,
     RootMiddleware.layer(paths)
   )

@@ -11,11 +11,11 @@ import type { Duplex } from "node:stream"
 import { InvalidRequest } from "../../api/Problems.ts"
 import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
-import { type Certificate, OwnCertificate } from "../../transport/keys/Certificate.ts"
-import { cannotListen } from "../CannotListen.ts"
-import * as Port from "../Port.ts"
+import { type Certificate, OwnCertificate } from "../../transport/keys/OperatorCertificate.ts"
+import { cannotListen } from "../ListenError.ts"
+import * as ListenerSetup from "../ListenerSetup.ts"
 import { apiVersion } from "./ApiVersion.ts"
-import { Pipelining } from "./Pipelining.ts"
+import { Pipelining } from "./PipeliningThrottle.ts"
 
 export interface Options {
   readonly host: string
@@ -33,7 +33,7 @@ export const layer = (options: Options) =>
   Layer.effectContext(Effect.gen(function*() {
     const server = makeServer(options.keepAliveMillis ?? 620_000)
     const served = new Set<Socket>()
-    const limiter = yield* Port.makeLimiter({
+    const limiter = yield* ListenerSetup.makeLimiter({
       onOldTlsVersion: makeOldTlsWarning(yield* OwnCertificate),
       connectionsMax: options.connectionsMax,
       // Idle connections and slow readers are tolerated only while the connection limit is not reached.

@@ -11,10 +11,10 @@ import { Tracing } from "../../node/tracing/Tracing.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
 import { countResponse, Traffic } from "../../server/metrics/TrafficCounters.ts"
 import { aroundHttp } from "../../server/ServerSpans.ts"
-import { OwnCertificate } from "../../transport/keys/Certificate.ts"
+import { OwnCertificate } from "../../transport/keys/OperatorCertificate.ts"
+import type { Paths } from "./AllowedMethods.ts"
 import { apiVersion } from "./ApiVersion.ts"
 import { isCrossOriginWrite, OwnOrigins } from "./CrossOriginCheck.ts"
-import type { Paths } from "./RouteTable.ts"
 
 export const layer = (paths: Paths) =>
   HttpRouter.middleware(

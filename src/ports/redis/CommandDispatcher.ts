@@ -4,10 +4,11 @@
  */
 import { Effect } from "effect"
 import { withCredential } from "../../server/access/Caller.ts"
-import type { Pacer } from "../Pacer.ts"
-import { checkName } from "./Client.ts"
+import type { Pacer } from "../CpuPacer.ts"
+import { checkName } from "./ClientState.ts"
 import type { CommandTurn } from "./CommandSequencer.ts"
 import type { Budget } from "./CpuBudget.ts"
+import * as DiscoveryReplies from "./DiscoveryReplies.ts"
 import {
   checkArity,
   orErrorReply,
@@ -18,7 +19,7 @@ import {
   UnknownCommand,
   unsupported
 } from "./Errors.ts"
-import type { Flush } from "./Flush.ts"
+import type { Flush } from "./FlushDb.ts"
 import { keyCommands, keysOf, unconditionalWrite } from "./KeyCommands.ts"
 import { nullArray, ok, type Pushes, RedisError, type Reply, Status } from "./Reply.ts"
 import { type Command, type CommandArgs, oversized, type Protocol } from "./Resp.ts"
@@ -31,7 +32,6 @@ import {
   type ServerContext
 } from "./ServerCommands.ts"
 import { Subscriptions } from "./Subscriptions.ts"
-import * as Topology from "./Topology.ts"
 import { type Backend, type Program, transact } from "./Transaction.ts"
 import { Keyspace, locksMax, tooManyLocks, TransactionView } from "./TransactionView.ts"
 
@@ -211,7 +211,7 @@ export class CommandDispatcher {
   #redirect(key: string | undefined): void {
     const { client, failover } = this.#context
     const target = failover.redirectFor(client.caller.from, client.local)
-    if (target !== null && key !== undefined) throw Topology.moved(key, target)
+    if (target !== null && key !== undefined) throw DiscoveryReplies.moved(key, target)
   }
 
   #isWatching(keys: CommandArgs): boolean {
@@ -294,7 +294,7 @@ export class CommandDispatcher {
     return Effect.flatMap(key === undefined ? Effect.void : authenticate(key), () => {
       if (needsAuthentication()) return Effect.fail(authenticationRequired)
       Object.assign(client, { name, protocol })
-      return Effect.succeed(Topology.hello(client, failover.layout(client.local)))
+      return Effect.succeed(DiscoveryReplies.hello(client, failover.layout(client.local)))
     })
   }
 

@@ -6,8 +6,8 @@
  */
 import { Cause, Deferred, Effect, FiberSet } from "effect"
 import type { Socket } from "node:net"
-import { type Pacer, parseSteps, requestSteps } from "../Pacer.ts"
-import type { ClientMemory, MemoryUser } from "./ClientMemory.ts"
+import { type Pacer, parseSteps, requestSteps } from "../CpuPacer.ts"
+import type { ClientMemory, MemoryUser } from "./ClientMemoryLimit.ts"
 import { type CommandDispatcher, sizeOf } from "./CommandDispatcher.ts"
 import { CommandSequencer } from "./CommandSequencer.ts"
 import { overLimit, Rejection } from "./Errors.ts"

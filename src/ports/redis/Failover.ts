@@ -8,7 +8,7 @@
 import { Effect, Option, Schedule } from "effect"
 import { hash } from "node:crypto"
 import { parseAddress } from "../../config/PeerList.ts"
-import type { LocalNode } from "../../server/LocalNode.ts"
+import type { LocalNode } from "../../server/LocalNodeState.ts"
 import type { Address } from "../../transport/Transport.ts"
 
 export interface Member extends Address {

@@ -8,22 +8,22 @@ import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLim
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { readSocket } from "../../net/SocketReader.ts"
 import { identityOf, plainHost } from "../../net/TlsIdentity.ts"
+import { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { callerOf, credentialIn, makeCallerOf } from "../../server/access/Caller.ts"
-import { Guard } from "../../server/access/Guard.ts"
-import { DevControl } from "../../server/DevControl.ts"
-import { LocalNode } from "../../server/LocalNode.ts"
+import { DevControl } from "../../server/DevControlEndpoint.ts"
+import { LocalNode } from "../../server/LocalNodeState.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
-import { makeRejectionLog } from "../../server/RejectionLog.ts"
-import { Pacer } from "../Pacer.ts"
-import * as Port from "../Port.ts"
-import { type Client, makeClient } from "./Client.ts"
-import { ClientMemory } from "./ClientMemory.ts"
-import * as ClusterBackend from "./ClusterBackend.ts"
+import { makeRejectionLog } from "../../server/RejectedRequestLog.ts"
+import { Pacer } from "../CpuPacer.ts"
+import * as ListenerSetup from "../ListenerSetup.ts"
+import { ClientMemory } from "./ClientMemoryLimit.ts"
+import { type Client, makeClient } from "./ClientState.ts"
 import { CommandDispatcher } from "./CommandDispatcher.ts"
 import { Connection } from "./Connection.ts"
 import { Rejection, UnknownCommand } from "./Errors.ts"
 import { Failover } from "./Failover.ts"
-import { makeFlush } from "./Flush.ts"
+import { makeFlush } from "./FlushDb.ts"
+import * as LockBackend from "./LockBackend.ts"
 import { scriptBytesMax, ScriptCache } from "./Scripts.ts"
 
 export interface Options {
@@ -37,14 +37,14 @@ const clientBytesMax = 32 * 1024 * 1024
 
 export const layer = (options: Options) =>
   Layer.effectDiscard(Effect.gen(function*() {
-    const limiter = yield* Port.makeLimiter({ connectionsMax: options.connectionsMax })
+    const limiter = yield* ListenerSetup.makeLimiter({ connectionsMax: options.connectionsMax })
     const shared = yield* makeShared
     // A client that closes its sending side still gets its replies.
     const server = createServer({ allowHalfOpen: true })
     let count = 0
     yield* Effect.forkScoped(shared.failover.monitor, { startImmediately: true })
     yield* limiter.serve(server, (socket) => serve(shared, limiter, socket, count += 1))
-    yield* Port.listen(server, "Redis", options)
+    yield* ListenerSetup.listen(server, "Redis", options)
   }))
 
 const makeShared = Effect.gen(function*() {
@@ -63,7 +63,7 @@ const makeShared = Effect.gen(function*() {
     flush: (yield* DevControl) === null ? null : yield* makeFlush,
     authenticateClient: yield* makeAuthenticate,
     logRejection: yield* makeRejectionLog("Redis", traffic.redisRefusals),
-    makeBackend: yield* ClusterBackend.make(
+    makeBackend: yield* LockBackend.make(
       ({ caller }, name) => guard.permissionsOf(caller)?.allows("acquire", name) ?? true,
       ({ caller }, { grant: { label, token }, name }) =>
         guard.audit(caller, { does: "Release", to: { lock: name, token, holder: label }, outcome: "done" })

@@ -2,15 +2,15 @@
  * Redis commands for the connection, the script cache and the node. They access no locks and can be queued in a
  * transaction. A subcommand is listed under its full name, such as `CLIENT SETNAME`.
  */
-import { checkName, type Client } from "./Client.ts"
+import { checkName, type Client } from "./ClientState.ts"
 import type { Budget } from "./CpuBudget.ts"
+import * as DiscoveryReplies from "./DiscoveryReplies.ts"
 import { syntaxError, UnknownCommand, wrongArity } from "./Errors.ts"
 import { defaultMasterName, type Failover, type Layout } from "./Failover.ts"
 import { type KeyCommand, keyCommands } from "./KeyCommands.ts"
 import { MapReply, ok, RedisError, type Reply, Status } from "./Reply.ts"
 import type { CommandArgs } from "./Resp.ts"
 import { parseDatabase, type ScriptCache, timeReply } from "./Scripts.ts"
-import * as Topology from "./Topology.ts"
 
 export interface ServerContext {
   readonly client: Client
@@ -96,22 +96,22 @@ const serverCommands: ReadonlyMap<string, ServerCommand> = new Map(Object.entrie
       args.length === 0 ? [...commandTable.values()] : args.map((name) => commandTable.get(name.toUpperCase()) ?? null)
   ],
 
-  INFO: [-1, fromLayout(Topology.info)],
-  ROLE: [1, fromLayout(Topology.role)],
-  "CLUSTER INFO": [2, fromLayout(Topology.clusterInfo)],
+  INFO: [-1, fromLayout(DiscoveryReplies.info)],
+  ROLE: [1, fromLayout(DiscoveryReplies.role)],
+  "CLUSTER INFO": [2, fromLayout(DiscoveryReplies.clusterInfo)],
   "CLUSTER MYID": [2, fromLayout(({ self }) => self.id)],
-  "CLUSTER KEYSLOT": [3, (_, [key = ""]) => Topology.slotOf(key)],
-  "CLUSTER NODES": [2, forClusterClient(Topology.clusterNodes)],
-  "CLUSTER SHARDS": [2, forClusterClient(Topology.clusterShards)],
-  "CLUSTER SLOTS": [2, forClusterClient(Topology.clusterSlots)],
-  "SENTINEL CKQUORUM": [3, fromLayout(Topology.sentinelCheckQuorum)],
-  "SENTINEL GET-MASTER-ADDR-BY-NAME": [3, forMasterName(Topology.sentinelMasterAddress)],
-  "SENTINEL MASTER": [3, forMasterName(Topology.sentinelMaster)],
-  "SENTINEL MASTERS": [2, fromLayout((layout) => [Topology.sentinelMaster(layout, defaultMasterName)])],
+  "CLUSTER KEYSLOT": [3, (_, [key = ""]) => DiscoveryReplies.slotOf(key)],
+  "CLUSTER NODES": [2, forClusterClient(DiscoveryReplies.clusterNodes)],
+  "CLUSTER SHARDS": [2, forClusterClient(DiscoveryReplies.clusterShards)],
+  "CLUSTER SLOTS": [2, forClusterClient(DiscoveryReplies.clusterSlots)],
+  "SENTINEL CKQUORUM": [3, fromLayout(DiscoveryReplies.sentinelCheckQuorum)],
+  "SENTINEL GET-MASTER-ADDR-BY-NAME": [3, forMasterName(DiscoveryReplies.sentinelMasterAddress)],
+  "SENTINEL MASTER": [3, forMasterName(DiscoveryReplies.sentinelMaster)],
+  "SENTINEL MASTERS": [2, fromLayout((layout) => [DiscoveryReplies.sentinelMaster(layout, defaultMasterName)])],
   "SENTINEL MYID": [2, fromLayout(({ self }) => self.id)],
-  "SENTINEL REPLICAS": [3, fromLayout(Topology.sentinelReplicas)],
-  "SENTINEL SLAVES": [3, fromLayout(Topology.sentinelReplicas)],
-  "SENTINEL SENTINELS": [3, fromLayout(Topology.sentinelSentinels)]
+  "SENTINEL REPLICAS": [3, fromLayout(DiscoveryReplies.sentinelReplicas)],
+  "SENTINEL SLAVES": [3, fromLayout(DiscoveryReplies.sentinelReplicas)],
+  "SENTINEL SENTINELS": [3, fromLayout(DiscoveryReplies.sentinelSentinels)]
 }))
 
 const containers: ReadonlySet<string> = new Set(

@@ -7,7 +7,7 @@
  */
 import { Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
-import type { Pacer } from "../Pacer.ts"
+import type { Pacer } from "../CpuPacer.ts"
 import type { CommandTurn } from "./CommandSequencer.ts"
 import { orErrorReply, Rejection } from "./Errors.ts"
 import type { Reply } from "./Reply.ts"

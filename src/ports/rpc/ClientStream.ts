@@ -6,12 +6,12 @@
  * the same session resumes the wait.
  */
 import { Effect, Redacted } from "effect"
-import type { SessionId } from "../../api/Fields.ts"
-import type { LockView } from "../../api/Locks.ts"
+import type { SessionId } from "../../api/FieldSchemas.ts"
+import type { LockView } from "../../api/LockEndpoints.ts"
 import { InvalidRequest, Overloaded, SessionExpired } from "../../api/Problems.ts"
+import { isNotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { StreamVersion } from "../../api/rpc/Wire.ts"
-import { isNotAllowed } from "../../api/VersionedProblems.ts"
 import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
@@ -21,7 +21,7 @@ import type { Locks } from "../../server/locks/Locks.ts"
 import { isProblem } from "../../server/locks/Propose.ts"
 import type { SessionHashes } from "../../server/locks/SessionIds.ts"
 import type { SessionOperation } from "../../server/locks/SessionOperations.ts"
-import type { CheckedGroup, CheckedOperation } from "./OperationLimits.ts"
+import type { CheckedGroup, CheckedOperation } from "./BatchSchema.ts"
 
 /**
  * The maximum number of waiting acquires per stream. Other operations have twice this limit, so that a client at the

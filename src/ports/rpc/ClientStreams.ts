@@ -17,8 +17,8 @@ import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { aroundPerform } from "../../server/ServerSpans.ts"
 import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
+import { batchSchema, type CheckedGroup } from "./BatchSchema.ts"
 import { ClientStream } from "./ClientStream.ts"
-import { batchSchema, type CheckedGroup } from "./OperationLimits.ts"
 
 /** The connection that carries a stream. */
 export interface StreamConnection {

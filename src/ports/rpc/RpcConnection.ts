@@ -14,8 +14,8 @@ import type { FramingError } from "../../net/Framing.ts"
 import { identityOf, type TlsIdentity } from "../../net/TlsIdentity.ts"
 import { type Caller, callerOf, type Credential, unauthenticatedBytesMax } from "../../server/access/Caller.ts"
 import type { Traffic } from "../../server/metrics/TrafficCounters.ts"
+import type { CheckedGroup } from "./BatchSchema.ts"
 import type { ClientStreams, StartBatch } from "./ClientStreams.ts"
-import type { CheckedGroup } from "./OperationLimits.ts"
 
 export interface ConnectionLimits {
   /** The timeout for a client's first message. */

@@ -11,10 +11,10 @@ import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { FrameReader } from "../../net/Framing.ts"
 import { readSocket } from "../../net/SocketReader.ts"
+import { failWhenDenied, Guard } from "../../server/access/AuthorizationGuard.ts"
 import { type Caller, credentialIn, noCredentials } from "../../server/access/Caller.ts"
-import { failWhenDenied, Guard } from "../../server/access/Guard.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
-import * as Port from "../Port.ts"
+import * as ListenerSetup from "../ListenerSetup.ts"
 import { ClientStreams } from "./ClientStreams.ts"
 import { type ConnectionLimits, RpcConnection, type RpcConnectionOptions } from "./RpcConnection.ts"
 
@@ -50,7 +50,7 @@ export const layer = (options: Options) =>
     const { connections, limiter } = listener
     const server = createServer()
     const protocol = yield* makeProtocol(listener, server)
-    yield* Port.listen(server, "RPC", options)
+    yield* ListenerSetup.listen(server, "RPC", options)
     const isIdle = () => [...connections.values()].every(({ hasRequestsInFlight }) => !hasRequestsInFlight)
     return Context.make(RpcServer.Protocol, protocol).pipe(Context.add(RpcPort, {
       port: (server.address() as AddressInfo).port,
@@ -83,7 +83,7 @@ const makeListener = Effect.fnUntraced(function*(options: Options) {
     streams: yield* ClientStreams,
     guard: yield* Guard,
     connections: new Map(),
-    limiter: yield* Port.makeLimiter({
+    limiter: yield* ListenerSetup.makeLimiter({
       alwaysRequestsCertificate: true,
       connectionsMax,
       detectionMillisMax: handshakeMillisMax

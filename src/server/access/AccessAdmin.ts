@@ -5,7 +5,7 @@
 import { Clock, Context, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import type { AccessCommand, AccessRejectionReason } from "../../access/AccessCommand.ts"
-import { type AccessKey, format, hashOf, make as makeKey } from "../../access/AccessKey.ts"
+import { type AccessKey, format, hashOf, make as makeKey } from "../../access/AccessKeyFormat.ts"
 import { type Account, type AccountLimits, type Act, anonymous, idOf } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type {
@@ -20,21 +20,21 @@ import type {
   NewKey,
   RightsSet,
   WhoAmI
-} from "../../api/Access.ts"
+} from "../../api/AccessEndpoints.ts"
 import { type NodeTooOld, NotFound, type Unavailable } from "../../api/Problems.ts"
-import { AccessRefused } from "../../api/VersionedProblems.ts"
-import type { ClusterKey } from "../../net/ClusterKey.ts"
+import { AccessRefused } from "../../api/ProblemsAfterFirstRelease.ts"
+import type { ClusterKey } from "../../net/ClusterKeyFile.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
 import { TokenVerifier } from "../identity/TokenVerifier.ts"
 import { nodeTooOld, orUnavailable } from "../locks/ErrorMapping.ts"
-import { wallTime } from "../WallTime.ts"
-import { awaitAccessChanges } from "./AccessSync.ts"
+import { wallTime } from "../TimestampFormat.ts"
+import { awaitAccessChanges } from "./AccessTableCatchUp.ts"
 import { makeApplyAccounts } from "./ApplyAccounts.ts"
+import { Guard } from "./AuthorizationGuard.ts"
 import { accountOf, type Caller, CurrentCaller } from "./Caller.ts"
 import { anonymousIsUnrestricted, confusableName, tooManyAccounts } from "./DenialMessages.ts"
 import { enableAuthentication } from "./EnableAuthentication.ts"
-import { Guard } from "./Guard.ts"
 import type { UnauthenticatedCallers } from "./UnauthenticatedCallers.ts"
 
 export class AccessAdmin extends Context.Service<AccessAdmin, {

@@ -3,15 +3,15 @@
  * so revoking a key takes effect immediately.
  */
 import { Context, Effect, Result } from "effect"
-import * as AccessKey from "../../access/AccessKey.ts"
+import * as AccessKeyFormat from "../../access/AccessKeyFormat.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
-import { isIdentityToken } from "../../access/IdentityToken.ts"
+import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
 import type { Tls } from "../../config/TlsSettings.ts"
 import type { TlsIdentity } from "../../net/TlsIdentity.ts"
 import { PresentedToken } from "../identity/PresentedToken.ts"
 
 export interface Caller {
-  /** The hash of the caller's access key (see `AccessKey.hashOf`), or null if the caller sent no key. */
+  /** The hash of the caller's access key (see `AccessKeyFormat.hashOf`), or null if the caller sent no key. */
   readonly key: string | null
   /**
    * The identity token that the caller sent instead of a key. Treated as invalid until `Guard.catchUpFor` has verified
@@ -37,8 +37,8 @@ export type Credential = string | PresentedToken
 
 /** Parses a password, bearer token or key preamble. Returns null if it is neither an access key nor a JWT. */
 export const credentialIn = (text: string): Credential | null => {
-  const key = AccessKey.parse(text)
-  if (Result.isSuccess(key)) return AccessKey.hashOf(key.success)
+  const key = AccessKeyFormat.parse(text)
+  if (Result.isSuccess(key)) return AccessKeyFormat.hashOf(key.success)
   return isIdentityToken(text.trim()) ? new PresentedToken(text.trim()) : null
 }
 

@@ -4,7 +4,7 @@
 import { type Act, anonymous } from "../../access/AccessState.ts"
 import { permissionFor, placeholderPermission, quoted } from "../../access/PermissionHints.ts"
 import { type ClusterPermission, includes, type LockPermission } from "../../access/Permissions.ts"
-import { wallTime } from "../WallTime.ts"
+import { wallTime } from "../TimestampFormat.ts"
 
 const newKeyCommand = "holdfast key new NAME --allow 'acquire:jobs/*'"
 

@@ -4,8 +4,8 @@
  * that was offline cannot be used to bypass authentication.
  */
 import { Effect } from "effect"
-import { AccessRefused } from "../../api/VersionedProblems.ts"
-import type { KeyHolder } from "../../node/peers/KeyHolders.ts"
+import { AccessRefused } from "../../api/ProblemsAfterFirstRelease.ts"
+import type { KeyHolder } from "../../node/peers/MembersRequiringClusterKey.ts"
 import type { RaftNode } from "../../node/RaftNode.ts"
 
 type Step = { readonly _tag: "RequireKey"; readonly isRequired: boolean } | { readonly _tag: "Close" }

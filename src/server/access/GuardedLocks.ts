@@ -4,8 +4,8 @@
  */
 import { Effect, FiberSet } from "effect"
 import type { Permissions } from "../../access/Permissions.ts"
-import type { Freed, LockView } from "../../api/Locks.ts"
-import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/VersionedProblems.ts"
+import type { Freed, LockView } from "../../api/LockEndpoints.ts"
+import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import { compareUtf8 } from "../../data/Utf8Order.ts"
 import { dropZeroGracePeriod } from "../../lock/AcquireParams.ts"
 import type { LockChange } from "../../lock/LockCommand.ts"
@@ -13,8 +13,8 @@ import { type LockPrimitives, Locks, makeLocks } from "../locks/Locks.ts"
 import type { Settle } from "../locks/Propose.ts"
 import type { AcquireOperation, MayEnd, Perform, SessionContext, Unsubscribe } from "../locks/SessionOperations.ts"
 import { audited } from "./Audit.ts"
+import { allowed, Guard } from "./AuthorizationGuard.ts"
 import { type Caller, CurrentCaller, noCredentials } from "./Caller.ts"
-import { allowed, Guard } from "./Guard.ts"
 
 /** Wraps the provided `Locks` with the provided `Guard`. */
 export const make = Effect.gen(function*() {

@@ -8,17 +8,17 @@ import type { Permissions } from "../../access/Permissions.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterAdmin } from "../cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../cluster/ClusterStatus.ts"
-import { ClusterView } from "../cluster/ClusterView.ts"
+import { DashboardOverview } from "../cluster/DashboardOverview.ts"
 import { Events, type WatcherAccess } from "../events/Events.ts"
 import type { WatcherQuota } from "../events/WatcherLimits.ts"
-import type { AcquirePrimitives } from "../locks/Acquire.ts"
 import { Locks } from "../locks/Locks.ts"
+import type { AcquirePrimitives } from "../locks/RequestScopedAcquire.ts"
 import type { SessionOperation } from "../locks/SessionOperations.ts"
 import { Metrics } from "../metrics/Metrics.ts"
 import { AccessAdmin } from "./AccessAdmin.ts"
 import { audited } from "./Audit.ts"
+import { allowed, allowedStream, failWhenDenied, Guard } from "./AuthorizationGuard.ts"
 import { accountOf, type Caller, CurrentCaller, isOnThisMachine } from "./Caller.ts"
-import { allowed, allowedStream, failWhenDenied, Guard } from "./Guard.ts"
 import * as GuardedLocks from "./GuardedLocks.ts"
 import { type Operation, required } from "./RequiredPermissions.ts"
 
@@ -37,7 +37,7 @@ type Unguarded =
   | "openSession"
   | "unready"
 
-type Services = (Locks | Events | ClusterAdmin | ClusterStatus | ClusterView | Metrics | AccessAdmin)["Service"]
+type Services = (Locks | Events | ClusterAdmin | ClusterStatus | DashboardOverview | Metrics | AccessAdmin)["Service"]
 
 // A new operation does not compile until it has a required permission.
 required satisfies Record<OperationsOf<Services> | SessionOperation["_tag"], unknown>
@@ -51,7 +51,7 @@ export const layer = Layer.effectContext(Effect.gen(function*() {
     Context.add(Events, guardEvents(guard, (yield* RaftNode).access, yield* Events)),
     Context.add(ClusterAdmin, guardAdmin(guard, protect, yield* ClusterAdmin)),
     Context.add(ClusterStatus, guardStatus(protect, yield* ClusterStatus)),
-    Context.add(ClusterView, guardView(protect, yield* ClusterView)),
+    Context.add(DashboardOverview, guardView(protect, yield* DashboardOverview)),
     Context.add(AccessAdmin, guardAccess(protect, yield* AccessAdmin)),
     Context.add(Metrics, { scrape: protect("scrape", (yield* Metrics).scrape) })
   )
@@ -96,7 +96,7 @@ const guardStatus = (protect: Protect, status: ClusterStatus["Service"]): Cluste
   goesBackTo: protect("goesBackTo", status.goesBackTo)
 })
 
-const guardView = (protect: Protect, view: ClusterView["Service"]): ClusterView["Service"] => ({
+const guardView = (protect: Protect, view: DashboardOverview["Service"]): DashboardOverview["Service"] => ({
   view: protect("view", view.view),
   overview: protect("overview", view.overview),
   viewPast: protect("viewPast", view.viewPast),

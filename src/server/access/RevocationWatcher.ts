@@ -4,7 +4,7 @@
  */
 import { Clock, Effect, FiberSet } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
-import type { NotAllowed } from "../../api/VersionedProblems.ts"
+import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { PresentedToken } from "../identity/PresentedToken.ts"
 import type { Caller } from "./Caller.ts"

@@ -6,7 +6,7 @@
  * validated the input.
  */
 import { Clock, Context, Effect, Layer, Stream } from "effect"
-import type { Leadership, Members, NewMember, SnapshotTaken, Transfer } from "../../api/Cluster.ts"
+import type { Leadership, Members, NewMember, SnapshotTaken, Transfer } from "../../api/ClusterEndpoints.ts"
 import {
   ChangeInProgress,
   ChangeRefused,

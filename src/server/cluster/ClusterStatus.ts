@@ -3,8 +3,8 @@
  * available without a leader, but may be stale.
  */
 import { Context, Effect, Layer } from "effect"
-import { oldestReleaseFor, type Status } from "../../api/Cluster.ts"
-import { version } from "../../config/Version.ts"
+import { oldestReleaseFor, type Status } from "../../api/ClusterEndpoints.ts"
+import { version } from "../../config/ReleaseVersion.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 

@@ -5,11 +5,11 @@
 import { Context, Effect, Layer } from "effect"
 import type { HttpClient, HttpClientError, HttpClientRequest, HttpClientResponse } from "effect/http"
 import * as Request from "effect/http/HttpClientRequest"
-import { serverNameOf } from "../../net/ClientHello.ts"
-import type { ClusterKey } from "../../net/ClusterKey.ts"
+import type { ClusterKey } from "../../net/ClusterKeyFile.ts"
+import * as ServerVerifyingHttpClient from "../../net/ServerVerifyingHttpClient.ts"
 import { dialNode } from "../../net/Tls.ts"
+import { serverNameOf } from "../../net/TlsClientHelloHints.ts"
 import { authenticates } from "../../net/TlsIdentity.ts"
-import * as VerifiedHttpClient from "../../net/VerifiedHttpClient.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
 
@@ -25,11 +25,11 @@ export class PeerHttp extends Context.Service<PeerHttp, {
 const make = Effect.gen(function*() {
   const keys = (yield* ClusterKeys) ?? Effect.succeed([])
   const { access } = yield* RaftNode
-  const plain = yield* VerifiedHttpClient.make()
+  const plain = yield* ServerVerifyingHttpClient.make()
   const tlsClients = new WeakMap<ClusterKey, HttpClient.HttpClient>()
 
   const clientOf = Effect.fnUntraced(function*(key: ClusterKey) {
-    const client = tlsClients.get(key) ?? (yield* VerifiedHttpClient.make(dialerWith(key)))
+    const client = tlsClients.get(key) ?? (yield* ServerVerifyingHttpClient.make(dialerWith(key)))
     tlsClients.set(key, client)
     return client
   })
@@ -52,7 +52,7 @@ const make = Effect.gen(function*() {
  * Connects to a peer using the cluster key. The TLS server name (SNI) signals that the client also has the key, so the
  * peer requests a client certificate.
  */
-const dialerWith = (key: ClusterKey): VerifiedHttpClient.Dial => (to) =>
+const dialerWith = (key: ClusterKey): ServerVerifyingHttpClient.Dial => (to) =>
   dialNode(
     key,
     { ...to, servername: serverNameOf(key.pin) },

@@ -6,7 +6,7 @@ import type { WatchEvent } from "../../api/Events.ts"
 import type { LockEvent } from "../../lock/LockEvent.ts"
 import type { Position, PositionedEvent } from "../../node/EventLog.ts"
 import { toLegacyEvent } from "../../older/server/LegacyEvents.ts"
-import { wallTime } from "../WallTime.ts"
+import { wallTime } from "../TimestampFormat.ts"
 
 /** An event with its cached encodings, shared by all watchers that receive it. */
 export class SharedEvent {

@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import type { Account, Identity } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { Overloaded } from "../../api/Problems.ts"
-import { wallTime } from "../WallTime.ts"
+import { wallTime } from "../TimestampFormat.ts"
 import type { TokenVerifier, Verification } from "./TokenVerifier.ts"
 
 export class PresentedToken {

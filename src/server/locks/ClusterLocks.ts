@@ -4,9 +4,9 @@
  */
 import { Effect, Layer, Schema } from "effect"
 import { SecureRandom } from "effect/crypto"
-import { describeConstraints, type Field, makeFields } from "../../api/Fields.ts"
+import { describeConstraints, type Field, makeFields } from "../../api/FieldSchemas.ts"
 import { Limits } from "../../api/Limits.ts"
-import type { Free, Freed } from "../../api/Locks.ts"
+import type { Free, Freed } from "../../api/LockEndpoints.ts"
 import { InvalidRequest, type NodeTooOld, NotHolder } from "../../api/Problems.ts"
 import { FencingToken, LockName, Owner, type RequestId } from "../../lock/Identifiers.ts"
 import type * as LockCommand from "../../lock/LockCommand.ts"

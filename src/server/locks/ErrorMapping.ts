@@ -3,8 +3,8 @@
  */
 import { Effect } from "effect"
 import * as Problems from "../../api/Problems.ts"
+import { Forbidden, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import { Forbidden, type NotAllowed } from "../../api/VersionedProblems.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
 import type { RequestFailed } from "../../node/NodeErrors.ts"
 import type { RaftNode } from "../../node/RaftNode.ts"

@@ -5,8 +5,8 @@
  */
 import { Effect, type Tracer } from "effect"
 import type { Unavailable } from "../../api/Problems.ts"
+import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import type { NotAllowed } from "../../api/VersionedProblems.ts"
 import type { RequestId } from "../../lock/Identifiers.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
 import type { RaftNode, Request } from "../../node/RaftNode.ts"

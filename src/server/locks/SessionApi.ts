@@ -3,11 +3,11 @@
  * API.
  */
 import { Effect } from "effect"
-import type { SessionId } from "../../api/Fields.ts"
-import type { Release } from "../../api/Locks.ts"
+import type { SessionId } from "../../api/FieldSchemas.ts"
+import type { Release } from "../../api/LockEndpoints.ts"
 import type { NodeTooOld, NotHolder, RequestStale, SessionExpired } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import type { Renewal } from "../../api/Sessions.ts"
+import type { Renewal } from "../../api/SessionEndpoints.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import type { Locks } from "./Locks.ts"

@@ -9,7 +9,7 @@ import { Effect, FiberSet, Schedule, type Tracer } from "effect"
 import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { type AcquireInput, acquireParamsOf } from "../../lock/AcquireParams.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "../../lock/Identifiers.ts"
-import type { KeyTxn } from "../../lock/keys/KeySchema.ts"
+import type { KeyTxn } from "../../lock/keys/EtcdTxnSchemas.ts"
 import {
   type Acquire,
   type Expectation,

@@ -4,7 +4,7 @@
 import { departures, losses, returns } from "../../lock/EndReason.ts"
 import type { Readings } from "../../node/metrics/MetricsSample.ts"
 import type { NodeMetrics } from "../../node/metrics/NodeMetrics.ts"
-import { roleNames } from "../PublicNames.ts"
+import { roleNames } from "../AuditAndMetricLabels.ts"
 import type { Exposition } from "./Exposition.ts"
 
 export const collectRaft = (to: Exposition, { metrics, peers, status }: Readings): void => {

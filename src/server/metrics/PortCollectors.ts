@@ -3,7 +3,7 @@
  */
 import type { FileState } from "../../transport/keys/WatchedKeyFiles.ts"
 import type { Expiry } from "../access/ExpiryWarnings.ts"
-import { permissionNames } from "../PublicNames.ts"
+import { permissionNames } from "../AuditAndMetricLabels.ts"
 import type { Exposition } from "./Exposition.ts"
 import type { RuntimeReading } from "./RuntimeProbe.ts"
 import type { Traffic } from "./TrafficCounters.ts"

@@ -3,8 +3,8 @@
  * clock steps. Two faults are triggered by events instead of time: one hits a newly elected leader, the other a node
  * that is installing a snapshot.
  */
-import { hasRaftState, mayLose } from "../DiskLoss.ts"
-import { type Fault, pickAt, sideOf } from "../Fault.ts"
+import { hasRaftState, mayLose } from "../DiskLossPolicy.ts"
+import { type Fault, pickAt, sideOf } from "../FaultSchedule.ts"
 import type { Rng } from "../Rng.ts"
 import type { Scenario } from "../Scenario.ts"
 import type { SimRecorder } from "../SimRecorder.ts"

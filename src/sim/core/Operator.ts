@@ -4,7 +4,7 @@
  */
 import { Event } from "../../raft/Event.ts"
 import { isRemoved } from "../../raft/RaftState.ts"
-import { hasAllStores, mayLose } from "../DiskLoss.ts"
+import { hasAllStores, mayLose } from "../DiskLossPolicy.ts"
 import type { Rng } from "../Rng.ts"
 import type { Scenario } from "../Scenario.ts"
 import type { Scheduler } from "../VirtualTimeScheduler.ts"

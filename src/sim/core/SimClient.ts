@@ -14,7 +14,7 @@ import type { SimRecorder } from "../SimRecorder.ts"
 import type { Scheduler } from "../VirtualTimeScheduler.ts"
 import { fail } from "../World.ts"
 import { Lease } from "./ClientLease.ts"
-import type { ClientLink } from "./ClientLink.ts"
+import type { ClientNetwork } from "./ClientNetwork.ts"
 import type { SimNode } from "./SimNode.ts"
 import { type RequestContext, type RequestSpec, SimRequest } from "./SimRequest.ts"
 import { type AcquireSpec, drawAcquire, drawGraceMillis, drawTtl } from "./Workload.ts"
@@ -23,7 +23,7 @@ export interface ClientContext {
   readonly scenario: Scenario
   readonly scheduler: Scheduler
   readonly nodes: ReadonlyArray<SimNode>
-  readonly link: ClientLink
+  readonly link: ClientNetwork
   readonly holdings: Holdings
   readonly counts: Counts
   readonly recorder: SimRecorder

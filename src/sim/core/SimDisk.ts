@@ -7,10 +7,10 @@ import { LogIndex, Term } from "../../raft/Entry.ts"
 import { ClusterId, type Member, type NodeId, type StoreId } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
 import { initial, type RaftState, type Settings } from "../../raft/RaftState.ts"
-import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { LogWrite } from "../../storage/LogStore.ts"
 import type { Rng } from "../Rng.ts"
-import type { Image } from "./SimMachine.ts"
+import type { Image } from "./SimStateMachine.ts"
 
 /** A snapshot with its bytes. */
 export interface Stored {

@@ -7,23 +7,23 @@ import { RequestId } from "../../lock/Identifiers.ts"
 import type { LockCommand } from "../../lock/LockCommand.ts"
 import { dispatch } from "../../node/Dispatcher.ts"
 import type { NodeEvent } from "../../node/Inbox.ts"
-import type { Replica } from "../../node/Replica.ts"
-import type { Pending } from "../../node/requests/Requests.ts"
+import type { Replica } from "../../node/ReplicaAssembly.ts"
+import type { Pending } from "../../node/requests/PendingRequests.ts"
 import { type Task, turn } from "../../node/Turn.ts"
 import type { Action } from "../../raft/Action.ts"
 import { Event } from "../../raft/Event.ts"
 import { type Member, type NodeId, StoreId } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
-import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { LogWrite } from "../../storage/LogStore.ts"
 import type { Rng } from "../Rng.ts"
 import { drawRate, type Scenario } from "../Scenario.ts"
 import type { Scheduler } from "../VirtualTimeScheduler.ts"
 import { emptyDisk, recovered, type SimDisk, SimWrites, stateOn, type Stored } from "./SimDisk.ts"
-import { type Image, SimMachine } from "./SimMachine.ts"
 import { type Answer, makeReplica, rejectUnsent, submit, takeAll } from "./SimReplica.ts"
 import { SimSnapshotter } from "./SimSnapshotter.ts"
+import { type Image, SimStateMachine } from "./SimStateMachine.ts"
 import { Timers } from "./Timers.ts"
 
 /** Callbacks that report a node's activity to the invariants, the statistics and the network. */
@@ -53,7 +53,7 @@ export class SimNode {
   readonly id: NodeId
   /** The node's index in the list of all nodes. */
   readonly at: number
-  machine = new SimMachine()
+  machine = new SimStateMachine()
   /** The node's Raft state, or undefined while the node is down. */
   state: RaftState | undefined
   wipes = 0
@@ -135,7 +135,7 @@ export class SimNode {
     this.#writes = new SimWrites(recovered(disk))
     if (this.disk !== disk) this.resets += 1
     const { stored } = this.disk
-    this.machine = stored ? SimMachine.restored(stored.image) : new SimMachine()
+    this.machine = stored ? SimStateMachine.restored(stored.image) : new SimStateMachine()
     this.#timers.restart()
     const { scenario } = this.#context
     this.state = stateOn(this.disk, this.id, this.members, scenario.settings)
@@ -271,7 +271,7 @@ export class SimNode {
   #write({ install, write }: WriteTask): void {
     const stored = install && { snapshot: install.snapshot, image: this.#received.get(install.snapshot)! }
     this.#begin(write, stored, () => {
-      if (stored) this.machine = SimMachine.restored(stored.image)
+      if (stored) this.machine = SimStateMachine.restored(stored.image)
       this.#resume()
     })
   }

@@ -12,24 +12,28 @@ import type { Environment } from "../../node/Environment.ts"
 import type { NodeEvent } from "../../node/Inbox.ts"
 import type { LockStore } from "../../node/LockStore.ts"
 import { NodeMetrics } from "../../node/metrics/NodeMetrics.ts"
-import * as Replica from "../../node/Replica.ts"
-import { makePending, type Outcome, type Pending, type Requests } from "../../node/requests/Requests.ts"
+import * as ReplicaAssembly from "../../node/ReplicaAssembly.ts"
+import { makePending, type Outcome, type Pending, type Requests } from "../../node/requests/PendingRequests.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
-import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { LogStoreError } from "../../storage/LogStore.ts"
 import type { Scenario } from "../Scenario.ts"
-import { commandsOf, encode, type SimMachine } from "./SimMachine.ts"
+import { commandsOf, encode, type SimStateMachine } from "./SimStateMachine.ts"
 
 export interface ReplicaContext {
   readonly scenario: Scenario
   /** The node's own monotonic clock. */
   readonly now: () => number
-  readonly machine: () => SimMachine
+  readonly machine: () => SimStateMachine
   /** Called for each entry that is applied. */
   readonly applied: () => void
 }
 
-export const makeReplica = (context: ReplicaContext, state: RaftState, snapshot: Snapshot | null): Replica.Replica => {
+export const makeReplica = (
+  context: ReplicaContext,
+  state: RaftState,
+  snapshot: Snapshot | null
+): ReplicaAssembly.Replica => {
   const { now, scenario } = context
   const env: Environment = {
     config: configOf(scenario, state),
@@ -40,7 +44,7 @@ export const makeReplica = (context: ReplicaContext, state: RaftState, snapshot:
     traces: null,
     fibers: { forkScoped: unsupported, run: unsupported, interrupt: unsupported }
   }
-  const options: Replica.ReplicaOptions = {
+  const options: ReplicaAssembly.ReplicaOptions = {
     env,
     inbox: Effect.runSync(Queue.unbounded<NodeEvent, LogStoreError>()),
     lockStore: lockStoreOf(context),
@@ -48,7 +52,7 @@ export const makeReplica = (context: ReplicaContext, state: RaftState, snapshot:
     snapshotStore: undefined as never,
     memoryLimit: 0
   }
-  return Replica.make(options, state, snapshot)
+  return ReplicaAssembly.make(options, state, snapshot)
 }
 
 /** Builds the subset of the node configuration that the main loop reads. */
@@ -101,7 +105,7 @@ const unsupported = () => {
 export type Answer = LockReply | { readonly _tag: "NotLeader" }
 
 export const submit = (
-  { env, inbox, requests }: Replica.Replica,
+  { env, inbox, requests }: ReplicaAssembly.Replica,
   request: RequestId,
   command: LockCommand,
   answer: (answer: Answer) => void
@@ -125,7 +129,7 @@ export const rejectUnsent = (requests: Requests, submitted: ReadonlyArray<Pendin
   }
 }
 
-export const takeAll = (inbox: Replica.Replica["inbox"]): ReadonlyArray<NodeEvent> => {
+export const takeAll = (inbox: ReplicaAssembly.Replica["inbox"]): ReadonlyArray<NodeEvent> => {
   const events: Array<NodeEvent> = []
   for (let next = Queue.takeUnsafe(inbox); next?._tag === "Success"; next = Queue.takeUnsafe(inbox)) {
     events.push(next.value)

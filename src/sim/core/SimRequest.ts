@@ -5,14 +5,14 @@ import type { RequestId } from "../../lock/Identifiers.ts"
 import type { LockCommand } from "../../lock/LockCommand.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
 import type { Rng } from "../Rng.ts"
-import type { Abandon, Call, ClientLink } from "./ClientLink.ts"
+import type { Abandon, Call, ClientNetwork } from "./ClientNetwork.ts"
 import type { SimNode } from "./SimNode.ts"
 import type { Answer } from "./SimReplica.ts"
 
 /** The client's network, clock and timeout, which a request uses to send and retry its attempts. */
 export interface RequestContext {
   readonly nodes: ReadonlyArray<SimNode>
-  readonly link: ClientLink
+  readonly link: ClientNetwork
   readonly rng: Rng
   readonly patienceMillis: number
   readonly now: () => number

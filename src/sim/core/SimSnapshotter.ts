@@ -7,12 +7,12 @@ import { Event } from "../../raft/Event.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
 import type { Rng } from "../Rng.ts"
 import type { Stored } from "./SimDisk.ts"
-import type { SimMachine } from "./SimMachine.ts"
+import type { SimStateMachine } from "./SimStateMachine.ts"
 
 interface Node {
   /** The node's Raft state, or undefined while the node is down. */
   readonly state: RaftState | undefined
-  readonly machine: SimMachine
+  readonly machine: SimStateMachine
   readonly syncMillisMax: number
   readonly offer: (event: Event) => void
 }

@@ -3,8 +3,8 @@
  * needed to decide which disks may be wiped.
  */
 import type { World } from "../World.ts"
-import type { SimMachine } from "./SimMachine.ts"
 import type { SimNode } from "./SimNode.ts"
+import type { SimStateMachine } from "./SimStateMachine.ts"
 
 export interface SimWorld extends World {
   readonly nodes: ReadonlyArray<SimNode>
@@ -13,5 +13,5 @@ export interface SimWorld extends World {
   /** Whether a member removal may be in flight. Wiping a disk at the same time could lose the quorum. */
   readonly isShrinking: () => boolean
   /** The reference state machine: a lock table that has applied every committed entry in order. */
-  readonly reference: SimMachine
+  readonly reference: SimStateMachine
 }

@@ -18,15 +18,15 @@ import { noRecorder, recordTurn, type SimRecorder } from "../SimRecorder.ts"
 import { Violation } from "../Violation.ts"
 import { Scheduler } from "../VirtualTimeScheduler.ts"
 import type { Turn } from "../World.ts"
-import { ClientLink } from "./ClientLink.ts"
+import { ClientNetwork } from "./ClientNetwork.ts"
 import { Faults } from "./Faults.ts"
+import { recover } from "./LivenessPhase.ts"
 import { Operator } from "./Operator.ts"
-import { recover } from "./Recovery.ts"
 import { RunStats } from "./RunStats.ts"
 import { type ClientContext, Counts, SimClients } from "./SimClient.ts"
-import { commandsOf, encode, SimMachine } from "./SimMachine.ts"
 import { SimNetwork } from "./SimNetwork.ts"
 import { type Listener, type NodeContext, SimNode } from "./SimNode.ts"
+import { commandsOf, encode, SimStateMachine } from "./SimStateMachine.ts"
 import type { SimWorld } from "./SimWorld.ts"
 import * as SpecConformance from "./SpecConformance.ts"
 import { permitsMax } from "./Workload.ts"
@@ -61,7 +61,7 @@ const run = (scenario: Scenario, { recorder, scheduler, corruptWrite }: Context)
     initialVoters: scenario.voters,
     committed: [],
     configs: [],
-    reference: new SimMachine(),
+    reference: new SimStateMachine(),
     now: () => scheduler.now,
     canonical: identity,
     commandsOf,
@@ -147,7 +147,7 @@ const clientsOf = (
 ) => {
   const { recorder, scenario, scheduler, world } = context
   const counts = new Counts()
-  const link = new ClientLink(scenario, scheduler, rng.fork())
+  const link = new ClientNetwork(scenario, scheduler, rng.fork())
   const isStrict = isReliable(scenario)
   const holdings = new Holdings(() => scheduler.now, isStrict, scenario.clients.powerRate > 0 ? permitsMax : 1)
   const wasForceReleased = (session: SessionHash) => world.reference.takenBack.has(session)

@@ -5,14 +5,14 @@
  */
 import { LockSpec } from "../../spec/LockSpec.ts"
 import { fail, type Invariant, isSame } from "../World.ts"
-import { commandsOf, SimMachine } from "./SimMachine.ts"
 import type { SimNode } from "./SimNode.ts"
+import { commandsOf, SimStateMachine } from "./SimStateMachine.ts"
 import type { SimWorld } from "./SimWorld.ts"
 
 export const make = ({ reference }: SimWorld): Invariant<SimNode> => {
   const spec = new LockSpec()
   /** The expected reply hash at each log index, computed by the reference state machine. */
-  const history: Array<number> = [new SimMachine().hash]
+  const history: Array<number> = [new SimStateMachine().hash]
   const check = ({ disk: { stored }, id, machine }: SimNode): void => {
     if (history[machine.index] !== machine.hash) {
       fail(`${id} has replies up to entry ${machine.index} that differ from the history`)

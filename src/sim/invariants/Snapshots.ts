@@ -6,7 +6,7 @@
 import { LogIndex } from "../../raft/Entry.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
 import type { Config, RaftState } from "../../raft/RaftState.ts"
-import type { Snapshot } from "../../raft/Snapshot.ts"
+import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import { fail, type Invariant, isSame, type ObservedNode, type World } from "../World.ts"
 
 export const make = (world: World): Invariant => {

@@ -11,13 +11,13 @@ import { DatabaseSync } from "node:sqlite"
 import { type NodeId, StoreId } from "../../raft/Membership.ts"
 import { LogStore, type LogStoreError } from "../LogStore.ts"
 import * as DataDirectory from "./DataDirectory.ts"
+import * as Watermark from "./DurableWriteWatermark.ts"
+import * as IncompleteRestoreMarker from "./IncompleteRestoreMarker.ts"
 import { attempt, failure } from "./LogErrors.ts"
-import * as LogFile from "./LogFile.ts"
 import * as Recovery from "./Recovery.ts"
-import * as RestoreMarker from "./RestoreMarker.ts"
-import { makeSqliteDisk } from "./SqliteDisk.ts"
+import * as SqliteLogFile from "./SqliteLogFile.ts"
+import { makeSqliteDisk } from "./SqliteWriter.ts"
 import * as WalSync from "./WalSync.ts"
-import * as Watermark from "./Watermark.ts"
 import { makeWritePath } from "./WritePath.ts"
 
 export interface Options {
@@ -37,7 +37,7 @@ export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError, Se
 const make = Effect.fnUntraced(function*({ dataDir, nodeId, prepare }: Options) {
   yield* DataDirectory.acquire(dataDir)
   yield* warnIfUnsyncable(dataDir)
-  yield* prepare ?? attempt(dataDir, () => RestoreMarker.refuse(dataDir))
+  yield* prepare ?? attempt(dataDir, () => IncompleteRestoreMarker.refuse(dataDir))
   yield* createOnce(dataDir, nodeId)
   const database = yield* open(dataDir)
   const storeId = yield* attempt(dataDir, () => Recovery.readStore(database, dataDir, nodeId))
@@ -67,24 +67,24 @@ const warnIfUnsyncable = Effect.fnUntraced(function*(dataDir: string) {
 })
 
 const createOnce = Effect.fnUntraced(function*(dataDir: string, nodeId: NodeId) {
-  const companions = [`${LogFile.pathIn(dataDir)}-wal`, Watermark.pathIn(dataDir)]
-  yield* attempt(dataDir, () => DataDirectory.checkPermissions(dataDir, [LogFile.pathIn(dataDir), ...companions]))
-  if (yield* attempt(dataDir, () => LogFile.exists(dataDir, companions))) return
+  const companions = [`${SqliteLogFile.pathIn(dataDir)}-wal`, Watermark.pathIn(dataDir)]
+  yield* attempt(dataDir, () => DataDirectory.checkPermissions(dataDir, [SqliteLogFile.pathIn(dataDir), ...companions]))
+  if (yield* attempt(dataDir, () => SqliteLogFile.exists(dataDir, companions))) return
   const random = yield* SecureRandom.SecureRandom
   const storeId = StoreId.make(Hex.encode(yield* random.randomBytes(16)))
-  yield* attempt(dataDir, () => LogFile.create(dataDir, nodeId, storeId))
+  yield* attempt(dataDir, () => SqliteLogFile.create(dataDir, nodeId, storeId))
 })
 
 // Closing checkpoints and removes the write-ahead log. A failure there loses nothing: every acknowledged write is
 // durable, and the next start reads it from the write-ahead log.
 const open = Effect.fnUntraced(function*(dataDir: string) {
-  yield* attempt(dataDir, () => LogFile.sync(dataDir))
-  yield* attempt(dataDir, () => LogFile.checkHeader(dataDir))
+  yield* attempt(dataDir, () => SqliteLogFile.sync(dataDir))
+  yield* attempt(dataDir, () => SqliteLogFile.checkHeader(dataDir))
   const database = yield* Effect.acquireRelease(
-    attempt(dataDir, () => new DatabaseSync(LogFile.pathIn(dataDir))),
+    attempt(dataDir, () => new DatabaseSync(SqliteLogFile.pathIn(dataDir))),
     (database) => Effect.ignore(attempt(dataDir, () => database.close()))
   )
-  yield* attempt(dataDir, () => LogFile.configure(database, dataDir))
+  yield* attempt(dataDir, () => SqliteLogFile.configure(database, dataDir))
   return database
 })
 
@@ -107,7 +107,7 @@ const openWatermark = Effect.fnUntraced(function*(dataDir: string, storeId: Stor
   const acknowledged = yield* attempt(dataDir, () => Watermark.read(dataDir, storeId))
   if (acknowledged > sequence) {
     const detail = `it ends with write ${sequence}, but write ${acknowledged} was acknowledged. The end of ` +
-      `${LogFile.pathIn(dataDir)} or of its -wal file is lost`
+      `${SqliteLogFile.pathIn(dataDir)} or of its -wal file is lost`
     return yield* failure("corrupt", dataDir, detail)
   }
   return yield* Effect.acquireRelease(

@@ -9,7 +9,7 @@ import { Effect } from "effect"
 import { closeSync, fdatasync, fdatasyncSync, openSync } from "node:fs"
 import type { LogStoreError } from "../LogStore.ts"
 import { failure } from "./LogErrors.ts"
-import * as LogFile from "./LogFile.ts"
+import * as SqliteLogFile from "./SqliteLogFile.ts"
 
 /** Syncs the write-ahead log. Every failure is reported as `io`, because the disk's contents are then unknown. */
 export interface WalSync {
@@ -22,7 +22,7 @@ export interface WalSync {
 
 /** Opens the write-ahead log for syncing. The database must be open, so that the file cannot be replaced. */
 export const open = (dataDir: string): WalSync => {
-  const file = openSync(`${LogFile.pathIn(dataDir)}-wal`, "r+")
+  const file = openSync(`${SqliteLogFile.pathIn(dataDir)}-wal`, "r+")
   const waiting: Array<(outcome: Effect.Effect<void, LogStoreError>) => void> = []
   let isSyncing = false
   // The kernel reports a failure only once. A later sync would succeed even though data was lost.

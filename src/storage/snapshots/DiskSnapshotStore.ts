@@ -5,8 +5,8 @@
  * behind.
  */
 import { Effect, Semaphore, Stream } from "effect"
-import { version as release } from "../../config/Version.ts"
-import type { Snapshot } from "../../raft/Snapshot.ts"
+import { version as release } from "../../config/ReleaseVersion.ts"
+import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
 import * as SnapshotCatalog from "./SnapshotCatalog.ts"

@@ -11,7 +11,7 @@
 import { Effect, Option, Schema, Stream } from "effect"
 import { createHash } from "node:crypto"
 import { crc32 } from "node:zlib"
-import { Snapshot } from "../../raft/Snapshot.ts"
+import { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import type { DiskFile } from "./Disk.ts"
 import { failure } from "./SnapshotErrors.ts"

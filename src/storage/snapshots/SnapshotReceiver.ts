@@ -6,7 +6,7 @@
  * deleted and fetched again, since a failed sync leaves its contents unknown.
  */
 import { Effect, Schema, Semaphore, Stream } from "effect"
-import { Snapshot } from "../../raft/Snapshot.ts"
+import { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { IncomingSnapshot, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
 import type { SnapshotCatalog } from "./SnapshotCatalog.ts"

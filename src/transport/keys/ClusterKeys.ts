@@ -3,9 +3,9 @@
  * node logs a warning and keeps the previous keys.
  */
 import { Context, Effect, Layer, Result } from "effect"
-import { type ClusterKey, parse } from "../../net/ClusterKey.ts"
+import { type ClusterKey, parse } from "../../net/ClusterKeyFile.ts"
 import { TransportError } from "../Transport.ts"
-import { type AuthorityFiles, authorityFiles } from "./CertificateAuthority.ts"
+import { type AuthorityFiles, authorityFiles } from "./PkiPeerAuthentication.ts"
 import { type Options, watch } from "./WatchedKeyFiles.ts"
 
 /** The node's current cluster keys, newest first; null if no key is configured. */

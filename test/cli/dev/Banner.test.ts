@@ -4,7 +4,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { banner } from "../../../src/cli/dev/Banner.ts"
-import { plan } from "../../../src/cli/dev/ClusterPlan.ts"
+import { plan } from "../../../src/cli/dev/NodeArguments.ts"
 import { plain } from "../../../src/cli/output/Style.ts"
 
 const ports = { httpPort: 8081, raftPort: 9081, rpcPort: 7081, redisPort: null as number | null, etcdPort: null }

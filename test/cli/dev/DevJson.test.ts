@@ -4,8 +4,8 @@
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, FileSystem } from "effect"
-import { plan } from "../../../src/cli/dev/ClusterPlan.ts"
 import * as DevJson from "../../../src/cli/dev/DevJson.ts"
+import { plan } from "../../../src/cli/dev/NodeArguments.ts"
 
 const makeIn = Effect.fnUntraced(function*(dataDir: string) {
   const nodes = yield* plan({ nodes: 3, httpPort: 8081, raftPort: 9081, rpcPort: 7081, dataDir }, {})

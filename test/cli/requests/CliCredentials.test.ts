@@ -5,11 +5,11 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import * as AccessKey from "../../../src/access/AccessKey.ts"
+import * as AccessKeyFormat from "../../../src/access/AccessKeyFormat.ts"
 import { credentialsFromEnv } from "../../../src/cli/requests/CliCredentials.ts"
 import { directory } from "../support/Directory.ts"
 
-const key = AccessKey.format(AccessKey.make(new Uint8Array(16).fill(7), null))
+const key = AccessKeyFormat.format(AccessKeyFormat.make(new Uint8Array(16).fill(7), null))
 
 it.effect("an access key file may be UTF-8 or UTF-16, with or without a byte order mark and CRLF", () =>
   Effect.gen(function*() {

@@ -5,7 +5,7 @@
 import { Effect, Stream } from "effect"
 import { ExitWith } from "../../../src/cli/CommandErrors.ts"
 import { runMain } from "../../../src/cli/process/ExitHandler.ts"
-import { deadlineAt, now } from "../../../src/cli/run/Deadline.ts"
+import { deadlineAt, now } from "../../../src/cli/run/CrossProcessDeadline.ts"
 import { runUnderLease } from "../../../src/cli/run/RunningCommand.ts"
 import * as Signals from "../../../src/cli/run/Signals.ts"
 

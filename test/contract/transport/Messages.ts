@@ -5,7 +5,7 @@ import { assert, type Vitest } from "@effect/vitest"
 import { Effect, Schema, Scope } from "effect"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { PeerMessage } from "../../../src/transport/PeerMessage.ts"
-import { ourVersions, versionOf } from "../../../src/transport/Protocol.ts"
+import { ourVersions, versionOf } from "../../../src/transport/ProtocolVersions.ts"
 import { numbered } from "../../transport/Node.ts"
 import { collect, expectNext, expectSilence, type Harness, linked, MiB, n1, n2, type On, range } from "./Harness.ts"
 

@@ -2,7 +2,7 @@
  * The lock state of a cluster restored from a backup while the old cluster may still be running.
  */
 import { assert, describe, it } from "@effect/vitest"
-import type { RestoreOptions } from "../../../src/lock/AfterRestore.ts"
+import type { RestoreOptions } from "../../../src/lock/StateAfterRestore.ts"
 import { acquire, end, mint, name, open, queue, release, renew, token } from "../support/commands.ts"
 import { bytesOf, restored as restoredTable } from "../support/snapshots.ts"
 import { Story } from "../support/Story.ts"

@@ -3,7 +3,7 @@
  * history.
  */
 import { assert, describe, it } from "@effect/vitest"
-import type { KeyOperation, KeyRange } from "../../../src/lock/keys/KeySchema.ts"
+import type { KeyOperation, KeyRange } from "../../../src/lock/keys/EtcdTxnSchemas.ts"
 import { changesKeptMax } from "../../../src/lock/keys/Revisions.ts"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import { acquire, end, open, queue, release } from "../support/commands.ts"

@@ -1,6 +1,6 @@
 /** Builders for the transactions of Redis and etcd clients, and a seeded generator that mixes them into histories. */
 import { RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
-import type { KeyOperation, KeyRange, KeyTxn, KeyValue } from "../../../src/lock/keys/KeySchema.ts"
+import type { KeyOperation, KeyRange, KeyTxn, KeyValue } from "../../../src/lock/keys/EtcdTxnSchemas.ts"
 import type { Expectation, LockChange, LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { LockTable } from "../../../src/lock/LockTable.ts"
 import { name } from "./commands.ts"

@@ -5,7 +5,7 @@ import { dispatch } from "../../../src/node/Dispatcher.ts"
 import { Term } from "../../../src/raft/Entry.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { followerOf, type RaftState } from "../../../src/raft/RaftState.ts"
-import { nothing } from "../../../src/raft/Step.ts"
+import { nothing } from "../../../src/raft/StepResult.ts"
 import { leader, node } from "../../raft/support/build.ts"
 import { connect, makeReplica } from "../support/replica.ts"
 

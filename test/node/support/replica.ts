@@ -9,10 +9,10 @@ import type { NodeEvent } from "../../../src/node/Inbox.ts"
 import { LockStore } from "../../../src/node/LockStore.ts"
 import { NodeMetrics } from "../../../src/node/metrics/NodeMetrics.ts"
 import type { Peers } from "../../../src/node/peers/Peers.ts"
-import * as Replica from "../../../src/node/Replica.ts"
+import * as ReplicaAssembly from "../../../src/node/ReplicaAssembly.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
-import type { Snapshot } from "../../../src/raft/Snapshot.ts"
+import type { Snapshot } from "../../../src/raft/SnapshotMetadata.ts"
 import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
 import { LogStore, type LogStoreError } from "../../../src/storage/LogStore.ts"
 import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
@@ -44,7 +44,7 @@ export const makeReplica = Effect.fnUntraced(function*(state: RaftState, overrid
     traces: null,
     fibers: yield* makeFibers(Effect.die)
   }
-  const options: Replica.ReplicaOptions = {
+  const options: ReplicaAssembly.ReplicaOptions = {
     env,
     inbox: yield* Queue.bounded<NodeEvent, LogStoreError>(inboxCapacity),
     lockStore: { ...Context.get(stores, LockStore), ...overrides.lockStore },
@@ -56,7 +56,7 @@ export const makeReplica = Effect.fnUntraced(function*(state: RaftState, overrid
     snapshotStore: { ...Context.get(stores, SnapshotStore), ...overrides.snapshotStore },
     memoryLimit: 0
   }
-  const replica = Replica.make(options, state, overrides.applied ?? null)
+  const replica = ReplicaAssembly.make(options, state, overrides.applied ?? null)
   /** The messages that fibers have sent directly on a link. */
   const sent: Array<PeerMessage> = []
   const flushed: Array<readonly [NodeId, PeerMessage]> = []

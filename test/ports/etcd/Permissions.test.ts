@@ -2,7 +2,7 @@
 import { assert, layer } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
-import { queueKey } from "../../../src/ports/etcd/Leases.ts"
+import { queueKey } from "../../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import { ClosedNode } from "../../server/access/SecuredNode.ts"
 import { enqueueRequest, mutexClient, queueOf } from "./support/Mutex.ts"

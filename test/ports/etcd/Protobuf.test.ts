@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { isUtf8 } from "node:buffer"
 import { existsSync, readFileSync } from "node:fs"
-import { contains } from "../../../src/lock/keys/KeyView.ts"
+import { contains } from "../../../src/lock/keys/LocksAsEtcdKeys.ts"
 import { MalformedMessage, type MessageType } from "../../../src/ports/etcd/grpc/Protobuf.ts"
 import { prefixOf, queueLockOf, rangeOf } from "../../../src/ports/etcd/KeyRanges.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
@@ -107,7 +107,7 @@ describe("Key ranges", () => {
 const sources = "/usr/share/gocode/src/go.etcd.io/etcd/etcdserver/"
 const protoFiles = ["etcdserverpb/rpc", "api/v3lock/v3lockpb/v3lock", "api/v3election/v3electionpb/v3election"]
 
-/** `Differential.test.ts` and `Calls.test.ts` show that each decoded field is implemented or rejected. */
+/** `Differential.test.ts` and `MethodRoutes.test.ts` show that each decoded field is implemented or rejected. */
 it("Every field of every supported request in etcd's .proto files is decoded", ({ skip }) => {
   if (!existsSync(sources)) skip("etcd's sources are not installed: apt-get install golang-etcd-server-dev")
   const proto = protoFiles.map((file) => readFileSync(`${sources}${file}.proto`, "utf8")).join("").replaceAll(

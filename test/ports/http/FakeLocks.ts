@@ -4,8 +4,8 @@
  */
 import { Effect, Redacted } from "effect"
 import * as Problems from "../../../src/api/Problems.ts"
+import { Forbidden } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
-import { Forbidden } from "../../../src/api/VersionedProblems.ts"
 import { FencingToken, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { LockReply } from "../../../src/lock/LockReply.ts"
 import * as Locks from "../../../src/server/locks/Locks.ts"

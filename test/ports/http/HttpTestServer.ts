@@ -4,7 +4,7 @@
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { HttpServer } from "effect/http"
-import type { Status } from "../../../src/api/Cluster.ts"
+import type { Status } from "../../../src/api/ClusterEndpoints.ts"
 import type { NodePast, NodeView, Overview } from "../../../src/api/ClusterOverview.ts"
 import type { Limits } from "../../../src/api/Limits.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
@@ -12,11 +12,11 @@ import { RaftNode } from "../../../src/node/RaftNode.ts"
 import * as HttpRoutes from "../../../src/ports/http/HttpRoutes.ts"
 import * as HttpServerLayer from "../../../src/ports/http/HttpServerLayer.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
-import type { Guard } from "../../../src/server/access/Guard.ts"
+import type { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import * as GuardedServices from "../../../src/server/access/GuardedServices.ts"
 import { ClusterAdmin } from "../../../src/server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
-import { ClusterView } from "../../../src/server/cluster/ClusterView.ts"
+import { DashboardOverview } from "../../../src/server/cluster/DashboardOverview.ts"
 import { Events, makeEvents } from "../../../src/server/events/Events.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { Metrics } from "../../../src/server/metrics/Metrics.ts"
@@ -110,7 +110,7 @@ export const layer = (
     Layer.provide(GuardedServices.layer),
     Layer.provide(locks ?? Layer.effect(Locks, makeLocks(recorder, stubborn))),
     Layer.provide(Layer.effect(Events, makeEvents(eventLog))),
-    Layer.provide(Layer.succeed(ClusterView, {
+    Layer.provide(Layer.succeed(DashboardOverview, {
       view: Effect.succeed(view),
       overview: Effect.succeed(overview),
       viewPast: Effect.succeed(past),

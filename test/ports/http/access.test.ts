@@ -1,10 +1,10 @@
 /** Authentication, accounts and keys over HTTP. */
 import { assert, it, layer } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
-import { format, hashOf, make } from "../../../src/access/AccessKey.ts"
+import { format, hashOf, make } from "../../../src/access/AccessKeyFormat.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
+import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { PlainHttp } from "../../../src/server/access/Caller.ts"
-import { Guard } from "../../../src/server/access/Guard.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { json, post, type Request, send } from "./RawHttp.ts"

@@ -5,7 +5,7 @@
 import { assert, layer } from "@effect/vitest"
 import { Arbitrary, Effect, Schema } from "effect"
 import { defaults as limits } from "../../../src/api/Limits.ts"
-import type { Acquire } from "../../../src/api/Locks.ts"
+import type { Acquire } from "../../../src/api/LockEndpoints.ts"
 import { makeRecorder } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { exchange, json, parse, post, send, until } from "./RawHttp.ts"

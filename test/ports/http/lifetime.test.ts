@@ -7,7 +7,7 @@ import { Duration, Effect, Exit, Fiber, Layer, Schedule, Scope } from "effect"
 import { HttpServer } from "effect/http"
 import type { Server as HttpServerOfNode } from "node:http"
 import { connect, Server } from "node:net"
-import { CannotListen } from "../../../src/ports/CannotListen.ts"
+import { ListenError } from "../../../src/ports/ListenError.ts"
 import { makeRecorder } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { encode, exchange, json, open, parse, post, send, until } from "./RawHttp.ts"
@@ -99,7 +99,7 @@ describe("A node that starts", () => {
     Effect.gen(function*() {
       const port = yield* HttpTestServer.port
       const error = yield* Effect.flip(start({ port }))
-      assert.instanceOf(error, CannotListen)
+      assert.instanceOf(error, ListenError)
       assert.include(error.message, `127.0.0.1:${port}`)
       assert.include(error.message, "in use")
       assert.include(error.message, "another port")

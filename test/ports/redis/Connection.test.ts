@@ -3,8 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
-import { Pacer } from "../../../src/ports/Pacer.ts"
-import { ClientMemory } from "../../../src/ports/redis/ClientMemory.ts"
+import { Pacer } from "../../../src/ports/CpuPacer.ts"
+import { ClientMemory } from "../../../src/ports/redis/ClientMemoryLimit.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { cluster, connect, extend, type Line, release } from "./support/MemoryPort.ts"
 import { encode } from "./support/RawRedis.ts"

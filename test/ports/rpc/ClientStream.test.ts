@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Redacted } from "effect"
-import { SessionId } from "../../../src/api/Fields.ts"
+import { SessionId } from "../../../src/api/FieldSchemas.ts"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { ClientStream } from "../../../src/ports/rpc/ClientStream.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"

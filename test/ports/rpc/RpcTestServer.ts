@@ -2,8 +2,8 @@
  * A real RPC server on a free port, backed by fake services and a constant node status. It stops with its scope.
  */
 import { Effect, Layer } from "effect"
-import type { Status } from "../../../src/api/Cluster.ts"
-import type { NotAllowed } from "../../../src/api/VersionedProblems.ts"
+import type { Status } from "../../../src/api/ClusterEndpoints.ts"
+import type { NotAllowed } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import { type Options as TcpOptions, RpcPort } from "../../../src/ports/rpc/RpcListener.ts"
 import * as RpcServerLayer from "../../../src/ports/rpc/RpcServerLayer.ts"

@@ -8,7 +8,7 @@ import { defaults } from "../../../src/api/Limits.ts"
 import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
-import * as StreamLink from "../../../src/client/transport/StreamLink.ts"
+import * as StreamProtocolClient from "../../../src/client/transport/StreamProtocolClient.ts"
 import { listening } from "../../transport/Relay.ts"
 import { knownSession, makeRecorder, type Recorder } from "../http/FakeLocks.ts"
 import { open } from "./RawRpc.ts"
@@ -52,7 +52,7 @@ describe("A node", () => {
       return Effect.gen(function*() {
         const outcomes = yield* Queue.unbounded<Outcome>()
         const port = yield* RpcTestServer.port
-        const link = yield* StreamLink.open({ host, port }, (all) => Queue.offerAllUnsafe(outcomes, all))
+        const link = yield* StreamProtocolClient.open({ host, port }, (all) => Queue.offerAllUnsafe(outcomes, all))
         assert.strictEqual((yield* Queue.take(outcomes))._tag, "Leader")
         yield* link.send([{ session, operations: [operation, release(2, "valid")] }])
         const rejected = yield* Queue.take(outcomes)
@@ -87,7 +87,7 @@ describe("A client", () => {
       )
       const delivered: Array<Outcome> = []
       const { port } = server.address() as { readonly port: number }
-      const link = yield* StreamLink.open({ host, port }, (outcomes) => delivered.push(...outcomes))
+      const link = yield* StreamProtocolClient.open({ host, port }, (outcomes) => delivered.push(...outcomes))
       assert.strictEqual(yield* Effect.flip(link.ended), "does not support this release's RPC protocol")
       assert.deepStrictEqual(delivered, [{ _tag: "Released", id: 1 }])
     }))

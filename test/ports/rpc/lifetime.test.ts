@@ -76,7 +76,7 @@ describe("Startup of the RPC port", () => {
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const error = yield* Effect.flip(Effect.scoped(Layer.build(RpcTestServer.layer({ port }))))
-      assert.strictEqual(error._tag, "CannotListen")
+      assert.strictEqual(error._tag, "ListenError")
       assert.include(error.message, `Cannot serve RPC on 127.0.0.1:${port}: port ${port} is in use.`)
     }).pipe(Effect.provide(RpcTestServer.layer())))
 })

@@ -3,8 +3,8 @@
  * dissertation.
  */
 import { assert, describe, it } from "@effect/vitest"
+import * as LeadershipTransfer from "../../../src/raft/LeadershipTransfer.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import * as Transfer from "../../../src/raft/Transfer.ts"
 import {
   appended,
   appendEntries,
@@ -35,9 +35,9 @@ const timeoutNowMessage = timeoutNow({ term: 2 })
 describe("dissertation §3.10, leadership transfer", () => {
   it("1. The prior leader stops accepting new client requests.", () => {
     const { state } = play(leading(), transferRequested("n3"))
-    assert.isTrue(Transfer.isRunning(state))
+    assert.isTrue(LeadershipTransfer.isRunning(state))
     assert.deepStrictEqual(play(state, proposed(1)).actions, [])
-    assert.isFalse(Transfer.isRunning(leading()))
+    assert.isFalse(LeadershipTransfer.isRunning(leading()))
     assert.lengthOf(only(play(leading(), proposed(1)), "PersistEntries"), 1)
   })
 
@@ -95,23 +95,23 @@ describe("dissertation §3.10, leadership transfer", () => {
     const afterResponse = (state: ReturnType<typeof leading>) =>
       play(state, from("n3", appended({ term: 2, match: 1 }))).state
     const once = afterResponse(play(leading(), transferRequested("n3"), quorumChecked(2)).state)
-    assert.isTrue(Transfer.isRunning(once))
+    assert.isTrue(LeadershipTransfer.isRunning(once))
     const twice = afterResponse(play(once, quorumChecked(2)).state)
-    assert.isFalse(Transfer.isRunning(twice))
+    assert.isFalse(LeadershipTransfer.isRunning(twice))
     assert.lengthOf(only(play(twice, proposed(1)), "PersistEntries"), 1)
     assert.notDeepInclude(sent(play(twice, from("n3", appended({ term: 2, match: 2 })))), timeoutNowMessage)
   })
 
   it("the leader aborts the transfer immediately when the target disconnects", () => {
     const { state } = play(leading(), transferRequested("n3"))
-    assert.isTrue(Transfer.isRunning(play(state, disconnected("n2")).state))
-    assert.isFalse(Transfer.isRunning(play(state, disconnected("n3")).state))
+    assert.isTrue(LeadershipTransfer.isRunning(play(state, disconnected("n2")).state))
+    assert.isFalse(LeadershipTransfer.isRunning(play(state, disconnected("n3")).state))
   })
 })
 
 describe("A transfer", () => {
   const refusalOf = (to: string | null, state = leading()) => {
-    const refusal = Transfer.refusal(state, to === null ? null : NodeId.make(to))
+    const refusal = LeadershipTransfer.refusal(state, to === null ? null : NodeId.make(to))
     if (refusal !== null) assert.deepStrictEqual(play(state, transferRequested(to)), { state, actions: [] })
     return refusal
   }
@@ -138,7 +138,7 @@ describe("A transfer", () => {
 
   it("a transfer to the leader itself completes immediately", () => {
     assert.isNull(refusalOf("n1"))
-    assert.isFalse(Transfer.isRunning(play(leading(), transferRequested("n1")).state))
+    assert.isFalse(LeadershipTransfer.isRunning(play(leading(), transferRequested("n1")).state))
   })
 
   it("a transfer loses no accepted proposal, because the target first receives every entry", () => {

@@ -3,8 +3,8 @@
  * the dissertation that it checks.
  */
 import { assert, describe, it } from "@effect/vitest"
-import * as Changes from "../../../src/raft/Changes.ts"
 import { Event } from "../../../src/raft/Event.ts"
+import * as MembershipChanges from "../../../src/raft/MembershipChanges.ts"
 import { initial, isRemoved, type RaftState } from "../../../src/raft/RaftState.ts"
 import {
   addRequested,
@@ -48,9 +48,9 @@ const membersAfter = (state: RaftState, ...events: ReadonlyArray<Event>): string
     : undefined
 }
 
-const refusalOf = (state: RaftState, event: Event): Changes.Refusal | null => {
+const refusalOf = (state: RaftState, event: Event): MembershipChanges.Refusal | null => {
   if (event._tag !== "ChangeRequested") throw new Error("asks for nothing")
-  const refusal = Changes.refusal(state, event.change)
+  const refusal = MembershipChanges.refusal(state, event.change)
   if (refusal !== null) assert.deepStrictEqual(play(state, event), { state, actions: [] })
   return refusal
 }

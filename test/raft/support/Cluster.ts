@@ -11,7 +11,7 @@ import * as RaftCore from "../../../src/raft/RaftCore.ts"
 import * as RaftLog from "../../../src/raft/RaftLog.ts"
 import type { RaftMessage } from "../../../src/raft/RaftMessage.ts"
 import * as RaftState from "../../../src/raft/RaftState.ts"
-import type { Snapshot } from "../../../src/raft/Snapshot.ts"
+import type { Snapshot } from "../../../src/raft/SnapshotMetadata.ts"
 import { entriesOf, type Group, membershipOf, namesOf, storeOf } from "./build.ts"
 
 export interface Envelope {

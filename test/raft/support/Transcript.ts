@@ -1,9 +1,9 @@
 /**
  * The transcript language: one command per line, followed by everything that the cores did in response.
  */
-import * as Changes from "../../../src/raft/Changes.ts"
 import { Event } from "../../../src/raft/Event.ts"
 import { NodeId, StoreId } from "../../../src/raft/Membership.ts"
+import * as MembershipChanges from "../../../src/raft/MembershipChanges.ts"
 import { defaultSettings } from "../../../src/raft/RaftState.ts"
 import { namesOf } from "./build.ts"
 import { Cluster, type Envelope } from "./Cluster.ts"
@@ -73,8 +73,8 @@ export class Transcript {
     }
   }
 
-  #change(name: string, change: Changes.Change): void {
-    const refusal = Changes.refusal(this.#cluster.state(name), change)
+  #change(name: string, change: MembershipChanges.Change): void {
+    const refusal = MembershipChanges.refusal(this.#cluster.state(name), change)
     if (refusal !== null) this.#print(`${name} refuses: ${refusal}`)
     this.#cluster.feed(name, Event.ChangeRequested({ change }))
   }

@@ -11,7 +11,7 @@ import * as RaftCore from "../../../src/raft/RaftCore.ts"
 import * as RaftLog from "../../../src/raft/RaftLog.ts"
 import type { RaftMessage } from "../../../src/raft/RaftMessage.ts"
 import * as RaftState from "../../../src/raft/RaftState.ts"
-import type { Snapshot } from "../../../src/raft/Snapshot.ts"
+import type { Snapshot } from "../../../src/raft/SnapshotMetadata.ts"
 
 export const storeOf = (id: string): StoreId => StoreId.make(`store-${id}`)
 

@@ -5,12 +5,12 @@ import { SecureRandom } from "effect/crypto"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { AccessAdmin } from "../../../src/server/access/AccessAdmin.ts"
+import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
-import { Guard } from "../../../src/server/access/Guard.ts"
 import * as GuardedServices from "../../../src/server/access/GuardedServices.ts"
 import { ClusterAdmin } from "../../../src/server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
-import { ClusterView } from "../../../src/server/cluster/ClusterView.ts"
+import { DashboardOverview } from "../../../src/server/cluster/DashboardOverview.ts"
 import { Events, makeEvents } from "../../../src/server/events/Events.ts"
 import { PresentedToken } from "../../../src/server/identity/PresentedToken.ts"
 import { TokenVerifier } from "../../../src/server/identity/TokenVerifier.ts"
@@ -29,7 +29,7 @@ const live = GuardedServices.layer.pipe(
   Layer.provide([
     Layer.sync(ClusterAdmin, () => makeAdmin(makeAdminRecorder())),
     Layer.succeed(ClusterStatus, { age: unasked, status: unasked, unready: unasked, goesBackTo: unasked }),
-    Layer.succeed(ClusterView, { view: unasked, overview: unasked, viewPast: unasked, overviewPast: unasked }),
+    Layer.succeed(DashboardOverview, { view: unasked, overview: unasked, viewPast: unasked, overviewPast: unasked }),
     Layer.succeed(Metrics, { scrape: unasked })
   ]),
   Layer.provideMerge(Guard.layer),

@@ -1,7 +1,7 @@
 /** A guard without keys. It allows everything, or denies everything with the given error. */
 import { Effect, Layer } from "effect"
-import type { NotAllowed } from "../../../src/api/VersionedProblems.ts"
-import { Guard } from "../../../src/server/access/Guard.ts"
+import type { NotAllowed } from "../../../src/api/ProblemsAfterFirstRelease.ts"
+import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 
 export const layer = (refuses: NotAllowed | null = null) =>
   Layer.succeed(Guard, {

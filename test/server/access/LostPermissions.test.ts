@@ -2,8 +2,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
 import { TestClock } from "effect/testing"
+import { allowed, allowedStream, Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
-import { allowed, allowedStream, Guard } from "../../../src/server/access/Guard.ts"
 import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
 import { accountWith, as, change, guarded, live, noWait, operator, tagOf, withKey } from "./Accounts.ts"
 

@@ -1,9 +1,9 @@
 /** A request for each operation of the RPC stream protocol. A missing operation is a type error. */
 import { Deferred, Effect, Redacted } from "effect"
-import type { SessionId } from "../../../src/api/Fields.ts"
+import type { SessionId } from "../../../src/api/FieldSchemas.ts"
 import type * as StreamProtocol from "../../../src/api/rpc/StreamProtocol.ts"
 import type { StreamVersion } from "../../../src/api/rpc/Wire.ts"
-import { open } from "../../../src/client/transport/StreamLink.ts"
+import { open } from "../../../src/client/transport/StreamProtocolClient.ts"
 import type { Operation } from "../../../src/server/access/RequiredPermissions.ts"
 import { type ClosedNode, type Probes, proofsBy, toResult } from "./SecuredNode.ts"
 

@@ -5,8 +5,8 @@
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Dashboard from "../../../src/ports/http/Dashboard.ts"
-import * as Learn from "../../../src/ports/http/Learn.ts"
 import * as ProblemPages from "../../../src/ports/http/ProblemPages.ts"
+import * as TutorialRoute from "../../../src/ports/http/TutorialRoute.ts"
 import { type Operation, required } from "../../../src/server/access/RequiredPermissions.ts"
 import { overEtcd } from "./OverEtcd.ts"
 import { overHttp } from "./OverHttp.ts"
@@ -85,7 +85,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Authori
   it.effect("pages and invalid requests reveal no secrets", () =>
     Effect.gen(function*() {
       const node = yield* ClosedNode
-      const paths = [...Dashboard.routes, Learn.route, ProblemPages.route].map(({ path }) =>
+      const paths = [...Dashboard.routes, TutorialRoute.route, ProblemPages.route].map(({ path }) =>
         path.replace(":file", "main.js").replace(":slug", "forbidden")
       )
       const wrong = [

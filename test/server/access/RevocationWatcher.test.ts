@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
-import { Unauthenticated } from "../../../src/api/VersionedProblems.ts"
+import { Unauthenticated } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
 import { makeRevocationWatcher } from "../../../src/server/access/RevocationWatcher.ts"
 

@@ -1,10 +1,10 @@
 /** An unauthenticated client can use little memory, and cannot keep connection slots from others. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Schedule } from "effect"
+import { Unauthenticated } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
-import { Unauthenticated } from "../../../src/api/VersionedProblems.ts"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
-import { Guard } from "../../../src/server/access/Guard.ts"
+import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import * as HttpTestServer from "../../ports/http/HttpTestServer.ts"

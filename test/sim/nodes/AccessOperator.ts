@@ -8,9 +8,9 @@
  */
 import { Effect } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
-import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
+import type { ClusterKey } from "../../../src/net/ClusterKeyFile.ts"
 import { enableAuthentication } from "../../../src/server/access/EnableAuthentication.ts"
-import { pickAt } from "../../../src/sim/Fault.ts"
+import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import { isDriftBounded, type Scenario } from "../../../src/sim/Scenario.ts"
 import { bootstrapsWithKey, isSecure, type Keyring } from "./ClientAuth.ts"

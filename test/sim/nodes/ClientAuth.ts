@@ -4,8 +4,8 @@
  */
 import { Context, Effect, Exit, Layer } from "effect"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
+import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
-import { Guard } from "../../../src/server/access/Guard.ts"
 import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"

@@ -4,7 +4,7 @@
  */
 import { Cause, type Clock, Effect, Exit, type Scope } from "effect"
 import { NodeId } from "../../../src/raft/Membership.ts"
-import { hasAllStores, mayLose } from "../../../src/sim/DiskLoss.ts"
+import { hasAllStores, mayLose } from "../../../src/sim/DiskLossPolicy.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import { drawRate, type Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"

@@ -3,7 +3,7 @@
  * be paused within this process, so its disk stalls instead, which blocks its turns.
  */
 import { Effect } from "effect"
-import { type Fault, pickAt, sideOf } from "../../../src/sim/Fault.ts"
+import { type Fault, pickAt, sideOf } from "../../../src/sim/FaultSchedule.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"

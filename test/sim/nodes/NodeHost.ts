@@ -7,9 +7,9 @@ import { SecureRandom } from "effect/crypto"
 import { defaults, Limits } from "../../../src/api/Limits.ts"
 import { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { noTls } from "../../../src/config/TlsSettings.ts"
-import type { ClusterKey } from "../../../src/net/ClusterKey.ts"
+import type { ClusterKey } from "../../../src/net/ClusterKeyFile.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
-import * as RenewalPacer from "../../../src/node/requests/RenewalPacer.ts"
+import * as RenewalBatcher from "../../../src/node/requests/RenewalBatcher.ts"
 import { ClientStreams } from "../../../src/ports/rpc/ClientStreams.ts"
 import type { Member, NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
@@ -184,7 +184,7 @@ export class NodeHost implements ObservedNode {
         this.disk.snapshotLayer,
         turnObserver.layer(this, transport),
         Layer.succeed(NodeConfig, this.#config()),
-        Layer.succeed(RenewalPacer.UnpacedMax, scenario.unpacedMax)
+        Layer.succeed(RenewalBatcher.UnpacedMax, scenario.unpacedMax)
       ]),
       Layer.provide(Layer.succeed(ClusterKeys, this.keys === null ? null : keys)),
       Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make(bytesFrom(rng)))),

@@ -3,7 +3,7 @@
  * change that could leave too few disks for a quorum.
  */
 import { Effect } from "effect"
-import { pickAt } from "../../../src/sim/Fault.ts"
+import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { AdminRequest } from "../../../src/transport/AdminRequest.ts"

@@ -3,7 +3,7 @@
  * node, which forwards the read.
  */
 import { Clock, Effect } from "effect"
-import { pickAt } from "../../../src/sim/Fault.ts"
+import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { NodeCluster } from "./NodeCluster.ts"

@@ -5,17 +5,17 @@ import { Clock, Effect, Option } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Limits } from "../../../src/api/Limits.ts"
 import { LockName } from "../../../src/lock/Identifiers.ts"
-import { Pacer } from "../../../src/ports/Pacer.ts"
-import { makeClient } from "../../../src/ports/redis/Client.ts"
-import * as ClusterBackend from "../../../src/ports/redis/ClusterBackend.ts"
+import { Pacer } from "../../../src/ports/CpuPacer.ts"
+import { makeClient } from "../../../src/ports/redis/ClientState.ts"
 import { CommandDispatcher } from "../../../src/ports/redis/CommandDispatcher.ts"
 import { CommandSequencer } from "../../../src/ports/redis/CommandSequencer.ts"
 import { Failover } from "../../../src/ports/redis/Failover.ts"
+import * as LockBackend from "../../../src/ports/redis/LockBackend.ts"
 import { RedisError } from "../../../src/ports/redis/Reply.ts"
 import { ScriptCache } from "../../../src/ports/redis/Scripts.ts"
-import { LocalNode, localNodeOf } from "../../../src/server/LocalNode.ts"
+import { LocalNode, localNodeOf } from "../../../src/server/LocalNodeState.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
-import { pickAt } from "../../../src/sim/Fault.ts"
+import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Holding } from "../../../src/sim/MutualExclusionChecker.ts"
 import { callerOf } from "./ClientAuth.ts"
 import { bytesFrom, limits, type Running } from "./NodeHost.ts"
@@ -177,7 +177,7 @@ const send = Effect.fnUntraced(function*(context: SessionlessContext, ...text: R
 
 const connect = Effect.fnUntraced(function*({ host, keyring, rng }: SessionlessContext, { auth, node }: Running) {
   const client = makeClient(1, { host: "127.0.0.1", port: 6379 }, callerOf(keyring, host))
-  const makeBackend = yield* ClusterBackend.make(() => true).pipe(
+  const makeBackend = yield* LockBackend.make(() => true).pipe(
     Effect.provideService(Locks, auth.locks),
     Effect.provideService(LocalNode, localNodeOf(node)),
     Effect.provideService(Limits, limits),

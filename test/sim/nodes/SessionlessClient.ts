@@ -4,11 +4,11 @@
  * from before it sent the request.
  */
 import { Clock, Effect, Option } from "effect"
-import type { Grant } from "../../../src/api/Locks.ts"
+import type { Grant } from "../../../src/api/LockEndpoints.ts"
 import { CurrentCaller } from "../../../src/server/access/Caller.ts"
 import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
 import { type AcquireSpec, drawAcquire, drawTtl } from "../../../src/sim/core/Workload.ts"
-import { pickAt } from "../../../src/sim/Fault.ts"
+import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Holding } from "../../../src/sim/MutualExclusionChecker.ts"
 import { isDriftBounded } from "../../../src/sim/Scenario.ts"
 import { callerOf } from "./ClientAuth.ts"

@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { StoreId } from "../../../src/raft/Membership.ts"
-import * as Watermark from "../../../src/storage/log/Watermark.ts"
+import * as Watermark from "../../../src/storage/log/DurableWriteWatermark.ts"
 import { cut, flip, logFile } from "./Damage.ts"
 import {
   anyPlace,

@@ -8,7 +8,7 @@ import fs from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import { StatementSync } from "node:sqlite"
 import { NodeId, StoreId } from "../../../src/raft/Membership.ts"
-import * as LogFile from "../../../src/storage/log/LogFile.ts"
+import * as SqliteLogFile from "../../../src/storage/log/SqliteLogFile.ts"
 import { logFile } from "./Damage.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 import { commandOf, entriesOf, hardStateOf } from "./Entries.ts"
@@ -85,7 +85,7 @@ describe("A write", () => {
       })
       const writesBefore = Effect.fnUntraced(function*(storeId: string) {
         const dataDir = yield* tempDir
-        LogFile.create(dataDir, n1, StoreId.make(storeId))
+        SqliteLogFile.create(dataDir, n1, StoreId.make(storeId))
         const store = yield* openSqlite(dataDir, n1)
         isMoved = false
         for (let index = 1;; index++) {

@@ -5,7 +5,7 @@ import { Effect, Stream } from "effect"
 import { randomBytes } from "node:crypto"
 import { LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { ClusterId, NodeId, StoreId } from "../../../src/raft/Membership.ts"
-import type { Snapshot } from "../../../src/raft/Snapshot.ts"
+import type { Snapshot } from "../../../src/raft/SnapshotMetadata.ts"
 import type { SnapshotStore } from "../../../src/storage/SnapshotStore.ts"
 
 export const snapshotAt = (index: number, term = 1): Snapshot => ({

@@ -6,8 +6,8 @@ import { Effect, Exit } from "effect"
 import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
 import { empty, initialWithAuthentication } from "../../../src/access/AccessState.ts"
 import { AccessTable } from "../../../src/access/AccessTable.ts"
+import * as ClusterKeyStartupCheck from "../../../src/node/ClusterKeyStartupCheck.ts"
 import * as Codec from "../../../src/node/codec/Codec.ts"
-import * as KeyRequirement from "../../../src/node/KeyRequirement.ts"
 import { mint } from "../../../src/node/SecureBootstrap.ts"
 import { type Entry, LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
@@ -35,7 +35,9 @@ const bootstrapEntry = (hasKey: boolean) =>
   at(1, { _tag: "Config", membership: { clusterId: mint("1", hasKey), members: [] } })
 
 const startsOn = (access: AccessTable, entries: ReadonlyArray<Entry>) =>
-  Effect.map(Effect.exit(KeyRequirement.check(access, entries)), Exit.isSuccess).pipe(Effect.provide(tlsDefaults))
+  Effect.map(Effect.exit(ClusterKeyStartupCheck.check(access, entries)), Exit.isSuccess).pipe(
+    Effect.provide(tlsDefaults)
+  )
 
 it.effect("A node without the cluster key starts only if its data does not require authentication", () =>
   Effect.gen(function*() {

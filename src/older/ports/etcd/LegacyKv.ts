@@ -1,17 +1,17 @@
 /**
  * Serves etcd KV requests as release 5a4fc2e did, using only log commands that this older release supports (see
- * `LegacyClaims.ts`). Only the requests of etcd's lock recipes work. Other requests are rejected until every member is
- * upgraded.
+ * `LegacyKeyMapping.ts`). Only the requests of etcd's lock recipes work. Other requests are rejected until every member
+ * is upgraded.
  */
 import { Effect } from "effect"
 import { LockHeld, NotHolder } from "../../../api/Problems.ts"
-import { isOwnAccount } from "../../../lock/keys/KeyView.ts"
+import { isOwnAccount } from "../../../lock/keys/LocksAsEtcdKeys.ts"
 import { asClient, type Backend, type Client, leaseSession, perform } from "../../../ports/etcd/Backend.ts"
 import { fromProblem, fromRejection, leaseNotFound, unsupported } from "../../../ports/etcd/Errors.ts"
 import { GrpcError } from "../../../ports/etcd/grpc/GrpcError.ts"
 import { mayAcquire } from "../../../ports/etcd/KeyPermissions.ts"
 import { queueLockOf, rangeOf } from "../../../ports/etcd/KeyRanges.ts"
-import { leaseMin } from "../../../ports/etcd/Leases.ts"
+import { leaseMin } from "../../../ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../ports/etcd/Messages.ts"
 import { encodeValue } from "../../../server/locks/BinaryValueEncoding.ts"
 import {
@@ -29,7 +29,7 @@ import {
   readClaim,
   readHolders,
   readKey
-} from "./LegacyClaims.ts"
+} from "./LegacyKeyMapping.ts"
 
 export const needsUpgrade = (): GrpcError =>
   unsupported("This request needs every member to be upgraded, and a lock that was acquired after that.")

@@ -1,12 +1,12 @@
 /**
- * Serves etcd watches as release 5a4fc2e did (see `LegacyClaims.ts`). That release has no revision history, so a watch
- * compares the current state with the state that the client last saw. The state is one key or the holder of one lock,
- * and is identified by its mod revision.
+ * Serves etcd watches as release 5a4fc2e did (see `LegacyKeyMapping.ts`). That release has no revision history, so a
+ * watch compares the current state with the state that the client last saw. The state is one key or the holder of one
+ * lock, and is identified by its mod revision.
  */
 import { Effect, Schedule } from "effect"
 import type { Backend, Client } from "../../../ports/etcd/Backend.ts"
 import type { GrpcError } from "../../../ports/etcd/grpc/GrpcError.ts"
-import { leaseMin } from "../../../ports/etcd/Leases.ts"
+import { leaseMin } from "../../../ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../ports/etcd/Messages.ts"
 import {
   claimOf,
@@ -18,7 +18,7 @@ import {
   pollOnEvents,
   readHolders,
   readKey
-} from "./LegacyClaims.ts"
+} from "./LegacyKeyMapping.ts"
 import { lockOf, needsUpgrade, rejectNestedLocks } from "./LegacyKv.ts"
 
 export const isLegacyRevision = (revision: bigint): boolean => revision >= modRevisionMin

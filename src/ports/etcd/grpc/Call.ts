@@ -6,7 +6,7 @@
 import { Array as Arr, Cause, Effect, Pull, Result, Semaphore, Stream } from "effect"
 import type { ServerHttp2Stream } from "node:http2"
 import { type BytePull, type FrameFormat, FrameReader, FramingError, uint32At } from "../../../net/Framing.ts"
-import { type Pacer, parseSteps, requestSteps } from "../../Pacer.ts"
+import { type Pacer, parseSteps, requestSteps } from "../../CpuPacer.ts"
 import { Budget } from "./Budget.ts"
 import { GrpcError, statuses } from "./GrpcError.ts"
 

@@ -6,7 +6,7 @@
 /* oxlint-disable no-await-in-loop -- a waiter reads again after each deletion */
 import { statuses } from "../../../../src/ports/etcd/grpc/GrpcError.ts"
 import type { Encodable, Message } from "../../../../src/ports/etcd/grpc/Protobuf.ts"
-import { queueKey } from "../../../../src/ports/etcd/Leases.ts"
+import { queueKey } from "../../../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../../src/ports/etcd/Messages.ts"
 import type { Rng } from "../../../../src/sim/Rng.ts"
 import type { Result } from "../../../spec/history/Operation.ts"

@@ -1,6 +1,6 @@
 /** The requests of etcd's mutex recipe, one at a time, for a client with a lease of its own. */
 import { Effect } from "effect"
-import { queueKey } from "../../../../src/ports/etcd/Leases.ts"
+import { queueKey } from "../../../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../../src/ports/etcd/Messages.ts"
 import type { Metadata } from "./GrpcClient.ts"
 import { open } from "./RawEtcd.ts"

@@ -4,16 +4,16 @@
 import { type Cause, Effect, Fiber, Layer, Queue } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { defaults, Limits } from "../../../../src/api/Limits.ts"
-import { Pacer } from "../../../../src/ports/Pacer.ts"
-import { makeClient } from "../../../../src/ports/redis/Client.ts"
-import { ClientMemory } from "../../../../src/ports/redis/ClientMemory.ts"
-import * as ClusterBackend from "../../../../src/ports/redis/ClusterBackend.ts"
+import { Pacer } from "../../../../src/ports/CpuPacer.ts"
+import { ClientMemory } from "../../../../src/ports/redis/ClientMemoryLimit.ts"
+import { makeClient } from "../../../../src/ports/redis/ClientState.ts"
 import { CommandDispatcher, type DispatcherContext } from "../../../../src/ports/redis/CommandDispatcher.ts"
 import { Connection } from "../../../../src/ports/redis/Connection.ts"
 import { Failover } from "../../../../src/ports/redis/Failover.ts"
+import * as LockBackend from "../../../../src/ports/redis/LockBackend.ts"
 import { ScriptCache } from "../../../../src/ports/redis/Scripts.ts"
 import { noCredentials } from "../../../../src/server/access/Caller.ts"
-import { LocalNode } from "../../../../src/server/LocalNode.ts"
+import { LocalNode } from "../../../../src/server/LocalNodeState.ts"
 import * as ClusterLocks from "../../../../src/server/locks/ClusterLocks.ts"
 import { Locks, makeLocks } from "../../../../src/server/locks/Locks.ts"
 import type { SessionOperation } from "../../../../src/server/locks/SessionOperations.ts"
@@ -32,8 +32,8 @@ export type Line = string | ReadonlyArray<string | number>
 export interface Options extends Partial<DispatcherContext> {
   readonly from?: string
   readonly memory?: ClientMemory
-  readonly mayAcquire?: ClusterBackend.MayAcquire
-  readonly onForeignRelease?: ClusterBackend.OnForeignRelease
+  readonly mayAcquire?: LockBackend.MayAcquire
+  readonly onForeignRelease?: LockBackend.OnForeignRelease
   /** Replaces parts of the cluster as this connection sees it. */
   readonly locks?: (locks: Locks["Service"]) => Partial<Locks["Service"]>
 }
@@ -42,7 +42,7 @@ export const connect = Effect.fnUntraced(function*(options: Options = {}) {
   const real = yield* Locks
   const { locks, operations, pause, resume } = pausable({ ...real, ...options.locks?.(real) })
   const { mayAcquire = () => true, onForeignRelease } = options
-  const makeBackend = yield* Effect.provideService(ClusterBackend.make(mayAcquire, onForeignRelease), Locks, locks)
+  const makeBackend = yield* Effect.provideService(LockBackend.make(mayAcquire, onForeignRelease), Locks, locks)
   const client = makeClient(1, { host: "10.0.0.1", port: 6379 }, { ...noCredentials, from: options.from ?? "10.0.0.7" })
   const rejections: Array<string> = []
   const pacer = options.pacer ?? new Pacer((go) => go())

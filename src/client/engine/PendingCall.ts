@@ -1,0 +1,72 @@
+/**
+ * A call is one operation that is waiting for its result. The dispatcher retries each call, across connections and
+ * nodes, until the call completes or times out.
+ */
+import type { SessionId } from "../../api/FieldSchemas.ts"
+import type { Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
+
+export type CallResult = Outcome | TimedOut
+
+export interface TimedOut {
+  readonly _tag: "TimedOut"
+  /** The last error that a node returned for the call, if any. */
+  readonly problem: Problem | null
+  /** Whether the client was connected to a node that could have responded. */
+  readonly isConnected: boolean
+}
+
+/** The session state that the dispatcher needs in order to send a call. */
+export interface CallSession {
+  /** The session ID, or null until the session is open. The session's calls are not sent before then. */
+  readonly id: SessionId | null
+  readonly ttlMillis: number
+  /** The node may discard the outcomes of all requests up to this sequence number. */
+  readonly seqDone: number
+  /** The error that a node returned for the last attempt to open the session, if any. */
+  readonly openProblem: Problem | null
+  /** Whether an attempt to open the session has failed and none has succeeded yet. */
+  readonly isRetryingOpen: boolean
+}
+
+export interface CallOptions {
+  /** The call's session. Null for a call that opens a session or does not need a session. */
+  readonly session: CallSession | null
+  /** Builds the operation for one attempt. */
+  readonly operation: (id: number, now: number) => Operation
+  /** Called exactly once, with the result of the call. */
+  readonly settle: (result: CallResult) => void
+  /** When the call times out, on the lease clock. */
+  readonly deadline: number
+  /** Whether the call waits for a lock, so that the node may take arbitrarily long to respond. */
+  readonly isBlocking: boolean
+  /** The call is not sent while this function returns false. Call `Dispatcher.resend` when it becomes true. */
+  readonly canSend?: () => boolean
+  readonly opensSession?: boolean
+  /** Returns true if the node will not report a timeout. The client then enforces the deadline without extra time. */
+  readonly hasLocalDeadline?: () => boolean
+  /** The time at which the call is resent once, to give the node updated information for deadlock detection. */
+  readonly updateAt?: number
+  /** The error types for which the call is retried instead of failed. */
+  readonly retryOn?: ReadonlySet<Problem["_tag"]>
+  /** Called when the call gets an error in `retryOn`, so that the caller can stop waiting while retries continue. */
+  readonly onRejected?: () => void
+  /** Whether the call releases a grant or removes a waiter. Such calls continue while the client closes. */
+  readonly isCleanup?: boolean
+}
+
+export interface Call extends CallOptions {
+  /** The ID of the latest attempt. */
+  id: number
+  /** When the latest attempt was sent; -1 before the first. */
+  sentAt: number
+  /** The time at which a rejected call is retried. `Infinity` while an attempt is in flight. */
+  retryAt: number
+  /** Whether the call is waiting in the outbox to be sent. */
+  isInOutbox: boolean
+  /** Whether the call was resent at `updateAt`. */
+  isUpdated: boolean
+  /** The last transient error that a node returned for the call. */
+  problem: Problem | null
+  /** Set if a node rejected the access key. The call then fails, unless the application has a newer key. */
+  authFailure: Problem | null
+}

@@ -1,0 +1,131 @@
+/**
+ * Serializes the acquires and releases of one lock by one explicit owner within a session. The cluster treats that
+ * owner as a single holder or waiter (a claim), so the client sends one acquire at a time. All handles share one grant,
+ * which ends when any handle is released.
+ *
+ * An acquire without an explicit owner gets a unique owner, and does not use this module.
+ */
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
+import type { AcquireAttempt } from "./AcquireAttempt.ts"
+import type { AcquireRequest } from "./AcquireRequestParams.ts"
+import type { Handle } from "./ClientSession.ts"
+
+/**
+ * One session's `PerOwnerSerializer` objects, by lock and owner. An entry is removed when it has no attempts or
+ * handles.
+ */
+export class OwnedClaims {
+  readonly #claims = new ShortLivedMap<string, PerOwnerSerializer>()
+
+  has(name: string, owner: string): boolean {
+    return this.#claims.has(keyOf(name, owner))
+  }
+
+  getOrCreate(name: string, owner: string): PerOwnerSerializer {
+    const key = keyOf(name, owner)
+    const existing = this.#claims.get(key)
+    if (existing !== undefined) return existing
+    const claim = new PerOwnerSerializer(() => this.#claims.delete(key))
+    this.#claims.set(key, claim)
+    return claim
+  }
+}
+
+const keyOf = (name: string, owner: string): string => JSON.stringify([name, owner])
+
+export class PerOwnerSerializer {
+  readonly #onEmpty: () => void
+  #current: AcquireAttempt | null = null
+  readonly #queued = new Set<AcquireAttempt>()
+  /** The handles whose lock is still held. */
+  readonly #held = new Set<Handle>()
+  /** The number of handles that have not been released, including those whose lock was lost. */
+  #unreleased = 0
+  #releasesInFlight = 0
+  /** The highest fencing token released so far. A delayed grant response with this token or a lower one is stale. */
+  #releasedToken = 0
+
+  constructor(onEmpty: () => void) {
+    this.#onEmpty = onEmpty
+  }
+
+  /** Whether this owner is waiting in the lock's queue. A non-blocking acquire would cancel that wait. */
+  get isWaiting(): boolean {
+    return this.#current?.isWaiting === true
+  }
+
+  get isHeld(): boolean {
+    return this.#held.size > 0
+  }
+
+  /** Finds a pending acquire attempt that this request can share. */
+  attemptFor(request: AcquireRequest): AcquireAttempt | undefined {
+    if (this.#current?.satisfies(request) === true) return this.#current
+    for (const attempt of this.#queued) if (attempt.satisfies(request)) return attempt
+    return undefined
+  }
+
+  addAttempt(attempt: AcquireAttempt): void {
+    this.#queued.add(attempt)
+    this.#advance()
+  }
+
+  /** Removes an acquire attempt that has finished and has no request in flight. */
+  removeAttempt(attempt: AcquireAttempt): void {
+    this.#queued.delete(attempt)
+    if (this.#current === attempt) this.#current = null
+    this.#advance()
+  }
+
+  isCurrent(attempt: AcquireAttempt): boolean {
+    return this.#current === attempt
+  }
+
+  /** Whether another handle holds the same grant. */
+  isShared(handle: Handle): boolean {
+    for (const other of this.#held) if (other !== handle && other.grant.token === handle.grant.token) return true
+    return false
+  }
+
+  hasReleased(token: number): boolean {
+    return token <= this.#releasedToken
+  }
+
+  addHandle(handle: Handle): void {
+    this.#held.add(handle)
+    this.#unreleased += 1
+  }
+
+  handleLost(handle: Handle): void {
+    this.#held.delete(handle)
+    this.#advance()
+  }
+
+  /** Records the release of a handle. Lost handles are counted too, as their release may still end the grant. */
+  handleReleased(): void {
+    this.#unreleased -= 1
+    this.#advance()
+  }
+
+  /** Reports the grant as lost to all of its handles, before the cluster has responded to the release. */
+  beginRelease(token: number): void {
+    this.#releasesInFlight += 1
+    this.#releasedToken = Math.max(this.#releasedToken, token)
+    for (const handle of this.#held) if (handle.grant.token === token) handle.lose("released")
+  }
+
+  endRelease(): void {
+    this.#releasesInFlight -= 1
+    this.#advance()
+  }
+
+  // An acquire waits for releases in flight. If it overtook a release, it would get the grant that is about to end.
+  #advance(): void {
+    if (this.#current !== null || this.#releasesInFlight > 0) return
+    const [next] = this.#queued
+    if (next === undefined) return this.#unreleased === 0 ? this.#onEmpty() : undefined
+    this.#queued.delete(next)
+    this.#current = next
+    next.resend()
+  }
+}

@@ -1,0 +1,113 @@
+/**
+ * Wires together the components of a node. Each component keeps its state private and receives only the dependencies
+ * that it needs, never the whole `Replica`. The only mutable field is the Raft state, which only `Turn.ts` assigns.
+ */
+import type { RaftState } from "../raft/RaftState.ts"
+import type { Snapshot } from "../raft/SnapshotMetadata.ts"
+import type { LogStore } from "../storage/LogStore.ts"
+import type { SnapshotStore } from "../storage/SnapshotStore.ts"
+import { Administration } from "./Administration.ts"
+import { Applier } from "./Applier.ts"
+import type { Environment } from "./Environment.ts"
+import { Housekeeping } from "./Housekeeping.ts"
+import type { Inbox } from "./Inbox.ts"
+import { LeaderTracker } from "./LeaderTracker.ts"
+import type { LockStore } from "./LockStore.ts"
+import { LogWriter } from "./LogWriter.ts"
+import { MemoryQuota } from "./MemoryQuota.ts"
+import { Admission, wantsToJoin } from "./peers/Admission.ts"
+import { DialedPeers } from "./peers/DialedPeers.ts"
+import { Outbox } from "./peers/Outbox.ts"
+import { Peers } from "./peers/Peers.ts"
+import { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
+import { Proposer } from "./Proposer.ts"
+import { Requests } from "./requests/PendingRequests.ts"
+import { Reads } from "./requests/Reads.ts"
+import { Router } from "./requests/Router.ts"
+import { SnapshotFetcher } from "./snapshots/SnapshotFetcher.ts"
+import { SnapshotSender } from "./snapshots/SnapshotSender.ts"
+import { Snapshotter } from "./snapshots/Snapshotter.ts"
+import { ElectionTimer } from "./time/ElectionTimer.ts"
+
+export interface ReplicaOptions {
+  readonly env: Environment
+  readonly inbox: Inbox
+  readonly lockStore: LockStore["Service"]
+  readonly logStore: LogStore["Service"]
+  readonly snapshotStore: SnapshotStore["Service"]
+  /** The memory limit for lock state in this process, in bytes; 0 means unlimited. */
+  readonly memoryLimit: number
+}
+
+export interface Replica extends ReplicaOptions {
+  /** The Raft state after the latest iteration of the main loop. */
+  state: RaftState
+  readonly startedAtMillis: number
+
+  readonly peers: Peers
+  readonly outbox: Outbox
+  readonly admission: Admission
+  readonly dialedPeers: DialedPeers
+  readonly staleStores: StaleStoreDetector
+
+  readonly electionTimer: ElectionTimer
+  readonly leaderTracker: LeaderTracker
+  readonly proposer: Proposer
+  readonly logWriter: LogWriter
+  readonly applier: Applier
+
+  readonly requests: Requests
+  readonly router: Router
+  readonly reads: Reads
+  readonly memoryQuota: MemoryQuota
+  readonly administration: Administration
+
+  readonly snapshotter: Snapshotter
+  readonly snapshotSender: SnapshotSender
+  readonly snapshotFetcher: SnapshotFetcher
+  readonly housekeeping: Housekeeping
+}
+
+/** Creates the node's components. `snapshot` is the snapshot from which the lock store was restored, if any. */
+export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snapshot | null): Replica => {
+  const { env, inbox, lockStore, logStore, memoryLimit, snapshotStore } = options
+  const state = (): RaftState => replica.state
+  const peers = new Peers(env.now)
+  const outbox = new Outbox()
+  const staleStores = new StaleStoreDetector(logStore.recovered)
+  const admission = new Admission({ peers, staleStores, wantsToJoin: wantsToJoin(env.config, initial) })
+  const dialedPeers = new DialedPeers({ admission, config: env.config, outbox, peers })
+  const leaderTracker = new LeaderTracker(env.now)
+  const requests = new Requests({ countMax: requestsMax, bytesMax: requestBytesMax })
+  const memoryQuota = new MemoryQuota({ lockStore, memoryLimit, peers })
+  const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
+  const applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
+  const administration = new Administration({ env, inbox, outbox, peers, proposer })
+  const snapshotter = new Snapshotter({ applier, env, inbox, lockStore, snapshotStore, state })
+  const snapshotSender = new SnapshotSender({ env, inbox, outbox, snapshotStore, snapshotter })
+  const maintained = { administration, dialedPeers, outbox, peers, snapshotSender, snapshotter, staleStores }
+  const replica: Replica = {
+    ...options,
+    ...maintained,
+    state: initial,
+    startedAtMillis: env.now(),
+    admission,
+    electionTimer: new ElectionTimer(env, initial.arming),
+    leaderTracker,
+    proposer,
+    logWriter: new LogWriter({ env, inbox, leaderTracker, logStore }),
+    applier,
+    requests,
+    router: new Router({ env, inbox, leaderTracker, lockStore, memoryQuota, outbox, peers, requests }),
+    reads: new Reads({ applier, env, lockStore, requests }),
+    memoryQuota,
+    snapshotFetcher: new SnapshotFetcher({ env, inbox, lockStore, outbox, snapshotStore }),
+    housekeeping: new Housekeeping({ env, ...maintained })
+  }
+  return replica
+}
+
+/** The maximum number of pending requests. Further requests fail immediately with `overloaded`. */
+const requestsMax = 200_000
+/** The maximum total size of the lock values in pending requests. */
+const requestBytesMax = 64 * 1024 * 1024

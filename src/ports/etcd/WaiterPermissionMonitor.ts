@@ -1,0 +1,60 @@
+/**
+ * Removes a waiter from its queue when its account loses the permission to acquire the lock.
+ *
+ * A client that runs the mutex recipe itself has no open call while it waits, so the node that queued it supervises it.
+ * That node may fail. Every node that renews the waiter's lease therefore supervises it too.
+ */
+import { Effect } from "effect"
+import { type Client, leaseSession, localHeader, queryLocal } from "./Backend.ts"
+import * as Kv from "./Kv.ts"
+import { awaitDeletion, whileAllowed } from "./LockAndElectionServices.ts"
+import type { WatchContext } from "./Watch.ts"
+
+/** Starts work that outlives its call. */
+export type Fork = (effect: Effect.Effect<void>) => void
+
+export class WaiterPermissionMonitor {
+  readonly #context: WatchContext
+  readonly #fork: Fork
+  /** The latest supervision of each key. A key can be created again before its earlier supervision has ended. */
+  readonly #supervised = new Map<string, symbol>()
+
+  constructor(context: WatchContext, fork: Fork) {
+    this.#context = context
+    this.#fork = fork
+  }
+
+  /** Supervises a key from this revision until it is deleted. */
+  supervise(client: Client, key: Buffer, lock: string, revision: bigint): void {
+    if (this.#isExempt(client)) return
+    const [context, name, supervision] = [this.#context, key.toString(), Symbol()]
+    this.#supervised.set(name, supervision)
+    this.#fork(
+      whileAllowed(context, client, lock, awaitDeletion(context, client, key, revision)).pipe(
+        Effect.catchIf(({ status }) => status === "permissionDenied", () => Kv.leaveQueue(context, client, key)),
+        Effect.ignore,
+        Effect.ensuring(Effect.sync(() => this.#supervised.get(name) === supervision && this.#supervised.delete(name)))
+      )
+    )
+  }
+
+  /** Supervises the waiters of a lease that this node does not supervise yet. */
+  adopt(client: Client, lease: bigint): Effect.Effect<void> {
+    if (this.#isExempt(client)) return Effect.void
+    return Effect.gen({ self: this }, function*() {
+      const context = this.#context
+      const session = leaseSession(context, client, lease)
+      const { revision } = yield* localHeader(context)
+      const { found } = yield* queryLocal(context, { _tag: "Session", session })
+      for (const { key, lock, owner } of found?.claims ?? []) {
+        if (key === undefined || key === lock || this.#supervised.has(key)) continue
+        const isWaiting = (yield* context.locks.queuePosition(lock, session, owner)) !== null
+        if (isWaiting) this.supervise(client, Buffer.from(key), lock, revision + 1n)
+      }
+    })
+  }
+
+  #isExempt({ caller }: Client): boolean {
+    return this.#context.guard?.isExempt(caller) ?? true
+  }
+}

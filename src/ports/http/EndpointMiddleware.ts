@@ -1,0 +1,159 @@
+/**
+ * The middleware around every API endpoint. It validates the query, reads the body up to its size limit, and turns
+ * invalid requests and unexpected exceptions into error responses.
+ *
+ * An exception is logged with the route template. URLs and bodies are never logged, since they may contain session IDs.
+ */
+import { ByteSize, Cause, Effect, Layer, SchemaAST, type Types } from "effect"
+import {
+  HttpIncomingMessage,
+  type HttpServerError,
+  HttpServerRequest,
+  HttpServerRespondable,
+  HttpServerResponse
+} from "effect/http"
+import { type HttpApiEndpoint, HttpApiError, type HttpApiGroup } from "effect/http-api"
+import * as Api from "../../api/Api.ts"
+import { describeConstraints } from "../../api/FieldSchemas.ts"
+import { Limits } from "../../api/Limits.ts"
+import { InternalError, InvalidRequest, TooLarge, type Unreadable, UnsupportedMediaType } from "../../api/Problems.ts"
+import { allowed, Guard } from "../../server/access/AuthorizationGuard.ts"
+import { unauthenticatedBytesMax } from "../../server/access/Caller.ts"
+import { Authenticate } from "./AuthMiddleware.ts"
+import { describeEncodingError, describeSyntaxError, removeUnsetFromJson } from "./RequestBody.ts"
+import { type UnsetValues, unsetValuesByField, withoutUnset } from "./UnsetFields.ts"
+import { type Sentences, toInvalidRequest, unknownField } from "./ValidationErrors.ts"
+
+export const layer = Layer.effect(
+  Api.RequestCheck,
+  Effect.gen(function*() {
+    const limits = yield* Limits
+    const sentences = describeConstraints(limits)
+    const readBody = yield* makeReadBody(limits, sentences)
+    return (handle, route) => {
+      const { endpoint } = route
+      const unsetValues = unsetValuesByField([...endpoint.payload.values()].flatMap(({ schemas }) => schemas))
+      const body = endpoint.payload.size === 0 ? HttpServerRequest.HttpServerRequest : readBody(unsetValues)
+      const handleOrReject = Effect.matchEffect(Effect.zip(checkQuery(route), body), {
+        onFailure: rejectBody,
+        onSuccess: ([query, request]) =>
+          handle.pipe(
+            Effect.provideService(HttpServerRequest.ParsedSearchParams, query),
+            Effect.provideService(HttpServerRequest.HttpServerRequest, request)
+          )
+      })
+      return handleOrReject.pipe(
+        Effect.catch((error): Response =>
+          HttpApiError.HttpApiSchemaError.is(error) ? rejectInvalid(error, endpoint, sentences) : Effect.fail(error)
+        ),
+        Effect.catchDefect((defect) => failInternally(defect, endpoint))
+      )
+    }
+  })
+).pipe(Layer.provide(Authenticate.layer))
+
+type Response = Effect.Effect<
+  HttpServerResponse.HttpServerResponse,
+  InternalError | Types.unhandled,
+  HttpServerRequest.HttpServerRequest
+>
+
+type BodyError = InvalidRequest | TooLarge | Unreadable | UnsupportedMediaType
+
+type Body = Effect.Effect<
+  HttpServerRequest.HttpServerRequest,
+  BodyError,
+  HttpServerRequest.HttpServerRequest
+>
+
+/** Reads the body, and returns a request whose text is ready for decoding. */
+const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sentences: Sentences) {
+  const authenticate = yield* Authenticate
+  const requireAuthentication = authenticate(allowed(yield* Guard, "whoAmI", undefined, Effect.void))
+  const maxBytes = ByteSize.bytes(bodyBytesMax)
+  const tooLarge = new TooLarge({ detail: `The body may have at most ${bodyBytesMax.toLocaleString("en-US")} bytes.` })
+  const notUtf8 = (fault: string) =>
+    new InvalidRequest({ field: "body", detail: `\`body\` ${fault}, and must be ${sentences.body}, in UTF-8.` })
+  const toProblem = ({ reason }: HttpServerError.HttpServerError) =>
+    reason._tag === "RequestParseError" && reason.reason === "BodyTooLarge" ? tooLarge : notUtf8("is incomplete")
+  return (unsetValues: UnsetValues): Body =>
+    Effect.gen(function*() {
+      const request = yield* HttpServerRequest.HttpServerRequest
+      // A large body is read only after the caller has been authenticated.
+      if (Number(request.headers["content-length"] ?? Infinity) > unauthenticatedBytesMax) yield* requireAuthentication
+      if (!isPlain(request.headers["content-encoding"])) return yield* compressed
+      if (!isJson(request.headers["content-type"])) return yield* new UnsupportedMediaType()
+      const bytes = yield* request.arrayBuffer.pipe(
+        Effect.provideService(HttpIncomingMessage.MaxBodySize, maxBytes),
+        Effect.mapError(toProblem)
+      )
+      const fault = describeEncodingError(new Uint8Array(bytes))
+      if (fault !== null) return yield* notUtf8(fault)
+      const sent = yield* Effect.orDie(request.text)
+      const text = removeUnsetFromJson(sent, unsetValues)
+      // The request class cannot replace its body, so override just that property.
+      return text === sent ? request : Object.create(request, { text: { value: Effect.succeed(text) } })
+    })
+})
+
+const compressed = new UnsupportedMediaType({
+  detail: "The body is compressed, which this node does not accept. Send it without `Content-Encoding`."
+})
+
+const isPlain = (contentEncoding = "identity"): boolean => /^\s*(identity)?\s*$/i.test(contentEncoding)
+
+/** Builds the error response for an invalid body. If it was compressed, adds `Accept-Encoding` (RFC 9110 §12.5.3). */
+const rejectBody = (problem: BodyError) =>
+  Effect.map(
+    HttpServerRespondable.toResponse(problem),
+    (response) =>
+      problem === compressed ? HttpServerResponse.setHeader(response, "accept-encoding", "identity") : response
+  )
+
+const isJson = (contentType: string | undefined): boolean =>
+  contentType === undefined || /^\s*application\/json\s*(;|$)/i.test(contentType)
+
+const rejectInvalid = (error: HttpApiError.HttpApiSchemaError, endpoint: HttpApiEndpoint.Top, sentences: Sentences) =>
+  error.kind === "Body" || error.kind === "ResponseHeaders"
+    ? failInternally(error.cause, endpoint)
+    : Effect.flatMap(
+      error.kind === "Payload" ? sentText : Effect.succeed("{}"),
+      (text) =>
+        HttpServerRespondable.toResponse(toInvalidRequest(error.cause.issue, sentences, describeInvalidText(text)))
+    )
+
+// The body has already been read; this does not read it again.
+const sentText = Effect.flatMap(HttpServerRequest.HttpServerRequest, ({ text }) => Effect.orDie(text))
+
+const describeInvalidText = (text: string): string =>
+  text === "" ? "is missing" : `is not JSON${describeSyntaxError(text)}`
+
+const failInternally = (defect: unknown, { method, path }: HttpApiEndpoint.Top) =>
+  Effect.andThen(
+    Effect.logError(`Internal error in ${method} ${path}`, Cause.die(defect)),
+    Effect.fail(new InternalError())
+  )
+
+interface Route {
+  readonly endpoint: HttpApiEndpoint.Top
+  readonly group: HttpApiGroup.Top
+}
+
+/**
+ * Returns the query parameters that are set, and rejects unknown ones, except on health checks. Without this check,
+ * `POST /cluster/leader/transfer?to=node2` would ignore `to` and transfer leadership to an arbitrary node.
+ */
+const checkQuery = ({ endpoint, group }: Route) => {
+  const known = fieldsOf(endpoint)
+  const unsetValues = unsetValuesByField(endpoint.query === undefined ? [] : [endpoint.query])
+  return Effect.flatMap(HttpServerRequest.ParsedSearchParams, (query) => {
+    const unknown = Object.keys(query).find((field) => !known.includes(field))
+    if (unknown !== undefined && group.identifier !== "health") return Effect.fail(unknownField(unknown, known))
+    return Effect.succeed(known.length === 0 ? query : withoutUnset(query, unsetValues))
+  })
+}
+
+const fieldsOf = ({ query }: HttpApiEndpoint.Top): ReadonlyArray<string> =>
+  query !== undefined && SchemaAST.isObjects(query.ast)
+    ? query.ast.propertySignatures.map(({ name }) => String(name))
+    : []

@@ -1,0 +1,393 @@
+/**
+ * Reads and changes the cluster's locks on behalf of a Redis client. Each grant has its own session, whose hash is kept
+ * only in the replicated state, so any node can extend or release a lock that another node granted. The hash is never
+ * sent to clients, because it would let them impersonate the holder.
+ *
+ * A grant is never rolled back, because the client may learn of it through another connection. As in Redis, it lasts
+ * until it is released or expires.
+ */
+import { Effect, Fiber } from "effect"
+import { SecureRandom } from "effect/crypto"
+import { Base64Url } from "effect/encoding"
+import { Limits } from "../../api/Limits.ts"
+import { OutcomeUnknown } from "../../api/Problems.ts"
+import type { Problem } from "../../api/rpc/StreamProtocol.ts"
+import { LockName, SessionHash } from "../../lock/Identifiers.ts"
+import type { Expectation, LockChange } from "../../lock/LockCommand.ts"
+import type { LockReply } from "../../lock/LockReply.ts"
+import type { HolderWithSession } from "../../lock/LockView.ts"
+import { commitInSteps, readInSteps } from "../../older/ports/redis/LegacyMultiLockCommands.ts"
+import { CurrentCaller } from "../../server/access/Caller.ts"
+import { LocalNode } from "../../server/LocalNodeState.ts"
+import { decodeValue, encodeValue } from "../../server/locks/BinaryValueEncoding.ts"
+import { Locks } from "../../server/locks/Locks.ts"
+import { restoreMessage } from "../../server/locks/PostRestoreDelay.ts"
+import { isUsableBy } from "../../server/locks/SessionIds.ts"
+import type { SessionOperation } from "../../server/locks/SessionOperations.ts"
+import { portMessage } from "../../server/RejectedRequestLog.ts"
+import { type Client, labelOf } from "./ClientState.ts"
+import { Rejection } from "./Errors.ts"
+import { makeRedlockDetector } from "./RedlockDetector.ts"
+import { type Backend, singleChange, type Tokens } from "./Transaction.ts"
+import type { Change, KeyState, KeyStates, Plan, Release, Take, Update } from "./TransactionView.ts"
+
+/** The prefix of all session hashes created by the Redis port. HTTP and RPC session hashes never start with it. */
+export const sessionPrefix = "redis/"
+
+export const isRedisSession = (hash: string): boolean => hash.startsWith(sessionPrefix)
+
+/** How long a failed acquire waits in the lock's queue. Redis clients poll, so this wait often saves them a retry. */
+const waitMillis = 50
+
+/** Called when a client releases another client's lock without comparing the value. */
+export type OnForeignRelease = (client: Client, release: Release) => void
+
+/** Whether the client has the `acquire` permission for this lock. */
+export type MayAcquire = (client: Client, name: string) => boolean
+
+export const make = (mayAcquire: MayAcquire, onForeignRelease: OnForeignRelease = () => {}) =>
+  Effect.map(
+    makeDependencies(mayAcquire, onForeignRelease),
+    (dependencies) => (client: Client): Backend => new ClusterBackend(dependencies, client)
+  )
+
+const makeDependencies = Effect.fnUntraced(function*(mayAcquire: MayAcquire, onForeignRelease: OnForeignRelease) {
+  const limits = yield* Limits
+  const random = yield* SecureRandom.SecureRandom
+  return {
+    limits,
+    mayAcquire,
+    onForeignRelease,
+    locks: yield* Locks,
+    node: yield* LocalNode,
+    redlock: yield* makeRedlockDetector,
+    newSession: Effect.map(random.randomBytes(16), (bytes) => SessionHash.make(sessionPrefix + Base64Url.encode(bytes)))
+  }
+})
+
+type Dependencies = Effect.Success<ReturnType<typeof makeDependencies>>
+
+type Failure = Problem | Rejection
+
+const noTokens: Tokens = new Map()
+
+class ClusterBackend implements Backend {
+  readonly #deps: Dependencies
+  readonly #client: Client
+
+  constructor(dependencies: Dependencies, client: Client) {
+    this.#deps = dependencies
+    this.#client = client
+  }
+
+  read(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Rejection> {
+    return this.#asClient(names.map((name) => ({ name })), () => this.#read(names))
+  }
+
+  readLocal(name: string): Effect.Effect<KeyState, Rejection> {
+    return this.#asClient([{ name }], () => this.#readHolder(name, "stale"))
+  }
+
+  commit(plan: Plan): Effect.Effect<Tokens | null, Rejection> {
+    const change = singleChange(plan)
+    // Single changes use the commands of earlier releases, so ordinary locking does not prevent a downgrade.
+    const committed = () => change === undefined ? this.#transact(plan) : this.#apply(change)
+    return this.#asClient(
+      plan.changes,
+      () => Effect.tap(committed(), (tokens) => tokens === null ? this.#checkRestore(plan) : this.#audit(plan))
+    )
+  }
+
+  wait(take: Take, until: Effect.Effect<void>): Effect.Effect<Tokens | null, Rejection> {
+    return this.#asClient([], () => Effect.flatMap(this.#deps.newSession, (hash) => this.#wait(take, hash, until)))
+  }
+
+  #read(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Failure> {
+    return this.#deps.locks.keys(names, "linearizable").pipe(
+      Effect.map(({ heldBackMs, keys }): KeyStates =>
+        new Map(keys.map(({ busy, holder, lastToken, lockDelayLeftMs = 0 }, at): [string, KeyState] => {
+          const name = names[at]!
+          if (holder !== null) return [name, this.#held(name, holder, holder.deadline ?? Infinity)]
+          return [name, busy && heldBackMs === 0 ? inLockDelay(lockDelayLeftMs) : { _tag: "Free", lastToken }]
+        }))
+      ),
+      Effect.catchIf(isTooOld, () => readInSteps(names, (name) => this.#readFromOlderLeader(name)))
+    )
+  }
+
+  #readHolder(name: string, consistency: "stale" | "linearizable"): Effect.Effect<KeyState, Failure> {
+    return Effect.map(
+      this.#deps.locks.holders(name, consistency),
+      ([holder]) => holder === undefined ? free : this.#held(name, holder, undefined)
+    )
+  }
+
+  #readFromOlderLeader(name: string): Effect.Effect<KeyState, Failure> {
+    return Effect.flatMap(
+      this.#readHolder(name, "linearizable"),
+      (state) => state._tag === "Free" ? this.#readLockDelay(name) : Effect.succeed(state)
+    )
+  }
+
+  #readLockDelay(name: string): Effect.Effect<KeyState, Failure> {
+    return Effect.map(
+      this.#deps.locks.get(name, "linearizable"),
+      ({ lockDelayLeftMs: ttlMs }): KeyState =>
+        ttlMs === 0 || this.#deps.node.heldBackMillis() > 0
+          ? free
+          : inLockDelay(ttlMs)
+    )
+  }
+
+  #held(name: string, holder: HolderWithSession, deadline: number | undefined): KeyState {
+    const { account, expires, expiresInMs, label, session, token, value = "" } = holder
+    const isRedis = isRedisSession(session)
+    const isOwn = isRedis && this.#mayChange(name, account)
+    return {
+      _tag: "Held",
+      grant: { token, session, deadline, label, isOwn },
+      value: isRedis ? decodeValue(value).toString("latin1") : `holdfast:${token}`,
+      ttlMs: expires === "never" ? null : expiresInMs
+    }
+  }
+
+  /** Whether the client may change a grant. An anonymous grant may be changed by any caller allowed to acquire it. */
+  #mayChange(name: string, account: string | undefined): boolean {
+    const own = this.#deps.node.sessionAccount(this.#client.caller)?.account
+    if (account !== undefined && account === own) return true
+    return isUsableBy(account, own) && this.#deps.mayAcquire(this.#client, name)
+  }
+
+  #apply(change: Change): Effect.Effect<Tokens | null, Failure> {
+    switch (change._tag) {
+      case "Take":
+        return Effect.flatMap(this.#deps.newSession, (session) => this.#take(change, session))
+      case "Update":
+        return this.#extend(change)
+      case "Release":
+        return this.#release(change)
+    }
+  }
+
+  #take(take: Take, session: string): Effect.Effect<Tokens | null, Failure> {
+    const { redlock } = this.#deps
+    const value = storedValue(take.value)
+    return Effect.tap(
+      this.#acquire(take, session, { waitMs: 0, mint: this.#implicitSession(take) }),
+      (tokens) => tokens === null ? redlock.denied(take.name, value) : Effect.sync(() => redlock.granted(value))
+    )
+  }
+
+  #acquire(
+    { name, value }: Take,
+    session: string,
+    options: { readonly waitMs: number; readonly mint?: { readonly ttlMs: number; readonly label: string } }
+  ): Effect.Effect<Tokens | null, Failure> {
+    const acquire = { _tag: "Acquire", lock: name, owner: "", value: storedValue(value), ...options } as const
+    return this.#perform<"Granted">(acquire, session).pipe(
+      Effect.map(({ token }): Tokens | null => new Map([[name, token]])),
+      Effect.catchTag(["LockHeld", "ModeConflict", "SessionExpired", "WaitTimeout"], () => Effect.succeed(null))
+    )
+  }
+
+  /**
+   * Waits briefly in the lock's queue. To stop waiting atomically, it sends a second, non-blocking acquire in the same
+   * session, which returns the grant or removes the waiter. If the session is gone, the first acquire's result is used.
+   */
+  #wait(take: Take, session: string, until: Effect.Effect<void>): Effect.Effect<Tokens | null, Failure> {
+    return Effect.gen({ self: this }, function*() {
+      // The lock is known to be held, so reply "held" if the account has reached its limit of waiters.
+      const acquire = this.#acquire(take, session, { waitMs: waitMillis, mint: this.#implicitSession(take) }).pipe(
+        Effect.catchTag("Overloaded", () => Effect.succeed(null))
+      )
+      const waiter = yield* Effect.forkChild(acquire, { startImmediately: true })
+      yield* Effect.raceFirst(Fiber.await(waiter), until)
+      if (waiter.pollUnsafe() !== undefined) return yield* Fiber.join(waiter)
+      const second = yield* Effect.exit(this.#acquire(take, session, { waitMs: 0 }))
+      const outcome = yield* Effect.catchIf(Fiber.join(waiter), isSuperseded, () => second)
+      if (outcome === null) yield* this.#endSession(session)
+      return outcome
+    })
+  }
+
+  #extend({ grant, name, ttlMs = null }: Update): Effect.Effect<Tokens | null, Failure> {
+    const requested = this.#sessionTtl(ttlMs)
+    const renewal = this.#perform<"SessionRenewed">(
+      { _tag: "RenewSession", ttlMs: requested },
+      grant.session
+    )
+    return Effect.flatMap(Effect.catchTag(renewal, "SessionExpired", () => Effect.succeed(null)), (renewed) =>
+      // A session outlives its grant for a moment after a release, so a successful renewal alone proves nothing.
+      this.#readHolder(name, "linearizable").pipe(
+        // The TTL has changed, so the error must not claim that nothing was done.
+        Effect.mapError((error) => renewed === null ? error : new OutcomeUnknown({})),
+        Effect.flatMap((state) => {
+          if (state._tag !== "Held" || state.grant?.token !== grant.token) return Effect.succeed(null)
+          const isExtended = renewed !== null && (renewed.expires === "never" || renewed.ttlMs >= requested)
+          if (isExtended) return Effect.succeed(noTokens)
+          return state.grant.session === grant.session ? Effect.fail(beingRevoked) : Effect.succeed(null)
+        })
+      ))
+  }
+
+  #release({ grant: { session, token }, name }: Release) {
+    return this.#perform<"Released">({ _tag: "Release", lock: name, token }, session).pipe(
+      // Only one of several concurrent releases ends the grant. Leaders on earlier releases do not report which one.
+      Effect.flatMap(({ ended }): Effect.Effect<Tokens | null> =>
+        ended === false ? Effect.succeed(null) : Effect.as(this.#endSession(session), noTokens)
+      ),
+      Effect.catchTag("NotHolder", () => Effect.succeed(null))
+    )
+  }
+
+  #transact(plan: Plan): Effect.Effect<Tokens | null, Failure> {
+    const taken = plan.changes.filter(({ _tag }) => _tag === "Take")
+    // After a restore, a lock without a holder appears free even if it is busy.
+    const isRestoring = this.#deps.node.heldBackMillis() > 0
+    const expect = plan.conditions.map(({ exists, grant, includesDeadline, name }): Expectation => ({
+      lock: LockName.make(name),
+      ...grant !== null && { session: SessionHash.make(grant.session) },
+      ...grant === null && (exists || !isRestoring) && { busy: exists },
+      ...includesDeadline && grant?.deadline !== undefined && { deadline: grant.deadline }
+    }))
+    return Effect.forEach(plan.changes, (change) => this.#lockChange(change)).pipe(
+      Effect.flatMap((changes) => this.#perform<"Transacted" | "Conflict">({ _tag: "Transact", expect, changes }, "")),
+      Effect.map((reply): Tokens | null =>
+        reply._tag === "Conflict" ? null : new Map(taken.map(({ name }, at) => [name, reply.tokens[at]!]))
+      ),
+      Effect.catchTag("SessionExpired", () => Effect.fail(beingRevoked)),
+      Effect.catchIf(
+        (error) => isTooOld(error) && plan.changes.every((one) => one._tag !== "Update" || one.value === undefined),
+        () => commitInSteps(plan, { read: (names) => this.#read(names), apply: (change) => this.#apply(change) })
+      )
+    )
+  }
+
+  #lockChange(change: Change): Effect.Effect<LockChange> {
+    const lock = LockName.make(change.name)
+    return Effect.map(this.#deps.newSession, (newSession): LockChange => {
+      if (change._tag === "Take") {
+        return {
+          _tag: "Take",
+          lock,
+          session: newSession,
+          value: storedValue(change.value),
+          ...this.#implicitSession(change)
+        }
+      }
+      const session = SessionHash.make(change.grant.session)
+      if (change._tag === "Release") return { _tag: "Release", lock, session }
+      const { ttlMs, value } = change
+      return {
+        _tag: "Update",
+        lock,
+        session,
+        ...ttlMs !== undefined && { ttlMs: this.#sessionTtl(ttlMs) },
+        // Changing the session makes any release or renewal fail that was based on the old value.
+        ...value !== undefined && { value: storedValue(value), newSession }
+      }
+    })
+  }
+
+  #implicitSession({ ttlMs }: Take) {
+    return { ttlMs: this.#sessionTtl(ttlMs), label: labelOf(this.#client, this.#deps.limits.labelBytesMax) }
+  }
+
+  #sessionTtl(ttlMs: number | null): number {
+    return Math.max(this.#deps.limits.ttlMillisMin, ttlMs ?? Infinity)
+  }
+
+  #checkRestore({ changes }: Plan): Effect.Effect<void, Rejection> {
+    const left = this.#deps.node.heldBackMillis()
+    return left > 0 && changes.some(({ _tag }) => _tag === "Take")
+      ? Effect.fail(new Rejection("REJECTED", "restore", restoreMessage(left)))
+      : Effect.void
+  }
+
+  #audit({ changes }: Plan): Effect.Effect<void> {
+    for (const change of changes) {
+      if (change._tag !== "Release" || !change.isUnconditional) continue
+      const isForeign = change.grant.label !== labelOf(this.#client, this.#deps.limits.labelBytesMax)
+      if (isForeign) this.#deps.onForeignRelease(this.#client, change)
+    }
+    return Effect.void
+  }
+
+  #perform<Tag extends LockReply["_tag"]>(operation: SessionOperation, session: string) {
+    return this.#deps.locks.execute<Tag>(operation, {
+      session: SessionHash.make(session),
+      keepsGrant: true
+    })
+  }
+
+  /** Ends a session without waiting for the reply. If the request fails, the empty session expires after its TTL. */
+  #endSession(session: string): Effect.Effect<unknown> {
+    return Effect.forkDetach(Effect.ignore(this.#perform({ _tag: "EndSession" }, session)), { startImmediately: true })
+  }
+
+  /** Checks the limits that apply to all clients, and then runs the request with the client's permissions. */
+  #asClient<A>(
+    used: ReadonlyArray<Used>,
+    request: () => Effect.Effect<A, Failure>
+  ): Effect.Effect<A, Rejection> {
+    return Effect.suspend(() => {
+      const invalid = used.map((one) => checkLimits(this.#deps, one)).find((rejection) => rejection !== null)
+      if (invalid !== undefined) return Effect.fail(invalid)
+      return Effect.mapError(Effect.provideService(request(), CurrentCaller, this.#client.caller), toRejection)
+    })
+  }
+}
+
+const free: KeyState = { _tag: "Free", lastToken: 0 }
+
+/** Presents a lock in lock-delay as an existing key, so that `GET` agrees with `SET NX`, which fails for that lock. */
+const inLockDelay = (ttlMs: number): KeyState => ({ _tag: "Held", grant: null, value: "holdfast:0", ttlMs })
+
+const storedValue = (bytes: string): string => encodeValue(Buffer.from(bytes, "latin1"))
+
+const isTooOld = (error: Failure): boolean => !(error instanceof Rejection) && error._tag === "NodeTooOld"
+
+/** Detects an acquire that a later acquire replaced: it fails with `OutcomeUnknown` and a non-default detail. */
+const isSuperseded = (error: Failure): boolean =>
+  error instanceof OutcomeUnknown && error.detail !== new OutcomeUnknown({}).detail
+
+interface Used {
+  readonly name: string
+  readonly value?: string | undefined
+  readonly ttlMs?: number | null | undefined
+}
+
+const checkLimits = ({ limits, locks }: Dependencies, { name, ttlMs, value }: Used): Rejection | null => {
+  if ((ttlMs ?? 0) > limits.ttlMillisMax) {
+    const sentence = `Holdfast allows a TTL of at most ${limits.ttlMillisMax / 1000} s (the setting ttlMillisMax). ` +
+      "A lock without a TTL lasts until it is released."
+    return new Rejection("REJECTED", "ttl", sentence)
+  }
+  const field = locks.checkLimits({ lock: name, value: value === undefined ? undefined : storedValue(value) })?.field
+  if (field === undefined) return null
+  const sentence = field === "name"
+    ? `Holdfast allows lock names of 1 to ${limits.nameBytesMax} bytes (the setting nameBytesMax), without NUL and ` +
+      "other than \".\" and \"..\"."
+    : `Holdfast allows values of at most ${limits.valueBytesMax} bytes (the setting valueBytesMax). Binary values ` +
+      "are stored as base64."
+  return new Rejection("REJECTED", field, sentence)
+}
+
+const beingRevoked = new Rejection(
+  "ERR",
+  "revoked",
+  "Holdfast is revoking this lock (holdfast free), so it cannot be extended any further."
+)
+
+const codes = {
+  Unauthenticated: "NOAUTH",
+  Forbidden: "NOPERM",
+  // Redis Cluster clients retry after this error code.
+  NoLeader: "CLUSTERDOWN",
+  OutcomeUnknown: "UNCERTAIN"
+} as const
+
+export const toRejection = (error: Rejection | { readonly _tag: string; readonly detail: string }): Rejection =>
+  error instanceof Rejection
+    ? error
+    : new Rejection(codes[error._tag as keyof typeof codes] ?? "REJECTED", error._tag, portMessage(error))

@@ -1,0 +1,82 @@
+/**
+ * The Schema with which a node decodes a client's batches. It applies the node's request limits, using the same field
+ * Schemas and error messages as the HTTP API.
+ *
+ * A malformed batch fails to decode. A well-formed operation that exceeds a limit decodes to `Rejected`, so its client
+ * gets an error response and the rest of the batch proceeds.
+ */
+import { Redacted, Result, Schema, SchemaGetter, SchemaIssue, SchemaParser, Struct } from "effect"
+import { describeConstraints, type Field, makeFields, type SessionId } from "../../api/FieldSchemas.ts"
+import type { Limits } from "../../api/Limits.ts"
+import { InvalidRequest } from "../../api/Problems.ts"
+import { batchLayout } from "../../api/rpc/BatchCodec.ts"
+import { type Acquire, Group, newerParamNames, Operation } from "../../api/rpc/StreamProtocol.ts"
+import { fromBytes, satisfying } from "../../net/SchemaValidatedCodec.ts"
+
+const isSessionId = (value: unknown): value is SessionId => Redacted.isRedacted(value)
+
+const Rejected = Schema.TaggedStruct("Rejected", { id: Schema.Natural, problem: InvalidRequest })
+
+export type CheckedOperation = Operation | typeof Rejected.Type
+
+export interface CheckedGroup extends Omit<Group, "operations"> {
+  readonly operations: ReadonlyArray<CheckedOperation>
+}
+
+export const batchSchema = (limits: Limits): Schema.Codec<ReadonlyArray<CheckedGroup>, Uint8Array> => {
+  const check = make(limits)
+  const OverLimit = Schema.toType(Operation).pipe(Schema.decodeTo(Schema.toType(Rejected), {
+    decode: SchemaGetter.transform((operation) => Rejected.make({ id: operation.id, problem: check(operation)! })),
+    encode: SchemaGetter.forbidden(() => "a rejected operation is never sent")
+  }))
+  const batchOf = <S extends Schema.Top>(operation: S) =>
+    Schema.Array(Schema.Struct({
+      session: Schema.optionalKey(satisfying(isSessionId)),
+      seqDone: Group.fields.seqDone,
+      operations: Schema.Array(operation)
+    }))
+  const valid = withinLimits(limits)
+  // The first member is the common case. It has no transformation, so Effect compiles it into a single function.
+  return fromBytes(Schema.Union([batchOf(valid), batchOf(Schema.Union([valid, OverLimit]))]), batchLayout)
+}
+
+/** The `Operation` Schema with the node's request limits applied, using the field Schemas of the HTTP API. */
+const withinLimits = (limits: Limits): Schema.Codec<Operation> => {
+  const fields = makeFields(limits)
+  const { label, name: lock, owner, token, ttlMs, waitMs, withinMs } = fields
+  const optional = <Key extends keyof typeof fields>(...keys: ReadonlyArray<Key>) =>
+    Struct.map(Struct.pick(fields, keys), Schema.optionalKey)
+  const acquireOptions = optional("permits", "lockDelayMs", "maxHoldMs", "value", ...newerParamNames)
+  const { Acquire, Check, EndSession, Free, Look, OpenSession, Ping, Release, RenewSession } = Operation.cases
+  return Schema.toType(Schema.Union([
+    Schema.Struct({ ...Acquire.fields, lock, owner, waitMs, ...acquireOptions }).check(hasValidPermits),
+    Schema.Struct({ ...Release.fields, lock, owner, token }),
+    Schema.Struct({ ...RenewSession.fields, ...optional("ttlMs") }),
+    Schema.Struct({ ...OpenSession.fields, ttlMs, label }),
+    Schema.Struct({ ...Look.fields, lock }),
+    Schema.Struct({ ...Check.fields, lock, token }),
+    Schema.Struct({ ...Free.fields, lock, withinMs, label, ...optional("token", "reason") }),
+    EndSession,
+    Ping
+  ]))
+}
+
+const hasValidPermits = Schema.makeFilter(({ mode, permits = 1, take = 1 }: Acquire) => {
+  if (mode === "shared" && permits > 1) return { path: ["permits"], issue: "must be 1 for a shared lock" }
+  return take > permits ? { path: ["take"], issue: "exceeds permits" } : undefined
+})
+
+/** Creates a validator that returns an error for the first field that exceeds a limit, or null for valid input. */
+export const make = (limits: Limits): (operation: Operation) => InvalidRequest | null => {
+  const validate = SchemaParser.decodeResult(withinLimits(limits))
+  const constraints = describeConstraints(limits)
+  return (operation) => {
+    const result = validate(operation)
+    if (Result.isSuccess(result)) return null
+    const key = formatIssue(result.failure).issues[0]?.path?.[0]
+    const field = (key === "lock" ? "name" : key) as Field
+    return new InvalidRequest({ field, detail: `\`${field}\` must be ${constraints[field]}.` })
+  }
+}
+
+const formatIssue = SchemaIssue.makeFormatterStandardSchemaV1()

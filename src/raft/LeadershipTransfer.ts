@@ -1,0 +1,89 @@
+/**
+ * Leadership transfer (dissertation §3.10). The leader stops accepting proposals, waits until the target has the whole
+ * log, and then asks the target to campaign immediately.
+ *
+ * The target must win a normal election, so a failed transfer causes a delay but is never unsafe. If the transfer has
+ * not completed by the second quorum check, the leader aborts it and accepts proposals again.
+ */
+import { Action } from "./Action.ts"
+import type { NodeId } from "./Membership.ts"
+import { counts, storeIdOf } from "./Quorum.ts"
+import { RaftMessage } from "./RaftMessage.ts"
+import { isLeading, type Leading, memberOf, membersOf, type RaftState } from "./RaftState.ts"
+import { nothing, type Step } from "./StepResult.ts"
+
+export type Refusal = "not-leader" | "in-progress" | "no-such-member" | "not-a-voter" | "unreachable"
+
+/** Returns why a leadership transfer is not possible, or null if it is. A null `to` stands for any voter. */
+export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => {
+  if (!isLeading(state)) return "not-leader"
+  if (isRunning(state)) return "in-progress"
+  if (to === null) return mostUpToDateVoter(state) === null ? "unreachable" : null
+  const member = memberOf(state, to)
+  if (!member) return "no-such-member"
+  if (!member.voter) return "not-a-voter"
+  return to === state.self || isEligible(state, to) ? null : "unreachable"
+}
+
+/**
+ * Whether a leadership transfer is in progress. The leader then rejects proposals, because new entries would delay the
+ * transfer.
+ */
+export const isRunning = (state: RaftState): boolean => isLeading(state) && state.role.transfer !== null
+
+/** Starts a leadership transfer. Does nothing if the target is the leader itself. */
+export const request = (state: RaftState, target: NodeId | null): Step => {
+  if (!isLeading(state) || refusal(state, target) !== null) return nothing(state)
+  const to = target ?? mostUpToDateVoter(state)
+  return to === null || to === state.self ? nothing(state) : handOver(withTransfer(state, { to, checks: 0 }))
+}
+
+/**
+ * Sends TimeoutNow once the target has the whole log. The message may be lost, so it is repeated for each further
+ * response from the target while this node is still leader.
+ */
+export const handOver = (state: RaftState): Step => {
+  const to = isLeading(state) ? state.role.transfer?.to : undefined
+  if (!isLeading(state) || to === undefined || !isEligible(state, to)) return nothing(state)
+  if (state.role.progress.get(to)?.matchIndex !== state.log.lastIndex) return nothing(state)
+  return [state, [sendTimeoutNow(state, to)]]
+}
+
+/** A leader that steps down voluntarily asks the most up-to-date voter to campaign. */
+export const pickSuccessor = (state: RaftState): Step => {
+  const to = isLeading(state) ? mostUpToDateVoter(state) : null
+  return to === null ? nothing(state) : [state, [sendTimeoutNow(state, to)]]
+}
+
+const sendTimeoutNow = ({ term }: RaftState, to: NodeId): Action =>
+  Action.Send({ to, message: RaftMessage.cases.TimeoutNow.make({ term }) })
+
+/** Aborts a leadership transfer that has lasted two quorum checks. Called after each check. */
+export const checked = (state: Leading): Leading => {
+  const { transfer } = state.role
+  if (transfer === null) return state
+  const checks = transfer.checks + 1
+  return checks < checksMax ? withTransfer(state, { ...transfer, checks }) : abort(state)
+}
+
+export const abort = (state: Leading): Leading => withTransfer(state, null)
+
+const checksMax = 2
+
+const withTransfer = (state: Leading, transfer: Leading["role"]["transfer"]): Leading => ({
+  ...state,
+  role: { ...state.role, transfer }
+})
+
+/** The most up-to-date voter. */
+const mostUpToDateVoter = (state: Leading): NodeId | null => {
+  const matchOf = (id: NodeId) => state.role.progress.get(id)?.matchIndex ?? 0
+  const [first] = membersOf(state)
+    .map(({ nodeId }) => nodeId)
+    .filter((id) => id !== state.self && isEligible(state, id))
+    .toSorted((a, b) => matchOf(b) - matchOf(a))
+  return first ?? null
+}
+
+const isEligible = (state: Leading, to: NodeId): boolean =>
+  state.links.has(to) && counts(state, to, storeIdOf(state, to))

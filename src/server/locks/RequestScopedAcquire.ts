@@ -1,0 +1,163 @@
+/**
+ * An acquire that is tied to one request, as over HTTP: if the client disconnects, the attempt is withdrawn. This
+ * module adds two features to the `Acquire` operation.
+ *
+ * Implicit sessions: if the client has no session, the node opens one and renews it while the client waits.
+ *
+ * Long polling (`pollMs`): the client repeats the same request, so that no connection is idle for long. Each request is
+ * one attempt, and `waitMs` is measured from the first request. A timeout between two requests could not be reported to
+ * the client. Earlier requests therefore keep the waiter queued beyond its deadline, and only the last request lets the
+ * wait time out.
+ */
+import { Effect } from "effect"
+import type { SessionId } from "../../api/FieldSchemas.ts"
+import { type Acquire, Waiting } from "../../api/LockEndpoints.ts"
+import type {
+  Deadlock,
+  LockHeld,
+  ModeConflict,
+  NodeTooOld,
+  RequestStale,
+  SessionExpired,
+  WaitTimeout
+} from "../../api/Problems.ts"
+import type { SessionHash } from "../../lock/Identifiers.ts"
+import type { Place } from "../../lock/LockView.ts"
+import { CurrentCaller } from "../access/Caller.ts"
+import { awaitReply } from "./Propose.ts"
+import type { NewSession, SessionOf } from "./SessionIds.ts"
+import type { Perform, SessionContext, SessionOperation, Unsubscribe } from "./SessionOperations.ts"
+
+export interface AcquirePrimitives {
+  /**
+   * Starts a session operation and reports its reply to a callback. Only client RPC calls this function directly, to
+   * avoid a fiber per operation. All other ports use `execute`.
+   */
+  readonly perform: Perform
+  /** Generates a session ID for the caller, without opening the session. */
+  readonly newSession: NewSession
+  /** The hashes under which the cluster may store a session of this caller. */
+  readonly sessionOf: SessionOf
+  /**
+   * Returns an owner's position in a lock's wait queue according to this node's state, or null if the owner is not
+   * waiting.
+   */
+  readonly queuePosition: (name: string, session: SessionHash, owner: string) => Effect.Effect<Place | null>
+}
+
+export type AcquireError = Deadlock | LockHeld | ModeConflict | NodeTooOld | RequestStale | SessionExpired | WaitTimeout
+
+export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: AcquirePrimitives) =>
+  Effect.fnUntraced(function*(name: string, request: Acquire) {
+    const { owner, pollMs, seqDone, waitMs } = request
+    const caller = yield* CurrentCaller
+    const isImplicit = request.session === undefined
+    const { hashes, id: session } = isImplicit
+      ? yield* newSession(caller)
+      : { id: request.session, hashes: sessionOf(request.session, caller) }
+    const context: SessionContext = { ...hashes, seqDone, caller }
+    const position = Effect.suspend(() => findPosition((hash) => queuePosition(name, hash, owner), context))
+    const poll = pollMs === undefined || waitMs === 0
+      ? { waitMs, respondInMillis: null }
+      : planPoll(waitMs, pollMs, isImplicit ? null : yield* position)
+    const operation = toOperation(name, request, poll.waitMs)
+    let unsubscribe: Unsubscribe = () => {}
+    const reply = awaitReply<"Granted", AcquireError>((settle, parent) => {
+      unsubscribe = perform(operation, { ...context, parent }, settle)
+      return () => unsubscribe("ask again")
+    })
+    const needsRenewals = waitMs > 0 && (isImplicit || pollMs !== undefined)
+    const renewed = needsRenewals
+      ? Effect.raceFirst(reply, keepAlive(perform, context, isImplicit ? request.ttlMs : null, position))
+      : reply
+    const { _tag, ...grant } = yield* Effect.onInterrupt(
+      poll.respondInMillis === null
+        ? renewed
+        : Effect.raceFirst(renewed, endPoll(poll.respondInMillis, session, owner, position)),
+      () => Effect.sync(() => unsubscribe("withdraw"))
+    )
+    return { name, session, ...grant }
+  })
+
+const toOperation = (lock: string, request: Acquire, waitMs: number): SessionOperation => {
+  const { session: _, ...options } = request
+  const operation = { ...options, _tag: "Acquire", lock, waitMs } as const
+  return request.session === undefined
+    ? { ...operation, mint: { ttlMs: request.ttlMs, label: request.label } }
+    : operation
+}
+
+type Position = Effect.Effect<Place | null>
+
+/**
+ * Looks up the queue position under both possible session hashes. A node that has not yet applied the session's
+ * creation cannot know which hash is in use.
+ */
+const findPosition = (positionOf: (session: SessionHash) => Position, { former, session }: SessionContext): Position =>
+  former === undefined
+    ? positionOf(session)
+    : Effect.flatMap(positionOf(session), (found) => found === null ? positionOf(former) : Effect.succeed(found))
+
+const positionPollMillis = 100
+
+/**
+ * Polls until the waiter appears in this node's state. The acquire may not be committed yet, or the node may be
+ * lagging.
+ */
+const awaitPosition = (position: Position): Effect.Effect<Place> =>
+  Effect.flatMap(position, (found) =>
+    found === null
+      ? Effect.andThen(Effect.sleep(positionPollMillis), awaitPosition(position))
+      : Effect.succeed(found))
+
+/**
+ * Renews an implicit session while its client waits. `ttlMillis` is null if an earlier long-poll request opened the
+ * session. That session was not renewed between the two requests, so it is renewed immediately.
+ */
+const keepAlive = (
+  perform: Perform,
+  context: SessionContext,
+  ttlMillis: number | null,
+  position: Position
+): Effect.Effect<never> => {
+  const renew = Effect.ignore(awaitReply((settle) => perform({ _tag: "RenewSession" }, context, settle)))
+  const renewEvery = (ttlMs: number) => Effect.forever(Effect.andThen(Effect.sleep(Math.floor(ttlMs / 3)), renew))
+  return ttlMillis === null
+    ? Effect.flatMap(
+      awaitPosition(position),
+      ({ isMinted, ttlMs }) => isMinted ? Effect.andThen(renew, renewEvery(ttlMs)) : Effect.never
+    )
+    : renewEvery(ttlMillis)
+}
+
+interface Poll {
+  /** How long the cluster keeps the queue position, from now. */
+  readonly waitMs: number
+  /**
+   * The delay before responding that the client is still waiting. Null for the last long-poll request, which lasts
+   * until the wait ends.
+   */
+  readonly respondInMillis: number | null
+}
+
+/**
+ * The longest pause allowed between long-poll requests. After that, the client loses its queue position even if its
+ * session is alive.
+ */
+const absenceMillisMax = 3_600_000
+
+/** How long a waiter stays queued after its deadline, so that the next long-poll request can report the timeout. */
+const graceMillis = 60_000
+
+const planPoll = (waitMs: number, pollMs: number, position: Place | null): Poll => {
+  const remaining = Math.max(1, waitMs - (position?.waitedMs ?? 0))
+  if (remaining <= pollMs) return { waitMs: remaining, respondInMillis: null }
+  return { waitMs: Math.min(remaining, absenceMillisMax) + pollMs + graceMillis, respondInMillis: pollMs }
+}
+
+/** Ends a long-poll request: fails with `Waiting` once the delay has passed and this node knows the queue position. */
+const endPoll = (millis: number, session: SessionId, owner: string, queued: Position): Effect.Effect<never, Waiting> =>
+  Effect.sleep(millis).pipe(
+    Effect.andThen(awaitPosition(queued)),
+    Effect.flatMap(({ expiresInMs, position }) => Effect.fail(new Waiting({ session, owner, position, expiresInMs })))
+  )

@@ -1,0 +1,105 @@
+/**
+ * The versions of the peer protocol that this release supports. Two nodes use the newest version that both support, so
+ * a cluster keeps working during a rolling upgrade. An older version omits the fields that it lacks, and the receiver
+ * fills in defaults.
+ *
+ * `test/golden/` pins the bytes of released versions. A change needs a new version.
+ */
+import { Schema, Struct } from "effect"
+import { SchemaBinary } from "effect/encoding"
+import { Buffer } from "node:buffer"
+import type { Layout } from "../net/SchemaValidatedCodec.ts"
+import { RaftMessage } from "../raft/RaftMessage.ts"
+import * as AppendEntriesCodec from "./AppendEntriesCodec.ts"
+import { type BodyLayouts, type FrameCodec, frameCodec } from "./Frame.ts"
+import { PeerMessage } from "./PeerMessage.ts"
+import type { Versions } from "./Preamble.ts"
+import { Hello, Refusal } from "./Transport.ts"
+
+export interface Version extends FrameCodec {
+  /** Whether this version can encode the message. */
+  readonly supports: (message: PeerMessage) => boolean
+}
+
+const schemaBinary = <A, E>(schema: Schema.Codec<A, E>): Layout<A> => {
+  const codec = SchemaBinary.toCodec(schema)
+  const decode = Schema.decodeSync(codec)
+  return { encode: Schema.encodeSync(codec), decode: (body) => decode(body as Uint8Array<ArrayBuffer>) }
+}
+
+/** The first byte of a `Messages` body selects the encoding of the rest. */
+const encodings = { schemaBinary: 0, replication: 1 } as const
+
+const anyMessages = schemaBinary(Schema.Array(PeerMessage))
+
+const messages: Layout<ReadonlyArray<PeerMessage>> = {
+  encode: (all) => {
+    const size = AppendEntriesCodec.sizeOf(all)
+    if (size === null) return withEncoding(encodings.schemaBinary, anyMessages.encode(all))
+    const body = Buffer.allocUnsafe(1 + size)
+    body[0] = encodings.replication
+    AppendEntriesCodec.encode(all, body, 1)
+    return body
+  },
+  decode: (body) => {
+    if (body[0] === encodings.replication) return AppendEntriesCodec.decode(body, 1)
+    if (body[0] === encodings.schemaBinary) return anyMessages.decode(body.subarray(1))
+    throw new Error("unknown message encoding")
+  }
+}
+
+const withEncoding = (encoding: number, bytes: Uint8Array): Uint8Array => {
+  const body = new Uint8Array(1 + bytes.length)
+  body[0] = encoding
+  body.set(bytes, 1)
+  return body
+}
+
+const hello2 = schemaBinary(Schema.Struct(Struct.omit(Hello.fields, ["listed", "room", "processId", "redis", "etcd"])))
+
+/** The protocol of the first release. */
+const version2: BodyLayouts = {
+  hello: {
+    encode: hello2.encode,
+    decode: (body) => ({ ...hello2.decode(body), listed: null, room: 0, processId: "" })
+  },
+  refusal: schemaBinary(Refusal),
+  messages,
+  exchangesKeys: false
+}
+
+/** Protocol version 3 adds the `Keys` frame and TLS. */
+const version3: BodyLayouts = { ...version2, exchangesKeys: true }
+
+/** Protocol version 4 adds the sender's configured peers, memory limit and process ID to the hello. */
+const version4: BodyLayouts = { ...version3, hello: schemaBinary(Hello) }
+
+const messageTags: ReadonlySet<string> = new Set([...Object.keys(PeerMessage.cases), ...Object.keys(RaftMessage.cases)])
+
+export const messageTag = (message: PeerMessage): Exclude<PeerMessage["_tag"], "Raft"> | RaftMessage["_tag"] =>
+  message._tag === "Raft" ? message.message._tag : message._tag
+
+const makeVersion = (bodies: BodyLayouts): Version => ({
+  ...frameCodec(bodies),
+  supports: (message) => messageTags.has(messageTag(message))
+})
+
+const versions: ReadonlyMap<number, Version> = new Map([
+  [2, makeVersion(version2)],
+  [3, makeVersion(version3)],
+  [4, makeVersion(version4)],
+  // The same bytes as version 4. It signals support for entry format 8 and the queries that were added with it.
+  [5, makeVersion(version4)]
+])
+
+export const ourVersions: Versions = { oldest: 2, newest: 5 }
+
+/** The first version that supports cluster keys and encryption. */
+export const oldestWithKeys = 3
+
+/** Returns the codec for a protocol version. Throws if the version is outside `ourVersions`. */
+export const versionOf = (number: number): Version => {
+  const version = versions.get(number)
+  if (version === undefined) throw new Error(`broken invariant: unsupported protocol version ${number}`)
+  return version
+}
