@@ -215,7 +215,7 @@ export class ClientSession implements CallSession {
   addHandle(handle: Handle): void {
     this.#held.set(handle, true)
     this.#unreleased += 1
-    this.#beatAt = this.dispatcher.now
+    if (this.options.progressMillis !== undefined) this.#beatAt = this.dispatcher.now
   }
 
   /** Registers a lock that has its own expiry time, so that the expiry is rechecked after a system suspend. */

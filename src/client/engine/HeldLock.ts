@@ -69,7 +69,8 @@ export class HeldLock implements Handle {
     session.addHandle(this)
     claim?.addHandle(this)
     this.#expiresAt = holdLostAt
-    this.#keepUntil = session.dispatcher.now + (session.options.atLeastMillis ?? 0)
+    const { atLeastMillis } = session.options
+    this.#keepUntil = atLeastMillis === undefined ? -Infinity : session.dispatcher.now + atLeastMillis
     if (holdLostAt < Infinity) this.#startTimer()
     session.notices.deliverTo(this)
   }

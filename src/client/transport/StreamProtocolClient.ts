@@ -42,8 +42,8 @@ interface State {
   readonly ended: Deferred.Deferred<never, string>
   /** The next thing that the connection expects from the node. */
   phase: "connect" | "preamble" | "first-frame" | "next-frame"
-  /** Whether any bytes have arrived since the last keep-alive. */
-  isActive: boolean
+  /** The socket's `bytesRead` at the last keep-alive, or -1 before the first. */
+  bytesRead: number
 }
 
 /** Opens a connection to a node. The connection closes with the scope. */
@@ -59,7 +59,7 @@ export const open = Effect.fnUntraced(function*(
     ready: Deferred.makeUnsafe(),
     ended: Deferred.makeUnsafe(),
     phase: "connect",
-    isActive: true
+    bytesRead: -1
   }
   whenConnected(net, () => {
     state.phase = "preamble"
@@ -88,10 +88,7 @@ const receive = Effect.fnUntraced(function*(
   pull: BytePull<EffectSocket.SocketError>,
   onOutcomes: OnOutcomes
 ) {
-  const reader = new FrameReader<EffectSocket.SocketError>(Effect.map(pull, (chunks) => {
-    state.isActive = true
-    return chunks
-  }))
+  const reader = new FrameReader<EffectSocket.SocketError>(pull)
   yield* reader.next(Wire.preambleFormat)
   state.phase = "first-frame"
   yield* reader.remaining.pipe(
@@ -100,10 +97,12 @@ const receive = Effect.fnUntraced(function*(
       state.phase = "next-frame"
       return decodeOutcomes(body)
     }),
-    Stream.runForEach((outcomes) => {
-      if (outcomes === null || Deferred.isDoneUnsafe(state.ended)) return Effect.void
-      Deferred.doneUnsafe(state.ready, Effect.void)
-      onOutcomes(outcomes)
+    Stream.runForEachArray((frames) => {
+      for (const outcomes of frames) {
+        if (outcomes === null || Deferred.isDoneUnsafe(state.ended)) continue
+        Deferred.doneUnsafe(state.ready, Effect.void)
+        onOutcomes(outcomes)
+      }
       return Effect.void
     })
   )
@@ -156,8 +155,8 @@ const keepAlive = (state: State): Effect.Effect<void> =>
   Effect.sleep(keepAliveMillis).pipe(
     Effect.andThen(Effect.sync(() => {
       if (state.phase === "connect") return end(state, connectTimeoutMessage)
-      if (!state.isActive) return end(state, "stopped responding")
-      state.isActive = false
+      if (state.net.bytesRead === state.bytesRead) return end(state, "stopped responding")
+      state.bytesRead = state.net.bytesRead
       state.net.write(Wire.keepAliveFrame)
     })),
     Effect.repeat({ until: () => state.net.destroyed }),
