@@ -41,7 +41,13 @@ const outcomesLayout: Layout<ReadonlyArray<Outcome>> = {
 /** Decodes a batch of operations without request limits. A node uses a stricter Schema that applies its limits. */
 const BatchFromBytes = fromBytes(Schema.toType(Schema.Array(Group)), batchLayout)
 
-export const OutcomesFromBytes = fromBytes(Schema.toType(Schema.Array(Outcome)), outcomesLayout)
+/** The outcomes of a lock cycle. They contain no classes, so Effect compiles their Schema into a single function. */
+const CycleOutcome = Schema.Union([Outcome.cases.Granted, Outcome.cases.Released])
+
+export const OutcomesFromBytes: Schema.Codec<ReadonlyArray<Outcome>, Uint8Array> = fromBytes(
+  Schema.toType(Schema.Union([Schema.Array(CycleOutcome), Schema.Array(Outcome)])),
+  outcomesLayout
+)
 
 /** The codec for operation batches. `encode` trusts its typed input; `decode` throws on invalid bytes. */
 export const batch: Layout<ReadonlyArray<Group>> = {
