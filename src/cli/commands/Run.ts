@@ -85,7 +85,7 @@ const noCommand = "the command is missing: holdfast run NAME -- COMMAND"
 const withLockFlagHint = ({ code, message }: ExitWith) =>
   new ExitWith({
     code,
-    message: `${message}. The first argument was run as the command. To hold several locks, repeat --lock`
+    message: `${message}. The first argument was run as the command: use one --lock for each lock`
   })
 
 type Options = Command.Command.Config.Infer<typeof flags>

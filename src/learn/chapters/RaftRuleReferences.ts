@@ -100,7 +100,7 @@ export const rules = {
   oneByOne: {
     text: "Membership changes one node at a time, so the old and new majorities always overlap.",
     ...dissertation("4.1"),
-    implementedBy: "raft/ChangeRule.isOpen"
+    implementedBy: "raft/MembershipChangeRule.isOpen"
   },
   learner: {
     text: "A new node is a non-voting learner until it has caught up.",

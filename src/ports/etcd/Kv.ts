@@ -166,7 +166,10 @@ const submit = (backend: Backend, client: Client, keyTxn: KeyTxn) => {
   })
 }
 
-const writingBranch = { _tag: "Unsupported", message: "A read-only evaluation reached a branch that writes." } as const
+const writingBranch = {
+  _tag: "Unsupported",
+  message: "This transaction contains a write: run it through the log."
+} as const
 
 const readsHistory = (branch: KeyTxn["success"]): boolean =>
   !branch.some(isWrite) && branch.some((one) => one._tag === "Get" && one.revision !== undefined)

@@ -71,7 +71,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
         assert.isAbove(Number(ofB), Number(ofA))
         const mistaken = yield* ended(["several/b", "-l", "several/a"], print)
         assert.strictEqual(mistaken.code, 127)
-        assert.match(mistaken.stderr, /^holdfast: several\/b: not found. .* repeat --lock\n$/)
+        assert.match(mistaken.stderr, /^holdfast: several\/b: not found. .* use one --lock for each lock\n$/)
         yield* hold(node, "several/b")
         const rejected = yield* ended(["-l", "several/a", "-l", "several/b", "--wait=0"], print)
         assert.deepInclude(rejected, { code: 75, stdout: "" })
