@@ -108,16 +108,16 @@ export const readRequest = (
   const waitMillis = readMillis("wait", options.wait, 0)
   const lockDelayMs = readMillis("lockDelay", options.lockDelay, 0)
   const maxHoldMs = readMillis("maxHold", options.maxHold, 1)
-  if (isInvalid(ttlMillis)) return ttlMillis
-  if (isInvalid(waitMillis)) return waitMillis
-  if (isInvalid(lockDelayMs)) return lockDelayMs
-  if (isInvalid(maxHoldMs)) return maxHoldMs
+  if (ttlMillis instanceof InvalidRequest) return ttlMillis
+  if (waitMillis instanceof InvalidRequest) return waitMillis
+  if (lockDelayMs instanceof InvalidRequest) return lockDelayMs
+  if (maxHoldMs instanceof InvalidRequest) return maxHoldMs
   const progressMillis = readMillis("progress", options.progress, 1)
   const takeBackMs = readMillis("takeBack", options.takeBack, 0)
-  if (isInvalid(takeBackMs)) return takeBackMs
-  if (isInvalid(progressMillis)) return progressMillis
+  if (takeBackMs instanceof InvalidRequest) return takeBackMs
+  if (progressMillis instanceof InvalidRequest) return progressMillis
   const atLeastMillis = readMillis("atLeast", options.atLeast, 0)
-  if (isInvalid(atLeastMillis)) return atLeastMillis
+  if (atLeastMillis instanceof InvalidRequest) return atLeastMillis
   const hasMinimumHold = atLeastMillis !== null && atLeastMillis > 0
   if (hasMinimumHold && defaults.isForWork !== true) return atLeastWithoutWork
   if (hasMinimumHold && maxHoldMs !== null && maxHoldMs < atLeastMillis) return atLeastAboveMaxHold
@@ -199,7 +199,7 @@ export const millisOf = (
 ): Effect.Effect<number | null, InvalidRequest> =>
   Effect.suspend(() => {
     const millis = readMillis(option, given, minMillis)
-    return isInvalid(millis) ? Effect.fail(millis) : Effect.succeed(millis)
+    return millis instanceof InvalidRequest ? Effect.fail(millis) : Effect.succeed(millis)
   })
 
 const readMillis = (
@@ -216,9 +216,6 @@ const readMillis = (
     `and at least ${minMillis} ms.`
   return new InvalidRequest({ field: option, detail })
 }
-
-const isInvalid = (millis: number | null | InvalidRequest): millis is InvalidRequest =>
-  millis !== null && typeof millis !== "number"
 
 const durationMillis = (given: Exclude<DurationInput, number>): Option.Option<number> =>
   typeof given === "string" ? parseMillis(given) : Option.map(Duration.fromInput(given), Duration.toMillis)
