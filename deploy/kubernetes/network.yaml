@@ -1,8 +1,12 @@
+# Generated from deploy/helm/holdfast by `node scripts/kubernetes/manifests/main.ts`.
 # Allows traffic between nodes. Client pods, in any namespace, need the label `holdfast-client: "true"`.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: holdfast
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: "holdfast"
 spec:
   podSelector:
     matchLabels: { app: holdfast }
@@ -18,9 +22,9 @@ spec:
       ports:
         - { port: rpc }
         - { port: http }
-    # Prometheus, if it runs in the namespace `monitoring`.
+    # Prometheus.
     - from:
         - namespaceSelector:
-            matchLabels: { kubernetes.io/metadata.name: monitoring }
+            matchLabels: { kubernetes.io/metadata.name: "monitoring" }
       ports:
         - { port: http }

@@ -1,10 +1,13 @@
+# Generated from deploy/helm/holdfast by `node scripts/kubernetes/manifests/main.ts`.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: holdfast
-  labels: { app: holdfast }
+  labels:
+    app: holdfast
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: "holdfast"
 spec:
-  # Three or five.
   replicas: 3
   serviceName: holdfast
   # The first node is ready only when there is a leader, which requires the second node.
@@ -16,19 +19,25 @@ spec:
     whenDeleted: Retain
   template:
     metadata:
-      labels: { app: holdfast }
+      labels:
+        app: holdfast
+        app.kubernetes.io/instance: holdfast
+        app.kubernetes.io/name: holdfast
+      annotations:
+        checksum/script: 274eb12a26b930c664192ca37fa58a7657a68a722a1d477d6f07a35cdcb76b6c
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten.
       terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -43,7 +52,11 @@ spec:
             matchLabels: { app: holdfast }
       containers:
         - name: holdfast
-          image: holdfast
+          image: "holdfast:latest"
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
           command: [sh, /etc/holdfast/node.sh, start]
           env:
             - name: POD_NAMESPACE
@@ -71,12 +84,11 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
           resources:
-            requests: { cpu: 250m, memory: 512Mi }
-            limits: { memory: 1Gi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 512Mi
           volumeMounts:
             - { name: data, mountPath: /var/lib/holdfast }
             - { name: scripts, mountPath: /etc/holdfast }
@@ -85,8 +97,7 @@ spec:
       volumes:
         - name: scripts
           configMap: { name: holdfast }
-        # No pod starts until this Secret exists, because a new cluster without it has authentication disabled. Set
-        # `optional: true` if that is intended.
+        # No pod starts until this Secret exists, because a new cluster without it has authentication disabled.
         - name: key
           secret:
             secretName: holdfast-cluster-key

@@ -1,5 +1,5 @@
 /**
- * The Kubernetes manifests: each has the fields that its published schema requires, and no unknown fields.
+ * The plain Kubernetes manifests and the pods' scripts. `npm run check -- kubernetes` tests the chart itself.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { execFileSync } from "node:child_process"
@@ -7,55 +7,17 @@ import { globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, wr
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parse, parseAllDocuments } from "yaml"
+import { copies, regenerate } from "../../scripts/kubernetes/GeneratedFiles.ts"
+import { type Manifest, schemaErrors } from "./Schemas.ts"
 
 const directory = join(import.meta.dirname, "../../deploy/kubernetes")
 const read = (file: string) => readFileSync(join(directory, file), "utf8")
-
-interface Manifest {
-  readonly apiVersion: string
-  readonly kind: string
-}
 
 const files = globSync("*.yaml", { cwd: directory }).filter((file) => file !== "kustomization.yaml").toSorted()
 
 const manifests = files.flatMap((file) =>
   parseAllDocuments(read(file)).map((document) => ({ file, manifest: document.toJS() as Manifest }))
 )
-
-/** The package that has the schemas of this API. */
-const schemasOf = (apiVersion: string) =>
-  apiVersion.startsWith("monitoring.coreos.com/") ? "@kubernetes-models/prometheus-operator" : "kubernetes-models"
-
-/**
- * Records which fields are read. Schemas allow unknown fields and Kubernetes drops them, so a misspelled field is
- * silently ignored. A validator reads every field that it knows, so an unread field is unknown.
- */
-const observed = (value: unknown, path: string, unread: Set<string>): unknown => {
-  if (typeof value !== "object" || value === null) return value
-  const children = Object.entries(value).map(([key, child]) => {
-    unread.add(`${path}/${key}`)
-    return [key, observed(child, `${path}/${key}`, unread)] as const
-  })
-  const copy = Array.isArray(value) ? children.map(([, child]) => child) : Object.fromEntries(children)
-  return new Proxy(copy, {
-    get: (target, key, receiver) => {
-      unread.delete(`${path}/${String(key)}`)
-      return Reflect.get(target, key, receiver)
-    }
-  })
-}
-
-const faultsOf = async (manifest: Manifest): Promise<ReadonlyArray<string>> => {
-  const { apiVersion, kind } = manifest
-  const { [kind]: Model } = await import(`${schemasOf(apiVersion)}/${apiVersion}`)
-  const unread = new Set<string>()
-  try {
-    Model.prototype.validate.call(observed(manifest, "", unread))
-  } catch (error) {
-    return [String(error)]
-  }
-  return [...unread].map((path) => `${path} is no field`)
-}
 
 /** Runs a pod's script. The stub `holdfast` returns these responses, or otherwise echoes its arguments. */
 const run = (
@@ -89,20 +51,20 @@ const run = (
 
 describe("deploy/kubernetes", () => {
   it.each(manifests)("$file conforms to its schema: $manifest.kind", async ({ manifest }) => {
-    assert.deepStrictEqual(await faultsOf(manifest), [])
+    assert.deepStrictEqual(await schemaErrors(manifest), [])
   })
 
   it("validation detects an invalid value, a missing field and a misspelled field", async () => {
     const [set] = manifests.flatMap(({ manifest }) => manifest.kind === "StatefulSet" ? [manifest] : [])
     assert.isDefined(set)
-    const changed = (change: (text: string) => string) => faultsOf(JSON.parse(change(JSON.stringify(set))))
+    const changed = (change: (text: string) => string) => schemaErrors(JSON.parse(change(JSON.stringify(set))))
     assert.match(String(await changed((text) => text.replace("\"replicas\":3", "\"replicas\":\"x\""))), /replicas/)
     assert.match(String(await changed((text) => text.replace("\"selector\"", "\"selectors\""))), /selector/)
     const [misspelled] = await changed((text) => text.replace("readinessProbe", "redinessProbe"))
-    assert.strictEqual(misspelled, "/spec/template/spec/containers/0/redinessProbe is no field")
+    assert.strictEqual(misspelled, "/spec/template/spec/containers/0/redinessProbe is an unknown field")
   })
 
-  it("a pod cannot start without the cluster key, so a mistyped name cannot disable authentication", () => {
+  it("pods require the cluster key, so a mistyped Secret name cannot disable authentication", () => {
     const { spec: { template: { spec: pod } } } = parse(read("statefulset.yaml"))
     const { secret } = pod.volumes.find(({ name }: { readonly name: string }) => name === "key")
     assert.isUndefined(secret.optional)
@@ -111,33 +73,38 @@ describe("deploy/kubernetes", () => {
   })
 
   it.each([
-    ["a starting pod bootstraps a cluster if no node has log entries", "", "\"lastLogIndex\": 0", false],
-    ["a starting pod joins a cluster that has a leader", "\"leaderId\": \"holdfast-0\"", "", true],
-    ["a starting pod joins a node that has restored a backup", "\"leaderId\": null", "\"lastLogIndex\": 42", true]
-  ])("%s", (_does, members, status, joins) => {
+    ["a pod bootstraps a cluster if no node has log entries", "", "\"lastLogIndex\": 0", false],
+    ["a pod joins the cluster if it has a leader", "\"leaderId\": \"holdfast-0\"", "", true],
+    ["a pod joins a restored node that has no leader yet", "\"leaderId\": null", "\"lastLogIndex\": 42", true]
+  ])("%s", (_title, members, status, joins) => {
     const { said } = run("holdfast-1", "start", { members, status })
     assert.match(said, /^start --node-id holdfast-1 --peers holdfast-0@holdfast-0.holdfast.locks.svc:9081,/)
     assert.strictEqual(said.includes("--join"), joins)
   })
 
   it.each([
-    ["a pod that left erases its data at startup", "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-0\"", []],
-    ["a starting member pod keeps its data", "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-3\"", [
+    [
+      "a pod that left the cluster restarts with an empty disk",
+      "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-0\"",
+      []
+    ],
+    ["a pod that failed to leave keeps its data", "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-3\"", [
       "left",
       "log"
     ]],
-    ["a starting pod keeps its data without a leader", "\"leaderId\": null, \"nodeId\": \"holdfast-0\"", [
-      "left",
-      "log"
-    ]],
-    ["a starting pod keeps its data if no node responds", "", ["left", "log"]]
-  ])("%s", (_does, members, kept) => {
+    [
+      "a pod that tried to leave keeps its data if there is no leader",
+      "\"leaderId\": null, \"nodeId\": \"holdfast-0\"",
+      ["left", "log"]
+    ],
+    ["a pod that tried to leave keeps its data if no node responds", "", ["left", "log"]]
+  ])("%s", (_title, members, kept) => {
     const { files, said } = run("holdfast-3", "start", { members }, ["left", "log"])
     assert.deepStrictEqual(files, kept)
     assert.match(said, /,holdfast-3@holdfast-3.holdfast.locks.svc:9081 --join$/)
   })
 
-  it.each(["holdfast-0", "holdfast-3"])("the preStop hook of %s waits and ends within the grace period", (name) => {
+  it.each(["holdfast-0", "holdfast-3"])("the preStop hook of %s waits 5 s, and leaves 10 s to stop", (name) => {
     const { spec: { template: { spec: pod } } } = parse(read("statefulset.yaml"))
     const { said } = run(name, "leave")
     const seconds = said.split("\n").map(Number)
@@ -145,8 +112,21 @@ describe("deploy/kubernetes", () => {
     assert.isAtMost(seconds.reduce((sum, each) => sum + each, 10), pod.terminationGracePeriodSeconds)
   })
 
-  it("the kustomization lists every manifest except the one for the Prometheus Operator", () => {
+  it("the kustomization lists every manifest except the ServiceMonitor", () => {
     const { resources }: { readonly resources: ReadonlyArray<string> } = parse(read("kustomization.yaml"))
     assert.sameMembers([...resources, "monitor.yaml"], files)
+  })
+})
+
+describe("deploy/helm", () => {
+  const project = (path: string) => readFileSync(join(directory, "../..", path), "utf8")
+
+  it.each(Object.entries(copies))("%s is a current copy of %s", (copy, source) => {
+    assert.strictEqual(project(copy), project(source), `run ${regenerate}`)
+  })
+
+  it("the chart has the version of the package", () => {
+    const { version } = JSON.parse(project("package.json"))
+    assert.include(parse(project("deploy/helm/holdfast/Chart.yaml")), { version, appVersion: version })
   })
 })

@@ -1,0 +1,204 @@
+# Alert rules for Holdfast. Scrape /metrics on every node. These rules and the dashboard expect job="holdfast".
+# docs/runbook.md has an entry for each alert.
+groups:
+  - name: holdfast
+    rules:
+      # This rule and the next use only `up`, because a node that is down reports nothing.
+      - alert: HoldfastQuorumLost
+        expr: sum by (job) (up{job="holdfast"}) <= count by (job) (up{job="holdfast"}) / 2
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "The cluster has lost quorum (nodes up: {{ $value }})"
+          description: "No lock can be granted, renewed or released. Start the nodes that are down. If they are running, Prometheus cannot scrape them."
+          runbook: docs/runbook.md#holdfastquorumlost
+
+      - alert: HoldfastTargetsMissing
+        expr: absent(up{job="holdfast"})
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus has no Holdfast targets"
+          description: "All nodes are gone, or service discovery does not find them. No other Holdfast alert can fire."
+          runbook: docs/runbook.md#holdfasttargetsmissing
+
+      - alert: HoldfastNodeDown
+        expr: up{job="holdfast"} == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is not responding"
+          description: "A three-node cluster tolerates one failed node, but not two. Check the node's log."
+          runbook: docs/runbook.md#holdfastnodedown
+
+      - alert: HoldfastNoLeader
+        expr: max by (job) (holdfast_raft_has_leader{job="holdfast"}) == 0
+        for: 15s
+        labels:
+          severity: critical
+        annotations:
+          summary: "The cluster has no leader"
+          description: "No lock can be granted, renewed or released. Too few nodes are running, or they cannot reach each other: check `holdfast status` and holdfast_raft_peer_linked."
+          runbook: docs/runbook.md#holdfastnoleader
+
+      - alert: HoldfastLeaderChangesOften
+        expr: max by (job) (increase(holdfast_raft_leader_changes_total{job="holdfast"}[10m])) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: "The leader has changed more than three times in ten minutes"
+          description: "Each leader change briefly pauses writes. The usual causes are slow disks, process pauses and an unreliable network."
+          runbook: docs/runbook.md#holdfastleaderchangesoften
+
+      - alert: HoldfastFollowerLags
+        expr: holdfast_raft_follower_lag_entries{job="holdfast"} > 1000
+        for: 30s
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.peer }} is {{ $value }} entries behind the leader"
+          description: "If the leader fails now, this node cannot take over until it catches up. Check whether it is down, or its disk or network is slow."
+          runbook: docs/runbook.md#holdfastfollowerlags
+
+      - alert: HoldfastPeerNotLinked
+        expr: holdfast_raft_peer_linked{job="holdfast"} == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is not connected to {{ $labels.peer }}"
+          description: "One of the two nodes is down, or the network between their Raft ports has failed."
+          runbook: docs/runbook.md#holdfastpeernotlinked
+
+      - alert: HoldfastSlowFsync
+        expr: histogram_quantile(0.99, sum by (instance, le) (rate(holdfast_log_append_duration_seconds_bucket{job="holdfast"}[5m]))) > 0.1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync its log"
+          description: "Every grant waits for a quorum to write it to disk. Sync latency above the minimum election timeout (300 ms) causes leader changes."
+          runbook: docs/runbook.md#holdfastslowfsync
+
+      - alert: HoldfastDiskFull
+        expr: holdfast_writes_stalled{job="holdfast"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has suspended writes: its disk is full"
+          description: "The node resumes automatically when space is available."
+          runbook: docs/runbook.md#holdfastdiskfull
+
+      - alert: HoldfastMemoryFills
+        expr: max by (job) (holdfast_state_bytes{job="holdfast"} / holdfast_state_max_bytes{job="holdfast"}) > 0.8
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Locks and sessions use {{ $value | humanizePercentage }} of their memory limit"
+          description: "At the limit, new locks are rejected with 429, and holders keep theirs. Release unneeded locks and sessions, or give the nodes more memory."
+          runbook: docs/runbook.md#holdfastmemoryfills
+
+      - alert: HoldfastQueueGrows
+        expr: holdfast_lock_waiters{job="holdfast"} > 100 and deriv(holdfast_lock_waiters{job="holdfast"}[10m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} acquires are waiting, and the number is growing"
+          description: "A lock is held too long for the demand on it. `holdfast locks` shows which lock has the queue, and `holdfast explain` shows its holder."
+          runbook: docs/runbook.md#holdfastqueuegrows
+
+      # Route this alert by `account`, the holder's account, or by `prefix`. A leader election looks like a stuck lock, so
+      # add its prefix to the setting `metricsPrefixes` and exclude it here. A node without a leader has outdated locks.
+      - alert: HoldfastLockStuck
+        expr: max by (job, account, prefix) (holdfast_lock_group_longest_contended_hold_seconds{job="holdfast",prefix!="elections/"} unless on (job, instance) holdfast_raft_has_leader{job="holdfast"} == 0) > 600
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.account }} has held a lock{{ with $labels.prefix }} in {{ . }}*{{ end }} for {{ $value | humanizeDuration }} while others wait"
+          description: "The dashboard shows the holder and can force-release the lock."
+          runbook: docs/runbook.md#holdfastlockstuck
+          dashboard: '{{ with query `holdfast_dashboard_info{job="holdfast"}` }}{{ . | sortByLabel "url" | first | label "url" }}{{ end }}/#/locks?order=waited{{ with $labels.prefix }}&prefix={{ urlquery . }}{{ end }}'
+
+      - alert: HoldfastInboxFills
+        expr: holdfast_inbox_length{job="holdfast"} / holdfast_inbox_length_max{job="holdfast"} > 0.5
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The inbox of {{ $labels.instance }} is more than half full"
+          description: "When the inbox is full, requests are rejected with 429."
+          runbook: docs/runbook.md#holdfastinboxfills
+
+      - alert: HoldfastLocksLost
+        expr: max by (job) (increase(holdfast_lock_expiries_total{job="holdfast",reason="session-expired"}[10m])) > 10
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanize }} locks were lost in ten minutes because their sessions expired"
+          description: "Clients are crashing, hanging, or unable to reach the cluster. `holdfast watch` shows which clients held the locks."
+          runbook: docs/runbook.md#holdfastlockslost
+
+      - alert: HoldfastEventLoopLags
+        expr: holdfast_process_event_loop_lag_p99_seconds{job="holdfast"} > 0.1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The event loop of {{ $labels.instance }} lags by {{ $value | humanizeDuration }}"
+          description: "The machine has too little CPU for the node's load, or another process is using it."
+          runbook: docs/runbook.md#holdfasteventlooplags
+
+      - alert: HoldfastEndsSoon
+        expr: min by (job, what) (holdfast_expiry_timestamp_seconds{job="holdfast"}) - time() < 7 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.what }}: expires in {{ $value | humanizeDuration }}"
+          description: "Replace the certificate file in place: nodes reload it within ten seconds. For an account, create another key with `holdfast key new`."
+          runbook: docs/runbook.md#holdfastendssoon
+
+      - alert: HoldfastFilesRefused
+        expr: holdfast_tls_files_refused{job="holdfast"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its new files: {{ $labels.what }}"
+          description: "The node keeps using the previous files, and will fail at its next start. Its log gives the reason."
+          runbook: docs/runbook.md#holdfastfilesrefused
+
+      - alert: HoldfastCallersRefused
+        expr: sum by (job, right, reason) (increase(holdfast_access_refusals_total{job="holdfast",reason!="no-key"}[5m])) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Requests are being denied: {{ $labels.reason }} for {{ $labels.right }}"
+          description: "A client's key is no longer valid, or lacks a permission. `Denied a request` in the node logs identifies the key and says what to do."
+          runbook: docs/runbook.md#holdfastcallersrefused
+
+      # 172800 seconds are two days. A restarted node forgets its last backup, so the rule looks back that far.
+      - alert: HoldfastBackupStale
+        expr: time() - max by (job) (max_over_time(holdfast_backup_timestamp_seconds{job="holdfast"}[172800s])) > 172800
+        labels:
+          severity: warning
+        annotations:
+          summary: "The last backup is {{ $value | humanizeDuration }} old"
+          description: "Check the log of the job that runs `holdfast snapshot save`."
+          runbook: docs/runbook.md#holdfastbackupstale
+
+      # Remove this rule if the cluster is not meant to have backups.
+      - alert: HoldfastBackupMissing
+        expr: group by (job) (up{job="holdfast"} offset 172800s) unless on (job) max_over_time(holdfast_backup_timestamp_seconds{job="holdfast"}[172800s])
+        labels:
+          severity: warning
+        annotations:
+          summary: "No node has reported a recent backup"
+          description: "Schedule `holdfast snapshot save`, or check the log of the job that runs it."
+          runbook: docs/runbook.md#holdfastbackupmissing

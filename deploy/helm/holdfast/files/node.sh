@@ -1,0 +1,75 @@
+# `start` runs this pod's node, `leave` is its preStop hook, and `restore` bootstraps a new cluster from a backup. The
+# pod's name determines its role: holdfast-0, holdfast-1 and holdfast-2 bootstrap the cluster, and additional pods are
+# members only while they run.
+set -u
+service="${HOSTNAME%-*}"
+number="${HOSTNAME##*-}"
+# Nodes advertise their names to clients, which may be in other namespaces.
+domain="$service.$POD_NAMESPACE.svc"
+nodes="$domain:7081"
+data="$HOLDFAST_DATA_DIR"
+left="$data/left"
+restored="$data/restored"
+founders=3
+key=/etc/holdfast-key/cluster.pem
+if [ -e "$key" ]; then export HOLDFAST_CLUSTER_KEY_FILE="$key"; fi
+
+peers=
+others=
+for at in $(seq 0 $((founders - 1))); do
+  peers="$peers${peers:+,}$service-$at@$service-$at.$domain:9081"
+  others="$others${others:+,}$service-$at.$domain:7081"
+done
+
+members=
+look() { members=$(holdfast members list --json --nodes "$nodes" 2>/dev/null); }
+has_leader() { echo "$members" | grep -q '"leaderId": *"'; }
+is_member() { echo "$members" | grep -q "\"nodeId\": *\"$HOSTNAME\""; }
+# A node restored from a backup has entries, but no leader until the other pods join it.
+has_cluster() {
+  has_leader || holdfast status --json --nodes "$others" 2>/dev/null | grep -q '"lastLogIndex": *[1-9]'
+}
+
+start() {
+  look
+  join=--join
+  if [ "$number" -ge "$founders" ]; then
+    peers="$peers,$HOSTNAME@$HOSTNAME.$domain:9081"
+    # The node has left, and rejoins with an empty disk. A node that could not leave is still a member and keeps its
+    # data.
+    if [ -e "$left" ] && has_leader && ! is_member; then rm -rf "$data"/*; fi
+  elif ! has_cluster; then
+    # There is no cluster to join yet.
+    join=
+  fi
+  if [ -d "$restored" ]; then export HOLDFAST_DATA_DIR="$restored"; fi
+  exec holdfast start --node-id "$HOSTNAME" --peers "$peers" $join
+}
+
+# Kubernetes kills the node when the pod's grace period ends, and the node needs ten seconds of it to stop.
+leave() {
+  # Services keep routing requests to this pod for a few more seconds.
+  sleep 5
+  if [ "$number" -lt "$founders" ]; then return; fi
+  # A pod cannot know whether it will return, and the cluster must not count on one that does not.
+  touch "$left"
+  timeout 20 sh -c 'until holdfast members remove "$0" --nodes "$1"; do sleep 2; done' "$HOSTNAME" "$nodes"
+}
+
+# Reads the backup from standard input, and accepts the flags of `holdfast snapshot restore`.
+restore() {
+  look
+  if has_cluster || ! holdfast status --json --nodes "$HOSTNAME.$domain:7081" | grep -q '"lastLogIndex": *0'; then
+    echo "$HOSTNAME has to run alone, with an empty disk: docs/deploy.md has the steps. Nothing was changed." >&2
+    exit 1
+  fi
+  cat >/tmp/backup
+  rm -rf "$data/restoring"
+  holdfast snapshot restore /tmp/backup --node-id "$HOSTNAME" --raft "$HOSTNAME.$domain:9081" \
+    --data-dir "$data/restoring" "$@" || exit
+  mv "$data/restoring" "$restored"
+  # The node exits, and Kubernetes restarts it with the new data.
+  kill 1
+}
+
+"$@"

@@ -1,0 +1,11 @@
+# Allows machines to be drained only one at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "holdfast.name" . }}
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: {{ include "holdfast.name" . }} }

@@ -1,0 +1,9 @@
+{{- if .Values.workloadIdentity.enabled -}}
+# The nodes need no role: every service account may read the public keys that sign tokens.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "holdfast.name" . }}
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+{{- end }}

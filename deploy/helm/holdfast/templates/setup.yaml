@@ -1,0 +1,116 @@
+{{- $name := include "holdfast.name" . -}}
+{{- $keyAccounts := include "holdfast.keyAccounts" . | fromYaml -}}
+{{- $secrets := keys $keyAccounts | sortAlpha -}}
+{{- $accounts := deepCopy $keyAccounts -}}
+{{- if .Values.workloadIdentity.enabled -}}
+  {{- $identity := dict "issuer" "kubernetes" "subject" (printf "system:serviceaccount:%s:%s-test" .Release.Namespace $name) -}}
+  {{- $_ := set $accounts (print $name "-test") (dict "permissions" (list "acquire:helm-test") "identities" (list $identity)) -}}
+{{- end -}}
+{{- range $account, $value := .Values.accounts -}}
+  {{- if hasKey $accounts $account }}{{ fail (printf "accounts.%s: the chart manages this account, so choose another name" $account) }}{{ end -}}
+  {{- $_ := set $accounts $account $value -}}
+{{- end -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-setup
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+data:
+  accounts.yaml: |
+    {{- toYaml (dict "accounts" $accounts) | nindent 4 }}
+  {{- (.Files.Glob "files/setup.mjs").AsConfig | nindent 2 }}
+---
+# The hook stores the cluster's certificate here, as `ca.crt`.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-ca
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+{{- range $secrets }}
+---
+# The hook stores an access key here, as `key`.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ . }}
+  labels:
+    {{- include "holdfast.labels" $ | nindent 4 }}
+{{- end }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $name }}-setup
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}-setup
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+rules:
+  - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}-ca], verbs: [patch] }
+  {{- with $secrets }}
+  - { apiGroups: [""], resources: [secrets], resourceNames: {{ toJson . }}, verbs: [get, patch] }
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}-setup
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-setup }
+subjects:
+  - { kind: ServiceAccount, name: {{ $name }}-setup, namespace: {{ .Release.Namespace | quote }} }
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-setup
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade,post-rollback
+    # The finished job is kept, because its log lists the changes to the accounts.
+    helm.sh/hook-delete-policy: before-hook-creation
+spec:
+  activeDeadlineSeconds: 900
+  backoffLimit: 4
+  # A retry cannot fix a rejected request, such as an invalid accounts file.
+  podFailurePolicy:
+    rules:
+      - action: FailJob
+        onExitCodes: { operator: In, values: [64] }
+  template:
+    metadata:
+      labels:
+        {{- include "holdfast.clientLabels" . | nindent 8 }}
+    spec:
+      restartPolicy: Never
+      serviceAccountName: {{ $name }}-setup
+      {{- include "holdfast.pod" . | nindent 6 }}
+      containers:
+        - name: setup
+          {{- include "holdfast.container" . | nindent 10 }}
+          command: [node, /etc/holdfast/setup.mjs]
+          env:
+            - { name: HOLDFAST_NODES, value: {{ include "holdfast.nodes" . | quote }} }
+            - { name: HOLDFAST_CLUSTER_KEY_FILE, value: /etc/holdfast-key/cluster.pem }
+            - { name: NODE_EXTRA_CA_CERTS, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
+            - { name: CA_CONFIG_MAP, value: {{ $name }}-ca }
+            - { name: KEY_ACCOUNTS, value: {{ join "," $secrets | quote }} }
+            - { name: PRUNE, value: {{ quote .Values.pruneAccounts }} }
+          resources:
+            {{- toYaml .Values.jobResources | nindent 12 }}
+          volumeMounts:
+            - { name: setup, mountPath: /etc/holdfast }
+            - { name: key, mountPath: /etc/holdfast-key, readOnly: true }
+      volumes:
+        - name: setup
+          configMap: { name: {{ $name }}-setup }
+        {{- include "holdfast.keyVolume" . | nindent 8 }}

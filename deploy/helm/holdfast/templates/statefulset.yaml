@@ -1,0 +1,121 @@
+{{- $name := include "holdfast.name" . -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels:
+    app: {{ $name }}
+    {{- include "holdfast.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ $name }}
+  # The first node is ready only when there is a leader, which requires the second node.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: {{ $name }} }
+  persistentVolumeClaimRetentionPolicy:
+    whenScaled: Delete
+    whenDeleted: Retain
+  template:
+    metadata:
+      labels:
+        {{- toYaml (merge (dict "app" $name) (include "holdfast.labels" . | fromYaml) .Values.podLabels) | nindent 8 }}
+      annotations:
+        {{- toYaml (merge (dict "checksum/script" (.Files.Get "files/node.sh" | sha256sum)) .Values.podAnnotations) | nindent 8 }}
+    spec:
+      # `leave` takes at most 25 seconds, and stopping the node another ten.
+      terminationGracePeriodSeconds: 40
+      {{- if .Values.workloadIdentity.enabled }}
+      serviceAccountName: {{ $name }}
+      {{- end }}
+      automountServiceAccountToken: {{ .Values.workloadIdentity.enabled }}
+      {{- include "holdfast.pod" . | nindent 6 }}
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app: {{ $name }} }
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app: {{ $name }} }
+          {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { app: {{ $name }} }
+      containers:
+        - name: holdfast
+          {{- include "holdfast.container" . | nindent 10 }}
+          command: [sh, /etc/holdfast/node.sh, start]
+          env:
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            {{- with include "holdfast.settings" . | trim }}
+            {{- nindent 12 . }}
+            {{- end }}
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          lifecycle:
+            preStop:
+              exec:
+                command: [sh, /etc/holdfast/node.sh, leave]
+          ports:
+            - { name: rpc, containerPort: 7081 }
+            - { name: http, containerPort: 8081 }
+            - { name: raft, containerPort: 9081 }
+            {{- range $protocol, $port := include "holdfast.compatPorts" . | fromYaml }}
+            - { name: {{ $protocol }}, containerPort: {{ $port }} }
+            {{- end }}
+          # A node may have to read a large log before it responds.
+          startupProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 2
+            failureThreshold: 150
+          livenessProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/holdfast }
+            - { name: scripts, mountPath: /etc/holdfast }
+            - { name: key, mountPath: /etc/holdfast-key, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      volumes:
+        - name: scripts
+          configMap: { name: {{ $name }} }
+        # No pod starts until this Secret exists, because a new cluster without it has authentication disabled.
+        {{- include "holdfast.keyVolume" . | nindent 8 }}
+        - name: tmp
+          emptyDir: {}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.persistence.size }} }

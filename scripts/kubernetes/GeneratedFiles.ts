@@ -1,0 +1,40 @@
+/**
+ * The generated files in deploy/: the plain manifests, which are rendered from the chart, and the chart's copy of the
+ * alert rules, because a chart cannot read files outside its directory.
+ */
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import { chart, root, run } from "./Commands.ts"
+
+export const regenerate = "node scripts/kubernetes/manifests/main.ts"
+
+/** The source of each file that is a verbatim copy. Paths are relative to the project. */
+export const copies: Readonly<Record<string, string>> = {
+  "deploy/kubernetes/node.sh": "deploy/helm/holdfast/files/node.sh",
+  "deploy/helm/holdfast/files/alerts.yml": "deploy/prometheus/alerts.yml"
+}
+
+const templates = ["disruption.yaml", "monitor.yaml", "network.yaml", "services.yaml", "statefulset.yaml"]
+
+/** These values keep the behavior of the released manifests. The kustomization replaces the image. */
+const values = [
+  "image.repository=holdfast",
+  "image.tag=latest",
+  "clusterKey.existingSecret=holdfast-cluster-key",
+  "dashboardUrl=",
+  "workloadIdentity.enabled=false",
+  "metrics.enabled=true"
+]
+
+const render = async (template: string): Promise<string> => {
+  const flags = ["--show-only", `templates/${template}`, "--set", values.join()]
+  const rendered = await run("helm", ["template", "holdfast", chart, ...flags])
+  const documents = rendered.split(/^---\n# Source: .*\n/m).slice(1).map((document) => document.trim())
+  return `# Generated from deploy/helm/holdfast by \`${regenerate}\`.\n${documents.join("\n---\n")}\n`
+}
+
+/** The path and the expected content of each generated file. */
+export const generatedFiles = async (): Promise<ReadonlyArray<readonly [string, string]>> => [
+  ...Object.entries(copies).map(([path, source]) => [path, readFileSync(join(root, source), "utf8")] as const),
+  ...await Promise.all(templates.map(async (name) => [`deploy/kubernetes/${name}`, await render(name)] as const))
+]
