@@ -105,9 +105,12 @@ const signingFlags = (directory: string, keys: ReadonlyArray<string>): ReadonlyA
 
 const makeRequest =
   (url: string, caFile: string, token: string): ApiServer["request"] => async (method, path, body) => {
-    const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" }
-    const sent = httpsRequest(url + path, { method, headers, ca: readFileSync(caFile), agent: false })
-    const [response] = await once(sent.end(JSON.stringify(body)), "response")
+    const payload = JSON.stringify(body) ?? ""
+    // Node sets no length for the body of a DELETE.
+    const length = Buffer.byteLength(payload)
+    const headers = { authorization: `Bearer ${token}`, "content-type": "application/json", "content-length": length }
+    const sent = httpsRequest(url + path, { method, headers, ca: readFileSync(caFile) })
+    const [response] = await once(sent.end(payload), "response")
     const content = await text(response)
     if (response.statusCode >= 300) throw new Error(`${method} ${path}: ${response.statusCode} ${content}`)
     return response.headers["content-type"]?.includes("json") ? JSON.parse(content) : content
