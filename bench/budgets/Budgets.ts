@@ -3,11 +3,14 @@
  * without running its timers. CPU time hardly depends on other load on the machine.
  */
 import { Console, Effect } from "effect"
+import { join } from "node:path"
+import { runToEnd } from "../../test/e2e/harness/Holdfast.ts"
+import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
-import { callBurst, etcdInputs } from "./EtcdInputs.ts"
-import { Connections, type Input } from "./Input.ts"
+import { authenticatedInputs, callBurst, etcdInputs } from "./EtcdInputs.ts"
+import { Connections, type Input, type Inputs } from "./Input.ts"
 import { redisInputs } from "./RedisInputs.ts"
 
 export const heapMegabytes = 300
@@ -26,8 +29,10 @@ export interface Measurement {
   readonly violation: string | null
 }
 
-const inputs: ReadonlyArray<readonly [string, Input]> = Object.entries({ ...redisInputs, ...etcdInputs })
-  .flatMap(([group, some]) => Object.entries(some).map(([name, input]) => [`${group}: ${name}`, input] as const))
+const select = (groups: Readonly<Record<string, Inputs>>, only: RegExp): ReadonlyArray<readonly [string, Input]> =>
+  Object.entries(groups)
+    .flatMap(([group, some]) => Object.entries(some).map(([name, input]) => [`${group}: ${name}`, input] as const))
+    .filter(([name]) => only.test(name))
 
 const nodeOptions = `--max-old-space-size=${heapMegabytes} --import=${new URL("preload/main.ts", import.meta.url).href}`
 
@@ -65,14 +70,29 @@ const measureOne = Effect.fnUntraced(function*(node: TestNode, connections: Conn
   return { ...measurement, isBounded, violation } satisfies Measurement
 })
 
-/** Measures the inputs whose name matches. A single node does the work of both the receiving node and the leader. */
-export const measure = Effect.fnUntraced(function*(only: RegExp) {
+const issueKey = Effect.fnUntraced(function*(node: TestNode, keyFile: string) {
+  yield* BenchCluster.caughtUp([node])
+  const env = { HOLDFAST_CLUSTER_KEY_FILE: keyFile, HOLDFAST_NODES: BenchCluster.addressesOf([node]).join() }
+  const { stdout } = yield* runToEnd(["key", "new", "budgets", "--allow", "acquire:*", "--json"], { env })
+  return (JSON.parse(stdout) as { readonly key: string }).key
+})
+
+/** A single node does the work of both the receiving node and the leader. */
+const measureAll = Effect.fnUntraced(function*(inputs: ReturnType<typeof select>, requiresKey: boolean) {
+  if (inputs.length === 0) return []
+  const keyFile = join(yield* tempDir, "cluster.pem")
+  if (requiresKey) yield* runToEnd(["cluster-key", "new", keyFile])
   const site = { ...BenchCluster.loopback, within: ["env", `NODE_OPTIONS=${nodeOptions}`] }
   const { etcd, redis, sites } = yield* BenchCluster.withCompatPorts([site])
-  const [node] = yield* BenchCluster.make(sites)
-  const connections = new Connections(redis[0]!, etcd[0]!)
-  return yield* Effect.forEach(
-    inputs.filter(([name]) => only.test(name)),
-    ([name, input]) => measureOne(node!, connections, name, input)
-  )
+  const [node] = yield* BenchCluster.make(sites, requiresKey ? [`--cluster-key-file=${keyFile}`] : [])
+  const connections = new Connections(redis[0]!, etcd[0]!, requiresKey ? yield* issueKey(node!, keyFile) : undefined)
+  return yield* Effect.forEach(inputs, ([name, input]) => measureOne(node!, connections, name, input))
 }, Effect.scoped)
+
+/** Measures the inputs whose name matches. */
+export const measure = Effect.fnUntraced(function*(only: RegExp) {
+  return [
+    ...yield* measureAll(select({ ...redisInputs, ...etcdInputs }, only), false),
+    ...yield* measureAll(select(authenticatedInputs, only), true)
+  ]
+})

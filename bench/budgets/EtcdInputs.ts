@@ -174,4 +174,17 @@ const messages: Inputs = {
   "5,000 mutated requests": mutatedRequests
 }
 
+/** With authentication, a renewal also makes the node look for the lease's waiters. */
+const keepAlivesOfLargeLease: Input = async (connections) => {
+  const client = connections.etcd()
+  const id = await grantLease(client)
+  const results = await repeat(5_000, 64, (at) => txn(client, enqueueRequest(`large/${at}`, id)))
+  const renewed = await streams("Lease/LeaseKeepAlive", () => Messages.LeaseRequest.encode({ id }), 5_000)(connections)
+  return `${results.filter(({ status }) => status === 0).length} keys, ${renewed}`
+}
+
+export const authenticatedInputs = {
+  "gRPC with a key": { "5,000 keep-alives of a lease with 5,000 keys": keepAlivesOfLargeLease }
+}
+
 export const etcdInputs = { gRPC: messages }

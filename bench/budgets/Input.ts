@@ -15,9 +15,11 @@ export type Inputs = Readonly<Record<string, Input>>
 /** Opens connections to the node, which stay open until the input has been measured. */
 export class Connections {
   readonly #addresses: { readonly redis: PortAddress; readonly etcd: PortAddress }
+  readonly #accessKey: string | undefined
   readonly #open: Array<{ readonly destroy: () => unknown }> = []
 
-  constructor(redis: PortAddress, etcd: PortAddress) {
+  constructor(redis: PortAddress, etcd: PortAddress, accessKey?: string) {
+    this.#accessKey = accessKey
     this.#addresses = { redis, etcd }
   }
 
@@ -31,6 +33,7 @@ export class Connections {
   etcd(): GrpcClient {
     const { host, port } = this.#addresses.etcd
     const client = new GrpcClient(`${host}:${port}`)
+    if (this.#accessKey !== undefined) client.metadata = { token: this.#accessKey }
     this.#open.push(client.session)
     return client
   }

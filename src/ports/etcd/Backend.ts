@@ -41,6 +41,8 @@ export interface Client {
   /** The call's `grpc-timeout`, or Infinity if the call has no deadline. */
   readonly timeoutMillis: number
   readonly isEncrypted: boolean
+  /** Gives the call's connection one place in the queue for `scans.manyKeys`. Absent if there is no connection. */
+  readonly scanSlot?: Semaphore.Semaphore
   /** Reserves a watch slot. Returns a function that releases the slot, or null if the watch limit is reached. */
   readonly reserveWatch: () => (() => void) | null
   /** Counts and logs a rejection that does not end the call. */

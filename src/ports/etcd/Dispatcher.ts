@@ -2,7 +2,7 @@
  * Dispatches the gRPC calls of a connection. It enforces concurrency limits, authenticates a call before reading its
  * body, applies the deadline and the require-leader flag, and logs rejected calls.
  */
-import { Cause, Effect, FiberSet } from "effect"
+import { Cause, Effect, FiberSet, Semaphore } from "effect"
 import { SecureRandom } from "effect/crypto"
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2"
 import { Limits } from "../../api/Limits.ts"
@@ -76,6 +76,7 @@ export const make = Effect.fnUntraced(function*(takeTurn: FairScheduler.TakeTurn
   const nodeBudgets = makeBudgets()
   const dispatcherFor = (connection: Connection): Dispatch => {
     const own = makeBudgets(nodeBudgets)
+    const scanSlot = Semaphore.makeUnsafe(1)
     const { identity } = connection
     return (stream, headers) => {
       const path = headers[":path"] ?? ""
@@ -88,6 +89,7 @@ export const make = Effect.fnUntraced(function*(takeTurn: FairScheduler.TakeTurn
         label: labelOf(headers["user-agent"], identity.from, limits.labelBytesMax),
         timeoutMillis: timeoutIn(headers["grpc-timeout"]),
         isEncrypted: identity.isEncrypted,
+        scanSlot,
         reserveWatch: () => reserve(own.watches),
         onRejected: ({ hint, message, status }) =>
           logRejection({

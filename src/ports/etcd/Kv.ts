@@ -130,7 +130,9 @@ const scanKindOf = ({ compare, failure, success }: KeyTxn): keyof Backend["scans
 const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effect<KeysDone | null, GrpcError> => {
   const outcome = submit(backend, client, keyTxn)
   const kind = scanKindOf(keyTxn)
-  return Effect.matchEffect(kind === null ? outcome : backend.scans[kind].withPermits(1)(outcome), {
+  const limited = kind === null ? outcome : backend.scans[kind].withPermits(1)(outcome)
+  const slot = kind === "manyKeys" ? client.scanSlot : undefined
+  return Effect.matchEffect(slot === undefined ? limited : slot.withPermits(1)(limited), {
     onFailure: (problem) => problem instanceof NodeTooOld ? Effect.succeed(null) : Effect.fail(fromProblem(problem)),
     onSuccess: (result) => {
       if (result._tag === "Done") return Effect.succeed(result)

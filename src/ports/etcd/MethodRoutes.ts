@@ -83,10 +83,10 @@ const leaseCalls = (context: WatchContext, supervisor: WaiterPermissionMonitor):
     Messages.LeaseKeepAliveResponse,
     (requests, send, client) =>
       requests.pipe(
-        Stream.mapEffect(
-          ({ id }) => Effect.andThen(supervisor.adopt(client, id), renewLease(context, client, id)),
-          { concurrency: concurrentRenewalsMax }
-        ),
+        Stream.mapEffect(({ id }) => {
+          supervisor.adopt(client, id)
+          return renewLease(context, client, id)
+        }, { concurrency: concurrentRenewalsMax }),
         Stream.runForEach(send)
       )
   )

@@ -5,6 +5,7 @@
  * That node may fail. Every node that renews the waiter's lease therefore supervises it too.
  */
 import { Effect } from "effect"
+import type { SessionHash } from "../../lock/Identifiers.ts"
 import { type Client, leaseSession, localHeader, queryLocal } from "./Backend.ts"
 import * as Kv from "./Kv.ts"
 import { awaitDeletion, whileAllowed } from "./LockAndElectionServices.ts"
@@ -13,11 +14,16 @@ import type { WatchContext } from "./Watch.ts"
 /** Starts work that outlives its call. */
 export type Fork = (effect: Effect.Effect<void>) => void
 
+/** A check reads every key of a lease, and a client can renew its lease at any rate. */
+const checkMillisMin = 1_000
+
 export class WaiterPermissionMonitor {
   readonly #context: WatchContext
   readonly #fork: Fork
   /** The latest supervision of each key. A key can be created again before its earlier supervision has ended. */
   readonly #supervised = new Map<string, symbol>()
+  /** The sessions that are being checked, or were checked recently. */
+  readonly #checked = new Set<SessionHash>()
 
   constructor(context: WatchContext, fork: Fork) {
     this.#context = context
@@ -38,19 +44,27 @@ export class WaiterPermissionMonitor {
     )
   }
 
-  /** Supervises the waiters of a lease that this node does not supervise yet. */
-  adopt(client: Client, lease: bigint): Effect.Effect<void> {
-    if (this.#isExempt(client)) return Effect.void
+  /** Starts to supervise the waiters of a lease, unless this node has checked the lease within the last second. */
+  adopt(client: Client, lease: bigint): void {
+    if (this.#isExempt(client)) return
+    const session = leaseSession(this.#context, client, lease)
+    if (this.#checked.has(session)) return
+    this.#checked.add(session)
+    this.#fork(Effect.ensuring(this.#adopt(client, session), Effect.sync(() => this.#checked.delete(session))))
+  }
+
+  #adopt(client: Client, session: SessionHash): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       const context = this.#context
-      const session = leaseSession(context, client, lease)
       const { revision } = yield* localHeader(context)
       const { found } = yield* queryLocal(context, { _tag: "Session", session })
-      for (const { key, lock, owner } of found?.claims ?? []) {
+      if (found === null) return
+      for (const { key, lock, owner } of found.claims) {
         if (key === undefined || key === lock || this.#supervised.has(key)) continue
         const isWaiting = (yield* context.locks.queuePosition(lock, session, owner)) !== null
         if (isWaiting) this.supervise(client, Buffer.from(key), lock, revision + 1n)
       }
+      yield* Effect.sleep(checkMillisMin)
     })
   }
 

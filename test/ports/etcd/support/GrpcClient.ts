@@ -80,6 +80,8 @@ export class GrpcStream<Request, Response> {
 
 export class GrpcClient {
   readonly session: ClientHttp2Session
+  /** Sent with every call. */
+  metadata: Metadata = {}
 
   constructor(address: string, scheme: "http" | "https" = "http") {
     // The default memory limit of 10 MB would reset the calls of tests that send much at once.
@@ -100,6 +102,7 @@ export class GrpcClient {
       ":path": full,
       "content-type": "application/grpc",
       te: "trailers",
+      ...this.metadata,
       ...metadata
     }
     return new GrpcStream(this.session.request(headers), request, response)
