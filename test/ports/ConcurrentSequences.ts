@@ -11,6 +11,7 @@ import { Rng } from "../../src/sim/Rng.ts"
 import { check } from "../spec/history/Check.ts"
 import type { Operation, Result } from "../spec/history/Operation.ts"
 import { formatVerdict } from "../spec/history/Report.ts"
+import { repeatFailures } from "./Repeats.ts"
 
 export interface Claim {
   readonly name: string
@@ -131,6 +132,7 @@ const historyOf = async (
   protocol: Protocol,
   clients: ReadonlyArray<LockClient>,
   seed: number,
+  onRepeat: () => void,
   retries = 5
 ): Promise<ReadonlyArray<Operation>> => {
   const [rng, sequence] = [new Rng(seed), new Sequence(protocol.locks)]
@@ -139,8 +141,9 @@ const historyOf = async (
     return sequence.history
   } catch (error) {
     if (retries === 0 || protocol.isUnavailable?.(error) !== true) throw error
+    onRepeat()
     await setTimeout(2_000)
-    return await historyOf(protocol, clients, seed, retries - 1)
+    return await historyOf(protocol, clients, seed, onRepeat, retries - 1)
   }
 }
 
@@ -168,18 +171,19 @@ export const runConcurrently = async (
   options: { readonly seed: number; readonly sequences: number; readonly concurrency: number }
 ): Promise<ConcurrentReport> => {
   const { counts, failures }: ConcurrentReport = { counts: new Map(), failures: [] }
-  let started = 0
+  let [started, repeats] = [0, 0]
+  const onRepeat = () => repeats++
   await Promise.all(Array.from({ length: options.concurrency }, async () => {
     const { clients, close } = protocol.connect(clientCount)
     while (started < options.sequences && failures.length < failuresMax) {
       const seed = options.seed + started++
-      const history = await historyOf(protocol, clients, seed)
+      const history = await historyOf(protocol, clients, seed, onRepeat)
       for (const { op, result } of history) counts.set(`${op} ${result}`, (counts.get(`${op} ${result}`) ?? 0) + 1)
       failures.push(...faultsIn(history).map((fault) => `seed ${seed}: ${fault}`))
     }
     close()
   }))
-  return { counts, failures }
+  return { counts, failures: [...failures, ...repeatFailures(repeats, options)] }
 }
 
 const requiredOutcomes = ["acquire ok", "acquire held", "get ok"]

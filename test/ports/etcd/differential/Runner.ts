@@ -13,6 +13,7 @@ import type { Decoded } from "../../../../src/ports/etcd/grpc/Protobuf.ts"
 import { leaseMin } from "../../../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../../src/ports/etcd/Messages.ts"
 import { Rng } from "../../../../src/sim/Rng.ts"
+import { repeatFailures } from "../../Repeats.ts"
 import type { GrpcClient, Result } from "../support/GrpcClient.ts"
 import { Server, Unavailable } from "./Server.ts"
 import { type Fields, generate, prefixRange, type Step, unknownLease } from "./Steps.ts"
@@ -340,5 +341,6 @@ export const compareServers = async (
   await Promise.all(Array.from({ length: options.concurrency }, async () => {
     while (!isDone()) await runWithRetries(options.seed + started++)
   }))
+  report.failures.push(...repeatFailures(report.repeated, options))
   return report
 }

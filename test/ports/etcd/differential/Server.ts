@@ -111,8 +111,12 @@ export class Server {
     await this.#stream!.until((responses) => {
       isReported ||= responses.some(({ created, watchId }) => watchId === -1n && !created)
       return isReported
-    })
-    if (!isReported) throw new Unavailable("The watch stream did not report its progress.")
+    }, 120_000)
+    if (!isReported) {
+      const end = await Promise.race([this.#stream!.ended, null])
+      if (end?.status === statuses.unavailable) throw new Unavailable(end.message)
+      throw new Error(`The watch stream did not report its progress. Its status is ${JSON.stringify(end)}.`)
+    }
     this.#collect()
   }
 

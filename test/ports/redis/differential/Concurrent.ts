@@ -45,7 +45,7 @@ const resultOf = (reply: Reply): Result => {
   if (reply === ":1" || reply === "+OK") return "ok"
   if (reply === ":0" || reply === "$-1") return "not_holder"
   if (reply === "*-1" || /^-(TRYAGAIN|CLUSTERDOWN) /.test(String(reply))) return "fail"
-  if (reply === "(closed)" || String(reply).startsWith("-UNCERTAIN ")) return "unknown"
+  if (reply === "(closed)" || /^-UNCERTAIN (?!Internal error)/.test(String(reply))) return "unknown"
   throw new Error(`unexpected reply ${JSON.stringify(reply)}`)
 }
 

@@ -7,6 +7,7 @@
  */
 /* oxlint-disable no-await-in-loop -- the steps of a sequence must run in order */
 import { setTimeout } from "node:timers/promises"
+import { repeatFailures } from "../../Repeats.ts"
 import {
   connectionCount,
   type Features,
@@ -41,6 +42,14 @@ const isError = (reply: Reply | undefined): reply is string => typeof reply === 
 
 const isRejection = (reply: Reply | undefined): reply is string =>
   isError(reply) && /^-(REJECTED|UNCERTAIN|TRYAGAIN|CLUSTERDOWN) |Holdfast/.test(reply)
+
+const isInternalError = (reply: Reply): boolean => isError(reply) && reply.includes("Internal error")
+
+/** A node that has lost its leader also closes its connections. */
+const isUnavailable = (reply: Reply): boolean =>
+  /^(-CLUSTERDOWN |-UNCERTAIN |\(closed\)$)/.test(`${reply}`) && !isInternalError(reply)
+
+const repeated = "repeated, because the machine was overloaded"
 
 /** The only rejection that depends on the state instead of the command. Earlier releases rejected it too. */
 const replacesHolder = /replacing the holder/
@@ -121,17 +130,25 @@ class Worker {
   async check(sequence: Sequence, retries = 5): Promise<Outcome> {
     const [steps, began] = [withFreshKeys(sequence.steps), performance.now()]
     const ours = await play(this.#holdfast, steps)
-    const unavailable = ours.flat().find((reply) => /^(-CLUSTERDOWN |-UNCERTAIN |\(closed\)$)/.test(`${reply}`))
+    const internalError = ours.flat().find(isInternalError)
+    if (internalError !== undefined) {
+      this.close()
+      return { failure: `Holdfast ${internalError}` }
+    }
+    const unavailableAt = ours.findIndex((replies) => replies.some(isUnavailable))
     const onRedis = await this.#playOnRedis(steps, ours)
-    const isDisturbed = unavailable !== undefined || performance.now() - began > toleranceSeconds * 1_000
-    const outcome = unavailable === undefined
-      ? await this.#compare(sequence, steps, ours, onRedis)
-      : { failure: `Holdfast ${JSON.stringify(unavailable)}` }
-    if (retries === 0 || !("failure" in outcome) || !isDisturbed) return outcome
+    const isSlow = performance.now() - began > toleranceSeconds * 1_000
+    // A difference before the cluster became unavailable counts.
+    const served = unavailableAt < 0 ? steps : steps.slice(0, unavailableAt)
+    const compared = await this.#compare(sequence, served, ours, onRedis)
+    if ("failure" in compared ? !isSlow : unavailableAt < 0) return compared
+    if (retries === 0) {
+      return "failure" in compared ? compared : { failure: `Holdfast ${JSON.stringify(ours[unavailableAt])}` }
+    }
     this.close()
     await setTimeout(2_000)
     const again = await this.check(sequence, retries - 1)
-    return "failure" in again ? again : { notes: [...again.notes, "repeated, because the machine was overloaded"] }
+    return "failure" in again ? again : { notes: [...again.notes, repeated] }
   }
 
   async #compare(
@@ -267,5 +284,6 @@ export const runDifferential = async (servers: Servers, options: Options): Promi
     }
     worker.close()
   }))
+  report.failures.push(...repeatFailures(report.counts.get(repeated) ?? 0, options))
   return report
 }
