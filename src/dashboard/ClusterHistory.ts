@@ -94,8 +94,8 @@ const sampleOf = (nodes: ReadonlyArray<Observation>, previous: Sample | undefine
 }
 
 /**
- * Infers the role of a node that has no sample from the samples of its peers, because a node loses its samples when it
- * stops. If the node skipped a sample while it was running and connected, it was stalled and its role is unknown.
+ * Uses the peers' samples to infer a node's role when its own sample is missing. (A node loses its samples when it
+ * stops.) If the node skipped a sample while it was running and connected, it was stalled and its role is unknown.
  */
 const inferRole = (nodeId: string, wasRecording: boolean, peers: ReadonlyArray<Recorded>): Role => {
   if (peers.length === 0) return "UNKNOWN"

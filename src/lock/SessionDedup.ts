@@ -73,8 +73,8 @@ export class SessionDedup {
   #releaseCount = 0
   #releasesBytes = 0
   /**
-   * The size in bytes of the largest stored outcome. The memory estimate counts every outcome at this size; a session
-   * usually has only one or two.
+   * The size in bytes of the largest stored outcome. The memory estimate counts every outcome at this size. The
+   * overestimate is small, because a session rarely stores more than two outcomes.
    */
   #largestBytes = 0
   #bytes = 0

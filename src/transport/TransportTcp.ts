@@ -1,8 +1,9 @@
 /**
  * The `Transport` layer for TCP, with mutual TLS if the nodes have a cluster key.
  *
- * After sending, the node syncs its disk, which blocks the whole process. Messages must be on their way before then. A
- * send therefore hands its bytes to the kernel before returning, unless the peer is slow, and Nagle's algorithm is off.
+ * A node sends its messages and then syncs its disk, which blocks the whole process. So that the sync does not delay
+ * the messages, a send hands its bytes to the kernel before returning (unless the peer is slow), and Nagle's algorithm
+ * is off.
  */
 import { Effect, Exit, FiberSet, Latch, Layer, Scope } from "effect"
 import * as Net from "node:net"

@@ -36,7 +36,7 @@ describe("the minimum per window", () => {
     assert.deepStrictEqual(least(points, 15_000).map(({ value }) => value), [50, 50, 50, 50])
   })
 
-  it("the minimum per window omits a window that has barely started", () => {
+  it("window minimums exclude the last window if it has only just begun", () => {
     const points = minutes(1, (second) => second === 60 ? 95 : 50)
     assert.deepStrictEqual(least(points, 15_000).map(({ value }) => value), [50, 50, 50, 50])
   })

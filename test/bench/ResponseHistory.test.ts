@@ -128,7 +128,7 @@ describe("a run", () => {
     end: start
   } as const))
 
-  it("a run is vacuous with too few grants", () =>
+  it("a run that grants too few locks for its duration is reported as a fault", () =>
     assert.deepStrictEqual(vacuousRunFaults(grants, 3.1).map(({ rule }) => rule), ["vacuous run"]))
 
   it("a run with enough grants is valid", () => assert.deepStrictEqual(vacuousRunFaults(grants, 3), []))

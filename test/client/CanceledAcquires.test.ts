@@ -113,7 +113,7 @@ describe("A non-blocking acquire by an owner that holds the lock", () => {
 })
 
 describe("A late release of a handle whose maxHold has elapsed", () => {
-  it("releasing a handle after its maxHold also ends a later grant to the same owner", () => {
+  it("if an owner reacquires a lock after maxHold, releasing the old handle invalidates any new handle", () => {
     for (const isDelivered of [true, false]) {
       const client = makeManualEngine()
       const first = client.acquire("a", { owner: "me", params: { maxHoldMs: 4000 } })

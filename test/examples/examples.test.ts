@@ -62,7 +62,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
   )
 
   it.effect(
-    "terraform.sh admits one user, names the holder to the next user, and can be force-released",
+    "terraform.sh rejects a second run with the holder's name, and stops Terraform on a force-release",
     () =>
       Effect.gen(function*() {
         const folder = yield* directory

@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { runExample } from "./runExample.ts"
 
 describe("The losing-a-lock example", () => {
-  it.live("in the losing-a-lock example, only the version that skips the check writes without the lock", () =>
+  it.live("the careless report writes after losing its lock, and the careful report does not", () =>
     Effect.gen(function*() {
       const { code, stderr, stdout } = yield* runExample("losing-a-lock.ts", {})
       assert.strictEqual(code, 0, stderr)

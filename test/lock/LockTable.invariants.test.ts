@@ -115,7 +115,7 @@ describe("Lock table invariants over random histories", () => {
     })
   }, options)
 
-  it.prop("the memory estimate is zero after everything has ended", histories, ({ history }) => {
+  it.prop("the memory estimate is zero once all sessions and lock-delays end", histories, ({ history }) => {
     let end = 0
     const table = play(history, ({ table, time }) => {
       assert.isAtLeast(table.bytes(), 0)

@@ -70,8 +70,9 @@ const endMillisMax = 5_000
 const ttlMillisMin = 1_000
 
 /**
- * The sequence number of the request that tests whether the cluster accepts a minimum hold. The number is marked as
- * done in advance, so the request has no effect.
+ * The sequence number of the request that tests whether the cluster accepts a minimum hold. The constructor
+ * includes this number in `seqDone`, so the cluster validates the TTL but treats the request as stale and does
+ * not apply it.
  */
 const probeSeq = 1
 

@@ -73,8 +73,8 @@ export class Revisions {
   }
 
   /**
-   * Starts a new step in applying a log entry. Later deletions get a new revision, because a response may already have
-   * exposed the current revision.
+   * Called before a log entry's expirations and before each of its commands. The next deletion then gets a new
+   * revision, because a response may already have exposed the current one.
    */
   beginStep(): void {
     this.#deletion = undefined

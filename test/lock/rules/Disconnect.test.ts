@@ -126,7 +126,7 @@ describe("Several attempts that received the same grant", () => {
     assert.deepStrictEqual(story.look(), "held by ann#1")
   })
 
-  it("a duplicated attempt needs only one Abandon", () => {
+  it("one Abandon withdraws an acquire attempt that was delivered more than once", () => {
     const { attempts, story } = withAttempts(2)
     story.at(2, attempts[0]!, attempts[0]!, abandon("x", attempts[1]!))
     assert.deepStrictEqual(story.at(3, abandon("y", attempts[0]!)), ["y: withdrawn"])

@@ -57,7 +57,7 @@ describe("Lock events", () => {
     assert.deepStrictEqual(at(story, 2, acquire("a2", "ann"), queue("b2", "bob"), release("x", "cy", 1)), [])
   })
 
-  it("a rejected non-blocking acquire emits no event, unless it removes its own waiter from the queue", () => {
+  it("a rejected non-blocking acquire emits an event only if the same client was already in the queue", () => {
     const story = new Story(sessions)
     at(story, 1, acquire("a", "ann"), queue("b", "bob"))
     assert.deepStrictEqual(at(story, 5, acquire("c", "cy")), [])

@@ -23,7 +23,7 @@ it.effect("An idle watch is not canceled as compacted when only other keys chang
     assert.deepStrictEqual(Array.isArray(events) && events.map(({ key }) => key), ["idle/a"])
   }).pipe(Effect.provide(memoryCluster)))
 
-it.effect("A watch whose client does not read is canceled as compacted instead of skipping events", () =>
+it.effect("A watch that falls too far behind fails with Compacted rather than skipping events", () =>
   Effect.gen(function*() {
     const port = yield* memoryPort
     const from = Number((yield* port.range({ key: Buffer.from("busy") })).header!.revision) + 1

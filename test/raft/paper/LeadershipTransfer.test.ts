@@ -75,7 +75,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     assert.deepStrictEqual(sent(play(candidate, from("n1", timeoutNow({ term: 2 })))), [])
   })
 
-  it("§4.2.3: servers in contact with the leader still grant a vote that the leader initiated", () => {
+  it("§4.2.3: a follower with an active leader grants a vote only for a leadership transfer", () => {
     const afterMessage =
       play(node({ self: "n3", log: [1] }), from("n1", appendEntries({ term: 1, prev: [1, 1] }))).state
     const ask = (transfer: boolean) =>

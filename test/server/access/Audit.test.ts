@@ -150,7 +150,7 @@ describe("The audit log", () => {
       assert.deepInclude(line, { to: { lock: "deploy/prod" } })
     }))
 
-  it.effect("the audit log is written at log level `error`, but not at `none`", () =>
+  it.effect("audit records are still logged when the log level is `error`, but not when it is `none`", () =>
     Effect.gen(function*() {
       const work = Effect.gen(function*() {
         yield* annOf("operate")

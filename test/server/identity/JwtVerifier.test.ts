@@ -138,7 +138,7 @@ describe("Token verification", () => {
       assert.deepStrictEqual(elsewhere.requests, [])
     }))
 
-  it.effect("a token gets a retryable error while the API server has never responded", () =>
+  it.effect("verification fails with a retryable error if the API server has not yet supplied any keys", () =>
     Effect.gen(function*() {
       const server = yield* start
       server.override = (response) => response.writeHead(403).end()

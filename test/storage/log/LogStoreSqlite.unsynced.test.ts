@@ -93,7 +93,7 @@ describe("A log that is opened after its process was killed", () => {
     }))
 
   // After a failed sync, the next one reports success for data that is not on disk.
-  it.effect("opening a log after a kill checkpoints and empties the write-ahead log", () =>
+  it.effect("after the process is killed, reopening the log moves the WAL's contents into the database", () =>
     Effect.gen(function*() {
       const [dataDir, copy] = [yield* killed, yield* tempDir]
       const synced = watchDataSyncs()

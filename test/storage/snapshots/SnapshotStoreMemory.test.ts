@@ -38,7 +38,7 @@ const memoryFixture = Effect.sync((): Fixture => {
 snapshotStoreContract("SnapshotStoreMemory", memoryFixture)
 
 describe("Snapshots on an in-memory disk", () => {
-  it.effect("in-memory snapshots are discarded with their store unless the disk is shared", () =>
+  it.effect("a new in-memory store with its own disk has no snapshots from an earlier store", () =>
     Effect.gen(function*() {
       yield* Effect.scoped(Effect.flatMap(open(), (store) => writeAt(store, 1)))
       assert.isNull((yield* open()).latest())
