@@ -42,7 +42,8 @@ ln -s /opt/holdfast/node_modules/node/bin/node /opt/holdfast/bin/holdfast.js /us
 mv /usr/local/bin/holdfast.js /usr/local/bin/holdfast
 cp /opt/holdfast/deploy/systemd/holdfast.service /etc/systemd/system
 mkdir /etc/holdfast
-printf '%s\n' HOLDFAST_NODE_ID=node1 HOLDFAST_PEERS=node1@127.0.0.1:9081 >/etc/holdfast/holdfast.env
+sed 's/^HOLDFAST_PEERS=.*/HOLDFAST_PEERS=node1@127.0.0.1:9081/' /opt/holdfast/deploy/systemd/holdfast.env \
+  >/etc/holdfast/holdfast.env
 
 systemctl start holdfast
 acquire='{"method":"POST","headers":{"content-type":"application/json"},"body":"{\"ttlMs\":600000}"}'

@@ -8,6 +8,11 @@ import { isWildcard } from "../../config/PeerList.ts"
 /** Returns the address to listen on for the configured `host`. */
 export const listenHost = (host: string, interfaces: typeof networkInterfaces = networkInterfaces): string => {
   if (!isWildcard(host) || !host.includes(":")) return host
-  const addresses = Object.values(interfaces()).flatMap((found) => found ?? [])
-  return addresses.some(({ family }) => family === "IPv6") ? host : "0.0.0.0"
+  try {
+    const addresses = Object.values(interfaces()).flatMap((found) => found ?? [])
+    return addresses.some(({ family }) => family === "IPv6") ? host : "0.0.0.0"
+  } catch {
+    // Listing interfaces requires a netlink socket, which a sandbox such as `RestrictAddressFamilies=` may deny.
+    return host
+  }
 }

@@ -21,3 +21,10 @@ it.each([
     assert.strictEqual(listenHost(host, interfaces), expected)
   }
 )
+
+it("listenHost keeps the IPv6 wildcard if the network interfaces cannot be listed", () => {
+  const denied = () => {
+    throw new Error("uv_interface_addresses returned Unknown system error 97")
+  }
+  assert.strictEqual(listenHost("::", denied), "::")
+})
