@@ -12,7 +12,7 @@ const filesMatching = (pattern: RegExp): Array<string> =>
 
 describe("Replica", () => {
   it("ReplicaAssembly.ts is imported only by the modules that assemble, drive or report on a whole node", () => {
-    assert.sameMembers(filesMatching(/\/Replica\.ts"/), [
+    assert.sameMembers(filesMatching(/\/ReplicaAssembly\.ts"/), [
       "node/RaftNode.ts",
       "node/Role.ts",
       "node/TurnRunner.ts",

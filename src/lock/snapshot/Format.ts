@@ -8,8 +8,7 @@
  * - The `SnapshotHeader`, followed by `Additions` in formats 3 and later.
  * - The records in creation order. Each is prefixed with the difference between its `order` and the previous record's.
  *   No record spans blocks.
- * - An end marker (a difference of 0) and the record count.
- * - The number of locks with a history, and those histories.
+ * - An end marker (a difference of 0), the record count, the number of locks with a history, and those histories.
  *
  * A node writes a newer format only after a feature has required it. Until then, the node can be downgraded.
  *
