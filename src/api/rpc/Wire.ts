@@ -8,6 +8,9 @@
  *
  * The key preamble is "hold-au" 1, a 2-byte length and the access key. It is sent only over TLS. An empty stream frame
  * is a keep-alive, which the node echoes. Any other protocol is recognized by its first bytes.
+ *
+ * A node that cannot verify an identity token sends a rejection instead of frames: "hold-no" 1, a 2-byte length and the
+ * reason. Release 0.1 has no identity tokens, so its clients never receive a rejection.
  */
 import { Effect, Layer, Result, Schema } from "effect"
 import { RpcSerialization } from "effect/rpc"
@@ -31,7 +34,7 @@ const rpcMagic = ascii("hold-rp")
 /** The protocol preamble that a node, or an `effect/rpc` client, sends first on a connection. */
 export const preamble = Uint8Array.of(...rpcMagic, protocolVersion)
 
-/** The remote side is not Holdfast, or uses another protocol version. */
+/** The remote side is not Holdfast, uses another protocol version, or sent a rejection. */
 export class ProtocolMismatch extends Schema.TaggedError<ProtocolMismatch>()("ProtocolMismatch", {
   message: Schema.String
 }) {}
@@ -61,15 +64,20 @@ export const layerSerialization = (frameBytesMax: number): Layer.Layer<RpcSerial
 
 /** Wraps one connection's parser, so that the remote preamble is verified and skipped before frames are decoded. */
 const afterPreamble = (parser: RpcSerialization.Parser): RpcSerialization.Parser => {
-  let received: Uint8Array = new Uint8Array(0)
+  let received: Uint8Array | null = new Uint8Array(0)
   return {
     encode: parser.encode,
     decode: (data) => {
-      if (received.length === preamble.length) return parser.decode(data)
-      const bytes = Buffer.concat([received, typeof data === "string" ? Buffer.from(data) : data])
-      Result.getOrThrow(preambleFormat(bytes))
-      received = Uint8Array.from(bytes.subarray(0, preamble.length))
-      return bytes.length > preamble.length ? parser.decode(bytes.subarray(preamble.length)) : []
+      if (received === null) return parser.decode(data)
+      received = Buffer.concat([received, typeof data === "string" ? Buffer.from(data) : data])
+      Result.getOrThrow(preambleFormat(received))
+      const rest = received.subarray(preamble.length)
+      const rejectionBytes = Result.getOrThrow(rejectionFormat(rest))
+      if (rest.length < rejectionBytes) return []
+      const message = decodeRejection(rest.subarray(0, rejectionBytes))
+      if (message !== null) throw new ProtocolMismatch({ message })
+      received = null
+      return parser.decode(rest)
     }
   }
 }
@@ -98,30 +106,45 @@ export const decodeStreamVersion = (frame: Uint8Array): StreamVersion | null =>
   frame.length === 0 ? null : frame[streamMagic.length] === 1 ? 1 : 2
 
 const keyMagic = Uint8Array.of(...ascii("hold-au"), 1)
-const keyHeaderBytes = keyMagic.length + 2
+const rejectionMagic = Uint8Array.of(...ascii("hold-no"), 1)
+const textHeaderBytes = keyMagic.length + 2
 
-/** The maximum length of an access key: far above any valid key, but small enough to buffer before authentication. */
-const keyBytesMax = 4096
+/** The maximum length of a key or a reason: above any valid key, but small enough to buffer before authentication. */
+const textBytesMax = 4096
 
-export const encodeKey = (key: string): Uint8Array => {
+const encodeText = (magic: Uint8Array, text: string): Uint8Array => {
   const length = Buffer.alloc(2)
-  length.writeUInt16BE(key.length)
-  return Buffer.concat([keyMagic, length, Buffer.from(key, "latin1")])
+  length.writeUInt16BE(text.length)
+  return Buffer.concat([magic, length, Buffer.from(text, "latin1")])
 }
+
+const textFormat = (magic: Uint8Array): Framing.FrameFormat<Framing.FramingError> => (bytes) => {
+  if (!mayStartWith(bytes, magic)) return Result.succeed(0)
+  if (bytes.length < textHeaderBytes) return Result.succeed(textHeaderBytes)
+  const textBytes = bytes[magic.length]! << 8 | bytes[magic.length + 1]!
+  return textBytes > textBytesMax
+    ? Result.fail(new Framing.FramingError({ reason: "too-long" }))
+    : Result.succeed(textHeaderBytes + textBytes)
+}
+
+const decodeText = (frame: Uint8Array): string | null =>
+  frame.length === 0 ? null : Buffer.from(frame.subarray(textHeaderBytes)).toString("latin1")
+
+export const encodeKey = (key: string): Uint8Array => encodeText(keyMagic, key)
 
 /** Matches a key preamble. Any other input yields an empty frame and is not consumed. */
-export const keyPreambleFormat: Framing.FrameFormat<Framing.FramingError> = (bytes) => {
-  if (!mayStartWith(bytes, keyMagic)) return Result.succeed(0)
-  if (bytes.length < keyHeaderBytes) return Result.succeed(keyHeaderBytes)
-  const keyBytes = bytes[keyMagic.length]! << 8 | bytes[keyMagic.length + 1]!
-  return keyBytes > keyBytesMax
-    ? Result.fail(new Framing.FramingError({ reason: "too-long" }))
-    : Result.succeed(keyHeaderBytes + keyBytes)
-}
+export const keyPreambleFormat = textFormat(keyMagic)
 
 /** Decodes a frame of `keyPreambleFormat`. Null if the client sent no key. */
-export const decodeKey = (frame: Uint8Array): string | null =>
-  frame.length === 0 ? null : Buffer.from(frame.subarray(keyHeaderBytes)).toString("latin1")
+export const decodeKey = decodeText
+
+export const encodeRejection = (reason: string): Uint8Array => encodeText(rejectionMagic, reason.slice(0, textBytesMax))
+
+/** Matches a rejection. Any other input yields an empty frame and is not consumed. */
+export const rejectionFormat = textFormat(rejectionMagic)
+
+/** Decodes a frame of `rejectionFormat` into printable text. Null if the node sent no rejection. */
+export const decodeRejection = (frame: Uint8Array): string | null => decodeText(frame)?.replace(/[^ -~]/g, "?") ?? null
 
 const lengthBytes = 4
 

@@ -91,6 +91,11 @@ const receive = Effect.fnUntraced(function*(
   const reader = new FrameReader<EffectSocket.SocketError>(pull)
   yield* reader.next(Wire.preambleFormat)
   state.phase = "first-frame"
+  const rejection = Wire.decodeRejection(yield* reader.next(Wire.rejectionFormat))
+  if (rejection !== null) {
+    state.phase = "next-frame"
+    return end(state, rejection)
+  }
   yield* reader.remaining.pipe(
     Wire.frameBodies(frameBytesMax, (body) => {
       if (body.length === 0) return Effect.succeed(null)

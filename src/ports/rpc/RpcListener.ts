@@ -2,7 +2,7 @@
  * The TCP listener for client RPC. It accepts a bounded number of connections, authenticates each client, and serves
  * the protocol that the client's preamble selects. Shutdown takes bounded time, even if clients do not respond.
  */
-import { Context, Effect, Layer, Queue, Schema, SchemaGetter, type Scope } from "effect"
+import { Context, Effect, Layer, Queue, Schema, SchemaGetter, type Scope, Stream } from "effect"
 import { RpcSerialization, RpcServer } from "effect/rpc"
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
 import { WatchEvent } from "../../api/Events.ts"
@@ -125,7 +125,13 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
   const key = Wire.decodeKey(yield* limiter.idle.during(net, reader.next(Wire.keyPreambleFormat)))
   if (key !== null) connection.setCredential(yield* Effect.fromNullishOr(credentialIn(key)))
   const { caller } = connection
-  yield* guard.catchUpFor(caller)
+  yield* Effect.tapError(guard.catchUpFor(caller), (error) => {
+    if (caller.token === undefined || error._tag !== "Overloaded") return Effect.void
+    limiter.setUnauthorized(net, true)
+    net.write(Wire.encodeRejection(error.detail))
+    // The client closes first. Closing with unread input would reset the connection, which can discard the rejection.
+    return Effect.timeoutOption(Stream.runDrain(reader.remaining), "2 seconds")
+  })
   const isUnauthorized = guard.authorize(caller, "whoAmI") !== null
   if (isUnauthorized) connection.markUnauthorized()
   limiter.setUnauthorized(net, isUnauthorized)

@@ -55,7 +55,8 @@ const fromKubernetes = Effect.fnUntraced(
 )
 
 const fromOidc = Effect.fnUntraced(function*({ caFile, keysUrl, name }: Extract<Issuer, { _tag: "Oidc" }>) {
-  const options = caFile === null ? {} : { ca: yield* readText(caFile) }
+  const caHint = "; specify the issuer's CA with --oidc-ca-file"
+  const options = caFile === null ? { caHint } : { caHint, ca: yield* readText(caFile) }
   return { iss: name, keys: yield* getKeys(keysUrl ?? (yield* discoverKeysUrl(name, options)), options) }
 })
 
@@ -83,15 +84,20 @@ const getKeys = (url: string, options: RequestOptions): Effect.Effect<ReadonlyAr
 interface RequestOptions {
   /** The trusted CA certificates, in PEM format. Defaults to the trust store of Node.js. */
   readonly ca?: string
+  /** Appended to the error if the server's certificate has no trusted CA. */
+  readonly caHint?: string
   readonly bearer?: string
 }
+
+const isUntrusted = (error: Error): boolean =>
+  "code" in error && /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|CERT_SIGNATURE/.test(String(error.code))
 
 const getJson = <A>(url: string, schema: Schema.Codec<A>, options: RequestOptions): Effect.Effect<A, string> =>
   Effect.acquireRelease(dial(new URL(url), options), (tls) => Effect.sync(() => tls.destroy()), { interruptible: true })
     .pipe(
       Effect.flatMap((tls) => getText(url, tls, options)),
       Effect.scoped,
-      Effect.mapError(({ message }) => `${url}: ${message}`),
+      Effect.mapError((error) => `${url}: ${error.message}${isUntrusted(error) ? options.caHint ?? "" : ""}`),
       Effect.flatMap((text) =>
         Effect.mapError(
           Schema.decodeEffect(Schema.fromJsonString(schema))(text),

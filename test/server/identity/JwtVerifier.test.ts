@@ -168,7 +168,11 @@ describe("Key download", () => {
         oidc(issuer, { caFile: other.caFile }),
         kubernetes({ ...other, url: issuer.url })
       ]
-      for (const one of untrusted) assert.include(yield* Effect.flip(fetchKeys(one)), "certificate")
+      for (const one of untrusted) {
+        const reason = yield* Effect.flip(fetchKeys(one))
+        assert.include(reason, "certificate")
+        assert.strictEqual(reason.includes("--oidc-ca-file"), one._tag === "Oidc", reason)
+      }
       assert.deepStrictEqual(issuer.requests, [])
     }))
 
