@@ -8,6 +8,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parse, parseAllDocuments } from "yaml"
 import { copies, regenerate } from "../../scripts/kubernetes/GeneratedFiles.ts"
+import { keys } from "../../src/config/Settings.ts"
 import { type Manifest, schemaErrors } from "./Schemas.ts"
 
 const directory = join(import.meta.dirname, "../../deploy/kubernetes")
@@ -123,6 +124,13 @@ describe("deploy/helm", () => {
 
   it.each(Object.entries(copies))("%s is a current copy of %s", (copy, source) => {
     assert.strictEqual(project(copy), project(source), `run ${regenerate}`)
+  })
+
+  it("the values schema lists every node setting that the chart does not set itself", () => {
+    const ports = ["httpPort", "rpcPort", "raftPort", "redisPort", "etcdPort"]
+    const setByChart = ["nodeId", "host", "peers", "dataDir", "clusterKeyFile", ...ports]
+    const { properties: { settings } } = JSON.parse(project("deploy/helm/holdfast/values.schema.json"))
+    assert.sameMembers([...settings.propertyNames.enum, ...setByChart], [...keys])
   })
 
   it("the chart has the version of the package", () => {

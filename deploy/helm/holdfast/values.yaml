@@ -1,7 +1,10 @@
-# The guide is docs/kubernetes.md. values.schema.json rejects unknown and invalid values.
+# The guide is docs/kubernetes.md. values.schema.json rejects unknown keys, wrong types and common format errors.
+# It does not check the values of `settings`, which a node checks when it starts, or the contents of Kubernetes objects
+# such as `tolerations`, `podSecurityContext` and `extraEnv`.
 
 image:
   # Required: no image is published. Build one with `npm ci && npm pack && docker build .`, and push it.
+  # The name must not include a tag or digest.
   repository: ""
   # The default is the chart's appVersion.
   tag: ""
@@ -12,7 +15,8 @@ image:
 # 3 or 5. Each node needs its own machine.
 replicas: 3
 
-# Node settings, by their keys in docs/settings.md. For example:
+# Node settings, by their keys in docs/settings.md, except for the addresses, ports and paths that the chart sets.
+# For example:
 #   metricsPrefixes: [billing/, deploy/]
 settings: {}
 

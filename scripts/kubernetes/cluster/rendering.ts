@@ -9,8 +9,20 @@ import { generatedFiles, regenerate } from "../GeneratedFiles.ts"
 import { basicValues, fullValues, helm } from "./Release.ts"
 import { step } from "./Step.ts"
 
+const withIdentity = (issuer: string, subject: string) => ({
+  accounts: { billing: { permissions: ["see"], identities: [{ issuer, subject }] } }
+})
+
 const invalidValues: ReadonlyArray<readonly [object, RegExp]> = [
   [{ image: {} }, /set image\.repository/],
+  [{ image: { repository: "registry.example.com:5000/holdfast:0.2.0" } }, /\/image\/repository/],
+  [{ settings: { metricPrefixes: ["billing/"] } }, /metricPrefixes/],
+  [withIdentity("kubernets", "worker"), /\/identities\/0\/issuer/],
+  [withIdentity("kubernetes", "system:serviceaccount:billing:*"), /\/identities\/0\/subject/],
+  [{ workloadIdentity: { enabled: false } }, /requires workloadIdentity\.enabled/],
+  [{ accounts: { billing: { permissions: ["acquire: x/*"] } } }, /\/accounts\/billing\/permissions\/0/],
+  [{ persistence: { size: "2GB" } }, /\/persistence\/size/],
+  [{ resources: { limit: { memory: "1Gi" } } }, /'limit' not allowed/],
   [{ replica: 5 }, /'replica' not allowed/],
   [{ replicas: 2 }, /\/replicas/],
   [{ settings: { httpPort: 80 } }, /httpPort/],
@@ -24,11 +36,12 @@ const invalidValues: ReadonlyArray<readonly [object, RegExp]> = [
 /** Takes the branches of the templates that the installed release does not. */
 const otherValues = {
   ...fullValues,
-  image: { repository: "registry.example.com/holdfast", pullPolicy: "Always", pullSecrets: ["registry"] },
+  image: { repository: "registry.example.com:5000/holdfast", pullPolicy: "Always", pullSecrets: ["registry"] },
   replicas: 5,
   settings: { snapshotBytesMin: 67_108_864 },
   clusterKey: { existingSecret: "own-key" },
   workloadIdentity: { enabled: false },
+  accounts: { oncall: fullValues.accounts.oncall },
   alerts: {
     enabled: true,
     longHeldPrefixes: ["leaders/"],

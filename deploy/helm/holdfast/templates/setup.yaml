@@ -6,8 +6,13 @@
   {{- $identity := dict "issuer" "kubernetes" "subject" (printf "system:serviceaccount:%s:%s-test" .Release.Namespace $name) -}}
   {{- $_ := set $accounts (print $name "-test") (dict "permissions" (list "acquire:helm-test") "identities" (list $identity)) -}}
 {{- end -}}
+{{- $issuers := .Values.settings.oidcIssuers | default list | join "," | nospace | splitList "," -}}
+{{- $trustsKubernetes := or .Values.workloadIdentity.enabled (has "kubernetes" $issuers) -}}
 {{- range $account, $value := .Values.accounts -}}
   {{- if hasKey $accounts $account }}{{ fail (printf "accounts.%s: the chart manages this account, so choose another name" $account) }}{{ end -}}
+  {{- range $value.identities -}}
+    {{- if and (eq .issuer "kubernetes") (not $trustsKubernetes) }}{{ fail (printf "accounts.%s: an identity of the issuer kubernetes requires workloadIdentity.enabled" $account) }}{{ end -}}
+  {{- end -}}
   {{- $_ := set $accounts $account $value -}}
 {{- end -}}
 apiVersion: v1
