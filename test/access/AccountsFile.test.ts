@@ -60,6 +60,8 @@ it.each<readonly [string, string | Buffer, string]>([
   ["a quoted limit", sample.replace("10", "\"10\""), "6: `locks` must be a whole number"],
   ["an unknown permission", sample.replace("acquire", "take"), "4: \"take:billing/*\" is not a permission"],
   ["a space in a permission", sample.replace("acquire:", "acquire: "), "4: a permission must be a string"],
+  ["a space in a quoted permission", sample.replace(/acquire.*/, "'acquire: x/*'"), "4: a permission must be a string"],
+  ["misspelled permissions", sample.replace("permissions", "permission"), "3: unknown field `permission`: did you"],
   ["an unquoted star", sample.replace("acquire:billing/*", "*all"), "4: *all refers to no anchor"],
   ["no permissions", "accounts:\n  a: {}\n", "2: `permissions` must be a list of 1 to 64"],
   ["a reserved name", sample.replace("billing", "operator"), "2: \"operator\" must be"],

@@ -99,7 +99,11 @@ it.live("apply requires the admin permission, and never removes it from the call
     assert.strictEqual((yield* viewer.apply(billing, "--dry-run")).code, 77)
     const ann = as(yield* stdoutOf("key", "new", "ann", "--allow", "admin"))
     const annWith = (permissions: string) => `${billing}  ann:\n    permissions: [${permissions}]\n`
-    assert.include((yield* ann.apply(billing, "--prune")).stderr, "would remove your own admin access")
+    assert.include(
+      (yield* ann.apply(billing, "--prune")).stderr,
+      "would remove your own admin access, as the account ann. List the account in the file with admin, or unset " +
+        "HOLDFAST_KEY and HOLDFAST_KEY_FILE and use the cluster key."
+    )
     assert.include((yield* ann.apply(annWith("see"))).stderr, "would remove your own admin access")
     assert.include((yield* ann.apply(annWith("admin, see"), "--prune")).stdout, "1 created, 1 changed, 1 removed")
   }))

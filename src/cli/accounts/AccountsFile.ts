@@ -92,18 +92,23 @@ const readFile = (content: unknown, report: Report): ReadonlyArray<DeclaredAccou
 const readAccount = (account: string, value: unknown, report: Report): DeclaredAccount => {
   const path = ["accounts", account]
   if (!Schema.is(fields.account)(account)) report(path, `${JSON.stringify(account)} must be ${sentences.account}`)
-  const { identities, limits, permissions } = readMap(value, path, ["permissions", "limits", "identities"], report)
+  const known = ["permissions", "limits", "identities"]
+  const { identities, limits, permissions, ...unknown } = readMap(value, path, known, report)
+  // A misspelled `permissions` has been reported, and is not also reported as missing.
+  const min = Object.keys(unknown).some((name) => nearestOf(name, known) === "permissions") ? 0 : 1
   return {
     account,
-    may: readList(permissions, [...path, "permissions"], [1, permissionsMax], report, readPermission),
+    may: readList(permissions, [...path, "permissions"], [min, permissionsMax], report, readPermission),
     limits: readLimits(limits, [...path, "limits"], report),
     identities: readList(identities, [...path, "identities"], [0, identitiesMax], report, readIdentity)
   }
 }
 
 const readPermission = (value: unknown, path: Path, report: Report): string => {
-  if (typeof value !== "string") report(path, "a permission must be a string without a space after the colon")
-  else Result.mapError(checked(value), (message) => report(path, message))
+  // A lock name may start with a space, but in a file that is almost certainly a typo.
+  if (typeof value !== "string" || /^[^:]*:\s/.test(value)) {
+    report(path, "a permission must be a string without a space after the colon")
+  } else Result.mapError(checked(value), (message) => report(path, message))
   return String(value)
 }
 

@@ -92,5 +92,7 @@ const lockoutBy = ({ changes }: AccountPlan, caller: Caller, table: AccessTable)
   const isMapped = identity === undefined || identities.map(identityKey).includes(identityKey(identity))
   return isMapped && may.includes("admin")
     ? undefined
-    : `This would remove your own admin access, as the account ${own}. Use the cluster key or another account.`
+    : `This would remove your own admin access, as the account ${own}. List the account in the file with ` +
+      `admin${identity === undefined ? "" : " and your identity"}, or unset HOLDFAST_KEY and HOLDFAST_KEY_FILE and ` +
+      "use the cluster key."
 }
