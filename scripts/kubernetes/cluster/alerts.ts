@@ -1,7 +1,7 @@
 /** Checks that a real Prometheus scrapes the release, and that its alerts fire in real incidents. */
 import assert from "node:assert/strict"
 import { chromium } from "playwright-core"
-import type { KeyMade } from "../../../src/api/Access.ts"
+import type { KeyMade } from "../../../src/api/AccessEndpoints.ts"
 import { eventually, run, timeoutSeconds } from "../Commands.ts"
 import { type Cluster, forward } from "./Cluster.ts"
 import { type Alert, firing, query, targetHealth } from "./Prometheus.ts"

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict"
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import type { Accounts } from "../../../src/api/Access.ts"
+import type { Accounts } from "../../../src/api/AccessEndpoints.ts"
 import { eventually, run } from "../Commands.ts"
 import { type Cluster, kubectl } from "./Cluster.ts"
 import type { List, Pod } from "./Objects.ts"
