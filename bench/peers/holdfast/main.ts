@@ -10,6 +10,8 @@ const nodes = process.argv.slice(2)
 
 const run = async ({ connections, hot, seconds, workers }: RunRequest): Promise<Figures> => {
   const clients = await Promise.all(Array.from({ length: connections }, () => createClient({ nodes })))
+  // A client connects and opens its session in the background, which must not fall into the measurement.
+  await Promise.all(clients.map((client, at) => client.withLock(`bench/${at}`, () => {})))
   const from = performance.now() + warmUpMillis
   const until = from + seconds * 1000
   const latencies: Array<number> = []
