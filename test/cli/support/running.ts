@@ -1,7 +1,7 @@
 /**
  * Runs the `holdfast` command in this process, and captures its output and exit code.
  */
-import { Effect } from "effect"
+import { ConfigProvider, Effect } from "effect"
 import { TestConsole } from "effect/testing"
 import { stripVTControlCharacters } from "node:util"
 import { run } from "../../../src/cli/commands/Holdfast.ts"
@@ -15,7 +15,9 @@ export interface Ran {
 
 export const holdfast = (...args: ReadonlyArray<string>): Effect.Effect<Ran> =>
   Effect.gen(function*() {
-    const { code, message } = exitStatus(yield* Effect.exit(run(args)))
+    // The default provider keeps the environment that it first saw, which may be that of an earlier test file.
+    const command = Effect.provideService(run(args), ConfigProvider.ConfigProvider, ConfigProvider.fromEnv())
+    const { code, message } = exitStatus(yield* Effect.exit(command))
     const printed = yield* TestConsole.errorLines
     return {
       code,
