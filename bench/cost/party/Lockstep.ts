@@ -50,6 +50,11 @@ const fillFromSeed = (bytes: Uint8Array): Uint8Array => {
   return bytes
 }
 
+const scratch = new Uint8Array(65_536)
+
+/** The number of spins depends on the machine's load, so a spin must not allocate or make V8 optimize anything. */
+const spin = (): number => scratch.indexOf(1)
+
 const command = new Float64Array(2)
 const response = new Float64Array(1)
 
@@ -65,7 +70,7 @@ export const serve = (driver?: Driver): void => {
   const execute = (opcode: number, argument: number): number => {
     if (opcode === opcodes.end) return endMeasurement()
     if (opcode === opcodes.collect) return Meter.retainedBytes()
-    if (opcode === opcodes.spin) return Array.from({ length: 1_000 }, (_, at) => at).length
+    if (opcode === opcodes.spin) return spin()
     if (opcode === opcodes.begin) endMeasurement = Meter.begin(profilers[argument]!)
     if (opcode === opcodes.addWorkers) driver?.addWorkers(argument)
     return 0

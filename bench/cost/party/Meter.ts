@@ -10,6 +10,8 @@ import { profileFile, type Profiler } from "./Protocol.ts"
 /** Starts a measurement. The returned function ends it, and returns the bytes allocated on the heap meanwhile. */
 export const begin = (profiler: Profiler): () => number => {
   const saveProfile = profiler === "none" ? null : startProfiler(profiler)
+  // With an empty young generation at the start, every run has the same number of collections.
+  globalThis.gc!({ type: "minor" })
   const collections = new GCProfiler()
   collections.start()
   const usedBefore = getHeapStatistics().used_heap_size
