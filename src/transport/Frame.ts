@@ -43,11 +43,13 @@ const FrameSchema = Schema.TaggedUnion({
 
 /**
  * The Schema for received frames. The first union member covers only replication messages, which are almost all of the
- * traffic. It is a subset of the general second member, but validates much faster.
+ * traffic. It is a subset of the general `Messages` frame, but validates much faster. The union is flat, so that Effect
+ * selects its members with one lookup of `_tag`.
  */
-const ReceivedFrame = Schema.toType(
-  Schema.Union([Schema.TaggedStruct("Messages", { messages: Schema.Array(ReplicationMessage) }), FrameSchema])
-)
+const ReceivedFrame = Schema.toType(Schema.Union([
+  Schema.TaggedStruct("Messages", { messages: Schema.Array(ReplicationMessage) }),
+  ...Object.values(FrameSchema.cases)
+]))
 
 export type Frame = typeof FrameSchema.Type
 export const Frame = Data.taggedEnum<Frame>()

@@ -46,17 +46,21 @@ export const failure = (reason: Reason, dataDir: string, detail: string, cause?:
   return cause === undefined ? new LogStoreError({ reason, message }) : new LogStoreError({ reason, message, cause })
 }
 
-/** Runs code that calls Node.js or SQLite, and converts its exceptions to `LogStoreError`. */
-export const attempt = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
+/** Runs code that calls Node.js or SQLite, converts its exceptions to `LogStoreError`, and passes those to `recover`. */
+export const attempt = <A>(
+  dataDir: string,
+  run: () => A,
+  recover: (error: LogStoreError) => Effect.Effect<A, LogStoreError> = Effect.fail
+): Effect.Effect<A, LogStoreError> =>
   Effect.suspend(() => {
     try {
       return Effect.succeed(run())
     } catch (thrown) {
-      if (thrown instanceof LogStoreError) return Effect.fail(thrown)
+      if (thrown instanceof LogStoreError) return recover(thrown)
       const classified = classify(thrown)
       if (classified === undefined) return Effect.die(thrown)
       const diskFull = isFailedWrite(thrown) ? probeDiskFull(dataDir) : null
-      return Effect.fail(
+      return recover(
         diskFull === null
           ? failure(classified.reason, dataDir, classified.detail, thrown)
           : failure("full", dataDir, diskFull, thrown)
@@ -69,10 +73,10 @@ export const attempt = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogS
  * the space may have been freed only just now. A failed sync is never retried.
  */
 export const attemptWithRetry = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
-  Effect.catchIf(
-    attempt(dataDir, run),
-    ({ cause, reason }) => reason === "io" && isFailedWrite(cause),
-    () => attempt(dataDir, run)
+  attempt(
+    dataDir,
+    run,
+    (error) => error.reason === "io" && isFailedWrite(error.cause) ? attempt(dataDir, run) : Effect.fail(error)
   )
 
 /** Classifies an exception from Node.js or SQLite. Returns undefined for any other exception. */
