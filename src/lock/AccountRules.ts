@@ -50,10 +50,10 @@ export const assignAccount = (state: LockState, session: Session, account: strin
   state.uses(3)
 }
 
-/** Describes an account whose last access key has been revoked. */
+/** Describes an account whose last access key or identity has been revoked. */
 export interface Revoked {
   readonly account: string
-  /** The caller that revoked the keys. */
+  /** The caller that revoked the account's credentials. */
   readonly by: string
   /**
    * Whether to end the account's grants immediately. A former holder may then still be running, and only fencing tokens

@@ -62,11 +62,7 @@ export const bench = Command.make(
         Effect.flatMap(openClients(endpoints, connections), (clients) => run(clients, { workers, seconds, lockOf }))
       )
       if (measured.cycles === 0) yield* Effect.fail(nothingMeasured(measured, lockOf(0)))
-      yield* show(
-        json,
-        { ...reportOf(measured, workers, seconds), connections },
-        textOf(measured, workers, connections, hot)
-      )
+      yield* show(json, reportOf(measured, workers, connections, seconds), textOf(measured, workers, connections, hot))
     })
 ).pipe(Command.withDescription("Measure lock throughput and latency on a running cluster"))
 
@@ -101,6 +97,7 @@ const rounded = (value: number, digits: number) => Number(value.toFixed(digits))
 const reportOf = (
   { acquires, cycles, errors, seconds: measuredSeconds }: Measured,
   workers: number,
+  connections: number,
   seconds: number
 ) => ({
   cyclesPerSecond: rounded(cycles / measuredSeconds, 1),
@@ -109,7 +106,8 @@ const reportOf = (
   p999Ms: rounded(acquires.percentile(0.999), 3),
   workers,
   seconds,
-  errors
+  errors,
+  connections
 })
 
 const textOf = (
