@@ -9,7 +9,7 @@ import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
-import { authenticatedInputs, callBurst, etcdInputs } from "./EtcdInputs.ts"
+import { authenticatedInputs, etcdInputs } from "./EtcdInputs.ts"
 import { Connections, type Input, type Inputs } from "./Input.ts"
 import { redisInputs } from "./RedisInputs.ts"
 
@@ -23,8 +23,6 @@ export interface Measurement {
   /** The largest heap at the end of a pause, including garbage. */
   readonly heapMegabytes: number
   readonly response: string
-  /** False for an input to which the limit on pauses does not apply. */
-  readonly isBounded: boolean
   /** Null if the node stayed within its budgets. */
   readonly violation: string | null
 }
@@ -58,16 +56,15 @@ const measureOne = Effect.fnUntraced(function*(node: TestNode, connections: Conn
   const output = stderr().slice(errorsBefore) + stdout().slice(outputBefore)
   const pauses = [...output.matchAll(/^pause (\d+) (\d+)$/gm)]
   const largest = (group: number) => pauses.reduce((max, match) => Math.max(max, Number(match[group])), 0)
-  const isBounded = !name.endsWith(callBurst)
   const violations = {
     "the node exited": !node.isRunning(),
     "the node logged an internal error": /has failed|internal error/i.test(output),
-    "the pause is too long": largest(1) > pauseMillisMax && isBounded
+    "the pause is too long": largest(1) > pauseMillisMax
   }
   const [violation = null] = Object.entries(violations).flatMap(([text, isSo]) => isSo ? [text] : [])
   const measurement = { input: name, pauseMillis: largest(1), cpuMillis, heapMegabytes: largest(2), response }
   yield* Console.error(`${name}: ${measurement.pauseMillis} ms${violation === null ? "" : `, ${violation}`}`)
-  return { ...measurement, isBounded, violation } satisfies Measurement
+  return { ...measurement, violation } satisfies Measurement
 })
 
 const issueKey = Effect.fnUntraced(function*(node: TestNode, keyFile: string) {

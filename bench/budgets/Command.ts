@@ -22,16 +22,14 @@ const textOf = (results: ReadonlyArray<Measurement>): string => {
   )
   const responses = ["response", ...results.map(({ response }) => response.replaceAll(/[^ -~]/g, "?").slice(0, 50))]
   const lines = Table.table([["input", "pause ms", "CPU ms", "heap MB"], ...rows]).split("\n")
-  const bounded = results.filter(({ isBounded }) => isBounded)
-  const longest = Math.max(0, ...bounded.map(({ pauseMillis }) => pauseMillis))
+  const longest = Math.max(0, ...results.map(({ pauseMillis }) => pauseMillis))
   return [
     `A pause is the CPU time of the node's main thread between two runs of a timer. The heap is ${heapMegabytes} MB.`,
     "",
     ...lines.map((line, at) => `${line}  ${responses[at]}`),
     "",
     ...results.flatMap(({ input, violation }) => violation === null ? [] : [`FAILED ${input}: ${violation}`]),
-    `The longest pause of ${bounded.length} inputs is ${longest} ms; at most ${pauseMillisMax} ms are allowed.`,
-    ...results.flatMap(({ input, isBounded }) => isBounded ? [] : [`The limit does not apply to ${input}.`])
+    `The longest pause of ${results.length} inputs is ${longest} ms; at most ${pauseMillisMax} ms are allowed.`
   ].join("\n")
 }
 

@@ -117,9 +117,6 @@ const mutatedRequests: Input = async (connections) => {
   return `${results.filter(({ message }) => message.includes("malformed")).length} malformed`
 }
 
-/** Node.js parses the headers of all calls that have arrived before the port can pace them, so this has no bound. */
-export const callBurst = "10 connections with 2,000 calls"
-
 const history = queueOf("history")
 const readOfA = { range: { key: key("a") } }
 
@@ -149,7 +146,8 @@ const messages: Inputs = {
     500
   ),
   "6,000 calls on one connection": calls("KV/Range", () => Messages.RangeRequest.encode(readOfA.range), 6_000),
-  [callBurst]: calls("KV/Range", () => Messages.RangeRequest.encode(readOfA.range), 2_000, 10),
+  "10 connections with 2,000 calls": calls("KV/Range", () => Messages.RangeRequest.encode(readOfA.range), 2_000, 10),
+  "500 connections with 40 calls": calls("KV/Range", () => Messages.RangeRequest.encode(readOfA.range), 40, 500),
   "10,000 unfinished messages": unfinishedMessages,
   "100,000 messages on one Observe": repeatedObserve,
   "100,000 keep-alives on one call": keepAlives(100_000, 1),

@@ -16,7 +16,7 @@ import { LocalNode } from "../../server/LocalNodeState.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import { makeRejectionLog } from "../../server/RejectedRequestLog.ts"
-import { Pacer } from "../CpuPacer.ts"
+import type { Pacer } from "../CpuPacer.ts"
 import { authenticate, authenticateCall, keyIn, notEnabledMessage } from "./Authentication.ts"
 import { type Client, makeBackend } from "./Backend.ts"
 import { clusterCalls } from "./ClusterCalls.ts"
@@ -64,15 +64,13 @@ interface Connection {
 
 type Dispatch = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void
 
-export const make = Effect.fnUntraced(function*(takeTurn: FairScheduler.TakeTurn) {
+export const make = Effect.fnUntraced(function*(pacer: Pacer) {
   const [node, guard, limits, traffic] = [yield* LocalNode, yield* Guard, yield* Limits, yield* Traffic]
   const callerOf = yield* makeCallerOf
   const logRejection = yield* makeRejectionLog("etcd", traffic.etcdRefusals)
   const run = yield* FiberSet.makeRuntime<never, void, never>()
   const status = yield* Effect.cachedWithTTL(node.status, statusMillis)
-  const methods = yield* makeMethods(takeTurn, status, (effect) => void run(effect))
-  // With its own scheduler, a request does not wait behind the watches that are catching up.
-  const pacer = new Pacer(yield* FairScheduler.make)
+  const methods = yield* makeMethods(status, (effect) => void run(effect))
   const nodeBudgets = makeBudgets()
   const dispatcherFor = (connection: Connection): Dispatch => {
     const own = makeBudgets(nodeBudgets)
@@ -118,11 +116,12 @@ export const make = Effect.fnUntraced(function*(takeTurn: FairScheduler.TakeTurn
 })
 
 const makeMethods = Effect.fnUntraced(function*(
-  takeTurn: FairScheduler.TakeTurn,
   status: Effect.Effect<NodeStatus>,
   fork: (effect: Effect.Effect<void>) => void
 ) {
   const guard = yield* Guard
+  // Watches have their own scheduler, so that a request does not wait behind the watches that are catching up.
+  const takeTurn = yield* FairScheduler.make
   const services = { locks: yield* Locks, node: yield* LocalNode, limits: yield* Limits }
   const backend = makeBackend({ ...services, guard, random: yield* SecureRandom.SecureRandom })
   return new Map(Object.entries({

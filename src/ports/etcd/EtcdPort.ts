@@ -9,8 +9,10 @@ import { closeGracefully, type ConnectionLimiter } from "../../net/ConnectionLim
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import { identityOf } from "../../net/TlsIdentity.ts"
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
+import { Pacer } from "../CpuPacer.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
 import * as Dispatcher from "./Dispatcher.ts"
+import { PacedSocket } from "./grpc/PacedSocket.ts"
 
 export interface Options {
   readonly host: string
@@ -28,52 +30,51 @@ export const layer = (options: Options) =>
     yield* ListenerSetup.listen(server, "etcd", options)
   }))
 
-/** How many calls one connection may start before yielding the event loop to other connections. */
-const callsPerTurn = 32
+/** The cost of starting an HTTP/2 session. */
+const connectionSteps = 2_000
 
 const accept = Effect.fnUntraced(function*(server: Http2Server, limiter: ConnectionLimiter) {
   const traffic = yield* Traffic
   const run = yield* FiberSet.makeRuntime()
-  const takeTurn = yield* FairScheduler.make
-  const { dispatcherFor, logRejection } = yield* Dispatcher.make(takeTurn)
+  const pacer = new Pacer(yield* FairScheduler.make)
+  const { dispatcherFor, logRejection } = yield* Dispatcher.make(pacer)
   const [startSession] = server.listeners("connection")
   const rejectHttp = (socket: Socket) =>
     logRejection({ request: "HTTP", reason: "not gRPC", message: notGrpc, from: identityOf(socket).from })
   const serveHttp2 = (socket: Socket): void => {
-    const onSession = (session: Http2Session): void => {
-      const setUnauthenticated = (isUnauthenticated: boolean) => limiter.setUnauthorized(socket, isUnauthenticated)
-      // Until a call is authenticated, the connection may be evicted near the connection limit.
-      setUnauthenticated(true)
-      const dispatch = dispatcherFor({ identity: identityOf(socket), setUnauthenticated })
-      const inTurn = FairScheduler.perClient(takeTurn, callsPerTurn)
+    const setUnauthenticated = (isUnauthenticated: boolean) => limiter.setUnauthorized(socket, isUnauthenticated)
+    // Until a call is authenticated, the connection may be evicted near the connection limit.
+    setUnauthenticated(true)
+    const dispatch = dispatcherFor({ identity: identityOf(socket), setUnauthenticated })
+    server.once("session", (session) => {
       session.on("stream", (stream: ServerHttp2Stream, headers) => {
         stream.on("error", () => {})
-        inTurn(() => {
-          // The client may have canceled the call while the call was queued in the scheduler.
-          if (stream.destroyed || stream.closed) return
-          if (headers["content-type"]?.startsWith("application/grpc")) return dispatch(stream, headers)
-          rejectHttp(socket)
-          stream.respond({ ":status": 415, "content-type": "application/json" })
-          if (!stream.writableEnded) stream.end(notGrpcBody)
-        })
+        // The client may have canceled the call before this event was emitted.
+        if (stream.destroyed || stream.closed) return
+        if (headers["content-type"]?.startsWith("application/grpc")) return dispatch(stream, headers)
+        rejectHttp(socket)
+        stream.respond({ ":status": 415, "content-type": "application/json" })
+        if (!stream.writableEnded) stream.end(notGrpcBody)
       })
       run(limiter.idle.during(socket, firstCall(session)))
-    }
-    server.once("session", onSession)
-    startSession!.call(server, socket)
-    server.off("session", onSession)
-    // The HTTP/2 session waits for this event. The TLS handshake is complete, but only a TLS server would emit it.
-    if (identityOf(socket).isEncrypted) socket.emit("secureConnect")
+    })
+    const paced = new PacedSocket(socket)
+    startSession!.call(server, paced)
+    run(paced.forwardInput(pacer))
   }
   server.removeAllListeners("connection")
-  yield* limiter.serve(server, (socket) =>
-    Effect.map(limiter.idle.during(socket, peek(socket)), (first) => {
-      if (first === null) return void socket.destroy()
-      if (!isHttp1(first)) return serveHttp2(socket)
-      rejectHttp(socket)
-      socket.resume().write(http1Response)
-      closeGracefully(socket)
-    }))
+  yield* limiter.serve(
+    server,
+    (socket) =>
+      Effect.map(Effect.tap(limiter.idle.during(socket, peek(socket)), pacer.admit), (first) => {
+        pacer.charge(connectionSteps)
+        if (first === null || socket.destroyed) return void socket.destroy()
+        if (!isHttp1(first)) return serveHttp2(socket)
+        rejectHttp(socket)
+        socket.resume().write(http1Response)
+        closeGracefully(socket)
+      })
+  )
   server.on("connection", (net: Socket) => {
     traffic.etcdConnections = limiter.count
     net.once("close", () => traffic.etcdConnections = limiter.count)

@@ -155,7 +155,7 @@ export class Call {
     return stream.write(framed(message))
   }
 
-  /** The messages are returned in a time slice that has room to decode them. */
+  /** The messages are returned in a time slice that has enough CPU budget left to decode them. */
   #read(countMax: number): Pull.Pull<Arr.NonEmptyReadonlyArray<Buffer>, GrpcError> {
     const { messageBytesMax, pacer } = this.#options
     return Effect.matchEffect(this.#reader.read(frameFormat(messageBytesMax), countMax), {

@@ -1,0 +1,93 @@
+/**
+ * How `PacedSocket` passes the bytes of a real connection in both directions.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Deferred, Effect, Exit, Fiber } from "effect"
+import { once } from "node:events"
+import { type AddressInfo, connect, type Socket } from "node:net"
+import { text } from "node:stream/consumers"
+import { Pacer } from "../../../src/ports/CpuPacer.ts"
+import { PacedSocket } from "../../../src/ports/etcd/grpc/PacedSocket.ts"
+import { listening } from "../../transport/Relay.ts"
+
+const connectPaced = Effect.fnUntraced(function*(pacer: Pacer) {
+  const accepted = yield* Deferred.make<Socket>()
+  const server = yield* listening((socket) => Deferred.doneUnsafe(accepted, Effect.succeed(socket)))
+  const client = yield* Effect.acquireRelease(
+    Effect.sync(() => connect((server.address() as AddressInfo).port, "127.0.0.1")),
+    (socket) => Effect.sync(() => socket.destroy())
+  )
+  const socket = yield* Deferred.await(accepted)
+  const paced = new PacedSocket(socket)
+  return { client, socket, paced, forwarding: yield* Effect.forkScoped(paced.forwardInput(pacer)) }
+})
+
+const unlimited = () => new Pacer(setImmediate)
+
+const input = Buffer.from(Array.from({ length: 200_000 }, (_, at) => at % 251))
+
+const until = (isDone: () => boolean) => Effect.repeat(Effect.yieldNow, { until: isDone })
+
+describe("PacedSocket", () => {
+  it.effect("A burst of input arrives complete and in order, with at most 16 KiB in each time slice", () =>
+    Effect.gen(function*() {
+      const received: Array<Buffer> = []
+      const bytesPerSlice = [0]
+      const pacer = new Pacer((resume) =>
+        setImmediate(() => {
+          bytesPerSlice.unshift(0)
+          resume()
+        })
+      )
+      const { client, paced } = yield* connectPaced(pacer)
+      paced.on("data", (chunk: Buffer) => {
+        received.push(chunk)
+        bytesPerSlice[0]! += chunk.length
+      })
+      client.write(input)
+      yield* until(() => Buffer.concat(received).length === input.length)
+      assert.isTrue(Buffer.concat(received).equals(input))
+      assert.isAtMost(Math.max(...bytesPerSlice), 16_384)
+    }))
+
+  it.effect("While the server is not reading, only one slice is buffered, and the rest follows when it resumes", () =>
+    Effect.gen(function*() {
+      const { client, paced, socket } = yield* connectPaced(unlimited())
+      client.write(input)
+      yield* until(() => socket.readableLength >= socket.readableHighWaterMark || paced.readableLength > 4_096)
+      assert.isAtMost(paced.readableLength, 4_096)
+      let bytes = 0
+      paced.on("data", (chunk: Buffer) => bytes += chunk.length)
+      yield* until(() => bytes === input.length)
+    }))
+
+  it.effect("Ending the paced socket sends all earlier writes, and then ends the connection", () =>
+    Effect.gen(function*() {
+      const { client, paced } = yield* connectPaced(unlimited())
+      paced.cork()
+      for (const word of ["one ", "two "]) paced.write(word)
+      paced.end("three")
+      assert.strictEqual(yield* Effect.promise(() => text(client)), "one two three")
+    }))
+
+  it.effect("When the client resets the connection, the paced socket closes and forwarding ends", () =>
+    Effect.gen(function*() {
+      const { client, forwarding, paced } = yield* connectPaced(unlimited())
+      const closed = once(paced.resume(), "close")
+      client.write("x")
+      yield* Effect.promise(() => once(paced, "data"))
+      client.resetAndDestroy()
+      yield* Effect.promise(() => closed)
+      assert.isTrue(Exit.isSuccess(yield* Fiber.await(forwarding)))
+    }))
+
+  it.effect("Destroying the paced socket while input is waiting closes the connection, and forwarding ends", () =>
+    Effect.gen(function*() {
+      const { client, forwarding, paced, socket } = yield* connectPaced(unlimited())
+      client.on("error", () => {}).write(input)
+      yield* until(() => paced.readableLength > 0)
+      paced.destroy()
+      yield* Fiber.join(forwarding)
+      assert.isTrue(socket.destroyed)
+    }))
+})
