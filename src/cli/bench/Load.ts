@@ -78,12 +78,24 @@ export const run = Effect.fnUntraced(function*(
     phase = "over"
     return (performance.now() - from) / 1000
   })
+  if (clients.length > 1) yield* connectAll(clients, lockOf)
   const [measuredSeconds] = yield* Effect.all([
     time,
     Effect.timeoutOption(ended, warmUpMillis + seconds * 1000 + endMillisMax)
   ], { concurrency: 2 })
   return { cycles, seconds: measuredSeconds, errors, lastError, acquires } satisfies Measured as Measured
 })
+
+/** Tries one lock on each client. Connecting many clients can take longer than the warm-up. */
+const connectAll = (clients: ReadonlyArray<Client["Service"]>, lockOf: LoadOptions["lockOf"]): Effect.Effect<unknown> =>
+  Effect.forEach(clients, (client, at) =>
+    Effect.callback<void>((resume) => {
+      const done = () => resume(Effect.void)
+      client.begin(requestOf(`${lockOf(at)}/${at}`, client.ttlMillis), {
+        granted: (lock) => lock.release(done),
+        rejected: done
+      })
+    }), { concurrency: "unbounded", discard: true })
 
 /** The acquire request that each worker sends. */
 export const requestOf = (name: string, ttlMillis: number) => ({

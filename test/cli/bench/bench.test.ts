@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { directory } from "../support/Directory.ts"
 import * as KeyedNode from "../support/KeyedNode.ts"
 import * as RealNode from "../support/RealNode.ts"
-import { holdfast } from "../support/running.ts"
+import { holdfast, holdfastWith } from "../support/running.ts"
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast bench", (it) => {
   const call = (...args: ReadonlyArray<string>) =>
@@ -40,6 +40,16 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       const { rpc } = yield* KeyedNode.start
       const { code, stderr } = yield* holdfast("bench", "--http", "--seconds=1", "--workers=1", `--nodes=${rpc}`)
       assert.deepStrictEqual([code, stderr], [0, ""])
+    }))
+
+  it.effect("bench suggests a permission for all its locks if the access key may not acquire them", () =>
+    Effect.gen(function*() {
+      const nodes = `--nodes=${(yield* KeyedNode.start).rpc}`
+      const { key } = JSON.parse((yield* holdfast("key", "new", "jobs", "--allow=acquire:a", "--json", nodes)).stdout)
+      const env = { HOLDFAST_KEY: key, HOLDFAST_CLUSTER_KEY_FILE: "" }
+      const { code, stderr } = yield* holdfastWith(env, "bench", "--seconds=1", "--workers=1", nodes)
+      assert.match(stderr, /holdfast key set-permissions jobs acquire:a 'acquire:bench\/\*'$/)
+      assert.strictEqual(code, 77)
     }))
 
   it.effect("bench prints the error instead of results if no lock was granted", () =>

@@ -15,7 +15,7 @@ export interface Ran {
 
 export const holdfast = (...args: ReadonlyArray<string>): Effect.Effect<Ran> =>
   Effect.gen(function*() {
-    // The default provider keeps the environment that it first saw, which may be that of an earlier test file.
+    // The default provider caches the environment on first use, which may have been in an earlier test file.
     const command = Effect.provideService(run(args), ConfigProvider.ConfigProvider, ConfigProvider.fromEnv())
     const { code, message } = exitStatus(yield* Effect.exit(command))
     const printed = yield* TestConsole.errorLines
