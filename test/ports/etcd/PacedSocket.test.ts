@@ -50,15 +50,31 @@ describe("PacedSocket", () => {
       assert.isAtMost(Math.max(...bytesPerSlice), 16_384)
     }))
 
-  it.effect("While the server is not reading, only one slice is buffered, and the rest follows when it resumes", () =>
+  it.effect("While the server is not reading, only one slice is buffered, and no input is lost", () =>
     Effect.gen(function*() {
       const { client, paced, socket } = yield* connectPaced(unlimited())
       client.write(input)
-      yield* until(() => socket.readableLength >= socket.readableHighWaterMark || paced.readableLength > 4_096)
-      assert.isAtMost(paced.readableLength, 4_096)
+      yield* until(() => socket.readableLength >= socket.readableHighWaterMark || paced.readableLength > 256)
+      assert.isAtMost(paced.readableLength, 256)
       let bytes = 0
       paced.on("data", (chunk: Buffer) => bytes += chunk.length)
       yield* until(() => bytes === input.length)
+    }))
+
+  it.effect("Input that waits for a time slice is still delivered after the client has closed the connection", () =>
+    Effect.gen(function*() {
+      const timeSlices: Array<() => void> = []
+      const pacer = new Pacer((resume) => timeSlices.push(resume))
+      const { client, paced, socket } = yield* connectPaced(pacer)
+      pacer.charge(Infinity)
+      let received = ""
+      paced.on("data", (chunk: Buffer) => received += chunk.toString())
+      client.end("revoke")
+      yield* until(() => socket.closed)
+      yield* Effect.callback<void>((resume) => void paced.write("response", () => resume(Effect.void)))
+      timeSlices.shift()!()
+      yield* until(() => paced.closed)
+      assert.strictEqual(received, "revoke")
     }))
 
   it.effect("Ending the paced socket sends all earlier writes, and then ends the connection", () =>

@@ -1,6 +1,6 @@
 /**
  * Passes a socket's input to Node's HTTP/2 server in small slices. Given the socket itself, the server would parse
- * everything that has arrived on all connections before it ran a timer, and a burst of calls would delay heartbeats.
+ * everything that has arrived on all connections before any timer could run, so a burst would delay heartbeats.
  */
 import { Effect, Latch, Stream } from "effect"
 import type { Socket } from "node:net"
@@ -8,22 +8,23 @@ import { Duplex } from "node:stream"
 import { readSocket } from "../../../net/SocketReader.ts"
 import { type Pacer, requestSteps } from "../../CpuPacer.ts"
 
-const sliceBytes = 4_096
+/** A lease renewal waits for one slice of every busy connection, so a slice holds only a few calls. */
+const sliceBytes = 256
 
-/** With header compression, about 40 bytes make a complete call. */
+/** With header compression, a complete call can be as small as about 40 bytes. */
 const stepsPerByte = requestSteps / 40
 
 export class PacedSocket extends Duplex {
   readonly #socket: Socket
-  /** Closed while the server is not reading, which it does while the client is not reading its responses. */
+  /** Closed while the server has stopped reading, which happens when the client does not read its responses. */
   readonly #hasDemand = Latch.makeUnsafe(true)
 
   constructor(socket: Socket) {
     super({ readableHighWaterMark: 1 })
-    this.#socket = socket.once("close", () => this.destroy())
+    this.#socket = socket
   }
 
-  /** Forwards the socket's input until either side closes the connection. */
+  /** Forwards the socket's input until the connection ends, and then closes this stream. */
   forwardInput(pacer: Pacer): Effect.Effect<void> {
     const admit = Effect.andThen(this.#hasDemand.await, pacer.admit)
     const forward = (slice: Uint8Array) =>
@@ -31,10 +32,13 @@ export class PacedSocket extends Duplex {
         pacer.charge(slice.length * stepsPerByte)
         if (!this.destroyed && !this.push(slice)) this.#hasDemand.closeUnsafe()
       })
+    // Closing cancels the open calls. The last ones get their turn first, because a client may unlock and then exit.
+    const close = Effect.andThen(Effect.yieldNow, Effect.map(pacer.admit, () => void this.destroy()))
     return Stream.fromPull(readSocket(this.#socket)).pipe(
       Stream.runForEach((chunk) => Effect.forEach(slicesOf(chunk), forward, { discard: true })),
       Effect.scoped,
-      Effect.ignore
+      Effect.ignore,
+      Effect.andThen(close)
     )
   }
 
@@ -42,13 +46,13 @@ export class PacedSocket extends Duplex {
     this.#hasDemand.openUnsafe()
   }
 
-  // Node.js also calls this method for a single chunk.
-  override _writev(chunks: Array<{ readonly chunk: Buffer }>, callback: (error?: Error | null) => void): void {
-    this.#socket.write(Buffer.concat(chunks.map(({ chunk }) => chunk)), callback)
+  // Node.js also calls this method for a single chunk. An error is ignored, because it would discard the pending input.
+  override _writev(chunks: Array<{ readonly chunk: Buffer }>, callback: () => void): void {
+    this.#socket.write(Buffer.concat(chunks.map(({ chunk }) => chunk)), () => callback())
   }
 
   override _final(callback: () => void): void {
-    this.#socket.end(callback)
+    this.#socket.end(() => callback())
   }
 
   override _destroy(error: Error | null, callback: (error: Error | null) => void): void {
