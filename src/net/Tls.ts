@@ -61,14 +61,14 @@ export interface AcceptOptions {
   readonly requestsCertificate: boolean
   /** The node's cluster key. If the key has a CA, client certificates are verified against that CA. */
   readonly key: ClusterKey | undefined
-  /** The ALPN protocol, for clients that require the server to confirm it (RFC 7301). */
-  readonly protocol?: string | undefined
+  /** The ALPN protocols in order of preference, for clients that require the server to confirm one (RFC 7301). */
+  readonly protocols?: ReadonlyArray<string> | undefined
   readonly highWaterMark?: number
 }
 
 /** Runs the server side of the handshake on an accepted connection. The connection is closed if verification fails. */
 export const accept = (net: Socket, options: AcceptOptions, verify: Verify): Effect.Effect<TLSSocket, Error> => {
-  const { context, contextFor, highWaterMark, key, protocol, requestsCertificate } = options
+  const { context, contextFor, highWaterMark, key, protocols, requestsCertificate } = options
   if (requestsCertificate && key?.authority !== undefined) return verified(acceptWithCa(net, key), verify)
   const start = () =>
     new TLSSocket(net, {
@@ -76,7 +76,7 @@ export const accept = (net: Socket, options: AcceptOptions, verify: Verify): Eff
       secureContext: context,
       requestCert: requestsCertificate,
       rejectUnauthorized: false,
-      ...protocol !== undefined && { ALPNProtocols: [protocol] },
+      ...protocols !== undefined && { ALPNProtocols: [...protocols] },
       ...contextFor !== undefined && { SNICallback: (name, callback) => callback(null, contextFor(name)) },
       ...highWaterMark !== undefined && { highWaterMark }
     })

@@ -22,8 +22,8 @@ export interface Options {
    * requests certificates only from Holdfast clients, because browsers would prompt their users.
    */
   readonly alwaysRequestsCertificate: boolean
-  /** The ALPN protocol, for clients that require the server to confirm it (RFC 7301). */
-  readonly protocol?: "h2" | undefined
+  /** The ALPN protocols in order of preference, for clients that require the server to confirm one (RFC 7301). */
+  readonly protocols?: ReadonlyArray<string> | undefined
   /** The total timeout for receiving the first byte and completing the TLS handshake. Default: 10,000 ms. */
   readonly detectionMillisMax?: number | undefined
   /** Called with the address of a client whose TLS version is too old. */
@@ -36,7 +36,7 @@ export const make = (options: Options): Negotiate => {
     certificate = null,
     detectionMillisMax = 10_000,
     keys,
-    protocol,
+    protocols,
     onOldTlsVersion = ignore
   } = options
   const throttle = Semaphore.makeUnsafe(handshakesMax)
@@ -58,7 +58,7 @@ export const make = (options: Options): Negotiate => {
       recordOperator(tls, current)
       return null
     }
-    return yield* accept(net, { context, contextFor, requestsCertificate, key: current[0], protocol }, verify).pipe(
+    return yield* accept(net, { context, contextFor, requestsCertificate, key: current[0], protocols }, verify).pipe(
       Effect.catch(({ code }: NodeJS.ErrnoException) =>
         Effect.as(code === "ERR_SSL_UNSUPPORTED_PROTOCOL" ? onOldTlsVersion(from) : Effect.void, null)
       )

@@ -46,6 +46,20 @@ const memberList = Effect.fnUntraced(function*(backend: Backend, client: Client,
   return { header: yield* headerOf(backend, own), members }
 })
 
+/** The key that `etcdctl endpoint health` reads. */
+export const healthKey = Buffer.from("health")
+
+/**
+ * Runs a read of `healthKey`. `etcdctl` takes etcd's exact "permission denied" error as proof of a quorum, so a denied
+ * read fails with that error, but only after the leader is confirmed.
+ */
+export const probeHealth = <A>({ node }: Backend, read: Effect.Effect<A, GrpcError>): Effect.Effect<A, GrpcError> =>
+  Effect.catchIf(read, ({ status }) => status === "permissionDenied", ({ message }) =>
+    Effect.andThen(
+      Effect.mapError(node.confirmLeader, fromProblem),
+      Effect.fail(new GrpcError("permissionDenied", "etcdserver: permission denied", message))
+    ))
+
 const { notServing, serviceUnknown, serving } = Messages.servingStatuses
 
 const healthPollMillis = 1_000

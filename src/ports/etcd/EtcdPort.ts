@@ -25,7 +25,9 @@ export const layer = (options: Options) =>
   Layer.effectDiscard(Effect.gen(function*() {
     const settings = { maxConcurrentStreams: Dispatcher.callsPerConnectionMax, enablePush: false }
     const server = createServer({ settings })
-    const limiter = yield* ListenerSetup.makeLimiter({ protocol: "h2", connectionsMax: options.connectionsMax })
+    // HTTP/1.1 is negotiated only to send an error response, which explains more than a failed handshake does.
+    const protocols = ["h2", "http/1.1"]
+    const limiter = yield* ListenerSetup.makeLimiter({ protocols, connectionsMax: options.connectionsMax })
     yield* accept(server, limiter)
     yield* ListenerSetup.listen(server, "etcd", options)
   }))

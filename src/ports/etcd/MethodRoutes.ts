@@ -4,6 +4,7 @@
 import { Effect, Stream } from "effect"
 import { failWhenDenied } from "../../server/access/AuthorizationGuard.ts"
 import type { Client } from "./Backend.ts"
+import { healthKey, probeHealth } from "./ClusterCalls.ts"
 import { fromProblem, unsupported } from "./Errors.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
 import { bidirectional, type Methods, serverStreaming, unary } from "./grpc/Method.ts"
@@ -33,7 +34,10 @@ const kvCalls = (context: WatchContext, supervisor: WaiterPermissionMonitor): Me
   "/etcdserverpb.KV/Range": unary(
     Messages.RangeRequest,
     Messages.RangeResponse,
-    (request, client) => Kv.range(context, client, request)
+    (request, client) =>
+      request.key.equals(healthKey)
+        ? probeHealth(context, Kv.range(context, client, request))
+        : Kv.range(context, client, request)
   ),
   "/etcdserverpb.KV/Txn": unary(
     Messages.TxnRequest,

@@ -3,6 +3,8 @@ import { assert, it, layer } from "@effect/vitest"
 import { Effect, Fiber, Schedule } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { text } from "node:stream/consumers"
+import { connect } from "node:tls"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../../src/net/ClusterKeyFile.ts"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
@@ -236,4 +238,16 @@ it.live("The etcd port of a node with a cluster key accepts both TLS and plain c
       const { status } = yield* call("KV/Put", Messages.PutRequest, {}, Messages.HeaderResponse)
       assert.strictEqual(status, statuses.unimplemented)
     }
+  }))
+
+it.live("An HTTP/1.1 request over TLS gets the explanation that there is no JSON gateway", () =>
+  Effect.gen(function*() {
+    const clusterKeyFile = join(yield* directory, "cluster.pem")
+    const clusterKey = newKey(["127.0.0.1"])
+    writeFileSync(clusterKeyFile, format([clusterKey]))
+    const { etcd } = yield* RealNode.start(yield* directory, { clusterKeyFile })
+    const port = Number(etcd.split(":")[1])
+    const socket = connect({ host: "127.0.0.1", port, ca: clusterKey.certificate, ALPNProtocols: ["http/1.1"] })
+    socket.write("GET /health HTTP/1.1\r\n\r\n")
+    assert.match(yield* Effect.promise(() => text(socket)), /^HTTP\/1.1 505 .*no JSON gateway/s)
   }))

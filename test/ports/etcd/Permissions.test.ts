@@ -22,6 +22,14 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etc
       assert.strictEqual((yield* Effect.promise(() => watch.ended)).status, statuses.unauthenticated)
     }))
 
+  it.effect("a denied read of the key `health` fails with the error that etcdctl accepts as healthy", () =>
+    Effect.gen(function*() {
+      const { range } = yield* clientOf("probe", "acquire:jobs/*")
+      const denied = { status: statuses.permissionDenied, message: "etcdserver: permission denied" }
+      assert.deepInclude(yield* range({ key: Buffer.from("health") }), denied)
+      assert.include((yield* range({ key: Buffer.from("other") })).message, "look:other")
+    }))
+
   it.effect("a lease ID and its queue key are visible only to the account that owns the lease", () =>
     Effect.gen(function*() {
       const [owner, other] = [yield* clientOf("owner", "acquire:shown"), yield* clientOf("other", "acquire:shown")]
