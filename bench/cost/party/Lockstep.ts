@@ -52,7 +52,7 @@ const fillFromSeed = (bytes: Uint8Array): Uint8Array => {
 
 const scratch = new Uint8Array(65_536)
 
-/** The number of spins depends on the machine's load, so a spin must not allocate or make V8 optimize anything. */
+/** The number of spins depends on the machine's load, so a spin must not allocate or trigger V8 optimization. */
 const spin = (): number => scratch.indexOf(1)
 
 const command = new Float64Array(2)

@@ -10,13 +10,13 @@ import { profileFile, type Profiler } from "./Protocol.ts"
 /** Starts a measurement. The returned function ends it, and returns the bytes allocated on the heap meanwhile. */
 export const begin = (profiler: Profiler): () => number => {
   const saveProfile = profiler === "none" ? null : startProfiler(profiler)
-  // With an empty young generation at the start, every run has the same number of collections.
-  globalThis.gc!({ type: "minor" })
+  collectYoung()
   const collections = new GCProfiler()
   collections.start()
   const usedBefore = getHeapStatistics().used_heap_size
   mark()
   return () => {
+    collectYoung()
     mark()
     const growth = getHeapStatistics().used_heap_size - usedBefore
     const { statistics } = collections.stop()
@@ -27,6 +27,12 @@ export const begin = (profiler: Profiler): () => number => {
     )
   }
 }
+
+/**
+ * A measurement begins and ends with an empty young generation, so that it pays for collecting exactly what it has
+ * allocated. Otherwise one collection more or less would change a count by up to a quarter.
+ */
+const collectYoung = (): void => globalThis.gc!({ type: "minor" })
 
 /** Calls `markerFunction`, which Holdfast itself never does. */
 const mark = (): void => void getPriority()
