@@ -14,10 +14,13 @@ export const parseSteps = (bytes: number): number => bytes / 4
 /** The CPU steps in a time slice. Once they are used up, all clients of the port wait for the next event-loop turn. */
 const sliceSteps = 50_000
 
-/** Work that waits for a time slice resumes in FIFO order. */
+type Waiters = Array<() => void>
+
+/** Work that waits for a time slice resumes in FIFO order, except that bulk work yields to other work. */
 export class Pacer {
   readonly #takeTurn: TakeTurn
-  readonly #waiting: Array<() => void> = []
+  readonly #waiting: Waiters = []
+  readonly #waitingBulk: Waiters = []
   #spent = 0
   #isScheduled = false
 
@@ -26,25 +29,38 @@ export class Pacer {
   }
 
   /** Waits until the current time slice has CPU budget left. */
-  readonly admit: Effect.Effect<void> = Effect.suspend(() =>
-    this.#spent < sliceSteps ? Effect.void : Effect.callback((resume) => {
-      this.#waiting.push(() => resume(Effect.void))
-      this.#schedule()
-    })
-  )
+  readonly admit: Effect.Effect<void> = this.#waitIn(this.#waiting)
+
+  /** Like `admit`, but with a lower priority. Each time slice resumes at least one such waiter, so none can starve. */
+  readonly admitBulk: Effect.Effect<void> = this.#waitIn(this.#waitingBulk)
 
   charge(steps: number): void {
     this.#spent += steps
   }
 
+  #waitIn(waiters: Waiters): Effect.Effect<void> {
+    return Effect.suspend(() =>
+      this.#spent < sliceSteps ? Effect.void : Effect.callback((resume) => {
+        waiters.push(() => resume(Effect.void))
+        this.#schedule()
+      })
+    )
+  }
+
   #schedule(): void {
-    if (this.#isScheduled || this.#waiting.length === 0) return
+    if (this.#isScheduled || this.#waiting.length + this.#waitingBulk.length === 0) return
     this.#isScheduled = true
     this.#takeTurn(() => {
       this.#spent = 0
-      while (this.#waiting.length > 0 && this.#spent < sliceSteps) this.#waiting.shift()!()
+      this.#resume(this.#waiting)
+      this.#waitingBulk.shift()?.()
+      this.#resume(this.#waitingBulk)
       this.#isScheduled = false
       this.#schedule()
     })
+  }
+
+  #resume(waiters: Waiters): void {
+    while (waiters.length > 0 && this.#spent < sliceSteps) waiters.shift()!()
   }
 }

@@ -54,8 +54,8 @@ describe("PacedSocket", () => {
     Effect.gen(function*() {
       const { client, paced, socket } = yield* connectPaced(unlimited())
       client.write(input)
-      yield* until(() => socket.readableLength >= socket.readableHighWaterMark || paced.readableLength > 256)
-      assert.isAtMost(paced.readableLength, 256)
+      yield* until(() => socket.readableLength >= socket.readableHighWaterMark || paced.readableLength > 512)
+      assert.isAtMost(paced.readableLength, 512)
       let bytes = 0
       paced.on("data", (chunk: Buffer) => bytes += chunk.length)
       yield* until(() => bytes === input.length)

@@ -8,8 +8,8 @@ import { Duplex } from "node:stream"
 import { readSocket } from "../../../net/SocketReader.ts"
 import { type Pacer, requestSteps } from "../../CpuPacer.ts"
 
-/** A lease renewal waits for one slice of every busy connection, so a slice holds only a few calls. */
-const sliceBytes = 256
+/** A read of at most one slice has priority, so that a lease renewal does not wait behind busy connections. */
+const sliceBytes = 512
 
 /** With header compression, a complete call can be as small as about 40 bytes. */
 const stepsPerByte = requestSteps / 40
@@ -26,16 +26,19 @@ export class PacedSocket extends Duplex {
 
   /** Forwards the socket's input until the connection ends, and then closes this stream. */
   forwardInput(pacer: Pacer): Effect.Effect<void> {
-    const admit = Effect.andThen(this.#hasDemand.await, pacer.admit)
-    const forward = (slice: Uint8Array) =>
-      Effect.map(admit, () => {
-        pacer.charge(slice.length * stepsPerByte)
-        if (!this.destroyed && !this.push(slice)) this.#hasDemand.closeUnsafe()
-      })
+    const forward = (chunk: Uint8Array) => {
+      const admit = Effect.andThen(this.#hasDemand.await, chunk.length <= sliceBytes ? pacer.admit : pacer.admitBulk)
+      const forwardSlice = (slice: Uint8Array) =>
+        Effect.map(admit, () => {
+          pacer.charge(slice.length * stepsPerByte)
+          if (!this.destroyed && !this.push(slice)) this.#hasDemand.closeUnsafe()
+        })
+      return Effect.forEach(slicesOf(chunk), forwardSlice, { discard: true })
+    }
     // Closing cancels the open calls. The last ones get their turn first, because a client may unlock and then exit.
     const close = Effect.andThen(Effect.yieldNow, Effect.map(pacer.admit, () => void this.destroy()))
     return Stream.fromPull(readSocket(this.#socket)).pipe(
-      Stream.runForEach((chunk) => Effect.forEach(slicesOf(chunk), forward, { discard: true })),
+      Stream.runForEach(forward),
       Effect.scoped,
       Effect.ignore,
       Effect.andThen(close)

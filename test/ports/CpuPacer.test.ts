@@ -1,0 +1,35 @@
+/** The order in which a pacer resumes waiting work. */
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { Pacer } from "../../src/ports/CpuPacer.ts"
+
+/** Queues the work behind an exhausted time slice, and returns the names that ran in each later one. */
+const timeSlicesOf = (names: ReadonlyArray<string>, steps: number): ReadonlyArray<ReadonlyArray<string>> => {
+  const turns: Array<() => void> = []
+  const pacer = new Pacer((resume) => turns.push(resume))
+  const ran: Array<string> = []
+  pacer.charge(Infinity)
+  for (const name of names) {
+    Effect.runFork(Effect.map(name.startsWith("bulk") ? pacer.admitBulk : pacer.admit, () => {
+      ran.push(name)
+      pacer.charge(steps)
+    }))
+  }
+  const slices: Array<ReadonlyArray<string>> = []
+  while (turns.length > 0) {
+    turns.shift()!()
+    slices.push(ran.splice(0))
+  }
+  return slices
+}
+
+it("A pacer resumes other work before bulk work that has waited longer", () => {
+  assert.deepStrictEqual(timeSlicesOf(["bulk 1", "bulk 2", "a", "b"], 1), [["a", "b", "bulk 1", "bulk 2"]])
+})
+
+it("When other work uses up every time slice, a pacer still resumes one bulk waiter in each", () => {
+  assert.deepStrictEqual(
+    timeSlicesOf(["bulk 1", "bulk 2", "a", "b", "c"], Infinity),
+    [["a", "bulk 1"], ["b", "bulk 2"], ["c"]]
+  )
+})
