@@ -4,12 +4,13 @@
 import { writeFileSync } from "node:fs"
 import { Session } from "node:inspector"
 import { getPriority } from "node:os"
-import { GCProfiler, getHeapSpaceStatistics, getHeapStatistics } from "node:v8"
+import { GCProfiler, getHeapCodeStatistics, getHeapSpaceStatistics, getHeapStatistics } from "node:v8"
 import { profileFile, type Profiler } from "./Protocol.ts"
 
 /** Starts a measurement. The returned function ends it, and returns the bytes allocated on the heap meanwhile. */
 export const begin = (profiler: Profiler): () => number => {
   const saveProfile = profiler === "none" ? null : startProfiler(profiler)
+  finishSweeping()
   collectYoung()
   const collections = new GCProfiler()
   collections.start()
@@ -30,9 +31,15 @@ export const begin = (profiler: Profiler): () => number => {
 
 /**
  * A measurement begins and ends with an empty young generation, so that it pays for collecting exactly what it has
- * allocated. Otherwise one collection more or less would change a count by up to a quarter.
+ * allocated. Otherwise a count would depend on whether the last collection fell just inside or outside of it.
  */
 const collectYoung = (): void => globalThis.gc!({ type: "minor" })
+
+/**
+ * V8 sweeps lazily, so a measurement could pay for the full collection in the warm-up, which adds up to a quarter to a
+ * count. These statistics walk the heap, and V8 must finish sweeping first.
+ */
+const finishSweeping = (): void => void getHeapCodeStatistics()
 
 /** Calls `markerFunction`, which Holdfast itself never does. */
 const mark = (): void => void getPriority()
