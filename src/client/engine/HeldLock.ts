@@ -93,12 +93,15 @@ export class HeldLock implements Handle {
   /** The error that explains why the lock was lost, or null while the lock is held. */
   get loss(): LockLost | null {
     const session = this.#session
-    if (this.#lossReason === null && !session.isOver && session.dispatcher.now >= this.#expiresAt) {
-      this.lose(this.#expiryReason)
-    }
+    if (this.#lossReason === null && !session.isOver && this.#hasExpired) this.lose(this.#expiryReason)
     if (this.#lossReason === null) return null
     this.#loss ??= LockLost.of(this.grant.name, this.grant.token, this.#lossReason)
     return this.#loss
+  }
+
+  /** Most locks have no deadline of their own, and need not read the clock. */
+  get #hasExpired(): boolean {
+    return this.#expiresAt < Infinity && this.#session.dispatcher.now >= this.#expiresAt
   }
 
   /** The error that explains why the lock was lost. Null if the lock is held, or if its holder released it. */

@@ -18,14 +18,16 @@ const finish = (held: HeldLock): Promise<void> => new Promise((resolve) => held.
 
 const withGetters = gettersFor("token", "state", "signal", "notice")
 
-export const lockOf = (held: HeldLock): Lock =>
-  withGetters(held, {
+export const lockOf = (held: HeldLock): Lock => {
+  const dispose = () => release(held)
+  return withGetters(held, {
     name: held.name,
     beat: () => held.beat(),
     assertHeld: () => held.assertHeld(),
-    release: () => release(held),
-    [Symbol.asyncDispose]: () => release(held)
+    release: dispose,
+    [Symbol.asyncDispose]: dispose
   })
+}
 
 /** Returns a signal that aborts when any of the locks is lost or the caller's signal aborts. */
 export const signalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | undefined): AbortSignal => {

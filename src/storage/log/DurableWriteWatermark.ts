@@ -61,7 +61,7 @@ export const open = (dataDir: string, storeId: StoreId): Watermark => {
   }
   return {
     record: (sequence) => {
-      if (unwritten === null) queueMicrotask(write)
+      if (unwritten === null) void Promise.resolve().then(write)
       unwritten = sequence
     },
     close: () => {
