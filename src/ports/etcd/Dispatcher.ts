@@ -38,6 +38,8 @@ const mebibyte = 1024 * 1024
 const budgets = {
   calls: { connection: callsPerConnectionMax, node: 20_000 },
   waitingCalls: { connection: 1_900, node: 15_000 },
+  // An open call takes about 6 KB of heap, and a larger burst would cause long garbage collections.
+  unaryCalls: { connection: callsPerConnectionMax, node: 10_000 },
   publicCalls: { connection: 100, node: 2_000 },
   watches: { connection: 10_000, node: 20_000 },
   buffers: { connection: 16 * mebibyte, node: 64 * mebibyte }
@@ -137,8 +139,8 @@ const reserve = (budget: Budget): (() => void) | null => {
   return one.take(1) ? () => one.release() : null
 }
 
-const admit = (stream: ServerHttp2Stream, { isPublic, waits }: Method<Client>, own: Budgets): boolean => {
-  const kind = isPublic ? [own.publicCalls] : waits ? [own.waitingCalls] : []
+const admit = (stream: ServerHttp2Stream, { isPublic, isUnary, waits }: Method<Client>, own: Budgets): boolean => {
+  const kind = isPublic ? [own.publicCalls] : waits ? [own.waitingCalls] : isUnary ? [own.unaryCalls] : []
   return [own.calls, ...kind].every((budget) => {
     const release = reserve(budget)
     if (release !== null) stream.once("close", release)

@@ -4,8 +4,10 @@ import { Effect } from "effect"
 import { framed } from "../../../src/ports/etcd/grpc/Call.ts"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
+import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
 import { mutexClient } from "./support/Mutex.ts"
+import { open } from "./support/RawEtcd.ts"
 
 const client = Effect.flatMap(RealNode.RealNode, ({ etcd }) => mutexClient(etcd))
 
@@ -25,6 +27,19 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etcd 
       }),
     60_000
   )
+
+  it.effect("the etcd port rejects open unary calls beyond 10,000 per node", () =>
+    Effect.gen(function*() {
+      const { etcd } = yield* RealNode.start(yield* directory)
+      const connections = yield* Effect.replicateEffect(open(etcd), 11)
+      const calls = Array.from(
+        { length: 10_001 },
+        (_, at) => connections[at % 11]!.client.open("KV/Range", Messages.RangeRequest, Messages.RangeResponse)
+      )
+      const { message, status } = yield* Effect.promise(() => Promise.race(calls.map(({ ended }) => ended)))
+      assert.strictEqual(status, statuses.resourceExhausted)
+      assert.include(message, "Too many open calls")
+    }))
 
   it.effect(
     "the etcd port rejects incomplete messages beyond a connection's memory budget until they are canceled",

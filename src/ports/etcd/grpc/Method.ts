@@ -10,6 +10,7 @@ export interface Method<Client> {
   readonly serve: (call: Call, client: Client) => Effect.Effect<void, GrpcError>
   /** Whether calls count against the limit for blocking calls: they can stay open indefinitely and release no lock. */
   readonly waits?: true
+  readonly isUnary?: true
   /** Whether unauthenticated clients may call the method. */
   readonly isPublic?: true
 }
@@ -27,6 +28,7 @@ export const unary = <Client, Request, Response>(
   { encode }: Encoder<Response>,
   handle: (request: Request, client: Client) => Effect.Effect<NoInfer<Response>, GrpcError>
 ): Method<Client> => ({
+  isUnary: true,
   serve: (call, client) =>
     call.firstMessage.pipe(
       Effect.flatMap((bytes) => handle(decode(bytes), client)),
