@@ -22,6 +22,9 @@ const v8Flags = [
   "--single-threaded",
   "--predictable",
   "--expose-gc",
+  // Both schedule their work by the real clock, so the heap's layout would depend on the machine's load.
+  "--no-memory-reducer",
+  "--no-incremental-marking",
   // The size at which a busy node's young generation settles.
   "--min-semi-space-size=16",
   "--max-semi-space-size=16",
