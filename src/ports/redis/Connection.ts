@@ -16,6 +16,9 @@ import { type Command, CommandParser, encode, oversized, type Protocol, Protocol
 
 const unreadBytesMax = 4 * 1024 * 1024
 
+/** The cost of cleaning up after a connection. */
+const closeSteps = 500
+
 /** Command names that indicate HTTP and close the connection. A web page can make a browser send HTTP to any port. */
 const httpCommands = new Set(["POST", "HOST:"])
 
@@ -57,6 +60,9 @@ export class Connection implements MemoryUser {
     yield* Effect.addFinalizer(() => Effect.sync(() => this.#options.memory.remove(this)))
     yield* Effect.raceFirst(Effect.ignore(this.#read(first, pull, run)), Deferred.await(this.#stopped))
     yield* this.#pipeline.ready
+    // Thousands of connections can end at once, and their cleanup must not delay heartbeats.
+    yield* this.#options.pacer.admit
+    this.#options.pacer.charge(closeSteps)
   }, Effect.scoped)
 
   /** Stops reading commands. The command that is already running still completes. */
