@@ -46,7 +46,7 @@ export const failure = (reason: Reason, dataDir: string, detail: string, cause?:
   return cause === undefined ? new LogStoreError({ reason, message }) : new LogStoreError({ reason, message, cause })
 }
 
-/** Runs code that calls Node.js or SQLite, converts its exceptions to `LogStoreError`, and passes those to `recover`. */
+/** Runs code that calls Node.js or SQLite, and passes its exceptions to `recover` as `LogStoreError`. */
 export const attempt = <A>(
   dataDir: string,
   run: () => A,

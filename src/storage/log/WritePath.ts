@@ -100,7 +100,7 @@ export const makeWritePath = (
     if (error.reason !== "full") fatal ??= toFatal(error)
     return Effect.fail(error)
   }
-  const latched = <A>(effect: Effect.Effect<A, LogStoreError>) => Effect.catch(effect, latch)
+  const latched = <A>(effect: Effect.Effect<A, LogStoreError>) => effect.pipe(Effect.catch(latch))
   function* store(write: LogWrite) {
     if (fatal !== undefined) return yield* fatal
     const change = yield* changeOf(disk, write)
