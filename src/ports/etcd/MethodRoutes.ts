@@ -34,10 +34,10 @@ const kvCalls = (context: WatchContext, supervisor: WaiterPermissionMonitor): Me
   "/etcdserverpb.KV/Range": unary(
     Messages.RangeRequest,
     Messages.RangeResponse,
-    (request, client) =>
-      request.key.equals(healthKey)
-        ? probeHealth(context, Kv.range(context, client, request))
-        : Kv.range(context, client, request)
+    (request, client) => {
+      const read = Kv.range(context, client, request)
+      return request.key.equals(healthKey) ? probeHealth(context, read) : read
+    }
   ),
   "/etcdserverpb.KV/Txn": unary(
     Messages.TxnRequest,
