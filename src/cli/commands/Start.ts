@@ -17,6 +17,7 @@ import { type DevControl, DevNode } from "../../ports/DevNode.ts"
 import { ProductionNode } from "../../ports/ProductionNode.ts"
 import { setAsideOnce } from "../../storage/log/MoveDataAside.ts"
 import { ExitWith } from "../CommandErrors.ts"
+import * as AsyncContext from "../daemon/AsyncContext.ts"
 import * as HealthCheckSocket from "../daemon/HealthCheckSocket.ts"
 import * as HeapGrowthLimit from "../daemon/HeapGrowthLimit.ts"
 import { listenHost } from "../daemon/Ipv4Fallback.ts"
@@ -120,6 +121,7 @@ const stoppedBySighup = new ExitWith({
 const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   const config = yield* NodeConfig
   for (const warning of warnings) yield* Effect.logWarning(warning)
+  yield* AsyncContext.initialize
   yield* YoungGeneration.limit()
   yield* YoungGeneration.disablePretenuring
   const node = Context.get(
