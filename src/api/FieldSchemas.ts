@@ -133,7 +133,7 @@ export const makeFields = (limits: Limits) => {
   const described = <S extends Schema.Top>(field: Field, schema: S) =>
     schema.annotate({ description: constraints[field] })
   return {
-    name: described("name", text(1, limits.nameBytesMax, hasNoNul, isNoDotSegment)),
+    name: described("name", text(1, limits.nameBytesMax, isName)),
     session: described("session", SessionId),
     ttlMs: described("ttlMs", integer(limits.ttlMillisMin, limits.ttlMillisMax)),
     label: described("label", text(0, limits.labelBytesMax)),
@@ -220,13 +220,15 @@ const pollMillisMax = 60_000
 const text = (minimum: number, maximum: number, ...checks: ReadonlyArray<SchemaAST.Check<string>>) =>
   Schema.String.check(isUtf8Within(maximum), ...checks, Schema.isBetweenLength(minimum, maximum))
 
-// `length` counts UTF-16 code units, but limits count UTF-8 bytes. A lone surrogate cannot be encoded.
+// Limits count UTF-8 bytes, of which a UTF-16 code unit needs at most three. A lone surrogate cannot be encoded.
 const isUtf8Within = (bytesMax: number) =>
-  Schema.makeFilter((text: string) => text.isWellFormed() && utf8Length(text) <= bytesMax)
+  Schema.makeFilter((text: string) =>
+    text.isWellFormed() && (3 * text.length <= bytesMax || utf8Length(text) <= bytesMax)
+  )
 
 const hasNoNul = Schema.makeFilter((text: string) => !text.includes("\0"))
 
-const isNoDotSegment = Schema.makeFilter((name: string) => name !== "." && name !== "..")
+const isName = Schema.makeFilter((name: string) => name !== "." && name !== ".." && !name.includes("\0"))
 
 const utf8Length = (text: string): number => {
   let bytes = text.length

@@ -2,7 +2,7 @@
  * Combines a hand-written binary codec with a Schema. The codec defines the byte layout, and the Schema validates every
  * decoded value.
  */
-import { Effect, Schema, SchemaIssue, SchemaTransformation } from "effect"
+import { Effect, Predicate, Schema, SchemaGetter, SchemaIssue } from "effect"
 import { SchemaJITCompiler } from "effect/schema"
 
 export interface Layout<A> {
@@ -12,26 +12,26 @@ export interface Layout<A> {
 }
 
 /**
- * A Schema that parses bytes with `layout` and validates the result with `schema`.
+ * A Schema that parses bytes and validates the result with `schema`. It only decodes: the compiler has checked the
+ * types of outgoing messages.
  *
  * Decoding runs for every frame, so the decoder is compiled on first use. If code generation is disabled, Effect's
  * interpreter runs instead.
  */
 export const fromBytes = <A, Parsed>(
   schema: Schema.Codec<A, Parsed>,
-  layout: Layout<Parsed>
+  parse: Layout<Parsed>["decode"]
 ): Schema.Codec<A, Uint8Array> => {
-  const transformation = SchemaTransformation.transformEffect<Parsed, Uint8Array>({
-    decode: (bytes) => {
+  const codec = satisfying(Predicate.isUint8Array).pipe(Schema.decodeTo(schema, {
+    decode: SchemaGetter.transformEffect((bytes: Uint8Array) => {
       try {
-        return Effect.succeed(layout.decode(bytes))
+        return Effect.succeed(parse(bytes))
       } catch (error) {
         return Effect.fail(new SchemaIssue.InvalidValue({ message: String(error) }))
       }
-    },
-    encode: (value) => Effect.succeed(layout.encode(value))
-  })
-  const codec = Schema.Uint8Array.pipe(Schema.decodeTo(schema, transformation))
+    }),
+    encode: SchemaGetter.forbidden(() => "outgoing messages are encoded without a Schema")
+  }))
   SchemaJITCompiler.enable(codec.ast)
   return codec
 }

@@ -83,10 +83,10 @@ export interface FrameCodec extends BodyLayouts {
 }
 
 export const frameCodec = (bodies: BodyLayouts): FrameCodec => {
-  const FrameFromBytes = fromBytes<Frame, Frame>(ReceivedFrame, {
-    encode: (frame) => encodeFrame(frame, bodies),
-    decode: (bytes) => parseBody(bytes[kindOffset], bytes.subarray(frameHeaderBytes), bodies)
-  })
+  const FrameFromBytes = fromBytes<Frame, Frame>(
+    ReceivedFrame,
+    (bytes) => parseBody(bytes[kindOffset], bytes.subarray(frameHeaderBytes), bodies)
+  )
   return { ...bodies, decode: Schema.decodeResult(FrameFromBytes) }
 }
 

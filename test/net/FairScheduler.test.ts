@@ -10,7 +10,7 @@ import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type { Group, Operation } from "../../src/api/rpc/StreamProtocol.ts"
 import { framed, keepAliveFrame } from "../../src/api/rpc/Wire.ts"
 import * as FairScheduler from "../../src/net/FairScheduler.ts"
-import { batchSchema } from "../../src/ports/rpc/BatchSchema.ts"
+import { batchDecoder } from "../../src/ports/rpc/BatchSchema.ts"
 import type { StartBatch } from "../../src/ports/rpc/ClientStreams.ts"
 import { RpcConnection } from "../../src/ports/rpc/RpcConnection.ts"
 import { makeTraffic } from "../../src/server/metrics/TrafficCounters.ts"
@@ -63,7 +63,7 @@ describe("a client that pipelines 10,000 requests", () => {
           if (batch instanceof Uint8Array) return assert.fail("the connection decodes each batch")
           for (const { operations } of batch) pace.begin(operations.length)
         }
-        const streams = { Batch: batchSchema(defaults), open: () => Effect.succeed(start), end: Effect.void }
+        const streams = { decode: batchDecoder(defaults), open: () => Effect.succeed(start), end: Effect.void }
         yield* rpcConnection(pace).serveStream(Stream.make(Buffer.concat(frames)), 2, streams)
         assert.strictEqual(pace.total, 10_000)
         assert.isAtMost(pace.most, 256)

@@ -9,7 +9,7 @@ import { ByteWriter } from "../../data/ByteWriter.ts"
 import { bySchema, kindBySchema, type Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import { newerParamNames } from "../../lock/AcquireParams.ts"
 import { fromBytes, type Layout } from "../../net/SchemaValidatedCodec.ts"
-import { type Acquire, Group, Operation, Outcome } from "./StreamProtocol.ts"
+import { type Acquire, type EncodedGroup, Group, Operation, Outcome } from "./StreamProtocol.ts"
 
 /**
  * Numbers and strings are encoded by `ByteWriter`, and numbers are non-negative integers. A flags byte marks which
@@ -25,38 +25,31 @@ import { type Acquire, Group, Operation, Outcome } from "./StreamProtocol.ts"
  *     outcomes   count, outcomes
  *     Granted    1, id, flags, token, expiresInMs, [holdEndsInMs]
  *     others     2 Released, 3 SessionRenewed, 4 Pong: id; 0: length, `SchemaBinary` bytes
- *
- * The `encode` functions share one buffer: each call overwrites the result of the previous one.
  */
-export const batchLayout: Layout<ReadonlyArray<Group>> = {
-  encode: (groups) => writeAll(groups, writeGroup),
-  decode: (bytes) => readAll(bytes, readGroup)
-}
-
-const outcomesLayout: Layout<ReadonlyArray<Outcome>> = {
-  encode: (all) => writeAll(all, writeOutcome),
-  decode: (bytes) => readAll(bytes, readOutcome)
-}
+export const parseBatch = (bytes: Uint8Array): ReadonlyArray<EncodedGroup> => readAll(bytes, readGroup)
 
 /** Decodes a batch of operations without request limits. A node uses a stricter Schema that applies its limits. */
-const BatchFromBytes = fromBytes(Schema.toType(Schema.Array(Group)), batchLayout)
+const BatchFromBytes = fromBytes(Schema.Array(Group), parseBatch)
 
 /** The outcomes of a lock cycle. They contain no classes, so Effect compiles their Schema into a single function. */
 const CycleOutcome = Schema.Union([Outcome.cases.Granted, Outcome.cases.Released])
 
 export const OutcomesFromBytes: Schema.Codec<ReadonlyArray<Outcome>, Uint8Array> = fromBytes(
   Schema.toType(Schema.Union([Schema.Array(CycleOutcome), Schema.Array(Outcome)])),
-  outcomesLayout
+  (bytes) => readAll(bytes, readOutcome)
 )
 
-/** The codec for operation batches. `encode` trusts its typed input; `decode` throws on invalid bytes. */
+/**
+ * The codec for operation batches. `encode` trusts its typed input; `decode` throws on invalid bytes. The `encode`
+ * functions share one buffer: each call overwrites the result of the previous one.
+ */
 export const batch: Layout<ReadonlyArray<Group>> = {
-  encode: batchLayout.encode,
+  encode: (groups) => writeAll(groups, writeGroup),
   decode: Schema.decodeSync(BatchFromBytes)
 }
 
 export const outcomes: Layout<ReadonlyArray<Outcome>> = {
-  encode: outcomesLayout.encode,
+  encode: (all) => writeAll(all, writeOutcome),
   decode: Schema.decodeSync(OutcomesFromBytes)
 }
 
@@ -90,11 +83,11 @@ const writeGroup = (to: ByteWriter, { operations, seqDone, session }: Group): vo
   for (const operation of operations) writeOperation(to, operation)
 }
 
-const readGroup = (from: ByteReader): Group => {
+const readGroup = (from: ByteReader): EncodedGroup => {
   const flags = from.byte()
   const operations: Array<Operation> = []
-  const group: Mutable<Group> = { operations }
-  if ((flags & 1) !== 0) group.session = Redacted.make(from.text())
+  const group: Mutable<EncodedGroup> = { operations }
+  if ((flags & 1) !== 0) group.session = from.text()
   if ((flags & 2) !== 0) group.seqDone = from.count()
   for (let left = from.count(); left > 0; left--) operations.push(readOperation(from))
   return group

@@ -97,6 +97,9 @@ export const Group = Schema.Struct({
 })
 export type Group = typeof Group.Type
 
+/** A group as read from the wire, with its session ID in plain text. */
+export type EncodedGroup = typeof Group.Encoded
+
 /** The errors that a node can return for an operation. */
 export const Problem = Schema.Union([
   InvalidRequest,

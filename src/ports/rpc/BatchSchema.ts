@@ -5,39 +5,44 @@
  * A malformed batch fails to decode. A well-formed operation that exceeds a limit decodes to `Rejected`, so its client
  * gets an error response and the rest of the batch proceeds.
  */
-import { Redacted, Result, Schema, SchemaGetter, SchemaIssue, SchemaParser, Struct } from "effect"
-import { describeConstraints, type Field, makeFields, type SessionId } from "../../api/FieldSchemas.ts"
+import { Effect, Result, Schema, SchemaGetter, SchemaIssue, SchemaParser, Struct } from "effect"
+import { describeConstraints, type Field, makeFields } from "../../api/FieldSchemas.ts"
 import type { Limits } from "../../api/Limits.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
-import { batchLayout } from "../../api/rpc/BatchCodec.ts"
-import { type Acquire, Group, newerParamNames, Operation } from "../../api/rpc/StreamProtocol.ts"
-import { fromBytes, satisfying } from "../../net/SchemaValidatedCodec.ts"
-
-const isSessionId = (value: unknown): value is SessionId => Redacted.isRedacted(value)
+import { parseBatch } from "../../api/rpc/BatchCodec.ts"
+import { type Acquire, type EncodedGroup, Group, newerParamNames, Operation } from "../../api/rpc/StreamProtocol.ts"
+import { fromBytes } from "../../net/SchemaValidatedCodec.ts"
 
 const Rejected = Schema.TaggedStruct("Rejected", { id: Schema.Natural, problem: InvalidRequest })
 
 export type CheckedOperation = Operation | typeof Rejected.Type
 
-export interface CheckedGroup extends Omit<Group, "operations"> {
+/** The session ID is not `Redacted`, which would cost more than the rest of the group. A group must not be logged. */
+export interface CheckedGroup extends Omit<EncodedGroup, "operations"> {
   readonly operations: ReadonlyArray<CheckedOperation>
 }
 
-export const batchSchema = (limits: Limits): Schema.Codec<ReadonlyArray<CheckedGroup>, Uint8Array> => {
+export type DecodeBatch = (bytes: Uint8Array) => Effect.Effect<ReadonlyArray<CheckedGroup>, SchemaIssue.Issue>
+
+export const batchDecoder = (limits: Limits): DecodeBatch => {
   const check = make(limits)
   const OverLimit = Schema.toType(Operation).pipe(Schema.decodeTo(Schema.toType(Rejected), {
     decode: SchemaGetter.transform((operation) => Rejected.make({ id: operation.id, problem: check(operation)! })),
     encode: SchemaGetter.forbidden(() => "a rejected operation is never sent")
   }))
-  const batchOf = <S extends Schema.Top>(operation: S) =>
-    Schema.Array(Schema.Struct({
-      session: Schema.optionalKey(satisfying(isSessionId)),
+  const decoderOf = (operation: Schema.Codec<CheckedOperation, Operation>): DecodeBatch => {
+    const group = Schema.Struct({
+      session: Schema.optionalKey(Schema.String),
       seqDone: Group.fields.seqDone,
       operations: Schema.Array(operation)
-    }))
+    })
+    return SchemaParser.decodeEffect(fromBytes(Schema.Array(group), parseBatch))
+  }
   const valid = withinLimits(limits)
-  // The first member is the common case. It has no transformation, so Effect compiles it into a single function.
-  return fromBytes(Schema.Union([batchOf(valid), batchOf(Schema.Union([valid, OverLimit]))]), batchLayout)
+  // Effect compiles a Schema into a single function only if it has no transformation, so the common case has its own.
+  const decodeValid = decoderOf(valid)
+  const decodeAny = decoderOf(Schema.Union([valid, OverLimit]))
+  return (bytes) => Effect.catchEager(decodeValid(bytes), () => decodeAny(bytes))
 }
 
 /** The `Operation` Schema with the node's request limits applied, using the field Schemas of the HTTP API. */

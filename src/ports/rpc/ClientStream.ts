@@ -6,7 +6,6 @@
  * the same session resumes the wait.
  */
 import { Effect, Redacted } from "effect"
-import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { LockView } from "../../api/LockEndpoints.ts"
 import { InvalidRequest, Overloaded, SessionExpired } from "../../api/Problems.ts"
 import { isNotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
@@ -46,11 +45,11 @@ export interface ClientStreamOptions {
 }
 
 export class ClientStream {
-  #outcomes: Array<Outcome> = []
+  readonly #outcomes: Array<Outcome> = []
   readonly #options: ClientStreamOptions
   /** For each operation in flight, the function that unsubscribes from its outcome. */
   readonly #inFlight = new ShortLivedMap<number, () => void>()
-  readonly #hashes = new Map<string, SessionHashes>()
+  readonly #hashes = new ShortLivedMap<string, SessionHashes>()
 
   constructor(options: ClientStreamOptions) {
     this.#options = options
@@ -67,9 +66,7 @@ export class ClientStream {
 
   /** Removes and returns the buffered outcomes. */
   takeOutcomes(): ReadonlyArray<Outcome> {
-    const taken = this.#outcomes
-    this.#outcomes = []
-    return taken
+    return this.#outcomes.splice(0)
   }
 
   /** Tells the client to renew immediately, if this stream has used the given session. */
@@ -131,11 +128,10 @@ export class ClientStream {
     if (!isSettled) this.#inFlight.set(operation.id, unsubscribe)
   }
 
-  #hashesOf(session: SessionId): SessionHashes {
-    const id = Redacted.value(session)
+  #hashesOf(id: string): SessionHashes {
     const known = this.#hashes.get(id)
     if (known !== undefined) return known
-    const hashes = this.#options.locks.sessionOf(session, this.#options.caller)
+    const hashes = this.#options.locks.sessionOf(Redacted.make(id), this.#options.caller)
     if (hashes.former !== undefined) return hashes
     if (this.#hashes.size >= hashesMax) this.#hashes.clear()
     this.#hashes.set(id, hashes)

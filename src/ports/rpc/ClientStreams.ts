@@ -5,7 +5,7 @@
  * Responses are batched. The outcomes of one batch of operations, or of one iteration of the node's main loop, are sent
  * to a client in a single frame.
  */
-import { Context, Effect, FiberSet, Layer, Schema, type Scope } from "effect"
+import { Context, Effect, FiberSet, Layer, type Scope } from "effect"
 import { Limits } from "../../api/Limits.ts"
 import * as BatchCodec from "../../api/rpc/BatchCodec.ts"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
@@ -17,7 +17,7 @@ import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { aroundPerform } from "../../server/ServerSpans.ts"
 import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
-import { batchSchema, type CheckedGroup } from "./BatchSchema.ts"
+import { batchDecoder, type CheckedGroup, type DecodeBatch } from "./BatchSchema.ts"
 import { ClientStream } from "./ClientStream.ts"
 
 /** The connection that carries a stream. */
@@ -34,8 +34,8 @@ export interface StreamConnection {
 export type StartBatch = (batch: Uint8Array | ReadonlyArray<CheckedGroup>) => void
 
 export class ClientStreams extends Context.Service<ClientStreams, {
-  /** The Schema for incoming batches, with this node's request limits. */
-  readonly Batch: Schema.Codec<ReadonlyArray<CheckedGroup>, Uint8Array>
+  /** Decodes a batch with a Schema that has this node's request limits. */
+  readonly decode: DecodeBatch
   /** Opens a stream, which lasts until the scope closes or the node shuts down. */
   readonly open: (
     connection: StreamConnection,
@@ -50,8 +50,7 @@ export class ClientStreams extends Context.Service<ClientStreams, {
 const make = Effect.gen(function*() {
   const locks = traced(yield* Locks, yield* Tracing)
   const limits = yield* Limits
-  const Batch = batchSchema(limits)
-  const decode = Schema.decodeSync(Batch)
+  const decode = batchDecoder(limits)
   const streams = new Map<ClientStream, StreamConnection>()
   const fork = yield* FiberSet.makeRuntime()
   const { flush, scheduleFlush } = yield* makeFlusher(streams, locks)
@@ -79,7 +78,7 @@ const make = Effect.gen(function*() {
     stream.send({ _tag: "Leader", address: leaderSubscribers.has(stream) ? leaderAddress() : null })
     flush()
     const start: StartBatch = (batch) => {
-      stream.start(batch instanceof Uint8Array ? decode(batch) : batch)
+      stream.start(batch instanceof Uint8Array ? Effect.runSync(decode(batch)) : batch)
       // Operations that need no consensus have completed already.
       flush()
     }
@@ -91,7 +90,7 @@ const make = Effect.gen(function*() {
     for (const { ended } of streams.values()) ended()
     streams.clear()
   })
-  return ClientStreams.of({ Batch, open, end })
+  return ClientStreams.of({ decode, open, end })
 })
 
 const traced = (locks: Locks["Service"], tracing: Tracing | null): Locks["Service"] =>

@@ -5,7 +5,7 @@
  * A client is disconnected if it violates the protocol or exceeds the limit on unread responses, requests in flight or
  * idle time. Other clients are not affected, and the node never waits for a client to read.
  */
-import { Data, Effect, Schema, type Scope, Stream } from "effect"
+import { Array as Arr, Data, Effect, type SchemaIssue, type Scope, Stream } from "effect"
 import type { RpcMessage, RpcSerialization } from "effect/rpc"
 import type { Socket } from "node:net"
 import { frameBodies, framed, keepAliveFrame, type StreamVersion } from "../../api/rpc/Wire.ts"
@@ -69,20 +69,16 @@ export class RpcConnection {
   serveStream<E>(
     bytes: Stream.Stream<Uint8Array, E>,
     version: StreamVersion,
-    { Batch, open }: ClientStreams["Service"]
-  ): Effect.Effect<void, E | FramingError | Schema.SchemaError, Scope.Scope> {
+    { decode, open }: ClientStreams["Service"]
+  ): Effect.Effect<void, E | FramingError | SchemaIssue.Issue, Scope.Scope> {
     const send = (outcomes: Uint8Array) => this.#write(framed(outcomes))
-    const decode = Schema.decodeEffect(Batch)
+    const bodyBytesMax = this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax
+    const batches = bytes.pipe(
+      frameBodies(bodyBytesMax, (body) => this.#isKeepAlive(body) ? noOperations : decode(body))
+    )
     return Effect.flatMap(
       open({ caller: this.caller, send, ended: () => this.close() }, version),
-      (start) =>
-        bytes.pipe(
-          frameBodies(this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax, (body) =>
-            this.#isKeepAlive(body) ? noOperations : decode(body)),
-          Stream.runForEach((batch) =>
-            this.#startFairly(batch, start)
-          )
-        )
+      (start) => Stream.runForEachArray(batches, (received) => this.#startFairly(Arr.flatten(received), start))
     )
   }
 

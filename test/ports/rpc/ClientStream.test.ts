@@ -2,14 +2,12 @@
  * The limits on operations in flight. Each operation beyond a limit is rejected, and the stream stays open.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Redacted } from "effect"
-import { SessionId } from "../../../src/api/FieldSchemas.ts"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { ClientStream } from "../../../src/ports/rpc/ClientStream.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
 import type { Locks } from "../../../src/server/locks/Locks.ts"
 
-const session = SessionId.make(Redacted.make("s".repeat(22)))
+const session = "s".repeat(22)
 
 const acquire = (id: number, waitMs: number): Operation => ({
   _tag: "Acquire",
