@@ -77,7 +77,10 @@ export class ByteReader {
     let text = ""
     for (let left = length; left > 0; left -= unitsPerChunk) {
       const units = scratchFor(left)
-      for (let at = 0; at < units.length; at++) units[at] = this.#bytes[this.#at++]!
+      const bytes = this.#bytes
+      const start = this.#at
+      for (let at = 0; at < units.length; at++) units[at] = bytes[start + at]!
+      this.#at += units.length
       text += String.fromCharCode.apply(null, units)
     }
     return text

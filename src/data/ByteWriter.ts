@@ -41,6 +41,7 @@ export class ByteWriter {
     const start = this.length
     this.number(text.length * 2)
     this.#reserve(text.length)
+    if (text.length >= nativeLengthMin && this.#ascii(text)) return
     // Locals are faster than fields, and this loop runs for every character of every entry.
     const bytes = this.#bytes
     let end = this.length
@@ -81,6 +82,13 @@ export class ByteWriter {
     this.length += count
   }
 
+  /** Writes the characters with a native call, unless any of them is outside ASCII. */
+  #ascii(text: string): boolean {
+    const { read } = utf8.encodeInto(text, this.#bytes.subarray(this.length, this.length + text.length))
+    if (read === text.length) this.length += read
+    return read === text.length
+  }
+
   #wideText(start: number, text: string): void {
     this.length = start
     this.number(text.length * 2 + 1)
@@ -106,5 +114,9 @@ export const longMark = shortMax - 1
 export const floatMark = 0xff
 
 const initialBytes = 16_384
+
+/** Below this length, a loop is faster than a native call. */
+const nativeLengthMin = 32
+const utf8 = new TextEncoder()
 
 const bytesOf = (value: number): number => value < 0x100 ? 1 : value < 0x1_0000 ? 2 : value < 0x100_0000 ? 3 : 4

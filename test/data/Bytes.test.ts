@@ -63,6 +63,11 @@ describe("An encoded string", () => {
     }
   })
 
+  it.each(["\u00fc", "\u0100", "\u{1f600}", "\ud800"])("a long ASCII string round-trips if it ends in %j", (last) => {
+    const text = "a".repeat(100) + last
+    assert.strictEqual(textBack(text), text)
+  })
+
   it.prop("any string round-trips", { text: Schema.String }, ({ text }) => assert.strictEqual(textBack(text), text))
 
   it("an encoded string is rejected if it is truncated", () => {
