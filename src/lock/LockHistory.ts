@@ -66,8 +66,8 @@ export class LockHistory {
     const past = this.#byName.get(name) ?? this.#enter(name)
     this.#pasts.remove(past)
     this.#pasts.add(past)
-    const holds = ownHolds(past)
-    if (holds.push(hold) > perLockMax) holds.shift()
+    const holds = withHold(past, hold)
+    if (holds.length > perLockMax) holds.shift()
     else this.#count++
     this.#forget()
   }
@@ -116,14 +116,14 @@ export class LockHistory {
 }
 
 /**
- * Returns a lock's history as a mutable array. The array is copied only if it is shared. On a busy node, a copy for
- * every grant would take one seventh of the time spent in the lock table.
+ * Appends a grant to a lock's history, and returns the mutable array. The array is copied only if it is shared. On a
+ * busy node, a copy for every grant would take one seventh of the time spent in the lock table.
  */
-const ownHolds = (past: LockHistoryEntry): Array<PastHold> => {
-  if (past.isShared) {
-    past.holds = [...past.holds]
-    past.isShared = false
-  }
+const withHold = (past: LockHistoryEntry, hold: PastHold): Array<PastHold> => {
+  // Many locks are used only once, and `push` would reserve space for 17 grants.
+  if (past.isShared) past.holds = past.holds.concat([hold])
+  else (past.holds as Array<PastHold>).push(hold)
+  past.isShared = false
   return past.holds as Array<PastHold>
 }
 

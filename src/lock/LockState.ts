@@ -249,7 +249,7 @@ export class LockState {
       this.grantWaiters(lock)
       if (lock.isIdle) this.#removeLock(lock)
     }
-    this.#left.length = 0
+    this.#left = []
   }
 
   /**
@@ -312,8 +312,9 @@ export class LockState {
 
   /** Updates the counters of grants and waiters, for the table and for the session. */
   count(session: Session, phase: "waiting" | "held", by: 1 | -1): void {
-    this[phase] += by
-    session.count(phase === "waiting" ? "waits" : "holds", by)
+    if (phase === "held") this.held += by
+    else this.waiting += by
+    session.count(phase, by)
   }
 
   #newLock(name: LockName, permits: number): Lock {

@@ -86,9 +86,10 @@ export class Session implements Due, Created<Session | Lock | Claim> {
     return this.ttlMs === Infinity
   }
 
-  count(phase: "waits" | "holds", by: 1 | -1): void {
-    this[phase] += by
-    if (this.use !== undefined) this.use[phase] += by
+  count(phase: "waiting" | "held", by: 1 | -1): void {
+    if (phase === "held") this.holds += by
+    else this.waits += by
+    if (this.use !== undefined) this.use[phase === "held" ? "holds" : "waits"] += by
   }
 
   /** Whether renewals are rejected because the grace period of a revocation has fully elapsed. */
