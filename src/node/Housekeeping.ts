@@ -45,12 +45,12 @@ export class Housekeeping {
     this.#deps = deps
   }
 
-  isDue(state: RaftState): boolean {
-    const { env, snapshotSender, snapshotter } = this.#deps
+  isDue(state: RaftState, nowMillis: number): boolean {
+    const { snapshotSender, snapshotter } = this.#deps
     const last = this.#last
     return last === null || !last.isStable || state.configs !== last.configs || state.links !== last.links ||
       state.term !== last.term || state.role._tag !== last.role || state.snapshot !== last.snapshot ||
-      snapshotSender.hasOffers || snapshotter.isLogOverThreshold || env.now() >= this.#nextPeriodicRunMillis
+      snapshotSender.hasOffers || snapshotter.isLogOverThreshold || nowMillis >= this.#nextPeriodicRunMillis
   }
 
   /** Runs the maintenance tasks. Fails if this node has been removed from the cluster. */

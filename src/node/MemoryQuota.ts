@@ -54,10 +54,11 @@ export class MemoryQuota {
 
   /** Reserves memory for a command, or returns the reason for rejecting the command. Called only on the leader. */
   reserve(state: RaftState, command: Command): QuotaExceeded | undefined {
-    const limit = this.#limit(state)
-    if (limit === 0 || isAccess(command)) return undefined
+    if (isAccess(command)) return undefined
     const bytes = bytesAddedBy(command)
     if (bytes === 0) return undefined
+    const limit = this.#limit(state)
+    if (limit === 0) return undefined
     const rejection = this.#deps.lockStore.checkQuota(command, this.#reservedBytes + bytes, limit)
     if (rejection === undefined) {
       this.#reservedBytes += bytes

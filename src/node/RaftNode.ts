@@ -157,7 +157,8 @@ const makeOperations = (
   const { administration, applier, env, lockStore } = replica
   let count = 0
   // The process id keeps a restarted node from reusing request ids.
-  const newRequestId = () => `${env.config.nodeId}/${processId}/${(count += 1)}` as RequestId
+  const prefix = `${env.config.nodeId}/${processId}/`
+  const newRequestId = () => `${prefix}${(count += 1)}` as RequestId
   const nextRequest = Effect.sync(newRequestId)
   const read = <A extends Answer>(query: Query) =>
     Effect.flatMap(nextRequest, (request) => submitter.run<A>(request, { query }, 0))

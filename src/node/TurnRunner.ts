@@ -57,7 +57,7 @@ export function* runTurn(
 
   const after = next.value
   if (isLeading(after)) leader?.tickTimer.set(replica.proposer.nextTickAt(after))
-  if (housekeeping.isDue(after)) yield* housekeeping.run(after, leader?.replicators ?? null)
+  if (housekeeping.isDue(after, startedAt)) yield* housekeeping.run(after, leader?.replicators ?? null)
   if (!replica.outbox.isEmpty) yield* replica.outbox.flush()
   metrics.turned(before, after)
   metrics.turnSeconds.observe((now() - startedAt) / 1000)

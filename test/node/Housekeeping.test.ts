@@ -29,7 +29,7 @@ const { state } = play(leading, synced(leading), from("n2", appended({ term: lea
 const makeLeader = Effect.fnUntraced(function*(overrides: Overrides = {}) {
   const { replica } = yield* makeReplica(state, overrides)
   yield* replica.housekeeping.run(state, null)
-  assert.isFalse(replica.housekeeping.isDue(state))
+  assert.isFalse(replica.housekeeping.isDue(state, replica.env.now()))
   return replica
 })
 
@@ -48,16 +48,16 @@ const thresholds = [
 describe("Housekeeping", () => {
   it.effect("housekeeping is not due after an entry is appended and committed", () =>
     Effect.gen(function*() {
-      const { housekeeping } = yield* makeLeader()
+      const { env, housekeeping } = yield* makeLeader()
       const { state: after } = play(state, proposed(1), from("n2", appended({ term: state.term, match: 4 })))
       assert.strictEqual(after.log.lastIndex, state.log.lastIndex + 1)
-      assert.isFalse(housekeeping.isDue(after))
+      assert.isFalse(housekeeping.isDue(after, env.now()))
     }))
 
   it.effect.each(changes)("housekeeping is due when %s", ([, change]) =>
     Effect.gen(function*() {
-      const { housekeeping } = yield* makeLeader()
-      assert.isTrue(housekeeping.isDue(play(state, change(state)).state))
+      const { env, housekeeping } = yield* makeLeader()
+      assert.isTrue(housekeeping.isDue(play(state, change(state)).state, env.now()))
     }))
 
   it.effect.each(thresholds)(
@@ -65,9 +65,9 @@ describe("Housekeeping", () => {
     ([, threshold]) =>
       Effect.gen(function*() {
         const config = { snapshots: { ...threshold, retainedEntries: 0 } }
-        const { applier, housekeeping } = yield* makeLeader({ config, applied: snapshotOf(2, 1) })
+        const { applier, env, housekeeping } = yield* makeLeader({ config, applied: snapshotOf(2, 1) })
         applier.apply(state)
-        assert.isTrue(housekeeping.isDue(state))
+        assert.isTrue(housekeeping.isDue(state, env.now()))
       })
   )
 
@@ -75,25 +75,25 @@ describe("Housekeeping", () => {
     Effect.gen(function*() {
       const snapshot = snapshotOf(3, state.term)
       const latest = () => ({ snapshot, bytes: 1, checksum: "" })
-      const { housekeeping, snapshotSender } = yield* makeLeader({ snapshotStore: { latest } })
+      const { env, housekeeping, snapshotSender } = yield* makeLeader({ snapshotStore: { latest } })
       yield* snapshotSender.offer(NodeId.make("n2"), { _tag: "InstallSnapshot", term: state.term, round: 0, snapshot })
-      assert.isTrue(housekeeping.isDue(state))
+      assert.isTrue(housekeeping.isDue(state, env.now()))
     }))
 
   it.effect("housekeeping is due after every main-loop iteration while a membership change is uncommitted", () =>
     Effect.gen(function*() {
-      const { housekeeping } = yield* makeLeader()
+      const { env, housekeeping } = yield* makeLeader()
       const { state: changing } = play(state, removeRequested("n3"))
       yield* housekeeping.run(changing, null)
-      assert.isTrue(housekeeping.isDue(changing))
+      assert.isTrue(housekeeping.isDue(changing, env.now()))
     }))
 
   it.effect("housekeeping is due after an election timeout, even if nothing has changed", () =>
     Effect.gen(function*() {
       const { env, housekeeping } = yield* makeLeader()
       yield* TestClock.adjust(env.config.timings.electionMillisMin - 1)
-      assert.isFalse(housekeeping.isDue(state))
+      assert.isFalse(housekeeping.isDue(state, env.now()))
       yield* TestClock.adjust(1)
-      assert.isTrue(housekeeping.isDue(state))
+      assert.isTrue(housekeeping.isDue(state, env.now()))
     }))
 })

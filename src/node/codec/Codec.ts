@@ -82,7 +82,7 @@ export const batch = {
     return writer.take()
   },
   decode: (bytes: Uint8Array): Batch => {
-    const [version] = bytes
+    const version = bytes[0]
     if (version === 1) return { commands: flatCommands.decode(bytes.slice(1)).map(gather), note: undefined }
     if (version! >= 3 && version! <= 8) return readBatch(new ByteReader(bytes, 1), version!)
     throw new Error(`entry format ${version} is not supported; this release supports 1 and 3 to 8`)

@@ -8,7 +8,7 @@ import type { PeerMessage } from "../../transport/PeerMessage.ts"
 import type { Links } from "../../transport/Transport.ts"
 
 export class Outbox {
-  readonly #messages = new Map<NodeId, Array<PeerMessage>>()
+  #messages = new Map<NodeId, Array<PeerMessage>>()
   #links: Links = closedLinks
 
   /** The peer connections. Until `attach` is called, all messages are dropped. */
@@ -33,13 +33,13 @@ export class Outbox {
 
   /** Writes to every connection that is ready. The returned effect queues the remaining messages without blocking. */
   flush(): Effect.Effect<void> {
-    if (this.isEmpty) return Effect.void
-    const batches = [...this.#messages]
-    this.#messages.clear()
-    const unwritten = batches.filter(([to, messages]) => this.#links.write([to], messages).length > 0)
-    return unwritten.length === 0
-      ? Effect.void
-      : Effect.forEach(unwritten, ([to, messages]) => this.#links.offer(to, messages), { discard: true })
+    const batches = this.#messages
+    this.#messages = new Map()
+    const offers: Array<Effect.Effect<void>> = []
+    for (const [to, messages] of batches) {
+      if (this.#links.write([to], messages).length > 0) offers.push(this.#links.offer(to, messages))
+    }
+    return offers.length === 0 ? Effect.void : Effect.all(offers, { discard: true })
   }
 }
 

@@ -37,8 +37,9 @@ export interface Pending {
   readonly settle: (outcome: Outcome) => void
   /** Set if this node traces the request. */
   readonly trace: RequestTrace | undefined
-  /** Where and when the request was last sent. */
+  /** Where the request was last sent. */
   sentTo: LeaderOfTerm | null
+  /** When the request was last forwarded to another node. */
   sentAtMillis: number
   /** The number of attempts sent and not rejected. If nonzero, the request may have been executed. */
   attempts: number

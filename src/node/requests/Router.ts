@@ -211,6 +211,7 @@ export class Router {
     const { env, outbox } = this.#deps
     const { operation, request, trace } = pending
     this.#markSent(pending, to)
+    pending.sentAtMillis = env.now()
     if ("query" in operation) {
       return outbox.post(to.leader, { _tag: "Query", request, query: Codec.query.encode(operation.query) })
     }
@@ -226,7 +227,6 @@ export class Router {
 
   #markSent(pending: Pending, to: LeaderOfTerm): void {
     pending.sentTo = to
-    pending.sentAtMillis = this.#deps.env.now()
     pending.attempts += 1
   }
 
