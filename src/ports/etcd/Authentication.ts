@@ -52,5 +52,5 @@ export const authenticateCall = (guard: Guard["Service"]): Method<Client> => ({
         token: password
       })
   }),
-  isPublic: true
+  kind: "public"
 })

@@ -95,9 +95,9 @@ export const clusterCalls = (backend: Backend, recentStatus: Effect.Effect<NodeS
         : Effect.fail(unsupported("Alarms cannot be activated."))
   )
   return {
-    "/grpc.health.v1.Health/Check": { ...check, isPublic: true },
-    "/grpc.health.v1.Health/Watch": { ...watch, isPublic: true },
-    "/etcdserverpb.Maintenance/Alarm": { ...alarm, isPublic: true },
+    "/grpc.health.v1.Health/Check": { ...check, kind: "public" },
+    "/grpc.health.v1.Health/Watch": { ...watch, kind: "public" },
+    "/etcdserverpb.Maintenance/Alarm": { ...alarm, kind: "public" },
     "/etcdserverpb.Maintenance/Status": unary(Messages.Empty, Messages.StatusResponse, () => status(backend)),
     "/etcdserverpb.Cluster/MemberList": unary(
       Messages.MemberListRequest,

@@ -37,10 +37,10 @@ const mebibyte = 1024 * 1024
 /** Limits per connection and per node. Blocking calls have a lower limit, so they cannot starve unlocks or renewals. */
 const budgets = {
   calls: { connection: callsPerConnectionMax, node: 20_000 },
-  waitingCalls: { connection: 1_900, node: 15_000 },
+  waiting: { connection: 1_900, node: 15_000 },
   // An open call takes about 6 KB of heap, and a larger burst would cause long garbage collections.
-  unaryCalls: { connection: callsPerConnectionMax, node: 10_000 },
-  publicCalls: { connection: 100, node: 2_000 },
+  unary: { connection: callsPerConnectionMax, node: 10_000 },
+  public: { connection: 100, node: 2_000 },
   watches: { connection: 10_000, node: 20_000 },
   buffers: { connection: 16 * mebibyte, node: 64 * mebibyte }
 } as const
@@ -82,7 +82,7 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
       const path = headers[":path"] ?? ""
       const name = path.slice(path.lastIndexOf(".") + 1).slice(0, 100)
       const method = methods.get(path)
-      const messageBytesMax = method?.isPublic ? publicMessageBytesMax : limits.bodyBytesMax
+      const messageBytesMax = method?.kind === "public" ? publicMessageBytesMax : limits.bodyBytesMax
       const call = new Call(stream, { buffers: own.buffers, messageBytesMax, pacer })
       const client: Client = {
         caller: { ...callerOf(identity, keyIn(headers)), needsKey: noUser },
@@ -103,7 +103,7 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
       traffic.etcdCalls += 1
       if (!admit(stream, method, own)) return finish(call, client, tooManyCalls())
       const served = Effect.andThen(
-        method.isPublic ? Effect.void : authenticated(guard, client, connection, own.buffers),
+        method.kind === "public" ? Effect.void : authenticated(guard, client, connection, own.buffers),
         Effect.suspend(() => method.serve(call, client))
       )
       const guarded = headers["hasleader"] === "true" ? whileLeaderExists(node.status, status, served) : served
@@ -139,13 +139,13 @@ const reserve = (budget: Budget): (() => void) | null => {
   return one.take(1) ? () => one.release() : null
 }
 
-const admit = (stream: ServerHttp2Stream, { isPublic, isUnary, waits }: Method<Client>, own: Budgets): boolean => {
-  const kind = isPublic ? [own.publicCalls] : waits ? [own.waitingCalls] : isUnary ? [own.unaryCalls] : []
-  return [own.calls, ...kind].every((budget) => {
+const admit = (stream: ServerHttp2Stream, { kind }: Method<Client>, own: Budgets): boolean => {
+  const take = (budget: Budget): boolean => {
     const release = reserve(budget)
     if (release !== null) stream.once("close", release)
     return release !== null
-  })
+  }
+  return take(own.calls) && (kind === "stream" || take(own[kind]))
 }
 
 const tooManyCalls = (): GrpcError =>

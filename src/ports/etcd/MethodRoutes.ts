@@ -56,7 +56,7 @@ const kvCalls = (context: WatchContext, supervisor: WaiterPermissionMonitor): Me
       (requests, send, client: Client) =>
         whileAuthenticated(context, client, serveWatches(context, client, requests, send))
     ),
-    waits: true
+    kind: "waiting"
   }
 })
 
@@ -109,7 +109,7 @@ const recipeCalls = (context: WatchContext): Methods<Client> => ({
           ({ key, token }) => ({ header: { revision: token }, key })
         )
     ),
-    waits: true
+    kind: "waiting"
   },
   "/v3lockpb.Lock/Unlock": unary(
     Messages.UnlockRequest,
@@ -126,7 +126,7 @@ const recipeCalls = (context: WatchContext): Methods<Client> => ({
           leader: { name: request.name, key, rev: createRevision, lease }
         }))
     ),
-    waits: true
+    kind: "waiting"
   },
   "/v3electionpb.Election/Proclaim": unary(
     Messages.ProclaimRequest,

@@ -8,11 +8,11 @@ import type { Message } from "./Protobuf.ts"
 
 export interface Method<Client> {
   readonly serve: (call: Call, client: Client) => Effect.Effect<void, GrpcError>
-  /** Whether calls count against the limit for blocking calls: they can stay open indefinitely and release no lock. */
-  readonly waits?: true
-  readonly isUnary?: true
-  /** Whether unauthenticated clients may call the method. */
-  readonly isPublic?: true
+  /**
+   * Selects the limit on open calls. `public` methods need no authentication, and `waiting` methods can stay open
+   * indefinitely and release no lock. A `stream` counts only against the limit on all calls.
+   */
+  readonly kind: "public" | "waiting" | "unary" | "stream"
 }
 
 export type Methods<Client> = Readonly<Record<string, Method<Client>>>
@@ -28,7 +28,7 @@ export const unary = <Client, Request, Response>(
   { encode }: Encoder<Response>,
   handle: (request: Request, client: Client) => Effect.Effect<NoInfer<Response>, GrpcError>
 ): Method<Client> => ({
-  isUnary: true,
+  kind: "unary",
   serve: (call, client) =>
     call.firstMessage.pipe(
       Effect.flatMap((bytes) => handle(decode(bytes), client)),
@@ -42,7 +42,7 @@ export const serverStreaming = <Client, Request, Response>(
   { encode }: Encoder<Response>,
   handle: (request: Request, send: Send<NoInfer<Response>>, client: Client) => Effect.Effect<void, GrpcError>
 ): Method<Client> => ({
-  waits: true,
+  kind: "waiting",
   serve: (call, client) =>
     Effect.flatMap(call.firstMessage, (bytes) => handle(decode(bytes), (one) => call.send(encode(one)), client))
 })
@@ -56,6 +56,7 @@ export const bidirectional = <Client, Request, Response>(
     client: Client
   ) => Effect.Effect<void, GrpcError, Scope.Scope>
 ): Method<Client> => ({
+  kind: "stream",
   serve: (call, client) =>
     Effect.scoped(handle(Stream.map(call.messages, (bytes) => decode(bytes)), (one) => call.send(encode(one)), client))
 })
