@@ -19,6 +19,10 @@ export const permissionFor = (kind: LockPermission, name: string): string | null
 /** The hint when opening a session is denied. `NAME` is a placeholder, because the node does not know the lock yet. */
 export const placeholderPermission = "acquire:NAME"
 
+/** Widens the `acquire` permission that a "permission denied" message suggests to all locks with this prefix. */
+export const forPrefix = (detail: string, prefix: string): string =>
+  detail.replace(/ acquire:\S+$/, () => ` ${quoted(`acquire:${prefix}*`)}`)
+
 /** Replaces the `NAME` placeholder in a "permission denied" message with the lock that the client is acquiring. */
 export const forLock = (detail: string, lock: string): string =>
   detail.endsWith(` ${placeholderPermission}`)

@@ -4,6 +4,7 @@
  */
 import { Context, Effect, Layer, Option, Scope } from "effect"
 import { Command, Flag } from "effect/cli"
+import { forPrefix } from "../../access/PermissionHints.ts"
 import { formatAddress, type HostAndPort } from "../../api/Address.ts"
 import { Forbidden } from "../../api/ProblemsAfterFirstRelease.ts"
 import { statusOf } from "../../client/AdminClient.ts"
@@ -77,9 +78,7 @@ const openClients = Effect.fnUntraced(function*(nodes: ReadonlyArray<string>, co
 /** The error for a run without a single grant, which has no figures to report. */
 const nothingMeasured = ({ lastError, seconds }: Measured, lock: string) => {
   // The node suggests a permission for one lock, but the next run uses other names.
-  if (lastError?._tag === "Forbidden") {
-    return new Forbidden({ detail: lastError.detail.replace(/ acquire:\S+$/, " 'acquire:bench/*'") })
-  }
+  if (lastError?._tag === "Forbidden") return new Forbidden({ detail: forPrefix(lastError.detail, "bench/") })
   if (lastError !== null) return acquireFailure(lock)(lastError)
   const message = `no lock was granted in ${
     seconds.toFixed(0)
