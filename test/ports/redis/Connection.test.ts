@@ -141,6 +141,21 @@ describe("A connection", () => {
       assert.deepStrictEqual(yield* client.receive(1), ["PONG"])
     }).pipe(Effect.provide(cluster)))
 
+  it.effect("the cleanup of many connections that end at once is spread over several time slices", () =>
+    Effect.gen(function*() {
+      const slices: Array<() => void> = []
+      const pacer = new Pacer((resume) => slices.push(resume))
+      const clients = yield* Effect.replicateEffect(connect({ pacer }), 150)
+      let closed = 0
+      for (const client of clients) {
+        yield* Effect.forkChild(Effect.map(client.closed, () => closed += 1))
+        yield* client.end
+      }
+      assert.isTrue(closed > 0 && closed < clients.length, `${closed}`)
+      slices[0]!()
+      yield* Effect.forEach(clients, (client) => client.closed)
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("a connection that receives an HTTP request is closed and reported as a rejection", () =>
     Effect.gen(function*() {
       const client = yield* connect()
