@@ -61,6 +61,7 @@ export const open = (dataDir: string, storeId: StoreId): Watermark => {
   }
   return {
     record: (sequence) => {
+      // A promise is cheaper than `queueMicrotask`, which creates an async resource.
       if (unwritten === null) void Promise.resolve().then(write)
       unwritten = sequence
     },
