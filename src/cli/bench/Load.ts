@@ -49,7 +49,8 @@ export const run = Effect.fnUntraced(function*(
       const from = performance.now()
       client.begin(request, {
         granted: (lock) => {
-          if (phase === "measured") acquires.add(performance.now() - from)
+          // Acquires that outlast the measurement count too. Without them, the longest waits would be missing.
+          if (phase !== "warm-up") acquires.add(performance.now() - from)
           lock.release(() => {
             if (phase === "measured") cycles++
             cycle()
@@ -86,16 +87,21 @@ export const run = Effect.fnUntraced(function*(
   return { cycles, seconds: measuredSeconds, errors, lastError, acquires } satisfies Measured as Measured
 })
 
-/** Tries one lock on each client. Connecting many clients can take longer than the warm-up. */
-const connectAll = (clients: ReadonlyArray<Client["Service"]>, lockOf: LoadOptions["lockOf"]): Effect.Effect<unknown> =>
-  Effect.forEach(clients, (client, at) =>
-    Effect.callback<void>((resume) => {
-      const done = () => resume(Effect.void)
+/** How many clients connect at once. With more, this process can be so busy that the connection attempts time out. */
+const connectingMax = 16
+
+/**
+ * Takes one lock on each client, because connecting many clients can take longer than the warm-up. Stops at the first
+ * error, which the workers then report.
+ */
+const connectAll = (clients: ReadonlyArray<Client["Service"]>, lockOf: LoadOptions["lockOf"]): Effect.Effect<void> =>
+  Effect.ignore(Effect.forEach(clients, (client, at) =>
+    Effect.callback<void, AcquireError>((resume) => {
       client.begin(requestOf(`${lockOf(at)}/${at}`, client.ttlMillis), {
-        granted: (lock) => lock.release(done),
-        rejected: done
+        granted: (lock) => lock.release(() => resume(Effect.void)),
+        rejected: (error) => resume(Effect.fail(error))
       })
-    }), { concurrency: "unbounded", discard: true })
+    }), { concurrency: connectingMax, discard: true }))
 
 /** The acquire request that each worker sends. */
 export const requestOf = (name: string, ttlMillis: number) => ({

@@ -29,7 +29,7 @@ const flags = {
     Flag.withDefault(32)
   ),
   connections: countFlag("connections", 10_000).pipe(
-    Flag.withDescription("Number of separate clients that the workers share, each with one connection (default 1)"),
+    Flag.withDescription("Number of separate clients that the workers share (default 1)"),
     Flag.withDefault(1)
   ),
   seconds: countFlag("seconds", 86_400).pipe(
@@ -64,7 +64,8 @@ export const bench = Command.make(
         Effect.flatMap(openClients(endpoints, connections), (clients) => run(clients, { workers, seconds, lockOf }))
       )
       if (measured.cycles === 0) yield* Effect.fail(nothingMeasured(measured, lockOf(0)))
-      yield* show(json, reportOf(measured, workers, connections, seconds), textOf(measured, workers, connections, hot))
+      const settings = { workers, connections, seconds, hot, http }
+      yield* show(json, reportOf(measured, settings), textOf(measured, settings))
     })
 ).pipe(Command.withDescription("Measure lock throughput and latency on a running cluster"))
 
@@ -98,31 +99,31 @@ const httpOf = (addresses: ReadonlyArray<HostAndPort>) =>
 
 const rounded = (value: number, digits: number) => Number(value.toFixed(digits))
 
-const reportOf = (
-  { acquires, cycles, errors, seconds: measuredSeconds }: Measured,
-  workers: number,
-  connections: number,
-  seconds: number
-) => ({
-  cyclesPerSecond: rounded(cycles / measuredSeconds, 1),
+interface Settings {
+  readonly workers: number
+  readonly connections: number
+  readonly seconds: number
+  readonly hot: boolean
+  readonly http: boolean
+}
+
+const reportOf = ({ acquires, cycles, errors, seconds }: Measured, settings: Settings) => ({
+  cyclesPerSecond: rounded(cycles / seconds, 1),
   p50Ms: rounded(acquires.percentile(0.5), 3),
   p99Ms: rounded(acquires.percentile(0.99), 3),
   p999Ms: rounded(acquires.percentile(0.999), 3),
-  workers,
-  seconds,
   errors,
-  connections
+  ...settings
 })
 
 const textOf = (
   { acquires, cycles, errors, seconds }: Measured,
-  workers: number,
-  connections: number,
-  hot: boolean
+  { connections, hot, http, workers }: Settings
 ): string => {
   const millis = (share: number) => `${acquires.percentile(share).toFixed(2)} ms`
   const workload = `${workers} ${workers === 1 ? "worker" : "workers"} on ${hot ? "one lock" : "a lock each"}`
-  const clients = `${connections} ${connections === 1 ? "connection" : "connections"}`
+  // An HTTP client opens a connection for each concurrent request.
+  const clients = `${connections} ${http ? "HTTP client" : "connection"}${connections === 1 ? "" : "s"}`
   return [
     `${Math.round(cycles / seconds).toLocaleString("en-US")} cycles/s, ${workload}, ${clients}, in ${
       seconds.toFixed(1)

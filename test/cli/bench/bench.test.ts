@@ -14,11 +14,12 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
 
   it.effect("bench prints its results as JSON over RPC and HTTP, and releases all locks", () =>
     Effect.gen(function*() {
-      for (const mode of [[], ["--http", "--hot"]]) {
+      for (const isOn of [false, true]) {
+        const mode = isOn ? ["--http", "--hot"] : []
         const { code, stderr, stdout } = yield* call("bench", "--seconds=1", "--workers=4", "--json", ...mode)
         assert.deepStrictEqual([code, stderr], [0, ""])
         const { cyclesPerSecond, p50Ms, p99Ms, p999Ms, ...rest } = JSON.parse(stdout)
-        assert.deepStrictEqual(rest, { workers: 4, connections: 1, seconds: 1, errors: 0 })
+        assert.deepStrictEqual(rest, { workers: 4, connections: 1, seconds: 1, errors: 0, hot: isOn, http: isOn })
         assert.isAbove(cyclesPerSecond, 0)
         assert.isTrue(0 < p50Ms && p50Ms <= p99Ms && p99Ms <= p999Ms, stdout)
       }
