@@ -133,7 +133,7 @@ export const makeFields = (limits: Limits) => {
   const described = <S extends Schema.Top>(field: Field, schema: S) =>
     schema.annotate({ description: constraints[field] })
   return {
-    name: described("name", text(1, limits.nameBytesMax, isName)),
+    name: described("name", text(1, limits.nameBytesMax, isUsableInPath)),
     session: described("session", SessionId),
     ttlMs: described("ttlMs", integer(limits.ttlMillisMin, limits.ttlMillisMax)),
     label: described("label", text(0, limits.labelBytesMax)),
@@ -228,7 +228,8 @@ const isUtf8Within = (bytesMax: number) =>
 
 const hasNoNul = Schema.makeFilter((text: string) => !text.includes("\0"))
 
-const isName = Schema.makeFilter((name: string) => name !== "." && name !== ".." && !name.includes("\0"))
+// One filter instead of two, because every request has a lock name.
+const isUsableInPath = Schema.makeFilter((name: string) => name !== "." && name !== ".." && !name.includes("\0"))
 
 const utf8Length = (text: string): number => {
   let bytes = text.length

@@ -112,6 +112,7 @@ export class FrameReader<E> {
   get remaining(): Stream.Stream<Uint8Array, E> {
     const isEmpty = () => this.#buffer.bytes.length === 0
     const bufferedFirst = Effect.suspend(() => isEmpty() ? this.#pull : Effect.succeed(Arr.of(this.takeBuffered())))
+    // The buffer is usually empty, and then no read needs to check it.
     return Stream.fromPull(Effect.sync((): BytePull<E> => isEmpty() ? this.#pull : bufferedFirst))
   }
 }

@@ -12,28 +12,34 @@ export interface Layout<A> {
 }
 
 /**
- * A Schema that parses bytes and validates the result with `schema`. It only decodes: the compiler has checked the
- * types of outgoing messages.
- *
- * Decoding runs for every frame, so the decoder is compiled on first use. If code generation is disabled, Effect's
- * interpreter runs instead.
+ * A Schema that parses bytes and validates the result with `schema`. It cannot encode: TypeScript checks the types of
+ * outgoing messages.
  */
 export const fromBytes = <A, Parsed>(
   schema: Schema.Codec<A, Parsed>,
   parse: Layout<Parsed>["decode"]
-): Schema.Codec<A, Uint8Array> => {
-  const codec = satisfying(Predicate.isUint8Array).pipe(Schema.decodeTo(schema, {
-    decode: SchemaGetter.transformEffect((bytes: Uint8Array) => {
-      try {
-        return Effect.succeed(parse(bytes))
-      } catch (error) {
-        return Effect.fail(new SchemaIssue.InvalidValue({ message: String(error) }))
-      }
-    }),
-    encode: SchemaGetter.forbidden(() => "outgoing messages are encoded without a Schema")
-  }))
-  SchemaJITCompiler.enable(codec.ast)
-  return codec
+): Schema.Codec<A, Uint8Array> =>
+  compiled(
+    satisfying(Predicate.isUint8Array).pipe(Schema.decodeTo(schema, {
+      decode: SchemaGetter.transformEffect(orInvalid(parse)),
+      encode: SchemaGetter.forbidden(() => "outgoing messages are encoded without a Schema")
+    }))
+  )
+
+/** Reports a parser's exceptions as Schema issues. */
+export const orInvalid =
+  <A>(parse: Layout<A>["decode"]) => (bytes: Uint8Array): Effect.Effect<A, SchemaIssue.Issue> => {
+    try {
+      return Effect.succeed(parse(bytes))
+    } catch (error) {
+      return Effect.fail(new SchemaIssue.InvalidValue({ message: String(error) }))
+    }
+  }
+
+/** Compiles a Schema's decoder on first use. If code generation is disabled, Effect's interpreter runs instead. */
+export const compiled = <S extends Schema.Top>(schema: S): S => {
+  SchemaJITCompiler.enable(schema.ast)
+  return schema
 }
 
 /**

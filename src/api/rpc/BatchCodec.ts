@@ -11,21 +11,7 @@ import { newerParamNames } from "../../lock/AcquireParams.ts"
 import { fromBytes, type Layout } from "../../net/SchemaValidatedCodec.ts"
 import { type Acquire, type EncodedGroup, Group, Operation, Outcome } from "./StreamProtocol.ts"
 
-/**
- * Numbers and strings are encoded by `ByteWriter`, and numbers are non-negative integers. A flags byte marks which
- * optional fields are present, in layout order.
- *
- *     batch      group count, groups
- *     group      flags, [session], [seqDone], operation count, operations
- *     Acquire    1, id, flags, seq, lock, owner, waitMs,
- *                [mode: 1 is shared], [permits], [lockDelayMs], [maxHoldMs], [value]
- *     Release    2, id, seq, lock, owner, token
- *     others     3 RenewSession, 4 Ping: id; 0: length, `SchemaBinary` bytes
- *
- *     outcomes   count, outcomes
- *     Granted    1, id, flags, token, expiresInMs, [holdEndsInMs]
- *     others     2 Released, 3 SessionRenewed, 4 Pong: id; 0: length, `SchemaBinary` bytes
- */
+/** Parses a batch without validating it. Throws if the bytes do not match the layout. */
 export const parseBatch = (bytes: Uint8Array): ReadonlyArray<EncodedGroup> => readAll(bytes, readGroup)
 
 /** Decodes a batch of operations without request limits. A node uses a stricter Schema that applies its limits. */
@@ -53,6 +39,21 @@ export const outcomes: Layout<ReadonlyArray<Outcome>> = {
   decode: Schema.decodeSync(OutcomesFromBytes)
 }
 
+/**
+ * Numbers and strings are encoded by `ByteWriter`, and numbers are non-negative integers. A flags byte marks which
+ * optional fields are present, in layout order.
+ *
+ *     batch      group count, groups
+ *     group      flags, [session], [seqDone], operation count, operations
+ *     Acquire    1, id, flags, seq, lock, owner, waitMs,
+ *                [mode: 1 is shared], [permits], [lockDelayMs], [maxHoldMs], [value]
+ *     Release    2, id, seq, lock, owner, token
+ *     others     3 RenewSession, 4 Ping: id; 0: length, `SchemaBinary` bytes
+ *
+ *     outcomes   count, outcomes
+ *     Granted    1, id, flags, token, expiresInMs, [holdEndsInMs]
+ *     others     2 Released, 3 SessionRenewed, 4 Pong: id; 0: length, `SchemaBinary` bytes
+ */
 const kinds = { acquire: 1, release: 2, renew: 3, ping: 4, granted: 1, released: 2, renewed: 3, pong: 4 }
 
 const operationBySchema = bySchema(Operation)

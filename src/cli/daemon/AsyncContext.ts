@@ -1,7 +1,7 @@
 /**
- * Node.js initializes its async context tracking on first use, by replacing the prototype of an internal class. If V8
- * has already recorded the original prototype, every later callback can take a slow path, which costs a node 3% of its
- * instructions.
+ * Node.js 24 initializes its async context tracking on first use, by replacing the prototype of an internal class. If
+ * V8 has already recorded the original prototype, every later callback can take a slow path, which adds 3% to the
+ * instructions of a lock cycle.
  */
 import { Effect } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"

@@ -34,7 +34,7 @@ export const callsPerConnectionMax = 2_000
 
 const mebibyte = 1024 * 1024
 
-/** Limits per connection and per node. Blocking calls have a lower limit, so they cannot starve unlocks or renewals. */
+/** Limits per connection and per node. Waiting calls have a lower limit, so they cannot starve unlocks or renewals. */
 const budgets = {
   calls: { connection: callsPerConnectionMax, node: 20_000 },
   waiting: { connection: 1_900, node: 15_000 },

@@ -11,13 +11,13 @@ import type { Limits } from "../../api/Limits.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { parseBatch } from "../../api/rpc/BatchCodec.ts"
 import { type Acquire, type EncodedGroup, Group, newerParamNames, Operation } from "../../api/rpc/StreamProtocol.ts"
-import { fromBytes } from "../../net/SchemaValidatedCodec.ts"
+import { compiled, orInvalid } from "../../net/SchemaValidatedCodec.ts"
 
 const Rejected = Schema.TaggedStruct("Rejected", { id: Schema.Natural, problem: InvalidRequest })
 
 export type CheckedOperation = Operation | typeof Rejected.Type
 
-/** The session ID is not `Redacted`, which would cost more than the rest of the group. A group must not be logged. */
+/** Never log a group: its session ID is a plain string, because `Redacted` would cost 3% of a request. */
 export interface CheckedGroup extends Omit<EncodedGroup, "operations"> {
   readonly operations: ReadonlyArray<CheckedOperation>
 }
@@ -30,19 +30,20 @@ export const batchDecoder = (limits: Limits): DecodeBatch => {
     decode: SchemaGetter.transform((operation) => Rejected.make({ id: operation.id, problem: check(operation)! })),
     encode: SchemaGetter.forbidden(() => "a rejected operation is never sent")
   }))
-  const decoderOf = (operation: Schema.Codec<CheckedOperation, Operation>): DecodeBatch => {
-    const group = Schema.Struct({
+  const batchOf = (operation: Schema.Codec<CheckedOperation, Operation>) =>
+    compiled(Schema.Array(Schema.Struct({
       session: Schema.optionalKey(Schema.String),
       seqDone: Group.fields.seqDone,
       operations: Schema.Array(operation)
-    })
-    return SchemaParser.decodeEffect(fromBytes(Schema.Array(group), parseBatch))
-  }
+    })))
   const valid = withinLimits(limits)
-  // Effect compiles a Schema into a single function only if it has no transformation, so the common case has its own.
-  const decodeValid = decoderOf(valid)
-  const decodeAny = decoderOf(Schema.Union([valid, OverLimit]))
-  return (bytes) => Effect.catchEager(decodeValid(bytes), () => decodeAny(bytes))
+  const parse = orInvalid(parseBatch)
+  // The transformation in `OverLimit` prevents compilation, so valid batches have a separate Schema.
+  const decodeValid = SchemaParser.decodeEffect(batchOf(valid))
+  const decodeAny = SchemaParser.decodeEffect(batchOf(Schema.Union([valid, OverLimit])))
+  const validate = (groups: ReadonlyArray<EncodedGroup>) =>
+    Effect.catchEager(decodeValid(groups), () => decodeAny(groups))
+  return (bytes) => Effect.flatMapEager(parse(bytes), validate)
 }
 
 /** The `Operation` Schema with the node's request limits applied, using the field Schemas of the HTTP API. */

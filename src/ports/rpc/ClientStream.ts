@@ -49,6 +49,7 @@ export class ClientStream {
   readonly #options: ClientStreamOptions
   /** For each operation in flight, the function that unsubscribes from its outcome. */
   readonly #inFlight = new ShortLivedMap<number, () => void>()
+  /** Most streams have one session, which a `ShortLivedMap` finds without hashing the ID. */
   readonly #hashes = new ShortLivedMap<string, SessionHashes>()
 
   constructor(options: ClientStreamOptions) {

@@ -5,7 +5,7 @@
  * Responses are batched. The outcomes of one batch of operations, or of one iteration of the node's main loop, are sent
  * to a client in a single frame.
  */
-import { Context, Effect, FiberSet, Layer, type Scope } from "effect"
+import { Context, Effect, FiberSet, Layer, Schema, type Scope } from "effect"
 import { Limits } from "../../api/Limits.ts"
 import * as BatchCodec from "../../api/rpc/BatchCodec.ts"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
@@ -51,6 +51,8 @@ const make = Effect.gen(function*() {
   const locks = traced(yield* Locks, yield* Tracing)
   const limits = yield* Limits
   const decode = batchDecoder(limits)
+  const decodeSync = (bytes: Uint8Array) =>
+    Effect.runSync(Effect.mapErrorEager(decode(bytes), (issue) => new Schema.SchemaError(issue)))
   const streams = new Map<ClientStream, StreamConnection>()
   const fork = yield* FiberSet.makeRuntime()
   const { flush, scheduleFlush } = yield* makeFlusher(streams, locks)
@@ -78,7 +80,7 @@ const make = Effect.gen(function*() {
     stream.send({ _tag: "Leader", address: leaderSubscribers.has(stream) ? leaderAddress() : null })
     flush()
     const start: StartBatch = (batch) => {
-      stream.start(batch instanceof Uint8Array ? Effect.runSync(decode(batch)) : batch)
+      stream.start(batch instanceof Uint8Array ? decodeSync(batch) : batch)
       // Operations that need no consensus have completed already.
       flush()
     }

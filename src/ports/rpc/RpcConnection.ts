@@ -73,6 +73,7 @@ export class RpcConnection {
   ): Effect.Effect<void, E | FramingError | SchemaIssue.Issue, Scope.Scope> {
     const send = (outcomes: Uint8Array) => this.#write(framed(outcomes))
     const bodyBytesMax = this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax
+    // Each chunk of the stream is one frame. `runForEachArray` saves the loop that `runForEach` would start for it.
     const batches = bytes.pipe(
       frameBodies(bodyBytesMax, (body) => this.#isKeepAlive(body) ? noOperations : decode(body))
     )
