@@ -27,8 +27,8 @@ export const updated = (before: Baseline, figures: Figures): Baseline => ({
 })
 
 /**
- * Runs on one machine differ by less than 1%, or 3% for a follower. The rest is a margin for other CPU models, on which
- * V8, OpenSSL and the C library select different instructions.
+ * Runs on one machine differ by less than 1%. The rest is a margin for other CPU models, on which V8, OpenSSL and the C
+ * library select different instructions.
  */
 export const tolerance = 0.1
 
