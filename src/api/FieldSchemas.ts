@@ -133,7 +133,7 @@ export const makeFields = (limits: Limits) => {
   const described = <S extends Schema.Top>(field: Field, schema: S) =>
     schema.annotate({ description: constraints[field] })
   return {
-    name: described("name", text(1, limits.nameBytesMax, isUsableInPath)),
+    name: described("name", text(1, limits.nameBytesMax, hasNoNul, isNoDotSegment)),
     session: described("session", SessionId),
     ttlMs: described("ttlMs", integer(limits.ttlMillisMin, limits.ttlMillisMax)),
     label: described("label", text(0, limits.labelBytesMax)),
@@ -228,8 +228,7 @@ const isUtf8Within = (bytesMax: number) =>
 
 const hasNoNul = Schema.makeFilter((text: string) => !text.includes("\0"))
 
-// One filter instead of two, because every request has a lock name.
-const isUsableInPath = Schema.makeFilter((name: string) => name !== "." && name !== ".." && !name.includes("\0"))
+const isNoDotSegment = Schema.makeFilter((name: string) => name !== "." && name !== "..")
 
 const utf8Length = (text: string): number => {
   let bytes = text.length

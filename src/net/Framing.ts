@@ -110,10 +110,10 @@ export class FrameReader<E> {
 
   /** The rest of the input, starting with the buffered bytes. */
   get remaining(): Stream.Stream<Uint8Array, E> {
-    const isEmpty = () => this.#buffer.bytes.length === 0
-    const bufferedFirst = Effect.suspend(() => isEmpty() ? this.#pull : Effect.succeed(Arr.of(this.takeBuffered())))
-    // The buffer is usually empty, and then no read needs to check it.
-    return Stream.fromPull(Effect.sync((): BytePull<E> => isEmpty() ? this.#pull : bufferedFirst))
+    const pull: BytePull<E> = Effect.suspend(() =>
+      this.#buffer.bytes.length === 0 ? this.#pull : Effect.succeed(Arr.of(this.takeBuffered()))
+    )
+    return Stream.fromPull(Effect.succeed(pull))
   }
 }
 
