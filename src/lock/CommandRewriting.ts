@@ -110,6 +110,6 @@ const holdersOf = (state: LockState, { lock }: Acquire | Free): ReadonlyArray<Cl
 const noticeFields = (
   holders: ReadonlyArray<Claim>
 ): { readonly hearing: Array<FencingToken>; readonly tells: true } => ({
-  hearing: holders.filter(({ session }) => session.hears).map(({ token }) => token!),
+  hearing: holders.filter(({ session }) => session.supportsNotices).map(({ token }) => token!),
   tells: true
 })

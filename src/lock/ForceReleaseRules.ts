@@ -56,7 +56,7 @@ const preview = (state: LockState, holder: Claim, taking: ForceRelease) => {
 }
 
 const endsAlone = (holder: Claim, taking: ForceRelease): boolean =>
-  taking.wholeSession !== true && (endsWithoutNotice(taking) || hears(holder, taking))
+  taking.wholeSession !== true && (endsWithoutNotice(taking) || supportsNotices(holder, taking))
 
 /** Whether a force-release ends the grant immediately and without a notice, as in log entries of earlier releases. */
 const endsWithoutNotice = ({ tells, withinMs }: ForceRelease): boolean => withinMs === 0 && tells !== true
@@ -73,8 +73,8 @@ export const mayForceRelease = (holder: Claim, taking: ForceRelease): boolean =>
   )
 }
 
-const hears = ({ session, token }: Claim, { hearing }: ForceRelease): boolean =>
-  hearing?.includes(token!) ?? session.hears
+const supportsNotices = ({ session, token }: Claim, { hearing }: ForceRelease): boolean =>
+  hearing?.includes(token!) ?? session.supportsNotices
 
 export const grantsOf = (lock: Lock): Array<Claim> => {
   const held: Array<Claim> = []
@@ -134,7 +134,9 @@ interface ForceRelease extends Notice {
 const forceRelease = (state: LockState, holder: Claim, taking: ForceRelease) => {
   const { wholeSession = false, withinMs } = taking
   if (withinMs === 0 && !wholeSession) return revokeImmediately(state, holder, taking)
-  return !wholeSession && hears(holder, taking) ? takeGrant(state, holder, taking) : takeSession(state, holder, taking)
+  return !wholeSession && supportsNotices(holder, taking)
+    ? takeGrant(state, holder, taking)
+    : takeSession(state, holder, taking)
 }
 
 const revokeImmediately = (state: LockState, holder: Claim, taking: ForceRelease) => {

@@ -41,4 +41,5 @@ export const acknowledgeLoss = (state: LockState, session: Session, lock: LockNa
  * support revocation notices, or has too many unacknowledged notices. Renewals of such a session are rejected without
  * being logged, so the session's other locks expire too.
  */
-export const mustExpireToNotify = ({ hears, lost }: Session): boolean => lost.length > (hears ? lossesMax : 0)
+export const mustExpireToNotify = ({ supportsNotices, lost }: Session): boolean =>
+  lost.length > (supportsNotices ? lossesMax : 0)

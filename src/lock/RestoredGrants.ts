@@ -27,10 +27,11 @@ export const survivesRestore = ({ isEndless, isLeft }: Session): boolean => isEn
 const isKept = ({ phase, session }: Claim): boolean => phase === "held" && survivesRestore(session)
 
 const keepSession = (to: LockState, session: Session): void => {
-  const { account, boundTo, deadline, hash, hears, isLeft, label, mintedBy, order, takenBack, ttlMs } = session
+  const { account, boundTo, deadline, hash, supportsNotices, isLeft, label, mintedBy, order, takenBack, ttlMs } =
+    session
   const mint = boundTo === undefined || mintedBy === undefined ? undefined : { lock: boundTo, request: mintedBy }
   const copy = new Session(hash, ttlMs, label, order, mint)
-  copy.hears = hears
+  copy.supportsNotices = supportsNotices
   copy.takenBack = takenBack
   copy.isLeft = isLeft
   addSession(to, copy, account)

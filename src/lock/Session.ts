@@ -49,7 +49,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   /** The usage record of the owning account; undefined if the client is unauthenticated. */
   use: AccountUsage | undefined = undefined
   /** Whether the client supports revocation notices. */
-  hears = false
+  supportsNotices = false
   takenBack: SessionRevocation | undefined = undefined
   /** Whether the client has finished using its locks. The locks stay taken until the session ends (minimum hold). */
   isLeft = false

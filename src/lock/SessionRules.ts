@@ -16,7 +16,7 @@ export const openSession = (state: LockState, command: OpenSession): void => {
   const rejection = living === undefined && account !== undefined && checkSessionLimit(state, account)
   if (rejection) return state.reply(request, rejection)
   const opened = living ?? state.openSession(session, command)
-  if (living === undefined) opened.hears = notices
+  if (living === undefined) opened.supportsNotices = notices
   state.reply(request, { _tag: "SessionOpened", ...lease(opened, state.time) })
 }
 

@@ -25,7 +25,21 @@ export function* lines(state: LockState): Generator<string> {
 const line = (kind: string, fields: object): string => `${kind} ${JSON.stringify(fields)}`
 
 const sessionFields = (
-  { account, boundTo, deadline, hash, hears, isLeft, label, lost, memory, mintedBy, order, takenBack, ttlMs }: Session
+  {
+    account,
+    boundTo,
+    deadline,
+    hash,
+    isLeft,
+    label,
+    lost,
+    memory,
+    mintedBy,
+    order,
+    supportsNotices,
+    takenBack,
+    ttlMs
+  }: Session
 ) => ({
   order,
   hash,
@@ -35,7 +49,7 @@ const sessionFields = (
   deadline,
   boundTo,
   mintedBy,
-  hears: hears || undefined,
+  supportsNotices: supportsNotices || undefined,
   isLeft: isLeft || undefined,
   takenBack: takenBack && [takenBack.until, takenBack.by, takenBack.reason],
   lost: lost.length === 0 ? undefined : lost.map(({ by, lock, reason, token }) => [lock, token, by, reason]),

@@ -73,7 +73,7 @@ export const moveClock = (state: RaftState, bytes: Uint8Array<ArrayBuffer>, time
   isLeading(state) ? append(state, { _tag: "Command", bytes }, time) : nothing(state)
 
 /** Whether the leader may append more entries without exceeding the limit on uncommitted bytes. */
-export const hasRoom = (state: RaftState): boolean =>
+export const hasCapacity = (state: RaftState): boolean =>
   !isLeading(state) || state.role.uncommittedBytes <= state.settings.uncommittedBytesMax
 
 // The entry is sent to the followers while it is written to the leader's own disk (dissertation §10.2.1).

@@ -36,7 +36,7 @@ export const replicateTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step 
       actions.push(action)
       follower = waiting
     }
-    while (hasRoom(state, follower)) {
+    while (hasCapacity(state, follower)) {
       const entries = RaftLog.sliceBytes(state.log, follower.nextIndex, state.settings.entriesBytesMax)
       actions.push(send(state, to, appendEntries(state, follower, entries)))
       follower = Progress.sent(follower, entries.at(-1)!.index, bytesOf(entries))
@@ -48,7 +48,7 @@ export const replicateTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step 
   return [changed ? { ...state, role: { ...state.role, progress: changed } } : state, actions]
 }
 
-const hasRoom = (state: Leading, follower: Progress.Progress): boolean => {
+const hasCapacity = (state: Leading, follower: Progress.Progress): boolean => {
   if (follower.mode === "Snapshot" || follower.nextIndex > state.log.lastIndex) return false
   if (follower.mode === "Probe") return !follower.probing
   return follower.inflight.length < state.settings.inflightMax &&

@@ -31,8 +31,8 @@ export const advancedMutants: ReadonlyArray<Mutant> = [
   {
     name: "a holder without revocation notices loses one lock instead of its session",
     file: "lock/ForceReleaseRules.ts",
-    from: "return !wholeSession && hears(holder, taking) ? takeGrant",
-    to: "return !wholeSession ? takeGrant"
+    from: "return !wholeSession && supportsNotices(holder, taking)",
+    to: "return !wholeSession"
   },
   {
     name: "an acquire force-releases more holders than necessary",

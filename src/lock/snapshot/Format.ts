@@ -144,10 +144,10 @@ export const endReasonMask = 7
 export const pastFlags = { shared: 8, account: 16 } as const
 
 /**
- * The flag bits of a session record. The `hears` flag (support for revocation notices) is ignored and dropped by the
- * first release. The `account` flag was added in format 3, and the `left` flag in format 4.
+ * The flag bits of a session record. The `supportsNotices` flag is ignored and dropped by the first release. The
+ * `account` flag was added in format 3, and the `left` flag in format 4.
  */
-export const sessionFlags = { minted: 1, memory: 2, hears: 4, account: 8, left: 16 } as const
+export const sessionFlags = { minted: 1, memory: 2, supportsNotices: 4, account: 8, left: 16 } as const
 
 /** The three lowest bits of an outcome's flags are its kind. */
 export const outcomeKinds: ReadonlyArray<Outcome["kind"]> = [

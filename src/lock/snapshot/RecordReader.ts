@@ -84,7 +84,7 @@ export class RecordReader {
       ? { lock: from.text() as LockName, request: from.text() as RequestId }
       : undefined
     const session = new Session(hash, ttlMs, label, order, mint)
-    session.hears = (flags & sessionFlags.hears) !== 0
+    session.supportsNotices = (flags & sessionFlags.supportsNotices) !== 0
     session.isLeft = (flags & sessionFlags.left) !== 0
     session.lost = lost
     if (takenBack !== undefined) {

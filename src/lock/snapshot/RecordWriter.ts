@@ -109,7 +109,8 @@ const writeSession = (to: ByteWriter, session: Session, moment: SnapshotHeader):
   to.byte(recordKinds.session)
   to.byte(
     (isMinted ? sessionFlags.minted : 0) | (session.memory === undefined ? 0 : sessionFlags.memory) |
-      (session.hears ? sessionFlags.hears : 0) | (account === undefined ? 0 : sessionFlags.account) |
+      (session.supportsNotices ? sessionFlags.supportsNotices : 0) |
+      (account === undefined ? 0 : sessionFlags.account) |
       (session.isLeft ? sessionFlags.left : 0)
   )
   to.text(session.hash)

@@ -239,7 +239,7 @@ export class Router {
 }
 
 const hasLogCapacity = (state: Leading, { operation }: Pending): boolean =>
-  "query" in operation || Leadership.hasRoom(state)
+  "query" in operation || Leadership.hasCapacity(state)
 
 const operationOf = (message: PeerMessageOf<"Propose" | "Query">): Operation => {
   if (message._tag === "Query") return { query: Codec.query.decode(message.query) }
