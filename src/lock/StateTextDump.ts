@@ -49,7 +49,8 @@ const sessionFields = (
   deadline,
   boundTo,
   mintedBy,
-  supportsNotices: supportsNotices || undefined,
+  // The upgrade check compares this key with the dumps of earlier releases.
+  hears: supportsNotices || undefined,
   isLeft: isLeft || undefined,
   takenBack: takenBack && [takenBack.until, takenBack.by, takenBack.reason],
   lost: lost.length === 0 ? undefined : lost.map(({ by, lock, reason, token }) => [lock, token, by, reason]),
