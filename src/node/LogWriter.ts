@@ -21,6 +21,7 @@ export class LogWriter {
   readonly #deps: Dependencies
   #stallReason: string | null = null
   #syncsInFlight = 0
+  readonly #recentMillis: Array<number> = []
 
   constructor(deps: Dependencies) {
     this.#deps = deps
@@ -29,6 +30,11 @@ export class LogWriter {
   /** Why log writes are suspended; null during normal operation. */
   get stallReason(): string | null {
     return this.#stallReason
+  }
+
+  /** How long a write takes to become durable: the typical recent time, or longer while a write is overdue. */
+  get syncMillis(): number {
+    return this.#recentMillis.toSorted((a, b) => a - b)[(this.#recentMillis.length - 1) >> 1] ?? 0
   }
 
   get canSyncLater(): boolean {
@@ -89,6 +95,7 @@ export class LogWriter {
   #measure({ entries }: LogWrite, startedAt: number): void {
     const { metrics, now, traces } = this.#deps.env
     const millis = now() - startedAt
+    if (this.#recentMillis.push(millis) > 5) this.#recentMillis.shift()
     metrics.appendSeconds.observe(millis / 1000)
     traces?.persisted(entries, millis)
   }
