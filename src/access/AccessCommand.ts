@@ -68,8 +68,8 @@ export const AccessCommand = Schema.TaggedUnion({
 })
 export type AccessCommand = typeof AccessCommand.Type
 
-/** Whether the command requires entry format 8 and lock snapshot format 5. */
-export const needsFormat5 = ({ _tag }: AccessCommand): boolean => _tag === "ApplyAccounts"
+/** Returns the oldest lock snapshot format that supports every feature used by the command. Accounts need format 3. */
+export const accessFormatFor = ({ _tag }: AccessCommand): 3 | 5 | 6 => _tag === "ApplyAccounts" ? 5 : 3
 
 export const AccessRejectionReason = Schema.Literals([
   "no-such-account",

@@ -53,7 +53,8 @@ export const firstRelease = "0.1.0"
 export const earlierReleases: ReadonlyArray<{ readonly name: string; readonly format: number }> = [
   { name: `${firstRelease}+3bde2ce`, format: 2 },
   { name: `${firstRelease}+fbe002c`, format: 3 },
-  { name: `${firstRelease}+5a4fc2e`, format: 4 }
+  { name: `${firstRelease}+5a4fc2e`, format: 4 },
+  { name: "0.2.0", format: 5 }
 ]
 
 /**

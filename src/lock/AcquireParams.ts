@@ -1,8 +1,8 @@
 /**
  * The parameters of an acquire, apart from the caller's identity and the wait time.
  *
- * The parameters are passed as one value from the client's request to the lock table. To add a field, change this
- * module, the rules that use the field, and the places where clients set it.
+ * The parameters are passed as one value from the client's request to the lock table. To add a field, add it to
+ * `later`. The compiler then requires its default value below, and its format in `LockCommand.ts`.
  */
 import { Schema } from "effect"
 import { Count, LockMode, Ms, msWithWireName } from "./Identifiers.ts"
@@ -54,13 +54,26 @@ export type AcquireInput = { readonly [Key in keyof AcquireParams]?: AcquirePara
 const fields = Object.keys(AcquireParams.fields) as ReadonlyArray<keyof AcquireParams>
 export const newerParamNames = Object.keys(later) as ReadonlyArray<keyof typeof later>
 
-// This runs for every acquire, so the fields are spelled out. A loop over a list would be many times slower.
-const isPlain = (input: AcquireInput): boolean =>
-  (input.mode ?? "exclusive") === "exclusive" && (input.permits ?? 1) === 1 && (input.lockDelayMs ?? 0) === 0 &&
-  input.maxHoldMs === undefined && input.value === undefined && (input.take ?? 1) === 1 && input.resize !== true &&
-  input.takeBackMs === undefined && (input.holding ?? noLocks).length === 0
+type DefaultFlags = Readonly<Record<keyof AcquireParams, boolean>>
 
-const noLocks: ReadonlyArray<HeldLockRef> = []
+/** For each field, whether it is absent or has its default value. Spelled out, because it runs for every acquire. */
+const defaultFlagsOf = (input: AcquireInput): DefaultFlags => ({
+  mode: (input.mode ?? "exclusive") === "exclusive",
+  permits: (input.permits ?? 1) === 1,
+  lockDelayMs: (input.lockDelayMs ?? 0) === 0,
+  maxHoldMs: input.maxHoldMs === undefined,
+  value: input.value === undefined,
+  take: (input.take ?? 1) === 1,
+  resize: input.resize !== true,
+  takeBackMs: input.takeBackMs === undefined,
+  holding: (input.holding?.length ?? 0) === 0
+})
+
+const isPlain = (flags: DefaultFlags): boolean => {
+  // V8 optimizes `for…in` over one object shape. Indexing by the names in `fields` would be many times slower.
+  for (const field in flags) if (!flags[field as keyof DefaultFlags]) return false
+  return true
+}
 
 /**
  * Removes `takeBackMs: 0` from an acquire before the acquire is logged. Some programs send 0 to mean "not set".
@@ -75,14 +88,12 @@ export const dropZeroGracePeriod = <Asked extends AcquireInput>(asked: Asked): A
 }
 
 export const acquireParamsOf = (input: AcquireInput): AcquireParams => {
-  if (isPlain(input)) return plain
-  const wish: Record<string, unknown> = { ...plain }
-  for (const field of fields) if (input[field] !== undefined) wish[field] = input[field]
-  // Remove fields that have their default value, because they would force the longer byte layout.
-  if (wish["take"] === 1) delete wish["take"]
-  if (wish["resize"] === false) delete wish["resize"]
-  if (input.holding?.length === 0) delete wish["holding"]
-  return wish as unknown as AcquireParams
+  const isDefault = defaultFlagsOf(input)
+  if (isPlain(isDefault)) return plain
+  const params: Record<string, unknown> = { ...plain }
+  // An optional field with its default value is omitted, because it would force a newer format.
+  for (const field of fields) if (!isDefault[field]) params[field] = input[field]
+  return params as unknown as AcquireParams
 }
 
 /**

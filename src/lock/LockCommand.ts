@@ -5,10 +5,10 @@
  * contain no clock readings: the entry has a timestamp, and times in commands are durations.
  */
 import { Schema } from "effect"
-import { AcquireParams, acquireParamsOf, fitsCompactEncoding } from "./AcquireParams.ts"
+import { AcquireParams, acquireParamsOf, newerParamNames, plain } from "./AcquireParams.ts"
 import { FencingToken, LockName, Ms, msWithWireName, Owner, RequestId, Seq, SessionHash } from "./Identifiers.ts"
 import { KeyTxn } from "./keys/EtcdTxnSchemas.ts"
-import type { FormatVersion } from "./snapshot/Format.ts"
+import { type FormatVersion, newerFormat } from "./snapshot/Format.ts"
 
 /**
  * The account that owns the session, if the client is authenticated. Older nodes never receive this field, because the
@@ -206,8 +206,7 @@ export const formatFor = (command: LockCommand): FormatVersion => {
     case "RenewSession":
       return isPlainRenewal(command) ? 2 : 4
     case "Acquire":
-      if (command.mint?.ttlMs === Infinity) return 4
-      return fitsCompactEncoding(command.wish) ? 2 : 3
+      return newerFormat(formatForParams(command.wish), command.mint?.ttlMs === Infinity ? 4 : 2)
     case "Free":
       return 3
     case "SetValue":
@@ -215,9 +214,29 @@ export const formatFor = (command: LockCommand): FormatVersion => {
     case "Transact":
     case "KeyTxn":
       return 5
-    default:
+    case "OpenSession":
+    case "EndSession":
+    case "Release":
+    case "Abandon":
+    case "Tick":
       return 2
   }
+}
+
+/**
+ * The format that introduced each newer acquire parameter. An older node silently skips an unknown field, so a new
+ * field needs a format that no release has used.
+ */
+const paramFormats = { take: 3, resize: 3, takeBackMs: 3, holding: 3 } as const satisfies Record<
+  (typeof newerParamNames)[number],
+  FormatVersion
+>
+
+const formatForParams = (params: AcquireParams): FormatVersion => {
+  let format: FormatVersion = 2
+  if (params === plain) return format
+  for (const field of newerParamNames) if (field in params) format = newerFormat(format, paramFormats[field])
+  return format
 }
 
 /** Whether the renewal only restarts the TTL, like all renewals of earlier releases. */

@@ -3,7 +3,7 @@
  * replies. It connects `raft/` and `lock/`, which do not depend on each other.
  */
 import { Context, Layer } from "effect"
-import { type AccessReply, needsFormat5 } from "../access/AccessCommand.ts"
+import { accessFormatFor, type AccessReply } from "../access/AccessCommand.ts"
 import { initialWithAuthentication } from "../access/AccessState.ts"
 import { AccessTable } from "../access/AccessTable.ts"
 import type { AccountLimits } from "../lock/AccountUsage.ts"
@@ -101,7 +101,8 @@ export class LockStore extends Context.Service<LockStore, {
         const { access, commands, note } = payload._tag === "Command" ? decode(payload.bytes, encoded) : emptyBatch
         // If this entry revokes an account's keys, the entry's other commands grant that account nothing.
         const changed = access && accessTable.applyAll(access, note?.wallMillis ?? 0)
-        if (access?.some(needsFormat5)) table.requireFormat(5)
+        // Format 3 is implied by the access table's part of the snapshot.
+        for (const format of access?.map(accessFormatFor) ?? []) if (format > 3) table.requireFormat(format)
         const settled = table.apply(time, commands, note, changed?.revoked)
         const applied = { requests: requestsOf(commands), settled, ...notificationsOf(table) }
         return changed === undefined ? applied : { ...applied, access: changed.replies }

@@ -89,10 +89,12 @@ const versions: ReadonlyMap<number, Version> = new Map([
   [3, makeVersion(version3)],
   [4, makeVersion(version4)],
   // The same bytes as version 4. It signals support for entry format 8 and the queries that were added with it.
-  [5, makeVersion(version4)]
+  [5, makeVersion(version4)],
+  // Signals support for entry format 9 and lock snapshot format 6.
+  [6, makeVersion(version4)]
 ])
 
-export const ourVersions: Versions = { oldest: 2, newest: 5 }
+export const ourVersions: Versions = { oldest: 2, newest: 6 }
 
 /** The first version that supports cluster keys and encryption. */
 export const oldestWithKeys = 3

@@ -14,7 +14,7 @@
  *
  * - Format 3 supports the features added after the first release.
  * - Format 4 adds changeable TTLs, grants without expiry, and sessions in their minimum hold.
- * - Format 5 adds whether revisions are enabled, and the keys of claims.
+ * - Format 5 adds etcd revisions and keys. Format 6 has the same layout, and marks the use of entry format 9.
  */
 import { Schema } from "effect"
 import type { ByteReader } from "../../data/ByteReader.ts"
@@ -26,8 +26,10 @@ import { FencingToken, LockName } from "../Identifiers.ts"
 import type { Outcome } from "../SessionDedup.ts"
 
 /** The snapshot format version. Every layout change needs a new version, so that no release misreads a snapshot. */
-export type FormatVersion = 2 | 3 | 4 | 5
-export const formatVersions: ReadonlyArray<FormatVersion> = [2, 3, 4, 5]
+export type FormatVersion = 2 | 3 | 4 | 5 | 6
+export const formatVersions: ReadonlyArray<FormatVersion> = [2, 3, 4, 5, 6]
+
+export const newerFormat = (a: FormatVersion, b: FormatVersion): FormatVersion => a > b ? a : b
 
 /** Returns the first bytes of a snapshot: the magic number "HFLT" and the format version. */
 export const preambleOf = (version: FormatVersion): Uint8Array => new Uint8Array([0x48, 0x46, 0x4c, 0x54, version])
@@ -43,7 +45,7 @@ export interface Part {
 export interface Additions {
   /** True if the lock state itself requires this format version. False if only another component's data requires it. */
   readonly isNeeded: boolean
-  /** Whether etcd revisions are enabled. Can be true only in format 5. */
+  /** Whether etcd revisions are enabled. Can be true only in formats 5 and later. */
   readonly hasRevisions: boolean
   readonly parts: ReadonlyArray<Part>
 }

@@ -6,7 +6,7 @@
  */
 import { Schema } from "effect"
 import { SchemaBinary } from "effect/encoding"
-import { AccessAnswer, AccessCommand, AccessQuery, AccessReply, needsFormat5 } from "../../access/AccessCommand.ts"
+import { AccessAnswer, AccessCommand, accessFormatFor, AccessQuery, AccessReply } from "../../access/AccessCommand.ts"
 import { AccessState } from "../../access/AccessState.ts"
 import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
@@ -14,6 +14,7 @@ import type { Note } from "../../lock/EventRecorder.ts"
 import { FlatCommand, formatFor, gather, type LockCommand } from "../../lock/LockCommand.ts"
 import { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
 import { LockReply } from "../../lock/LockReply.ts"
+import { type FormatVersion, newerFormat } from "../../lock/snapshot/Format.ts"
 import { type Command, fromWire, toWire, WireCommand } from "../Command.ts"
 import { readCommands, writeCommands } from "./CommandBytes.ts"
 
@@ -64,12 +65,13 @@ export const accessState = make(AccessState)
  * - Formats 6 and 7 are formats 4 and 5 with commands introduced with lock snapshot format 4. Earlier releases must
  *   reject them.
  * - Format 8 is format 7 with commands introduced with lock snapshot format 5. Its access section may have length 0.
+ * - Format 9 is format 8 with commands and fields introduced with lock snapshot format 6.
  * - Format 1 is read-only: schema-encoded commands. Only the first release wrote it.
  */
 export const batch = {
   encode: ({ access, commands, note }: Batch & { readonly note: Note }): Bytes => {
     writer.length = 0
-    const format = access?.some(needsFormat5) ? 8 : formatOf(commands, access !== undefined)
+    const format = formatOf(commands, access)
     writer.byte(format)
     writer.number(note.wallMillis)
     writer.number(note.historyMax)
@@ -77,27 +79,32 @@ export const batch = {
       const bytes = accessCommands.encode(access)
       writer.number(bytes.length)
       writer.append(bytes)
-    } else if (format === 8) writer.number(0)
+    } else if (format >= 8) writer.number(0)
     writeCommands(writer, commands)
     return writer.take()
   },
   decode: (bytes: Uint8Array): Batch => {
     const version = bytes[0]
     if (version === 1) return { commands: flatCommands.decode(bytes.slice(1)).map(gather), note: undefined }
-    if (version! >= 3 && version! <= 8) return readBatch(new ByteReader(bytes, 1), version!)
-    throw new Error(`entry format ${version} is not supported; this release supports 1 and 3 to 8`)
+    if (version! >= 3 && version! <= 9) return readBatch(new ByteReader(bytes, 1), version!)
+    throw new Error(`entry format ${version} is not supported; this release supports 1 and 3 to 9`)
   }
 }
 
 /** Whether an entry contains access table commands, which is rare. */
 export const hasAccess = (bytes: Uint8Array): boolean =>
-  bytes[0] === 8 ? readHead(new ByteReader(bytes, 1), 8).accessLength > 0 : bytes[0] === 5 || bytes[0] === 7
+  bytes[0]! >= 8 ? readHead(new ByteReader(bytes, 1), bytes[0]!).accessLength > 0 : bytes[0] === 5 || bytes[0] === 7
 
-const formatOf = (commands: ReadonlyArray<LockCommand>, hasAccess: boolean): number => {
-  const needed = commands.reduce((latest, command) => Math.max(latest, formatFor(command)), 2)
-  if (needed === 5) return 8
-  if (needed === 4) return hasAccess ? 7 : 6
-  return hasAccess ? 5 : needed + 1
+/** For each lock snapshot format, the entry formats that carry its commands without and with access table commands. */
+const entryFormats = { 2: [3, 5], 3: [4, 5], 4: [6, 7], 5: [8, 8], 6: [9, 9] } as const satisfies Record<
+  FormatVersion,
+  readonly [number, number]
+>
+
+const formatOf = (commands: Batch["commands"], access: Batch["access"]): number => {
+  const needed = commands.reduce<FormatVersion>((latest, command) => newerFormat(latest, formatFor(command)), 2)
+  if (access === undefined) return entryFormats[needed][0]
+  return entryFormats[access.map(accessFormatFor).reduce<FormatVersion>(newerFormat, needed)][1]
 }
 
 const writer = new ByteWriter()

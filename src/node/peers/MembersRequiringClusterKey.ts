@@ -2,10 +2,10 @@
  * Reports which members are known to require the cluster key from their peers. Authentication can be enabled only if
  * all members do; otherwise an unauthenticated peer could still connect to the cluster.
  */
-import { accessProtocolVersionMin } from "../../older/node/MixedVersionGate.ts"
 import { LogIndex } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { membersOf, type RaftState } from "../../raft/RaftState.ts"
+import { accessProtocolVersionMin } from "../requests/VersionGate.ts"
 import type { Peers } from "./Peers.ts"
 import type { StaleStoreDetector } from "./StaleStoreDetector.ts"
 

@@ -3,7 +3,6 @@
  * until a leader is reachable. This module implements both ends of forwarding, including retries and timeouts.
  */
 import { Effect, Queue } from "effect"
-import { readable, responseForOldLeader } from "../../older/node/MixedVersionGate.ts"
 import type { Term } from "../../raft/Entry.ts"
 import * as Leadership from "../../raft/Leadership.ts"
 import * as LeadershipTransfer from "../../raft/LeadershipTransfer.ts"
@@ -31,6 +30,7 @@ import {
   type Requests
 } from "./PendingRequests.ts"
 import { RequestDedup } from "./RequestDedup.ts"
+import { readable, responseForOldLeader } from "./VersionGate.ts"
 
 /** Pending requests may need to be retried or timed out. */
 export interface RetryDue {

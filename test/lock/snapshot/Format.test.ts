@@ -114,8 +114,8 @@ describe("Snapshot format 2", () => {
 describe("A corrupt lock snapshot", () => {
   it("restoring a snapshot rejects an unknown format", () => {
     assert.strictEqual(
-      faultOf(withByte(golden.bytes, 4, 6)),
-      "snapshot format 6 is not supported; this release supports 2, 3, 4 and 5"
+      faultOf(withByte(golden.bytes, 4, 7)),
+      "snapshot format 7 is not supported; this release supports 2, 3, 4, 5 and 6"
     )
     assert.strictEqual(faultOf(Buffer.from("SQLite format 3")), "the header is not that of a lock snapshot")
   })

@@ -129,7 +129,7 @@ describe("The log entry codec", () => {
       assert.throws(() => Codec.batch.decode(bytes.subarray(0, length)))
     }
     assert.throws(() => Codec.batch.decode(Uint8Array.of(...bytes, 0)), /unexpected bytes after its commands/)
-    assert.throws(() => Codec.batch.decode(Uint8Array.of(9, 0)), /format 9 is not supported/)
+    assert.throws(() => Codec.batch.decode(Uint8Array.of(10, 0)), /format 10 is not supported/)
     assert.throws(() => Codec.batch.decode(Uint8Array.of(3, 0, 0, 1, 3, 9)), /does not contain/)
   })
 })

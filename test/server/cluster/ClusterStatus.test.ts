@@ -12,10 +12,11 @@ it.effect("goesBackTo is the oldest release that can read the node's state forma
       const status = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, node))
       return Effect.provide(Effect.flatMap(ClusterStatus, ({ goesBackTo }) => goesBackTo), Layer.fresh(status))
     }
-    assert.deepStrictEqual(yield* Effect.forEach([2, 3, 4, 5], releaseWith), [
+    assert.deepStrictEqual(yield* Effect.forEach([2, 3, 4, 5, 6], releaseWith), [
       "0.1.0+3bde2ce",
       "0.1.0+fbe002c",
       "0.1.0+5a4fc2e",
+      "0.2.0",
       null
     ])
   }))

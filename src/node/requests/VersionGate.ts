@@ -2,14 +2,14 @@
  * Keeps a command out of the log until every member can read it, because a node that cannot apply an entry must stop.
  * The same applies to new permission types: an older member would reject an account that has an unknown permission.
  */
-import { needsFormat5 } from "../../access/AccessCommand.ts"
+import { accessFormatFor } from "../../access/AccessCommand.ts"
 import { acquireParamsOf } from "../../lock/AcquireParams.ts"
 import { formatFor } from "../../lock/LockCommand.ts"
 import type { FormatVersion } from "../../lock/snapshot/Format.ts"
-import { type Answer, type Command, isAccess, type Query, type Reply } from "../../node/Command.ts"
-import type { LockStore } from "../../node/LockStore.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { isLeading, membersOf, type RaftState } from "../../raft/RaftState.ts"
+import { type Answer, type Command, isAccess, type Query, type Reply } from "../Command.ts"
+import type { LockStore } from "../LockStore.ts"
 
 interface Cluster {
   /** The protocol version of each peer's last connection. */
@@ -24,15 +24,15 @@ export const accessProtocolVersionMin = 3
 const oldestWithBackup = 4
 
 /** For each lock snapshot format, the first protocol version that can read the format and its new log entries. */
-const oldestByFormat = { 2: 0, 3: accessProtocolVersionMin, 4: 4, 5: 5 } as const satisfies Readonly<
+const oldestByFormat = { 2: 0, 3: accessProtocolVersionMin, 4: 4, 5: 5, 6: 6 } as const satisfies Readonly<
   Record<FormatVersion, number>
 >
 
 /** Returns the oldest protocol version that supports the command, or 0 if every version does. */
 const oldestFor = (command: Command): number => {
   if (!isAccess(command)) return oldestByFormat[formatFor(command)]
-  if (needsFormat5(command)) return oldestByFormat[5]
-  return "may" in command && command.may?.includes("backup") ? oldestWithBackup : accessProtocolVersionMin
+  const grantsBackup = "may" in command && command.may?.includes("backup")
+  return Math.max(oldestByFormat[accessFormatFor(command)], grantsBackup ? oldestWithBackup : 0)
 }
 
 /** The minimum protocol version for each query type that was added after the first release. */
@@ -81,7 +81,7 @@ export const findTooOldNode = (
   const oldest = oldestFor(command)
   if (oldest === 0) return null
   if (!isLeading(state)) return (versions.get(leader) ?? 0) < oldest ? leader : null
-  const needed = isAccess(command) && !needsFormat5(command) ? accessProtocolVersionMin : oldest
+  const needed = isAccess(command) ? oldestByFormat[accessFormatFor(command)] : oldest
   const isInLog = oldestByFormat[lockStore.format()] >= needed
   const unknown = isInLog ? oldest : 0
   const isOld = ({ nodeId }: { readonly nodeId: NodeId }): boolean =>

@@ -12,12 +12,12 @@ import type { FormatVersion } from "../../../src/lock/snapshot/Format.ts"
 import type { Command } from "../../../src/node/Command.ts"
 import type { LockStore } from "../../../src/node/LockStore.ts"
 import { makePending, type Outcome } from "../../../src/node/requests/PendingRequests.ts"
-import { findTooOldNode, readable } from "../../../src/older/node/MixedVersionGate.ts"
+import { findTooOldNode, readable } from "../../../src/node/requests/VersionGate.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
 import { acquire, open, renew } from "../../lock/support/commands.ts"
-import { connect, makeReplica } from "../../node/support/replica.ts"
 import { leader, node } from "../../raft/support/build.ts"
+import { connect, makeReplica } from "../support/replica.ts"
 
 const two = NodeId.make("n2")
 
