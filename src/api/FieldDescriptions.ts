@@ -36,6 +36,8 @@ const descriptions: Readonly<Record<string, string>> = {
   holds: "How many locks the session holds.",
   waits: "How many locks the session is waiting for.",
   sessions: "The sessions on this page in creation order, without their IDs.",
+  "Renewals.sessions": "The sessions to renew.",
+  results: "For each session in request order, its renewal or its problem. Only a problem has a `type`.",
 
   // Access.
   account: "The account, which defines the permissions of its keys and owns the locks that they acquire.",

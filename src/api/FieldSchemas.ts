@@ -55,6 +55,7 @@ const HeldLockRef = Schema.Struct({ name: Schema.String, token: Schema.Natural }
 const withinMillisMax = 86_400_000
 const heldNamesMax = 64
 const reasonBytesMax = 512
+const renewalsMax = 1_000
 
 /** Describes the valid values of each request field, as a phrase that follows "must be". */
 export const describeConstraints = (limits: Limits) => ({
@@ -62,6 +63,7 @@ export const describeConstraints = (limits: Limits) => ({
   name: `1 to ${count(limits.nameBytesMax)} bytes of UTF-8, percent-encoded in a URL, other than "." and "..", ` +
     "and without NUL",
   session: "a session ID, as a string",
+  sessions: `a list of at most ${count(renewalsMax)} objects, each with only a \`session\``,
   ttlMs: integerText(limits.ttlMillisMin, limits.ttlMillisMax, "milliseconds"),
   label: stringText(limits.labelBytesMax),
   owner: stringText(limits.ownerBytesMax),
@@ -135,6 +137,10 @@ export const makeFields = (limits: Limits) => {
   return {
     name: described("name", text(1, limits.nameBytesMax, hasNoNul, isNoDotSegment)),
     session: described("session", SessionId),
+    sessions: described(
+      "sessions",
+      Schema.Array(Schema.Struct({ session: SessionId })).check(Schema.isMaxLength(renewalsMax))
+    ),
     ttlMs: described("ttlMs", integer(limits.ttlMillisMin, limits.ttlMillisMax)),
     label: described("label", text(0, limits.labelBytesMax)),
     owner: described("owner", text(0, limits.ownerBytesMax)),

@@ -37,6 +37,10 @@ export const operationDescriptions: Readonly<Record<string, Entry>> = {
     example: { ttlMs: 60_000, label: "somebody" }
   },
   "sessions.renewGiven": { about: renew, example: { session } },
+  "sessions.renewMany": {
+    about: `${renew} The renewals are independent: one can fail while the others succeed.`,
+    example: { sessions: [{ session }] }
+  },
   "sessions.endGiven": { about: end, example: { session } },
   "sessions.renew": { about: renew },
   "sessions.end": { about: end },

@@ -11,6 +11,9 @@ import {
   bodyErrors,
   InvalidRequest,
   NodeTooOld,
+  NoLeader,
+  OutcomeUnknown,
+  Overloaded,
   SessionExpired,
   unavailable,
   unreadable,
@@ -46,6 +49,13 @@ const SessionRenewed = Schema.Struct({
   expiresInMs: Schema.Natural,
   notices: Schema.optionalKey(Schema.Array(Notice))
 }).annotate({ identifier: "SessionRenewed" })
+
+/** One result for each renewal, in request order: the response or the problem of a single renewal. */
+const SessionsRenewed = Schema.Struct({
+  results: Schema.Array(
+    Schema.Union([SessionRenewed, SessionExpired, NodeTooOld, Overloaded, NoLeader, OutcomeUnknown])
+  )
+}).annotate({ identifier: "SessionsRenewed" })
 
 /** A session as shown in lists. The session ID is omitted because it is a credential. */
 const SessionView = Schema.Struct({
@@ -100,6 +110,11 @@ export const makeSessionsGroup = (fields: Fields) => {
         success: SessionRenewed,
         error: [SessionExpired, NodeTooOld, ...unavailable, ...bodyErrors]
       }).annotate(OpenApi.Summary, "Renew a session, and optionally change its TTL"),
+      HttpApiEndpoint.post("renewMany", "/v1/sessions/renew-many", {
+        payload: Schema.Struct({ sessions: fields.sessions }).annotate({ identifier: "Renewals" }),
+        success: SessionsRenewed,
+        error: bodyErrors
+      }).annotate(OpenApi.Summary, "Renew many sessions, with a result for each"),
       HttpApiEndpoint.post("endGiven", "/v1/sessions/end", {
         payload,
         success: HttpApiSchema.NoContent,

@@ -1,5 +1,6 @@
 /**
  * The response header that reports the API version. Nodes of the first release omit the header, reject `pollMs`, and
- * accept lock names only in the path. Nodes with API version 2 reject a renewal that has `ttlMs`.
+ * accept lock names only in the path. Nodes with API version 2 reject a renewal that has `ttlMs`. Version 4 adds
+ * `POST /v1/sessions/renew-many`.
  */
-export const apiVersion = { "holdfast-api": "3" } as const
+export const apiVersion = { "holdfast-api": "4" } as const

@@ -68,6 +68,7 @@ const sessionHandlers = (api: Api) =>
       handlers.handleAll({
         open: ({ payload }) => locks.openSession(payload),
         renewGiven: ({ payload }) => SessionApi.renewAs(locks, payload),
+        renewMany: ({ payload }) => SessionApi.renewMany(locks, payload.sessions),
         endGiven: ({ payload }) => SessionApi.end(locks, payload.session),
         renew: ({ params }) => SessionApi.renew(locks, params.session),
         end: ({ params }) => SessionApi.end(locks, params.session),

@@ -52,8 +52,11 @@ const firstIssueOf = (issue: SchemaIssue.Issue, field?: string): FieldIssue => {
     case "Filter":
     case "Encoding":
       return firstIssueOf(issue.issue, field)
-    case "Pointer":
-      return firstIssueOf(issue.issue, field ?? String(issue.path[0]))
+    case "Pointer": {
+      // An unknown field is reported by its own name, also inside a list.
+      const outer = issue.issue._tag === "UnexpectedKey" ? undefined : field
+      return firstIssueOf(issue.issue, outer ?? String(issue.path[0]))
+    }
     case "Composite":
       return firstIssueOf(issue.issues[0], field)
     case "AnyOf": {

@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Release } from "../../api/LockEndpoints.ts"
 import type { NodeTooOld, NotHolder, RequestStale, SessionExpired } from "../../api/Problems.ts"
+import { isNotAllowed, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { Renewal } from "../../api/SessionEndpoints.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
@@ -23,6 +24,18 @@ export const renew = (locks: Service, session: SessionId) => renewWith(locks, se
  */
 export const renewAs = (locks: Service, { seqDone, session, ...changes }: Renewal) =>
   renewWith<SessionExpired | NodeTooOld>(locks, session, { _tag: "RenewSession", ...changes }, seqDone)
+
+/**
+ * Renews sessions concurrently, so that they share log entries. Each renewal has its own result. A permission error
+ * concerns the caller and not a session, so it fails the whole request.
+ */
+export const renewMany = (locks: Service, sessions: ReadonlyArray<{ readonly session: SessionId }>) => {
+  const resultOf = ({ session }: typeof sessions[number]) =>
+    renew(locks, session).pipe(
+      Effect.catch((problem) => isNotAllowed(problem) ? Effect.fail<NotAllowed>(problem) : Effect.succeed(problem))
+    )
+  return Effect.map(Effect.forEach(sessions, resultOf, { concurrency: "unbounded" }), (results) => ({ results }))
+}
 
 /** Ends a session. Also succeeds if the session has already ended. */
 export const end = (locks: Service, session: SessionId) =>

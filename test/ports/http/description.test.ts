@@ -65,6 +65,7 @@ layer(server, live)("The OpenAPI description", (it) => {
         "POST /v1/sessions 201 400 401 403 413 415 429 500 503 504",
         "GET /v1/sessions 200 400 401 403 429 500 503",
         "POST /v1/sessions/renew 200 400 401 403 404 409 413 415 429 500 503 504",
+        "POST /v1/sessions/renew-many 200 400 401 403 413 415 429 500 503",
         "POST /v1/sessions/end 204 400 401 403 413 415 429 500 503 504",
         "POST /v1/sessions/{session}/renew 200 400 401 403 404 429 500 503 504",
         "DELETE /v1/sessions/{session} 204 400 401 403 429 500 503 504",

@@ -23,6 +23,8 @@ const requests: ReadonlyArray<Request> = [
   { method: "DELETE", target: `/v1/sessions/${session}` },
   post("/v1/sessions/renew", { session }),
   post("/v1/sessions/renew", { session, more: session }),
+  post("/v1/sessions/renew-many", { sessions: [{ session }] }),
+  post("/v1/sessions/renew-many", { sessions: [session] }),
   post("/v1/sessions/end", { session }),
   post("/v1/locks/a/acquire", { session }),
   post("/v1/locks/defect/acquire", { session }),

@@ -24,6 +24,7 @@ const parameters: Readonly<Record<string, string>> = {
 const endpointsWith = (session: string): Readonly<Record<Endpoint, Case>> => ({
   "sessions.open": ["OpenSession", alone],
   "sessions.renewGiven": ["RenewSession", { session }],
+  "sessions.renewMany": ["RenewSession", { sessions: [{ session }] }],
   "sessions.endGiven": ["EndSession", { session }],
   "sessions.renew": ["RenewSession"],
   "sessions.end": ["EndSession"],
