@@ -28,6 +28,7 @@ import { SnapshotStore, type SnapshotStoreError, type StoredSnapshot } from "../
 import { monotonicMillis } from "../time/Timer.ts"
 import type { AdminOutcome, AdminRequest } from "../transport/AdminRequest.ts"
 import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
+import { timeoutsFor } from "../transport/Timeouts.ts"
 import { Transport } from "../transport/Transport.ts"
 import * as ClusterKeyStartupCheck from "./ClusterKeyStartupCheck.ts"
 import type { Answer, Query } from "./Command.ts"
@@ -238,6 +239,7 @@ const openTransport = Effect.fnUntraced(
     return yield* transport.open({
       self,
       peers: replica.dialedPeers.addresses,
+      timeouts: timeoutsFor(config.timings.electionMillisMax),
       hello: Effect.sync(() => ({
         ...admission.describeSelf(replica.state),
         boots: replica.logStore.recovered.boots,

@@ -25,8 +25,11 @@ export type Event = Data.TaggedEnum<{
   Proposed: { readonly bytes: Uint8Array<ArrayBuffer>; readonly time: number }
   /** Advances the replicated clock with an entry that has no other content. */
   ClockMoved: { readonly bytes: Uint8Array<ArrayBuffer>; readonly time: number }
-  /** A request to transfer leadership to the given voter. If `to` is null, the most up-to-date voter is chosen. */
-  TransferRequested: { readonly to: NodeId | null }
+  /**
+   * A request to transfer leadership to the given voter. If `to` is null, the most up-to-date voter is chosen.
+   * `extraChecks` gives a transfer over a slow link that many more quorum checks to complete.
+   */
+  TransferRequested: { readonly to: NodeId | null; readonly extraChecks?: number }
   /** An operator requests a membership change. */
   ChangeRequested: { readonly change: Change }
   /** A client requests a linearizable read. `read` is a sequence number assigned by the node. */

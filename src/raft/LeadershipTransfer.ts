@@ -3,7 +3,7 @@
  * log, and then asks the target to campaign immediately.
  *
  * The target must win a normal election, so a failed transfer causes a delay but is never unsafe. If the transfer has
- * not completed by the second quorum check, the leader aborts it and accepts proposals again.
+ * not completed by the second quorum check (later, over a slow link), the leader aborts it and accepts proposals again.
  */
 import { Action } from "./Action.ts"
 import type { NodeId } from "./Membership.ts"
@@ -32,10 +32,11 @@ export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => 
 export const isRunning = (state: RaftState): boolean => isLeading(state) && state.role.transfer !== null
 
 /** Starts a leadership transfer. Does nothing if the target is the leader itself. */
-export const request = (state: RaftState, target: NodeId | null): Step => {
+export const request = (state: RaftState, target: NodeId | null, extraChecks: number): Step => {
   if (!isLeading(state) || refusal(state, target) !== null) return nothing(state)
   const to = target ?? mostUpToDateVoter(state)
-  return to === null || to === state.self ? nothing(state) : handOver(withTransfer(state, { to, checks: 0 }))
+  if (to === null || to === state.self) return nothing(state)
+  return handOver(withTransfer(state, { to, checksLeft: checksMax + extraChecks }))
 }
 
 /**
@@ -58,12 +59,12 @@ export const pickSuccessor = (state: RaftState): Step => {
 const sendTimeoutNow = ({ term }: RaftState, to: NodeId): Action =>
   Action.Send({ to, message: RaftMessage.cases.TimeoutNow.make({ term }) })
 
-/** Aborts a leadership transfer that has lasted two quorum checks. Called after each check. */
+/** Aborts a leadership transfer that has used up its quorum checks. Called after each check. */
 export const checked = (state: Leading): Leading => {
   const { transfer } = state.role
   if (transfer === null) return state
-  const checks = transfer.checks + 1
-  return checks < checksMax ? withTransfer(state, { ...transfer, checks }) : abort(state)
+  const checksLeft = transfer.checksLeft - 1
+  return checksLeft > 0 ? withTransfer(state, { ...transfer, checksLeft }) : abort(state)
 }
 
 export const abort = (state: Leading): Leading => withTransfer(state, null)

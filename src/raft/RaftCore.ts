@@ -37,7 +37,7 @@ export const step = (state: RaftState, event: Event): Step => {
     case "ClockMoved":
       return Leadership.moveClock(state, event.bytes, event.time)
     case "TransferRequested":
-      return LeadershipTransfer.request(state, event.to)
+      return LeadershipTransfer.request(state, event.to, event.extraChecks ?? 0)
     case "ChangeRequested":
       return Leadership.changeRequested(state, event.change)
     case "ReadRequested":

@@ -70,8 +70,8 @@ export interface PendingRead {
 /** A leadership transfer in progress (dissertation §3.10). */
 export interface Transfer {
   readonly to: NodeId
-  /** How many quorum checks have passed since the transfer began. */
-  readonly checks: number
+  /** The number of quorum checks until the transfer is aborted. */
+  readonly checksLeft: number
 }
 
 export interface Leader {

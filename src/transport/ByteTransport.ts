@@ -58,14 +58,14 @@ const violations = {
   "untrusted": "the certificate is not signed by a CA in `tlsCaFile`",
   "name-mismatch": "the certificate has no name from `peerNames`",
   "expired": "the certificate has expired or is not yet valid, according to this machine's clock",
-  "truncated": "closed in the middle of a frame",
-  "handshake-timeout": "handshake timed out"
+  "truncated": "closed in the middle of a frame"
 }
 
 const normalReasons = {
   "closed": "closed by the remote side",
   "reset": "reset by the remote side or the network",
   "idle-timeout": "no data received within the keep-alive timeout",
+  "handshake-timeout": "handshake timed out",
   "unreachable": "unreachable",
   "replaced": "replaced by a newer connection from the same node",
   "other-direction": "the connection in the other direction ended",

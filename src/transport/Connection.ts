@@ -13,13 +13,8 @@ import { decodeFrame, encodeFrame, Frame, frameFormat } from "./Frame.ts"
 import { decodePreamble, preambleFormat, type Versions } from "./Preamble.ts"
 import { type Version, versionOf } from "./ProtocolVersions.ts"
 
+/** Independent of the settings, because the peer may have the shortest idle timeout, which is one second. */
 const keepAliveMillis = 250
-
-/**
- * The idle timeout, in ticks of the keep-alive timer. Ticks are counted instead of elapsed time, so that a pause of
- * this process does not cause a timeout.
- */
-const idleTicksMax = 4
 
 type ReadError = ConnectionEnded | Framing.FramingError
 
@@ -119,8 +114,12 @@ export class Connection {
     })
   }
 
-  /** Sends keep-alives while the connection is idle, and closes the connection if the peer stops sending. */
-  keepAlive(): Effect.Effect<void> {
+  /**
+   * Sends keep-alives while the connection is idle, and closes the connection if the peer sends nothing for
+   * `idleMillis`. Timer ticks are counted instead of elapsed time, so that a pause of this process causes no timeout.
+   */
+  keepAlive(idleMillis: number): Effect.Effect<void> {
+    const idleTicksMax = Math.ceil(idleMillis / keepAliveMillis)
     return Effect.gen({ self: this }, function*() {
       let idleTicks = 0
       let readCount = 0

@@ -2,8 +2,9 @@
  * Maintains the outbound connection to one peer, and reconnects when it ends or fails. Retries use exponential backoff
  * with jitter, so that nodes rarely dial at the same moment. A repeated failure is logged only when its reason changes.
  */
-import { Effect, Random, Stream } from "effect"
+import { Clock, Effect, Random, Stream } from "effect"
 import { formatAddress } from "../config/PeerList.ts"
+import { monotonicMillis } from "../time/Timer.ts"
 import { ConnectionEnded, logEnded, type Medium, type OpenWire } from "./ByteTransport.ts"
 import { Connection } from "./Connection.ts"
 import { Frame, smallBodyBytesMax } from "./Frame.ts"
@@ -12,25 +13,26 @@ import type { Peer, PeerAddress } from "./Peer.ts"
 
 const backoffMillisMin = 20
 const backoffMillisMax = 500
-/** The TCP connect timeout, excluding the DNS lookup. */
-const connectMillisMax = 500
-/** How long to wait for a peer to dial back before warning that the peer cannot reach this node. */
-const dialBackMillisMax = 5_000
 
 export const keepDialing = Effect.fnUntraced(function*(
   medium: Medium,
   peer: Peer,
   options: LinkOptions
 ): Effect.fn.Return<never> {
+  const clock = yield* Clock.Clock
   let backoffMillis = backoffMillisMin
   while (true) {
+    // The backoff counts from the start of a failed attempt, so the next dial follows a timeout immediately.
+    let backoffFrom = monotonicMillis(clock)
     peer.hasDialedIn.closeUnsafe()
     if (yield* connectToAny(medium, peer, options)) {
       // An inbound connection from the link that just ended does not show that the peer is reachable now.
       peer.hasDialedIn.closeUnsafe()
       backoffMillis = backoffMillisMin
+      backoffFrom = monotonicMillis(clock)
     }
-    yield* Effect.raceFirst(peer.hasDialedIn.await, Effect.sleep(backoffMillis * (yield* Random.nextBetween(0.5, 1))))
+    const pauseMillis = backoffMillis * (yield* Random.nextBetween(0.5, 1)) - (monotonicMillis(clock) - backoffFrom)
+    if (pauseMillis > 0) yield* Effect.raceFirst(peer.hasDialedIn.await, Effect.sleep(pauseMillis))
     backoffMillis = Math.min(2 * backoffMillis, backoffMillisMax)
   }
 })
@@ -43,10 +45,11 @@ const connectToAny = Effect.fnUntraced(function*(medium: Medium, peer: Peer, opt
 
 const connect = Effect.fnUntraced(
   function*(medium: Medium, peer: Peer, target: PeerAddress, options: LinkOptions) {
-    const connection = yield* Connection.open(withConnectTimeout(yield* medium.dial(peer.id, target.address)))
-    const handshake = yield* withHandshakeTimeout(asDialer(connection, options, peer.id))
+    const connection = yield* Connection.open(withConnectTimeout(yield* medium.dial(peer.id, target.address), options))
+    const handshake = yield* withHandshakeTimeout(asDialer(connection, options, peer.id), options)
     peer.addresses.markReached(target)
-    yield* Effect.forkScoped(Effect.delay(warnUnlessLinked(peer, options), dialBackMillisMax))
+    yield* Effect.forkScoped(Effect.delay(warnUnlessLinked(peer, options), options.timeouts.handshakeMillis))
+    yield* Effect.forkScoped(connection.keepAlive(options.timeouts.idleMillis))
     yield* serve(peer, connection, handshake)
     return true
   },
@@ -60,15 +63,14 @@ const connect = Effect.fnUntraced(
   Effect.catchDefect((defect) => Effect.as(Effect.logError("Internal error while dialing a peer", defect), false))
 )
 
-const withConnectTimeout = (openWire: OpenWire): OpenWire =>
+const withConnectTimeout = (openWire: OpenWire, { timeouts }: LinkOptions): OpenWire =>
   Effect.timeoutOrElse(openWire, {
-    duration: connectMillisMax,
+    duration: timeouts.connectMillis,
     orElse: () => Effect.fail(new ConnectionEnded({ reason: "unreachable", code: "timed out" }))
   })
 
 /** Runs an outbound connection. The peer sends only keep-alives here; reading them detects a peer failure promptly. */
 const serve = Effect.fnUntraced(function*(peer: Peer, connection: Connection, handshake: HandshakeResult) {
-  yield* Effect.forkScoped(connection.keepAlive())
   peer.attach("outbound", connection, handshake, () => connection.send(Frame.Ready()))
   const ended = yield* connection.untilEnded(
     Stream.runForEach(

@@ -85,12 +85,13 @@ export const asAcceptor = Effect.fnUntraced(function*(connection: Connection, lo
   return { hello, version }
 })
 
-const handshakeMillisMax = 1000
-
 /** Applies the handshake timeout, so that an idle connection cannot occupy a handshake slot for long. */
-export const withHandshakeTimeout = <A, E>(handshake: Effect.Effect<A, E>): Effect.Effect<A, E | ConnectionEnded> =>
+export const withHandshakeTimeout = <A, E>(
+  handshake: Effect.Effect<A, E>,
+  { timeouts }: LinkOptions
+): Effect.Effect<A, E | ConnectionEnded> =>
   Effect.timeoutOrElse(handshake, {
-    duration: handshakeMillisMax,
+    duration: timeouts.handshakeMillis,
     orElse: () => Effect.fail(new ConnectionEnded({ reason: "handshake-timeout" }))
   })
 

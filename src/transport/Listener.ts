@@ -1,7 +1,7 @@
 /**
  * Accepts inbound connections and runs each one's stream of validated frames into the node's inbox.
  *
- * Until its handshake completes, a connection has a small frame limit, a short timeout and one of a few slots. When the
+ * Until its handshake completes, a connection has a small frame limit, a timeout and one of a few slots. When the
  * slots are full the oldest handshake is evicted, so idle connections cannot lock a peer out.
  */
 import { Effect, FiberSet, Stream } from "effect"
@@ -72,7 +72,7 @@ const accept = Effect.fnUntraced(
 )
 
 const serve = Effect.fnUntraced(function*(listener: Listener, connection: Connection) {
-  const { peers } = listener
+  const { options, peers } = listener
   const handshake = yield* runHandshake(listener, connection)
   const { hello } = handshake
   // The node may have been removed since it was admitted.
@@ -80,11 +80,11 @@ const serve = Effect.fnUntraced(function*(listener: Listener, connection: Connec
     return yield* new ConnectionEnded({ reason: "removed" })
   }
   const peer = peers.register(hello)
+  yield* Effect.forkScoped(connection.keepAlive(options.timeouts.idleMillis))
   return yield* Effect.ensuring(servePeer(peer, connection, handshake), Effect.sync(() => peers.release(peer)))
 })
 
 const servePeer = Effect.fnUntraced(function*(peer: Peer, connection: Connection, handshake: HandshakeResult) {
-  yield* Effect.forkScoped(connection.keepAlive())
   peer.attach("inbound", connection, handshake)
   const ended = yield* connection.untilEnded(receiveMessages(peer, connection))
   peer.detach("inbound", connection, ended)
@@ -99,7 +99,7 @@ const runHandshake = (listener: Listener, connection: Connection) => {
   })
   return Effect.acquireUseRelease(
     Effect.sync(() => takeSlot(listener.handshaking, connection)),
-    () => withHandshakeTimeout(asAcceptor(connection, { ...listener.options, admit })),
+    () => withHandshakeTimeout(asAcceptor(connection, { ...listener.options, admit }), listener.options),
     () => Effect.sync(() => listener.handshaking.delete(connection))
   )
 }

@@ -8,6 +8,7 @@ import { LogIndex } from "../raft/Entry.ts"
 import { ClusterId, NodeId, StoreId } from "../raft/Membership.ts"
 import { PeerMark } from "../storage/StoreHighWaterMark.ts"
 import type { PeerMessage } from "./PeerMessage.ts"
+import type { Timeouts } from "./Timeouts.ts"
 
 /** What each side of a connection reports about itself in the handshake. The field names are part of the protocol. */
 export const Hello = Schema.Struct({
@@ -96,6 +97,7 @@ export interface OpenOptions {
    * address, or is unreachable at its announced address.
    */
   readonly peers: ReadonlyMap<NodeId, Address>
+  readonly timeouts: Timeouts
   /** Builds this node's hello message. Evaluated for each connection. */
   readonly hello: Effect.Effect<Hello>
   /**

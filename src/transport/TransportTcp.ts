@@ -58,7 +58,7 @@ export const tcpMedium = (listenAt: Address): Medium => {
 /** The TLS sockets with buffered bytes that reach the kernel only in the next iteration of the event loop. */
 type Unflushed = Set<Net.Socket>
 
-/** The connect timeout for each IP address. Short enough to try another address within the 500 ms dial timeout. */
+/** The connect timeout for each IP address. Short enough to try another address within the dial timeout. */
 const attemptMillis = 150
 
 const connect = Effect.fnUntraced(function*(address: Address, ips: ReadonlyArray<string>, unflushed: Unflushed) {

@@ -159,12 +159,13 @@ const nodeLayer = (
 /** Test options. A node that `joins` knows the existing nodes and is not one of them. */
 export interface Settings {
   readonly joins?: boolean
+  readonly timings?: Partial<typeof timings>
   readonly snapshots?: Partial<NodeConfig["Service"]["snapshots"]>
   /** Returns a node's tracing configuration. Tracing is off unless a test enables it. */
   readonly tracing?: (id: NodeId) => Tracing | null
 }
 
-const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], { joins = false, snapshots }: Settings) =>
+const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], settings: Settings) =>
   NodeConfig.of({
     nodeId,
     host: "127.0.0.1",
@@ -178,9 +179,9 @@ const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], { joins
     keepAliveMillis: 1,
     dataDir: "",
     peers,
-    joins,
-    timings,
-    snapshots: { entries: 100_000, bytesMin: 64 * 1024 * 1024, retainedEntries: 10_000, ...snapshots },
+    joins: settings.joins ?? false,
+    timings: { ...timings, ...settings.timings },
+    snapshots: { entries: 100_000, bytesMin: 64 * 1024 * 1024, retainedEntries: 10_000, ...settings.snapshots },
     eventsKept: 1000,
     historyKept: 1000,
     limits: defaultLimits

@@ -8,6 +8,7 @@ import type { Hello } from "../../src/transport/Transport.ts"
 import { acceptAsPeer, connectTo } from "./FakePeer.ts"
 import { endOfLink, expectUndisturbed, type Fixture, link, makeFixture, n1, n2, tags } from "./Fixture.ts"
 import { pass, until } from "./MemoryHarness.ts"
+import { timeouts } from "./Node.ts"
 
 /** Connects repeatedly with the fake peer's node ID and store ID, and returns the rejections. */
 const connectRepeatedly = Effect.fnUntraced(
@@ -28,7 +29,7 @@ describe("a clone of a connected node", () => {
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { inbound, outbound } = yield* link(fixture)
-      for (const connection of [inbound, outbound]) yield* Effect.forkScoped(connection.keepAlive())
+      for (const connection of [inbound, outbound]) yield* Effect.forkScoped(connection.keepAlive(timeouts.idleMillis))
       const refusals = yield* connectRepeatedly(fixture, 20)
       assert.lengthOf(refusals, 20)
       assert.include(
@@ -45,7 +46,7 @@ describe("a clone of a connected node", () => {
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const { inbound, outbound } = yield* link(fixture)
-      for (const connection of [inbound, outbound]) yield* Effect.forkScoped(connection.keepAlive())
+      for (const connection of [inbound, outbound]) yield* Effect.forkScoped(connection.keepAlive(timeouts.idleMillis))
       assert.lengthOf(yield* connectRepeatedly(fixture, 1), 1)
       outbound.close("closed")
       yield* pass(0)
@@ -75,7 +76,7 @@ describe("two clones that start together", () => {
     const inbound = yield* until(
       Effect.retry(Effect.tap(dialed, (one) => acceptAsPeer(n2, one, overrides)), { times: 2 })
     )
-    yield* Effect.forkScoped(inbound.keepAlive())
+    yield* Effect.forkScoped(inbound.keepAlive(timeouts.idleMillis))
     return inbound
   })
 
@@ -90,7 +91,7 @@ describe("two clones that start together", () => {
     Effect.gen(function*() {
       const fixture = yield* makeFixture
       const outbound = yield* until(connectTo(fixture.medium, n2, n1, hidden))
-      yield* Effect.forkScoped(outbound.keepAlive())
+      yield* Effect.forkScoped(outbound.keepAlive(timeouts.idleMillis))
       yield* acceptAs(fixture, reached)
       assert.strictEqual(yield* endOfLink(outbound), "closed")
       yield* expectLinkWithReached(fixture)

@@ -7,6 +7,7 @@ import { formatAddress } from "../../src/config/PeerList.ts"
 import { LogIndex } from "../../src/raft/Entry.ts"
 import { type NodeId, StoreId } from "../../src/raft/Membership.ts"
 import type { PeerMessage } from "../../src/transport/PeerMessage.ts"
+import { timeoutsFor } from "../../src/transport/Timeouts.ts"
 import {
   type Address,
   type Hello,
@@ -25,6 +26,9 @@ export interface TestNode extends Links {
   /** Runs before each event is queued, so that a test can simulate a full inbox. */
   gate: Effect.Effect<void>
 }
+
+/** The shortest timeouts: one second for a dial and for an idle connection, and five seconds for a handshake. */
+export const timeouts = timeoutsFor(500)
 
 const nothing = Effect.void
 
@@ -58,6 +62,7 @@ export const openNode = Effect.fnUntraced(function*(
   const links = yield* transport.open({
     self: id,
     peers,
+    timeouts,
     hello: Effect.sync(() => helloOf(id, storeId, address && formatAddress(address))),
     needsKey: () => false,
     admit: (hello) => Effect.sync(() => hooks.admit(hello)),

@@ -7,11 +7,12 @@ import { Clock, Effect, FiberSet, Latch, Random } from "effect"
 import { TestClock } from "effect/testing"
 import type { OpenWire, Wire } from "../../src/transport/ByteTransport.ts"
 import { Frame, smallBodyBytesMax } from "../../src/transport/Frame.ts"
+import { timeoutsFor } from "../../src/transport/Timeouts.ts"
 import { bytesOf, opening } from "./Bytes.ts"
 import { dial } from "./FakePeer.ts"
 import { link, makeFixture, n1, n2, tags } from "./Fixture.ts"
 import { memoryHarness, pass } from "./MemoryHarness.ts"
-import { helloOf, numbered } from "./Node.ts"
+import { helloOf, numbered, timeouts } from "./Node.ts"
 
 /** Returns a function that reports whether the node has closed the connection. */
 const watch = Effect.fnUntraced(function*(wire: Pick<Wire, "pull">) {
@@ -22,16 +23,26 @@ const watch = Effect.fnUntraced(function*(wire: Pick<Wire, "pull">) {
 const preamble = opening
 const keepAlive = bytesOf(Frame.KeepAlive())
 
+describe("timeoutsFor", () => {
+  it.each([
+    [100, { connectMillis: 1_000, handshakeMillis: 5_000, idleMillis: 1_000 }],
+    [600, { connectMillis: 1_000, handshakeMillis: 5_000, idleMillis: 1_200 }],
+    [20_000, { connectMillis: 20_000, handshakeMillis: 100_000, idleMillis: 40_000 }]
+  ])("a maximum election timeout of %i ms gives %o", (electionMillisMax, expected) => {
+    assert.deepStrictEqual(timeoutsFor(electionMillisMax), expected)
+  })
+})
+
 describe("the handshake timeout", () => {
-  it.effect("the handshake timeout closes a connection that sends nothing after one second", () =>
+  it.effect("the handshake timeout closes a connection that sends nothing after five seconds, without a warning", () =>
     Effect.gen(function*() {
       const { logs, medium } = yield* makeFixture
       const isClosed = yield* watch(yield* dial(medium, n1))
-      yield* pass("999 millis")
+      yield* pass("4999 millis")
       assert.isFalse(isClosed())
       yield* pass("1 millis")
       assert.isTrue(isClosed())
-      assert.include(logs.warnings(), "Closed a connection: handshake timed out")
+      assert.deepStrictEqual(logs.warnings(), [])
     }))
 
   it.effect("the handshake timeout is not extended by a handshake that arrives byte by byte", () =>
@@ -40,12 +51,12 @@ describe("the handshake timeout", () => {
       const wire = yield* dial(medium, n1)
       const isClosed = yield* watch(wire)
       const bytes = Buffer.concat([preamble, bytesOf(Frame.Hello({ hello: helloOf(n2, "slow") }))])
-      for (let at = 0; at < 999; at += 9) {
-        wire.write(bytes.subarray(at / 9, at / 9 + 1))
-        yield* pass("9 millis")
+      for (let at = 0; at < 100; at++) {
+        wire.write(bytes.subarray(at, at + 1))
+        yield* pass("49 millis")
         assert.isFalse(isClosed())
       }
-      yield* pass("1 millis")
+      yield* pass("100 millis")
       assert.isTrue(isClosed())
     }))
 
@@ -56,7 +67,7 @@ describe("the handshake timeout", () => {
       const isClosed = yield* watch(wire)
       wire.write(preamble)
       wire.write(bytesOf(Frame.Hello({ hello: helloOf(n2, "unready") })))
-      yield* pass("999 millis")
+      yield* pass("4999 millis")
       assert.isFalse(isClosed())
       yield* pass("1 millis")
       assert.isTrue(isClosed())
@@ -79,11 +90,10 @@ const dials = Effect.fnUntraced(function*(millis: number, onDial: (wire: Wire) =
 })
 
 describe("a peer that accepts connections but never responds", () => {
-  it.effect("a peer that never responds is disconnected after one second and dialed again", () =>
+  it.effect("a peer that never responds is disconnected after five seconds and dialed again immediately", () =>
     Effect.gen(function*() {
-      const { node, pauses } = yield* dials(10_000, () => Effect.never)
-      assert.isAbove(pauses.length, 5)
-      for (const pause of pauses) assert.isTrue(pause >= 1010 && pause <= 1510, String(pause))
+      const { node, pauses } = yield* dials(16_000, () => Effect.never)
+      assert.deepStrictEqual(pauses, [5000, 5000, 5000])
       assert.deepStrictEqual(yield* tags(node), [])
     }))
 })
@@ -150,7 +160,7 @@ describe("keep-alives", () => {
           connection.readFrame(smallBodyBytesMax),
           ({ _tag }) => Effect.sync(() => frames.push(_tag))
         )))
-        yield* Effect.forkScoped(connection.keepAlive())
+        yield* Effect.forkScoped(connection.keepAlive(timeouts.idleMillis))
       }
       yield* pass("249 millis")
       assert.deepStrictEqual(frames, [])
@@ -199,7 +209,7 @@ describe("keep-alives", () => {
       const gate = yield* Latch.make()
       fixture.node.gate = gate.await
       outbound.write(bytesOf(Frame.Messages({ messages: [numbered(1)] })))
-      yield* Effect.forkScoped(inbound.keepAlive())
+      yield* Effect.forkScoped(inbound.keepAlive(timeouts.idleMillis))
       yield* pass("10 seconds")
       assert.deepStrictEqual(yield* tags(fixture.node), [])
       yield* gate.open

@@ -7,7 +7,7 @@ import { workerData } from "node:worker_threads"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import { Transport } from "../../src/transport/Transport.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"
-import { helloOf } from "./Node.ts"
+import { helloOf, timeouts } from "./Node.ts"
 import { open, portTaken, receivedAt, stateAt } from "./workerMemoryLayout.ts"
 
 export interface Data {
@@ -32,6 +32,7 @@ const program = Effect.gen(function*() {
     self,
     peers: new Map([[peer, { host, port: peerPort }]]),
     hello: Effect.succeed(helloOf(self, "worker")),
+    timeouts,
     needsKey: () => false,
     admit: () => Effect.succeed(null),
     deliver: (event) =>
