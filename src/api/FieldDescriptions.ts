@@ -20,6 +20,7 @@ const descriptions: Readonly<Record<string, string>> = {
   circle: "The wait-for cycle of a deadlock: each client holds this lock and waits for the next one, and the last " +
     "waits for the first.",
   node: "The first node that does not support the request.",
+  versionUnknown: "True if that node is down and its release is unknown.",
   retryAfterMs: "Milliseconds to wait before retrying.",
   "retry-after": "Seconds to wait before retrying.",
 

@@ -49,7 +49,9 @@ export class Deadlock extends HttpApiError.Problem<Deadlock>()("Deadlock", kind(
 export class NodeTooOld extends HttpApiError.Problem<NodeTooOld>()("NodeTooOld", kind("node-too-old"), {
   detail: Schema.String,
   /** The first node that does not support the request. */
-  node: Schema.String
+  node: Schema.String,
+  /** True if the cluster does not know that node's release, because the node is down. */
+  versionUnknown: Schema.optionalKey(Schema.Boolean)
 }) {}
 
 /**

@@ -84,7 +84,7 @@ describe("A compatibility port", () => {
     yield* cluster.start(two!)
     yield* cluster.elect
     const refused = yield* Effect.flip(perform(cluster.at(one!), withoutExpiry) as Effect.Effect<never, unknown>)
-    assert.deepInclude(refused, { _tag: "NodeTooOld", node: "node3" })
+    assert.deepInclude(refused, { _tag: "NodeTooOld", node: "node3", versionUnknown: true })
     assert.match((refused as { readonly detail: string }).detail, /not connected .* holdfast members remove node3/)
   })
 })

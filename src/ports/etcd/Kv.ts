@@ -6,11 +6,11 @@
  * report that the waiter is first in the queue.
  */
 import { Effect } from "effect"
-import { NodeTooOld } from "../../api/Problems.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import { isWrite } from "../../lock/keys/EtcdTxnRules.ts"
 import type { KeyGet, KeyOutcome, KeysDone, KeyTxn, KeyValue } from "../../lock/keys/EtcdTxnSchemas.ts"
 import * as LegacyKv from "../../older/ports/etcd/LegacyKv.ts"
+import { isKnownTooOld } from "../../server/locks/ErrorMapping.ts"
 import { asClient, type Backend, type Client, perform } from "./Backend.ts"
 import { fromProblem, fromRejection, leaseNotFound, validate } from "./Errors.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
@@ -111,7 +111,7 @@ const createsKey = ({ compare, failure, success }: KeyTxn): boolean => {
 
 const empty: KeyTxn = { compare: [], success: [], failure: [] }
 
-/** Returns the cluster's current revision, or null while any member runs an earlier release. */
+/** Returns the cluster's current revision, or null while a member is known to run an earlier release. */
 export const currentRevision = (backend: Backend, client: Client): Effect.Effect<number | null, GrpcError> =>
   Effect.map(evaluate(backend, client, empty), (done) => done?.revision ?? null)
 
@@ -124,8 +124,8 @@ const scanKindOf = ({ compare, failure, success }: KeyTxn): keyof Backend["scans
 }
 
 /**
- * Runs a key transaction. Returns null if the legacy handlers must serve the request instead, because a member runs an
- * earlier release or an earlier release created the key.
+ * Runs a key transaction. Returns null if the legacy handlers must serve the request instead, because a member is
+ * known to run an earlier release, or an earlier release created the key.
  */
 const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effect<KeysDone | null, GrpcError> => {
   const outcome = submit(backend, client, keyTxn)
@@ -133,7 +133,7 @@ const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effe
   const limited = kind === null ? outcome : backend.scans[kind].withPermits(1)(outcome)
   const slot = kind === "manyKeys" ? client.scanSlot : undefined
   return Effect.matchEffect(slot === undefined ? limited : slot.withPermits(1)(limited), {
-    onFailure: (problem) => problem instanceof NodeTooOld ? Effect.succeed(null) : Effect.fail(fromProblem(problem)),
+    onFailure: (problem) => isKnownTooOld(problem) ? Effect.succeed(null) : Effect.fail(fromProblem(problem)),
     onSuccess: (result) => {
       if (result._tag === "Done") return Effect.succeed(result)
       if (result.reason === "legacy-claim") return Effect.succeed(null)

@@ -77,24 +77,30 @@ export const openWatch = Effect.fnUntraced(function*(
 /**
  * Returns the creation revision of a watch, or null if a legacy watch is required. A watch without a start revision
  * uses the leader's revision, so it reports no earlier events. If there is no leader, it uses the local one, like etcd.
+ * A node that has neither cannot determine which kind of watch is required, and waits.
  */
-const revisionFor = Effect.fnUntraced(function*(
-  backend: Backend,
-  client: Client,
-  range: KeyRange,
-  { startRevision }: Messages.WatchCreateRequest
-): Effect.fn.Return<number | null, GrpcError> {
-  const success = range.session === undefined ? [] : [{ _tag: "Get", range } as const]
-  const { outcome } = yield* queryLocal(backend, { _tag: "KeyRead", txn: { compare: [], success, failure: [] } })
-  if (outcome._tag === "Rejected" && outcome.reason === "legacy-claim") return null
-  const local = outcome._tag === "Done" ? outcome.revision : undefined
-  if (local !== undefined && startRevision > 0n) return local
-  return yield* Effect.catchIf(
-    currentRevision(backend, client),
-    ({ status }) => status === "unavailable",
-    () => Effect.succeed(local ?? null)
-  )
-})
+const revisionFor = Effect.fnUntraced(
+  function*(
+    backend: Backend,
+    client: Client,
+    range: KeyRange,
+    { startRevision }: Messages.WatchCreateRequest
+  ): Effect.fn.Return<number | null, GrpcError> {
+    const success = range.session === undefined ? [] : [{ _tag: "Get", range } as const]
+    const { outcome } = yield* queryLocal(backend, { _tag: "KeyRead", txn: { compare: [], success, failure: [] } })
+    if (outcome._tag === "Rejected" && outcome.reason === "legacy-claim") return null
+    if (outcome._tag !== "Done") return yield* currentRevision(backend, client)
+    if (startRevision > 0n) return outcome.revision
+    return yield* Effect.catchIf(
+      currentRevision(backend, client),
+      isUnavailable,
+      () => Effect.succeed(outcome.revision)
+    )
+  },
+  Effect.retry({ while: (error) => isUnavailable(error), schedule: Schedule.spaced("100 millis") })
+)
+
+const isUnavailable = ({ status }: GrpcError): boolean => status === "unavailable"
 
 const toEvent = ({ key, kv, previous, revision }: KeyEvent, withPrevious: boolean): Messages.Event => ({
   type: kv === undefined ? Messages.eventTypes.delete : Messages.eventTypes.put,

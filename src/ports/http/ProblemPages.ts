@@ -37,7 +37,7 @@ const pages: Record<Slug, Page> = {
   },
   "node-too-old": {
     meaning: "The request needs a feature that an older release does not have. The node in `node` runs such a " +
-      "release, or might, because it has not connected since the leader started. A node that cannot read its log " +
+      "release, or might, because it is down and its release is unknown. A node that cannot read its log " +
       "must stop, so nothing was done.",
     remedy: "Upgrade or start the node. If it is permanently gone, remove it with `holdfast members remove`."
   },

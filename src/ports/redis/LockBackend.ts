@@ -20,6 +20,7 @@ import { commitInSteps, readInSteps } from "../../older/ports/redis/LegacyMultiL
 import { CurrentCaller } from "../../server/access/Caller.ts"
 import { LocalNode } from "../../server/LocalNodeState.ts"
 import { decodeValue, encodeValue } from "../../server/locks/BinaryValueEncoding.ts"
+import { isKnownTooOld } from "../../server/locks/ErrorMapping.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { restoreMessage } from "../../server/locks/PostRestoreDelay.ts"
 import { isUsableBy } from "../../server/locks/SessionIds.ts"
@@ -111,7 +112,7 @@ class ClusterBackend implements Backend {
           return [name, busy && heldBackMs === 0 ? inLockDelay(lockDelayLeftMs) : { _tag: "Free", lastToken }]
         }))
       ),
-      Effect.catchIf(isTooOld, () => readInSteps(names, (name) => this.#readFromOlderLeader(name)))
+      Effect.catchIf(isKnownTooOld, () => readInSteps(names, (name) => this.#readFromOlderLeader(name)))
     )
   }
 
@@ -257,7 +258,8 @@ class ClusterBackend implements Backend {
       ),
       Effect.catchTag("SessionExpired", () => Effect.fail(beingRevoked)),
       Effect.catchIf(
-        (error) => isTooOld(error) && plan.changes.every((one) => one._tag !== "Update" || one.value === undefined),
+        (error) =>
+          isKnownTooOld(error) && plan.changes.every((one) => one._tag !== "Update" || one.value === undefined),
         () => commitInSteps(plan, { read: (names) => this.#read(names), apply: (change) => this.#apply(change) })
       )
     )
@@ -344,8 +346,6 @@ const free: KeyState = { _tag: "Free", lastToken: 0 }
 const inLockDelay = (ttlMs: number): KeyState => ({ _tag: "Held", grant: null, value: "holdfast:0", ttlMs })
 
 const storedValue = (bytes: string): string => encodeValue(Buffer.from(bytes, "latin1"))
-
-const isTooOld = (error: Failure): boolean => !(error instanceof Rejection) && error._tag === "NodeTooOld"
 
 /** Detects an acquire that a later acquire replaced: it fails with `OutcomeUnknown` and a non-default detail. */
 const isSuperseded = (error: Failure): boolean =>

@@ -60,11 +60,16 @@ export const withDiagnosis = <A, E, R>(
 export const nodeTooOld = ({ node, unheard = false }: { readonly node: string; readonly unheard?: boolean }) =>
   new Problems.NodeTooOld({
     node,
+    ...unheard && { versionUnknown: true },
     detail: unheard
-      ? `${node} has not connected since the leader started, and may run a release that does not support this. ` +
+      ? `${node} is not connected and its release is unknown, so it may not support this. ` +
         `Start it, or if it is permanently gone, run: holdfast members remove ${node}. Nothing was done.`
       : `${node} runs a release that does not support this: upgrade it first. Nothing was done.`
   })
+
+/** Whether the error shows that a member runs an earlier release. Only then may a caller use that release's code. */
+export const isKnownTooOld = (error: unknown): boolean =>
+  error instanceof Problems.NodeTooOld && error.versionUnknown !== true
 
 const liveSessionDetails = {
   "for-another-lock": "This session was opened implicitly by an acquire, and is valid only for that lock. It is " +

@@ -5,6 +5,9 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
+import { NoLeader } from "../../../src/api/Problems.ts"
+import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
+import type { GrpcError } from "../../../src/ports/etcd/grpc/GrpcError.ts"
 import * as Kv from "../../../src/ports/etcd/Kv.ts"
 import { queueKey } from "../../../src/ports/etcd/LeaseIds.ts"
 import * as Recipes from "../../../src/ports/etcd/LockAndElectionServices.ts"
@@ -15,14 +18,15 @@ import { Locks, makeLocks } from "../../../src/server/locks/Locks.ts"
 import { client, memoryCluster, memoryPort } from "./support/MemoryPort.ts"
 import { aheadRequest, enqueueRequest, queueOf } from "./support/Mutex.ts"
 
-const mixedCluster = Effect.gen(function*() {
+/** A cluster in which key transactions fail with `problem` until `upgrade` is called. */
+const clusterFailingWith = Effect.fnUntraced(function*(problem: Problem) {
   const real = yield* Locks
   let isMixed = true
   const locks = makeLocks({
     ...real,
     perform: (operation, inSession, settle) => {
       if (!isMixed || operation._tag !== "KeyTxn") return real.perform(operation, inSession, settle)
-      settle(nodeTooOld({ node: "old" }))
+      settle(problem)
       return () => {}
     }
   })
@@ -32,6 +36,8 @@ const mixedCluster = Effect.gen(function*() {
     view: Effect.map(real.get("l", "stale"), ({ holders, queueLength }) => ({ ...holders[0], queueLength }))
   }
 })
+
+const mixedCluster = clusterFailingWith(nodeTooOld({ node: "old" }))
 
 const { compareTargets } = Messages
 
@@ -117,4 +123,32 @@ it.effect("A mixed cluster rejects a prefix that contains other locks instead of
     assert.strictEqual((yield* range(queueOf("l"))).count, 0)
     yield* txn(enqueueRequest("l/part", yield* lease))
     assert.strictEqual((yield* Effect.flip(range(queueOf("l")))).status, "unimplemented")
+  }).pipe(Effect.provide(memoryCluster)))
+
+it.effect("A member of an unknown release causes an error instead of the legacy behavior", () =>
+  Effect.gen(function*() {
+    const { context, lease, range, txn, view } = yield* clusterFailingWith(nodeTooOld({ node: "n3", unheard: true }))
+    const calls: ReadonlyArray<Effect.Effect<unknown, GrpcError>> = [
+      txn(enqueueRequest("l", yield* lease)),
+      range(queueOf("l")),
+      openWatch(context, client, Messages.WatchCreateRequest.make({ key: Buffer.from("l") }))
+    ]
+    for (const call of calls) assert.match((yield* Effect.flip(call)).message, /n3 is not connected/)
+    assert.isUndefined((yield* view).token)
+  }).pipe(Effect.provide(memoryCluster)))
+
+it.effect("A watch at a node that has no leader and no revisions waits, and then reports ordered revisions", () =>
+  Effect.gen(function*() {
+    const { context, lease, txn, upgrade: electLeader } = yield* clusterFailingWith(new NoLeader({}))
+    const request = Messages.WatchCreateRequest.make(queueOf("l"))
+    const opening = yield* Effect.forkChild(openWatch(context, client, request))
+    yield* TestClock.adjust("10 seconds")
+    assert.isUndefined(opening.pollUnsafe())
+
+    electLeader()
+    yield* TestClock.adjust("1 second")
+    const watch = yield* Fiber.join(opening)
+    yield* txn(enqueueRequest("l", yield* lease))
+    const events = yield* Effect.flip(watch.run((all) => Effect.fail(all)))
+    assert.nestedPropertyVal(events, "[0].kv.modRevision", watch.revision + 1n)
   }).pipe(Effect.provide(memoryCluster)))

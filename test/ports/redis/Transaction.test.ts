@@ -92,16 +92,18 @@ describe("A concurrent change between read and commit", () => {
 
 const tooOld = new NodeTooOld({ node: "n2", detail: "n2 runs an older release." })
 
-const withOlderMember: Options = {
+const withoutTransactions = (error: NodeTooOld): Options => ({
   locks: (locks) => ({
     keys: () => Effect.fail(tooOld),
     perform: (operation, inSession, settle) => {
       if (operation._tag !== "Transact") return locks.perform(operation, inSession, settle)
-      settle(tooOld)
+      settle(error)
       return () => {}
     }
   })
-}
+})
+
+const withOlderMember = withoutTransactions(tooOld)
 
 describe("A cluster with a member on an older release", () => {
   it.effect.each(grantCases)(
@@ -128,6 +130,14 @@ describe("A cluster with a member on an older release", () => {
       assert.deepStrictEqual(yield* pipeline(...lines), [2, 1, 19_000, "OK", "OK", "QUEUED", [2]])
       yield* ask("SETNX a v")
       assert.strictEqual(yield* ask("SET a w XX"), "-REJECTED n2 runs an older release.")
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("a multi-lock script is rejected instead of run in steps if the member's release is unknown", () =>
+    Effect.gen(function*() {
+      const unknown = new NodeTooOld({ node: "n2", detail: "n2 is not connected.", versionUnknown: true })
+      const { pipeline } = yield* connect(withoutTransactions(unknown))
+      const replies = yield* pipeline(script(acquireAll, "a", "b"), "EXISTS a b")
+      assert.deepStrictEqual(replies, ["-REJECTED n2 is not connected.", 0])
     }).pipe(Effect.provide(cluster)))
 })
 
