@@ -27,13 +27,22 @@ export const hello = ({ id, protocol }: Client, { hasQuorum }: Layout): Reply =>
     modules: []
   })
 
-export const info = ({ hasQuorum, master, self }: Layout): Reply => {
+/**
+ * In cluster mode, early versions of redis-py connect only if `INFO` has `cluster_enabled:1`. Before 5.0, they do not
+ * identify themselves.
+ */
+const mayRequireClusterFlag = (client: Client): boolean =>
+  client.library === "" || (client.library.startsWith("redis-py") && client.version.startsWith("5.0."))
+
+export const info = (client: Client, { hasQuorum, master, self }: Layout): Reply => {
+  const isCluster = mayRequireClusterFlag(client)
   const { host, port } = master ?? self
   const replica = ["role:slave", `master_host:${host}`, `master_port:${port}`, "master_link_status:down"]
   return lines(
     "# Server",
     `redis_version:${redisVersion}`,
-    "redis_mode:standalone",
+    // With `redis_mode:cluster`, StackExchange.Redis would allow only database 0.
+    ...isCluster ? [] : ["redis_mode:standalone"],
     "arch_bits:64",
     `holdfast_version:${version}`,
     "# Persistence",
@@ -42,7 +51,7 @@ export const info = ({ hasQuorum, master, self }: Layout): Reply => {
     ...hasQuorum ? ["role:master"] : replica,
     "connected_slaves:0",
     "# Cluster",
-    "cluster_enabled:1"
+    `cluster_enabled:${Number(isCluster)}`
   )
 }
 

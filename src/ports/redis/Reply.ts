@@ -35,7 +35,16 @@ export class RedisError {
 /** RESP2 distinguishes a missing array, such as the reply to an aborted `EXEC`, from a missing string. */
 export const nullArray = Symbol("null array")
 
-export type Reply = number | string | null | typeof nullArray | Status | MapReply | RedisError | ReadonlyArray<Reply>
+export type Reply =
+  | boolean
+  | number
+  | string
+  | null
+  | typeof nullArray
+  | Status
+  | MapReply
+  | RedisError
+  | ReadonlyArray<Reply>
 
 export const ok = new Status("OK")
 

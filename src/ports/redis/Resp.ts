@@ -146,6 +146,7 @@ export type Protocol = 2 | 3
 export const encode = (reply: Reply | Pushes, protocol: Protocol): string => {
   if (reply === null) return protocol === 3 ? "_\r\n" : "$-1\r\n"
   if (reply === nullArray) return protocol === 3 ? "_\r\n" : "*-1\r\n"
+  if (typeof reply === "boolean") return protocol === 3 ? `#${reply ? "t" : "f"}\r\n` : `:${Number(reply)}\r\n`
   if (typeof reply === "number") return `:${Number.isSafeInteger(reply) ? reply : BigInt(reply)}\r\n`
   if (typeof reply === "string") return `$${reply.length}\r\n${reply}\r\n`
   if (reply instanceof Status) return `+${oneLine(reply.text)}\r\n`

@@ -96,7 +96,7 @@ const serverCommands: ReadonlyMap<string, ServerCommand> = new Map(Object.entrie
       args.length === 0 ? [...commandTable.values()] : args.map((name) => commandTable.get(name.toUpperCase()) ?? null)
   ],
 
-  INFO: [-1, fromLayout(DiscoveryReplies.info)],
+  INFO: [-1, ({ client, failover }) => DiscoveryReplies.info(client, failover.layout(client.local))],
   ROLE: [1, fromLayout(DiscoveryReplies.role)],
   "CLUSTER INFO": [2, fromLayout(DiscoveryReplies.clusterInfo)],
   "CLUSTER MYID": [2, fromLayout(({ self }) => self.id)],

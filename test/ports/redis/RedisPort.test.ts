@@ -156,6 +156,18 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.deepStrictEqual(yield* ask("COMMAND", "INFO", "SET", "INCR"), [set, null])
     }))
 
+  it.effect("INFO reports standalone mode, or only the cluster flag to a client that may require it", () =>
+    Effect.gen(function*() {
+      const { ask } = yield* connect
+      const modes = Effect.map(ask("INFO"), (info) => String(info).match(/^(redis_mode|cluster_enabled):\w+/gm)?.join())
+      assert.strictEqual(yield* modes, "cluster_enabled:1")
+      yield* ask("CLIENT", "SETINFO", "LIB-NAME", "redis-py")
+      yield* ask("CLIENT", "SETINFO", "LIB-VER", "5.0.4")
+      assert.strictEqual(yield* modes, "cluster_enabled:1")
+      yield* ask("CLIENT", "SETINFO", "LIB-VER", "8.1.0")
+      assert.strictEqual(yield* modes, "redis_mode:standalone,cluster_enabled:0")
+    }))
+
   it.effect("the Redis port accepts subscriptions only to sentinel channels", () =>
     Effect.gen(function*() {
       const { ask, next } = yield* connect

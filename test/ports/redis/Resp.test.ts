@@ -100,3 +100,8 @@ it("A reply is encoded in the client's protocol version", () => {
   assert.strictEqual(encode(reply, 2), `${common}$-1\r\n*-1\r\n*2\r\n$1\r\na\r\n:1\r\n`)
   assert.strictEqual(encode(reply, 3), `${common}_\r\n_\r\n%1\r\n$1\r\na\r\n:1\r\n`)
 })
+
+it("A boolean reply is an integer in RESP2", () => {
+  assert.strictEqual(encode([true, false], 2), "*2\r\n:1\r\n:0\r\n")
+  assert.strictEqual(encode([true, false], 3), "*2\r\n#t\r\n#f\r\n")
+})

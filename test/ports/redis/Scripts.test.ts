@@ -20,6 +20,14 @@ describe("The script cache", () => {
     }
   )
 
+  it.effect("after redis.setresp(3), a missing key is nil instead of false, until the script ends", () =>
+    Effect.gen(function*() {
+      const { pipeline } = yield* connect()
+      const typeOfMissing = "return type(redis.call('get', 'a'))"
+      const replies = yield* pipeline(["EVAL", `redis.setresp(3) ${typeOfMissing}`, 0], ["EVAL", typeOfMissing, 0])
+      assert.deepStrictEqual(replies, ["nil", "boolean"])
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("SCRIPT FLUSH empties the script cache", () =>
     Effect.gen(function*() {
       const { ask, pipeline } = yield* connect()

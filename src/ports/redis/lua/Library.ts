@@ -248,8 +248,11 @@ const redis: Functions = {
   },
   log: () => [],
   replicate_commands: () => [true],
-  setresp: (args) => {
-    if (toNumber(args[0]) !== 2) throw unsupported("redis.setresp with another version than 2")
+  setresp: (args, runtime) => {
+    if (args.length !== 1) throw new ScriptError("redis.setresp() requires one argument.")
+    const protocol = Math.trunc(toNumber(args[0]) ?? 0)
+    if (protocol !== 2 && protocol !== 3) throw new ScriptError("RESP version must be 2 or 3.")
+    runtime.protocol = protocol
     return []
   }
 }

@@ -4,6 +4,7 @@
 import type { Budget } from "../CpuBudget.ts"
 import { unsupported } from "../Errors.ts"
 import { MapReply, nullArray, RedisError, type Reply, Status } from "../Reply.ts"
+import type { Protocol } from "../Resp.ts"
 import { tooDeep } from "./Expressions.ts"
 import { errorTextIn, libraryGlobal } from "./Library.ts"
 import { parse } from "./Parser.ts"
@@ -37,11 +38,12 @@ export class Script {
     const runtime: Runtime = {
       budget,
       depth: 0,
+      protocol: 2,
       global: (name) => name === "KEYS" ? keyTable : name === "ARGV" ? argTable : libraryGlobal(name),
-      redisCall: (words) => toValue(call(words))
+      redisCall: (words) => toValue(call(words), runtime.protocol)
     }
     try {
-      return toReply(this.#body({ value: [], outer: null, runtime }), budget, 0)
+      return toReply(this.#body({ value: [], outer: null, runtime }), runtime, 0)
     } catch (error) {
       // Long operator chains inside deep calls can exhaust the JavaScript stack within the other limits.
       if (error instanceof RangeError && error.message.includes("call stack")) throw tooDeep
@@ -51,12 +53,12 @@ export class Script {
   }
 }
 
-const toValue = (reply: Reply): Value => {
-  if (reply === null || reply === nullArray) return false
+const toValue = (reply: Reply, protocol: Protocol): Value => {
+  if (reply === null || reply === nullArray) return protocol === 3 ? undefined : false
   if (reply instanceof Status) return Table.withFields({ ok: reply.text })
   if (reply instanceof RedisError) return Table.withFields({ err: reply.message })
-  if (reply instanceof MapReply) return toValue(reply.entries.flat())
-  return typeof reply === "object" ? Table.of(reply.map(toValue)) : reply
+  if (reply instanceof MapReply) return toValue(reply.entries.flat(), protocol)
+  return typeof reply === "object" ? Table.of(reply.map((item) => toValue(item, protocol))) : reply
 }
 
 const replyDepthMax = 100
@@ -65,10 +67,12 @@ const replyDepthMax = 100
 const typedFields = ["double", "map", "set", "big_number", "verbatim_string"]
 
 /** Converts a Lua value to a reply. This is charged to the CPU budget, because shared tables can expand enormously. */
-const toReply = (value: Value, budget: Budget, depth: number): Reply => {
+const toReply = (value: Value, runtime: Runtime, depth: number): Reply => {
+  const { budget, protocol } = runtime
   budget.spend(1)
   if (typeof value === "number") return toInteger(value)
   if (typeof value === "string") return value
+  if (typeof value === "boolean" && protocol === 3) return value
   if (!(value instanceof Table)) return value === true ? 1 : null
   const [error, status] = [errorTextIn(value), value.get("ok")]
   if (error !== undefined) return new RedisError(error)
@@ -76,5 +80,5 @@ const toReply = (value: Value, budget: Budget, depth: number): Reply => {
   const typed = typedFields.find((field) => value.get(field) !== undefined)
   if (typed !== undefined) throw unsupported(`the field '${typed}' in the reply of a script`)
   if (depth === replyDepthMax) throw tooDeep
-  return Array.from({ length: value.length(budget) }, (_, at) => toReply(value.get(at + 1), budget, depth + 1))
+  return Array.from({ length: value.length(budget) }, (_, at) => toReply(value.get(at + 1), runtime, depth + 1))
 }

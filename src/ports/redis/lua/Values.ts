@@ -2,6 +2,7 @@
  * Lua values, and their conversions as Lua 5.1 defines them.
  */
 import type { Budget } from "../CpuBudget.ts"
+import type { Protocol } from "../Resp.ts"
 
 export type Value = undefined | boolean | number | string | Table | LuaFunction
 export type Values = ReadonlyArray<Value>
@@ -15,6 +16,8 @@ export interface Runtime {
   readonly redisCall: (words: ReadonlyArray<string>) => Value
   /** The number of function calls in progress. */
   depth: number
+  /** The version that `redis.setresp` selected, which determines how nulls and booleans are converted. */
+  protocol: Protocol
 }
 
 /** An error that a script can catch with `pcall`. Like `RedisError`, it has no stack trace. */

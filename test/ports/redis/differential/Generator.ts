@@ -52,6 +52,9 @@ const scripts: Words = [
    for _, key in ipairs(KEYS) do if redis.call('getrange', key, 0, 0) ~= ARGV[1]:sub(1, 1) then return false end end
    redis.call('mset', KEYS[1], ARGV[1], KEYS[2], ARGV[1]) end
    for _, key in ipairs(KEYS) do redis.call('pexpire', key, ARGV[2]) end return redis.status_reply('OK')`,
+  `redis.setresp(3) if ${compare} then return redis.call('del', KEYS[1]) end return redis.call('get', KEYS[2]) == nil`,
+  `redis.setresp(3) local set = redis.call('set', KEYS[1], ARGV[1], 'NX') local all = redis.call('mget', unpack(KEYS))
+   return {type(set), type(all[1]), type(all[2]), false, true, set}`,
   `redis.call('setnx', KEYS[1], ARGV[1]) error('after a write')`,
   `redis.call('del', KEYS[2]) return redis.call('expire', KEYS[1], 'never')`,
   `return {redis.call('get', KEYS[1]), redis.call('ttl', KEYS[2]), redis.call('type', KEYS[1]), KEYS[2]}`
@@ -218,7 +221,6 @@ class Generator {
       ["CLIENT", "GETREDIR"],
       script("redis.call('del', KEYS[1]) return redis.call('strlen', KEYS[1])"),
       script("redis.call('del', KEYS[1]) return cjson.encode({})"),
-      script("redis.setresp(3) return redis.call('get', KEYS[1]) == nil"),
       script("return pcall(function() return string.find('a', 'a') end)"),
       script("#!lua\nreturn 1"),
       script("return {double = 1.5}")

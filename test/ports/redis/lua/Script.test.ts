@@ -92,6 +92,10 @@ const scripts = [
   "return redis.sha1hex('\\195\\169')",
   "local a, t = 1, {} a, a = 2, 3 t[1], t[1] = 4, 5 return {a, t[1]}",
   "return select(2, pcall(redis.call, 'nosuch')):sub(1, 3)",
+  "redis.setresp(3) return {true, false, 1}",
+  "redis.setresp('3.5') return false",
+  "redis.setresp(3) redis.setresp(2) return false",
+  "return {pcall(redis.setresp, 1) or 0, pcall(redis.setresp) or 0, pcall(redis.setresp, 3, 3) or 0}",
   "local x = 'a' do local x = 'b' end return x"
 ]
 
@@ -125,7 +129,8 @@ describe("An invalid or unsupported script", () => {
     ["return pcall(string.match, 'a', 'a')", "Holdfast does not support the Lua function string.match"],
     ["local sort = table.sort pcall(sort, {})", "Holdfast does not support the Lua function table.sort"],
     ["redis.set_repl(1)", "Holdfast does not support the Lua function redis.set_repl"],
-    ["redis.setresp(3)", "Holdfast does not support redis.setresp"],
+    ["redis.setresp(4)", "RESP version must be 2 or 3"],
+    ["redis.setresp()", "requires one argument"],
     ["return tonumber('1', 99)", "base out of range"],
     ["return nil + 1", "attempt to perform arithmetic on a nil value"],
     ["return {} .. ''", "attempt to concatenate a table value"],
