@@ -55,9 +55,10 @@ const violations = {
   "unknown-kind": "unknown frame kind",
   "unexpected-frame": "unexpected frame",
   "unauthenticated": "authentication with the cluster key failed",
+  "tls-failed": "the TLS handshake failed",
   "untrusted": "the certificate is not signed by a CA in `tlsCaFile`",
   "name-mismatch": "the certificate has no name from `peerNames`",
-  "expired": "the certificate has expired or is not yet valid, according to this machine's clock",
+  "expired": "a certificate has expired or is not yet valid, according to this machine's clock",
   "truncated": "closed in the middle of a frame"
 }
 
@@ -65,6 +66,7 @@ const normalReasons = {
   "closed": "closed by the remote side",
   "reset": "reset by the remote side or the network",
   "idle-timeout": "no data received within the keep-alive timeout",
+  "tls-aborted": "closed during the TLS handshake; the peer's log has the reason",
   "handshake-timeout": "handshake timed out",
   "unreachable": "unreachable",
   "replaced": "replaced by a newer connection from the same node",

@@ -5,7 +5,8 @@
  * the messages, a send hands its bytes to the kernel before returning (unless the peer is slow), and Nagle's algorithm
  * is off.
  */
-import { Effect, Exit, FiberSet, Latch, Layer, Scope } from "effect"
+import { DateTime, Effect, Exit, FiberSet, Latch, Layer, Scope } from "effect"
+import type { X509Certificate } from "node:crypto"
 import * as Net from "node:net"
 import { formatAddress } from "../config/PeerList.ts"
 import type { ClusterKey } from "../net/ClusterKeyFile.ts"
@@ -18,7 +19,9 @@ import { defaultServerName } from "../net/TlsClientHelloHints.ts"
 import { authenticates, plainHost } from "../net/TlsIdentity.ts"
 import { ConnectionEnded, type Medium, type OpenWire, type Side, type Wire } from "./ByteTransport.ts"
 import type { LinkOptions } from "./Handshake.ts"
+import { firstExpiry } from "./keys/CertificateExpiry.ts"
 import { ClusterKeys } from "./keys/ClusterKeys.ts"
+import { certificatesIn } from "./keys/OperatorCertificate.ts"
 import type { Versions } from "./Preamble.ts"
 import { ourVersions } from "./ProtocolVersions.ts"
 import { type Address, Transport, TransportError } from "./Transport.ts"
@@ -195,11 +198,15 @@ export const startTls = Effect.fnUntraced(function*(
   const handshake = side === "dialer"
     ? Tls.dialNode(key, { socket: net, servername: defaultServerName, highWaterMark } as Tls.ConnectionOptions, verify)
     : Tls.accept(net, { context: contextOf(key), key, requestsCertificate: true, highWaterMark }, verify)
-  return yield* Effect.mapError(handshake, (cause) =>
-    cause instanceof ConnectionEnded
-      ? cause
-      : new ConnectionEnded({ reason: "unauthenticated", code: errorCode(cause) }))
+  return yield* Effect.mapError(handshake, (cause) => cause instanceof ConnectionEnded ? cause : tlsFailure(key, cause))
 })
+
+/** A peer that closes the connection has timed out or rejected the certificate, which is no protocol violation. */
+const tlsFailure = (key: ClusterKey, cause: Error): ConnectionEnded => {
+  const code = errorCode(cause)
+  if (/^(|ECONNRESET|EPIPE)$/.test(code ?? "")) return new ConnectionEnded({ reason: "tls-aborted" })
+  return new ConnectionEnded({ reason: key.authority === undefined ? "unauthenticated" : "tls-failed", code })
+}
 
 const verifyPeer = (key: ClusterKey, tls: Tls.TLSSocket): ConnectionEnded | null => {
   const certificate = tls.getPeerX509Certificate()
@@ -212,9 +219,25 @@ const verifyPeer = (key: ClusterKey, tls: Tls.TLSSocket): ConnectionEnded | null
     return new ConnectionEnded({ reason: "name-mismatch", code: names.slice(0, namesLengthMax) })
   }
   const code = String(tls.authorizationError)
-  return /CERT_(HAS_EXPIRED|NOT_YET_VALID)/.test(code)
-    ? new ConnectionEnded({ reason: "expired" })
-    : new ConnectionEnded({ reason: "untrusted", code })
+  if (code === "CERT_HAS_EXPIRED") {
+    return new ConnectionEnded({ reason: "expired", code: describeExpired(certificate, key.authority.certificates) })
+  }
+  return new ConnectionEnded(code === "CERT_NOT_YET_VALID" ? { reason: "expired" } : { reason: "untrusted", code })
 }
+
+/** Names the certificate that expired first. The peer's certificates are unverified, so their names are not quoted. */
+const describeExpired = (leaf: X509Certificate, caFile: string): string => {
+  const chain = [leaf]
+  for (let next = leaf.issuerCertificate; next && chain.length < chainLengthMax; next = next.issuerCertificate) {
+    chain.push(next)
+  }
+  const [peer, ca] = [firstExpiry(chain), firstExpiry(certificatesIn(caFile))]
+  const [what, { endsAtMillis }] = ca.endsAtMillis <= peer.endsAtMillis
+    ? [`the ${ca.what} in \`tlsCaFile\``, ca]
+    : ["the peer's certificate", peer]
+  return `${what} ended at ${DateTime.formatIso(DateTime.makeUnsafe(endsAtMillis))}`
+}
+
+const chainLengthMax = 8
 
 const namesLengthMax = 200

@@ -1,5 +1,5 @@
 /**
- * Tracks the expiry of the operator's certificate and of access keys. The metrics always show the dates, and the log
+ * Tracks the expiry of the operator's certificates and of access keys. The metrics always show the dates, and the log
  * warns 30 days, 7 days and 1 day in advance.
  */
 import { Clock, DateTime, Effect, Layer } from "effect"
@@ -24,7 +24,9 @@ export const expiriesOf = (
   nowMillis: number
 ): ReadonlyArray<Expiry> => {
   const expiries: Array<Expiry> = []
-  for (const [what, { endsAtMillis }] of files) if (endsAtMillis !== null) expiries.push({ what, endsAtMillis })
+  for (const [what, { expiry }] of files) {
+    if (expiry !== null) expiries.push({ what, endsAtMillis: expiry.endsAtMillis })
+  }
   for (const { keys, name } of accounts) {
     const [last] = keys.toSorted((one, other) => (other.endsAt ?? Infinity) - (one.endsAt ?? Infinity))
     if (last === undefined || last.endsAt === null || last.endsAt <= nowMillis - 7 * dayMillis) continue

@@ -7,13 +7,14 @@ import { createPrivateKey, X509Certificate } from "node:crypto"
 import { isIP } from "node:net"
 import { contextWith, type MinVersion, type SecureContext } from "../../net/SecureContexts.ts"
 import { TransportError } from "../Transport.ts"
+import { type CertificateExpiry, firstExpiry } from "./CertificateExpiry.ts"
 import { type Options, watch } from "./WatchedKeyFiles.ts"
 
 export interface Certificate {
   readonly context: SecureContext
   /** Whether the certificate is valid for this host name or IP address. */
   readonly isFor: (host: string) => boolean
-  readonly endsAtMillis: number
+  readonly expiry: CertificateExpiry
   /** The private key and the certificate chain, in PEM format. */
   readonly privateKey: string
   readonly chain: string
@@ -47,7 +48,7 @@ export const certificateFiles = ({ certFile, keyFile, minVersion }: CertificateF
       parse(chain, privateKey, minVersion),
       (reason) => new TransportError({ message: `the certificate ${certFile} and its key ${keyFile}: ${reason}` })
     ),
-  endsAtMillis: ({ endsAtMillis }) => endsAtMillis,
+  expiry: ({ expiry }) => expiry,
   refused: Effect.logWarning("Cannot use the new certificate; keeping the previous one")
 })
 
@@ -70,7 +71,7 @@ export const parse = (
     try: () => ({
       context: contextWith(privateKey, chain, minVersion),
       isFor: (host: string) => coversHost(leaf, host),
-      endsAtMillis: leaf.validToDate.getTime(),
+      expiry: firstExpiry(certificates),
       privateKey,
       chain,
       minVersion

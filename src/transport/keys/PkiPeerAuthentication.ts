@@ -6,6 +6,7 @@
 import { Effect, Result } from "effect"
 import { type Authority, type ClusterKey, pinOf } from "../../net/ClusterKeyFile.ts"
 import { TransportError } from "../Transport.ts"
+import { firstExpiry } from "./CertificateExpiry.ts"
 import { type CertificateFiles, certificatesIn, parse } from "./OperatorCertificate.ts"
 import type { Options } from "./WatchedKeyFiles.ts"
 
@@ -36,6 +37,7 @@ export const authorityFiles = (
         new TransportError({ message: `the certificate ${certFile} and its key ${keyFile}: ${reason}` })
     })
   },
+  expiry: ([key]) => firstExpiry(certificatesIn(key!.authority!.certificates)),
   refused: Effect.logWarning("Cannot use the new peer certificates; keeping the previous ones")
 })
 

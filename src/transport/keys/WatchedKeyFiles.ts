@@ -11,13 +11,14 @@ import { pemOf } from "../../config/ConfigFile.ts"
 import { describeReadError } from "../../config/KeyFileErrors.ts"
 import { TransportError } from "../Transport.ts"
 import { makeWarningDedup } from "../WarningDedup.ts"
+import type { CertificateExpiry } from "./CertificateExpiry.ts"
 
 /** The status of one set of files. */
 export interface FileState {
   /** The files on disk are unusable, so the node is using their previous contents. */
   isRefused: boolean
-  /** The certificate's expiry time in Unix milliseconds; null for keys that do not expire. */
-  endsAtMillis: number | null
+  /** Null for keys that do not expire. */
+  expiry: CertificateExpiry | null
 }
 
 /** The status of each set of files, for metrics. */
@@ -37,7 +38,7 @@ export interface Options<A> {
   readonly files: ReadonlyArray<{ readonly name: string; readonly path: string }>
   /** Parses the files' contents. Errors must not include those contents. */
   readonly parse: (...texts: ReadonlyArray<string>) => Result.Result<A, TransportError>
-  readonly endsAtMillis?: (content: A) => number
+  readonly expiry?: (content: A) => CertificateExpiry
   /** Logs that the new files are unusable. */
   readonly refused: Effect.Effect<void>
 }
@@ -52,12 +53,12 @@ export interface Watched<A> {
 export const open = Effect.fnUntraced(
   function*<A>(options: Options<A>): Effect.fn.Return<Watched<A>, TransportError> {
     const warnings = makeWarningDedup()
-    const state: FileState = { isRefused: false, endsAtMillis: null }
+    const state: FileState = { isRefused: false, expiry: null }
     let content = yield* read(options, null)
     const setContent = (next: Content<A>): A => {
       content = next
       state.isRefused = false
-      state.endsAtMillis = options.endsAtMillis?.(next.value) ?? null
+      state.expiry = options.expiry?.(next.value) ?? null
       return next.value
     }
     setContent(content)

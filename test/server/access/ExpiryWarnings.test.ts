@@ -16,8 +16,11 @@ const hasExpired = "A certificate or access key has expired: replace it"
 it.effect("The expiry of a certificate or an account is logged 30 days, 7 days and 1 day in advance", () => {
   const logs = makeLogs()
   const files = new Map([
-    ["certificate", { isRefused: false, endsAtMillis: 40 * day }],
-    ["cluster-key", { isRefused: false, endsAtMillis: null }]
+    ["certificate", {
+      isRefused: false,
+      expiry: { what: "certificate", endsAtMillis: 40 * day, overdueAtMillis: 32 * day }
+    }],
+    ["cluster-key", { isRefused: false, expiry: null }]
   ])
   return Effect.gen(function*() {
     const { changeAccess } = yield* RaftNode

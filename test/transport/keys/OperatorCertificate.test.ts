@@ -11,12 +11,13 @@ import { certificateFiles, parse } from "../../../src/transport/keys/OperatorCer
 import { FileStates, open, ReloadRequested, watch } from "../../../src/transport/keys/WatchedKeyFiles.ts"
 import { directory } from "../../cli/support/Directory.ts"
 import { makeLogs } from "../Logs.ts"
+import { authority } from "./Pki.ts"
 
 const [first, second] = [newKey(["locks.example.com", "*.eu.example.com", "10.0.0.1"]), newKey([])]
 
 describe("A certificate", () => {
   it("a certificate is valid for its DNS names and IP addresses", () => {
-    const { endsAtMillis, isFor } = Result.getOrThrow(parse(first.certificate + second.certificate, first.privateKey))
+    const { expiry, isFor } = Result.getOrThrow(parse(first.certificate + second.certificate, first.privateKey))
     const names = [
       "locks.example.com",
       "a.eu.example.com",
@@ -28,7 +29,16 @@ describe("A certificate", () => {
       ""
     ]
     assert.deepStrictEqual(names.map(isFor), [true, true, true, false, false, false, false, false])
-    assert.strictEqual(new Date(endsAtMillis).getUTCFullYear(), 9999)
+    assert.strictEqual(new Date(expiry.endsAtMillis).getUTCFullYear(), 9999)
+  })
+
+  it("a chain expires with its first certificate to expire, and is overdue two weeks earlier", () => {
+    const { expiry } = Result.getOrThrow(parse(first.certificate + authority, first.privateKey))
+    assert.deepStrictEqual(expiry, {
+      what: "CA certificate \"CN=authority\"",
+      endsAtMillis: Date.parse("2126-11-29T15:03:23Z"),
+      overdueAtMillis: Date.parse("2126-11-15T15:03:23Z")
+    })
   })
 
   it("a certificate may share a file with its key", () => {

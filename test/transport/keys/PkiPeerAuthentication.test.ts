@@ -47,14 +47,27 @@ const link = Effect.fnUntraced(function*(one: Pair, other: Pair, by = authority)
   return [dialed, accepted].map((end) => Result.isSuccess(end) ? "linked" : end.failure.message)
 }, Effect.scoped)
 
+const expired = "a certificate has expired or is not yet valid, according to this machine's clock"
+
 describe("Nodes with certificates from one CA", () => {
+  it("the expiry of a CA file is that of its first certificate to expire", () => {
+    const { expiry, parse } = authorityFiles(files)
+    const keys = Result.getOrThrow(parse(authority + ended.certificate, a.certificate, a.privateKey))
+    assert.strictEqual(new Date(expiry!(keys).endsAtMillis).getUTCFullYear(), 2021)
+  })
+
   it.live("nodes connect only if each has an unexpired certificate from the CA with an allowed name", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* link(a, b), ["linked", "linked"])
       const reasons: ReadonlyArray<readonly [Pair, string]> = [
         [web, "the certificate has no name from `peerNames` (DNS:www.test, URI:spiffe://test/ann)"],
         [foreign, "the certificate is not signed by a CA in `tlsCaFile` (UNABLE_TO_GET_ISSUER_CERT_LOCALLY)"],
-        [ended, "the certificate has expired or is not yet valid, according to this machine's clock"]
+        [
+          ended,
+          `${expired} (the peer's certificate ended at ${
+            new X509Certificate(ended.certificate).validToDate.toISOString()
+          })`
+        ]
       ]
       for (const [other, reason] of reasons) {
         assert.strictEqual((yield* link(other, a))[1], reason)
