@@ -1,0 +1,70 @@
+/**
+ * Tests the disk fault injector on a small program, so that a test of a slow node cannot pass on a healthy disk.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { join } from "node:path"
+import { run, untilPrints } from "./Holdfast.ts"
+import * as SlowDisk from "./SlowDisk.ts"
+import { tempDir } from "./TestCluster.ts"
+import { until } from "./Until.ts"
+
+const script = `
+  const fs = require("node:fs")
+  const file = fs.openSync(process.argv[1], "w+")
+  const step = (name, call) => { fs.writeSync(1, name + " "); call() }
+  step("write", () => fs.writeSync(file, "x"))
+  step("sync", () => fs.fdatasyncSync(file))
+  step("read", () => fs.readSync(file, Buffer.alloc(1), 0, 1, 0))
+  fs.writeSync(1, "done")`
+
+const start = Effect.fnUntraced(function*(delays: SlowDisk.Delays, isOnDisk = true) {
+  const directory = yield* tempDir
+  const disk = yield* SlowDisk.make()
+  yield* disk.delay(delays)
+  const file = join(isOnDisk ? directory : yield* tempDir, "file")
+  const args = [script, file, `--data-dir=${directory}`]
+  return { disk, program: yield* run(args, { program: [process.execPath, "--eval"], within: disk.within }) }
+})
+
+const untilDelayed = (disk: SlowDisk.SlowDisk, kind: keyof SlowDisk.Delays) =>
+  until(`a ${kind} is delayed`, Effect.map(disk.delayedCalls, (calls) => calls[kind] > 0 ? calls : null))
+
+const obstacle = SlowDisk.obstacle()
+
+describe.skipIf(obstacle !== null)(`A slow disk${obstacle === null ? "" : ` (skipped: ${obstacle})`}`, () => {
+  for (const kind of ["write", "sync", "read"] as const) {
+    it.live(`blocks a hung ${kind}, and no other call, until the disk is healed`, () =>
+      Effect.gen(function*() {
+        const { disk, program } = yield* start({ [kind]: Infinity })
+        assert.deepStrictEqual(yield* untilDelayed(disk, kind), { sync: 0, write: 0, read: 0, [kind]: 1 })
+        yield* untilPrints(program, new RegExp(kind))
+        yield* Effect.sleep(100)
+        assert.match(program.stdout(), new RegExp(`${kind} $`))
+        yield* disk.heal
+        yield* program.ended
+        assert.strictEqual(program.stdout(), "write sync read done")
+      }))
+  }
+
+  it.live("completes a delayed call without being healed", () =>
+    Effect.gen(function*() {
+      const { disk, program } = yield* start({ sync: 20, write: 20, read: 20 })
+      assert.strictEqual((yield* program.ended).code, 0)
+      assert.deepStrictEqual(yield* disk.delayedCalls, { sync: 1, write: 1, read: 1 })
+    }))
+
+  it.live("does not delay files in other directories", () =>
+    Effect.gen(function*() {
+      const { program } = yield* start({ sync: Infinity, write: Infinity, read: Infinity }, false)
+      assert.strictEqual((yield* program.ended).code, 0)
+    }))
+
+  it.live("lets SIGKILL end a process whose sync hangs", () =>
+    Effect.gen(function*() {
+      const { disk, program } = yield* start({ sync: Infinity })
+      yield* untilDelayed(disk, "sync")
+      yield* program.kill("SIGKILL")
+      assert.strictEqual((yield* program.ended).signal, "SIGKILL")
+    }))
+})
