@@ -14,19 +14,15 @@ import { encrypted } from "./encrypted/Command.ts"
 import { failover } from "./failover/Command.ts"
 import { full } from "./full/Command.ts"
 import { http } from "./http/Command.ts"
-import { page } from "./page/Command.ts"
 import { peers } from "./peers/Command.ts"
-import { profile } from "./profile/Command.ts"
 import { scale } from "./scale/Command.ts"
-import { snapshot } from "./snapshot/Command.ts"
 import { sweep } from "./sweep/Command.ts"
 import { throughput } from "./throughput/Command.ts"
-import { watching } from "./watching/Command.ts"
 
 throughput.pipe(
   Command.withSubcommands([
-    { group: "Compare", commands: [cost, encrypted, http, peers, watching] },
-    { group: "Analyze", commands: [page, profile, scale, snapshot, sweep] },
+    { group: "Compare", commands: [cost, encrypted, http, peers] },
+    { group: "Analyze", commands: [scale, sweep] },
     { group: "Inject faults", commands: [budgets, chaos, failover, full] },
     { group: "Write docs/performance/report.md", commands: [all, report] }
   ]),

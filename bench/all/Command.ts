@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- all` runs the benchmarks behind the generated sections of `docs/performance/report.md`, one after
- * another. It writes the figures, plots and tables into `docs/`. It takes about twenty minutes on an idle machine. A
- * part that fails is reported and keeps its previous figures.
+ * another. It writes the figures to `figures.json`, and the plots and tables into `docs/`. It takes about 45 minutes on
+ * an idle machine. A part that fails is reported and keeps its previous figures.
  */
 import { Cause, Console, Effect, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
@@ -11,7 +11,6 @@ import * as Http from "../http/Http.ts"
 import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
 import * as Peers from "../peers/Peers.ts"
-import * as Profile from "../profile/Profile.ts"
 import * as Page from "../report/Page.ts"
 import * as Scale from "../scale/Scale.ts"
 import * as Sweep from "../sweep/Sweep.ts"
@@ -25,17 +24,12 @@ const flags = {
     Flag.atLeast(0)
   ),
   percent: Flags.percent("of the `scale` part"),
-  runs: Flags.runs(5),
-  directory: Flag.String("directory").pipe(
-    Flag.withDescription("Directory for the CPU profiles (default .bench-profiles)"),
-    Flag.withDefault(".bench-profiles")
-  )
+  runs: Flags.runs(5)
 }
 
 interface Options {
   readonly percent: number
   readonly runs: number
-  readonly directory: string
 }
 
 interface Measurement<P extends Figures.Part> {
@@ -92,11 +86,6 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     command: "npm run bench -- sweep --seconds 1",
     seconds: Sweep.defaults.seconds,
     measure: ({ runs }, seconds) => Sweep.measure({ ...Sweep.defaults, seconds, runs })
-  },
-  profile: {
-    command: "npm run bench -- profile --seconds 3",
-    seconds: 3,
-    measure: ({ directory }, seconds) => Profile.measure({ directory, loads: Profile.loads, seconds })
   }
 }
 
@@ -122,7 +111,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, option
   // Save after each part, so that a later failure does not lose it.
   Figures.write({ ...Figures.read(), [part]: taken })
   yield* Effect.sync(() => Page.write(Figures.read()))
-  execFileSync(process.execPath, ["scripts/format/main.ts", "docs/performance/figures.json"])
+  execFileSync(process.execPath, ["scripts/format/main.ts", "bench/all/figures.json"])
 })
 
 const failed = (part: Figures.Part, cause: Cause.Cause<unknown>) => {

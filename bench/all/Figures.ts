@@ -2,11 +2,10 @@
  * The raw figures behind the performance pages. Each part is stored with its command, the machine, the load average
  * before and after, and every run.
  */
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import type * as Http from "../http/Http.ts"
 import type { Machine } from "../lib/Machine.ts"
 import type { Row } from "../peers/Peers.ts"
-import type { Profiled } from "../profile/Profile.ts"
 import type * as Scale from "../scale/Scale.ts"
 import type { Point } from "../sweep/Sweep.ts"
 import type { PairedRuns } from "../throughput/Targets.ts"
@@ -19,10 +18,9 @@ export interface Results {
   readonly zones: ReadonlyArray<Row>
   readonly scale: Scale.Results
   readonly sweep: ReadonlyArray<Point>
-  readonly profile: ReadonlyArray<Profiled>
 }
 
-export const parts = ["throughput", "peers", "zones", "http", "scale", "profile", "sweep"] as const
+export const parts = ["throughput", "peers", "zones", "http", "scale", "sweep"] as const
 export type Part = typeof parts[number]
 
 export interface Taken<Result> {
@@ -38,10 +36,7 @@ export interface Taken<Result> {
 
 export type Figures = { readonly [P in Part]?: Taken<Results[P]> }
 
-/** The directory of the figures and plots. */
-export const folder = new URL("../../docs/performance/", import.meta.url)
-
-const file = new URL("figures.json", folder)
+const file = new URL("figures.json", import.meta.url)
 
 /** Parts that have not been measured are absent. */
 export const read = (): Figures => {
@@ -56,6 +51,5 @@ export const read = (): Figures => {
 /** Rounds to five significant digits, which exceeds the precision of any measurement. */
 export const write = (figures: Figures): void => {
   const rounded = (_: string, value: unknown) => typeof value === "number" ? Number(value.toPrecision(5)) : value
-  mkdirSync(folder, { recursive: true })
   writeFileSync(file, `${JSON.stringify(figures, rounded, 1)}\n`)
 }

@@ -3,10 +3,11 @@
  * draws the plots. Handwritten text outside the markers, and report sections without measurements, are left unchanged.
  */
 import { readFileSync, writeFileSync } from "node:fs"
-import { type Figures, folder } from "../all/Figures.ts"
+import type { Figures } from "../all/Figures.ts"
 import * as Plots from "./Plots.ts"
 import * as Sections from "./Sections.ts"
 
+const folder = new URL("../../docs/performance/", import.meta.url)
 const summaryPage = new URL("../performance.md", folder)
 const reportPage = new URL("report.md", folder)
 

@@ -6,8 +6,6 @@ import { loads as httpLoads } from "../http/Http.ts"
 import { spread } from "../lib/Measured.ts"
 import { own } from "../peers/holdfast/Holdfast.ts"
 import { ratioTo } from "../peers/Ratios.ts"
-import { processes } from "../profile/Profile.ts"
-import { layerRows } from "../profile/Text.ts"
 import { rowsOf, startRows } from "../scale/Text.ts"
 import { figure, number, source, table } from "./Markdown.ts"
 
@@ -50,8 +48,7 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
   ...section("peers", figures.peers, peers),
   ...section("zones", figures.zones, peersTable),
   ...section("scale", figures.scale, scale),
-  ...section("sweep", figures.sweep, sweep),
-  ...section("profile", figures.profile, profile)
+  ...section("sweep", figures.sweep, sweep)
 ]
 
 const section = <R>(name: string, taken: Taken<R> | undefined, of: (results: R) => string) =>
@@ -134,11 +131,3 @@ const sweepTable = (points: Results["sweep"]): string =>
       return [`${nodes}`, number(workers, 0), ...cells(runs), number(spread(micros).median, 1)]
     })
   )
-
-const profile = (profiles: Results["profile"]): string =>
-  profiles.map((profiled) =>
-    [
-      `${profiled.load}, ${number(profiled.perSecond, 0)} cycles/s while profiling; µs per cycle:`,
-      table(["component", ...processes], layerRows(profiled))
-    ].join("\n\n")
-  ).join("\n\n")
