@@ -9,6 +9,7 @@ import { Array as Arr, Data, Effect, type SchemaIssue, type Scope, Stream } from
 import type { RpcMessage, RpcSerialization } from "effect/rpc"
 import type { Socket } from "node:net"
 import { frameBodies, framed, keepAliveFrame, type StreamVersion } from "../../api/rpc/Wire.ts"
+import { BoundedWriter } from "../../net/BoundedWriter.ts"
 import { closeGracefully } from "../../net/ConnectionLimiter.ts"
 import type { FramingError } from "../../net/Framing.ts"
 import { identityOf, type TlsIdentity } from "../../net/TlsIdentity.ts"
@@ -45,6 +46,7 @@ type Request = RpcMessage.FromClientEncoded
 
 export class RpcConnection {
   readonly #net: Socket
+  readonly #writer: BoundedWriter
   readonly #options: RpcConnectionOptions
   readonly #parser: RpcSerialization.Parser
   readonly #identity: TlsIdentity
@@ -60,6 +62,7 @@ export class RpcConnection {
 
   constructor(net: Socket, options: RpcConnectionOptions) {
     this.#net = net
+    this.#writer = new BoundedWriter(net, options.limits.unreadBytesMax)
     this.#options = options
     this.#parser = options.serialization.makeUnsafe()
     this.#identity = identityOf(net)
@@ -71,7 +74,7 @@ export class RpcConnection {
     version: StreamVersion,
     { decode, open }: ClientStreams["Service"]
   ): Effect.Effect<void, E | FramingError | SchemaIssue.Issue, Scope.Scope> {
-    const send = (outcomes: Uint8Array) => this.#write(framed(outcomes))
+    const send = (outcomes: Uint8Array) => this.#writer.write(framed(outcomes))
     const bodyBytesMax = this.#isUnauthorized ? unauthenticatedBytesMax : frameBytesMax
     // Each chunk of the stream is one frame. `runForEachArray` saves the loop that `runForEach` would start for it.
     const batches = bytes.pipe(
@@ -103,7 +106,7 @@ export class RpcConnection {
     if (message._tag === "Exit") this.#requestsInFlight -= 1
     if (!this.#net.writable) return
     const bytes = this.#parser.encode(message)
-    if (bytes !== undefined) this.#write(bytes)
+    if (bytes !== undefined) this.#writer.write(bytes)
   }
 
   /** Destroys the connection when no message arrives within the timeout. */
@@ -121,6 +124,7 @@ export class RpcConnection {
 
   /** Closes the connection after its pending writes. */
   close(): void {
+    this.#writer.flush()
     closeGracefully(this.#net)
   }
 
@@ -145,7 +149,7 @@ export class RpcConnection {
   /** Returns whether a frame is a keep-alive, and echoes keep-alives. Every frame resets the idle timeout. */
   #isKeepAlive(body: Uint8Array): boolean {
     this.#isActive = true
-    if (body.length === 0) this.#write(keepAliveFrame)
+    if (body.length === 0) this.#writer.write(keepAliveFrame)
     else this.#options.traffic.rpcRequests += 1
     return body.length === 0
   }
@@ -189,12 +193,6 @@ export class RpcConnection {
     this.#requestsInFlight += 1
     this.#options.traffic.rpcRequests += 1
     return this.#requestsInFlight <= this.#options.limits.requestsMax
-  }
-
-  #write(bytes: Uint8Array | string): void {
-    if (!this.#net.writable) return
-    this.#net.write(bytes)
-    if (this.#net.writableLength > this.#options.limits.unreadBytesMax) this.#net.destroy()
   }
 }
 
