@@ -72,7 +72,7 @@ export class TestClient extends Context.Service<TestClient, {
   readonly loseAnswers: (count: number) => Effect.Effect<void>
   /**
    * Runs an acquire and interrupts it in the same event-loop turn in which the grant arrives. `first` selects whether
-   * the grant or the interruption comes first. Dies if the lock is not free.
+   * the grant or the interruption comes first. Returns after the client has cleaned up. Dies if the lock is not free.
    */
   readonly raceGrantWithCancel: <A, E, R>(
     acquire: Effect.Effect<A, E, R>,
@@ -124,5 +124,16 @@ const raceGrantWithCancel = Effect.fnUntraced(function*<A, E, R>(
   if (first === "grant") connection.deliverResponses()
   fiber.interruptUnsafe()
   connection.deliverResponses()
-  return yield* Fiber.await(fiber)
+  return yield* Effect.tap(Fiber.await(fiber), () => untilQuiet(connection))
 }, (effect, connection) => Effect.ensuring(effect, Effect.sync(() => connection.deliverResponses())))
+
+/** A client that is cleaning up sends its next request within a few turns of the last one. */
+const quietTurns = 10
+
+/** Yields until the client has stopped sending requests. The clock need not advance. */
+const untilQuiet = Effect.fnUntraced(function*(connection: TestConnection) {
+  for (let turn = 0, sent = -1; turn < turnsMax && sent !== connection.batchesSent; turn += quietTurns) {
+    sent = connection.batchesSent
+    yield* Effect.replicateEffect(Effect.yieldNow, quietTurns, { discard: true })
+  }
+})

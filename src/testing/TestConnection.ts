@@ -23,6 +23,8 @@ export class TestConnection {
   isCut = false
   /** How many of the next responses are dropped. */
   responsesToDrop = 0
+  /** The number of request batches that have reached the cluster. */
+  batchesSent = 0
   #holds: ((outcomes: Outcomes) => boolean) | null = null
   readonly #held: Array<() => void> = []
   #hasGrant = false
@@ -113,7 +115,10 @@ export const makeTransport = (
     return {
       address,
       send: (groups) =>
-        Effect.andThen(connection.sending.await, Effect.sync(() => operate(BatchCodec.batch.encode(groups)))),
+        Effect.map(connection.sending.await, () => {
+          connection.batchesSent += 1
+          operate(BatchCodec.batch.encode(groups))
+        }),
       ended: Deferred.await(link)
     }
   })

@@ -176,7 +176,6 @@ describe("TestClient", () => {
       const locks = yield* LockClient
       const exit = yield* raceGrantWithCancel(Effect.scoped(Effect.andThen(locks.acquire("a"), Effect.never)), first)
       assert.isTrue(Exit.hasInterrupts(exit))
-      yield* TestClock.adjust(1)
       const { holders, queueLength } = yield* cluster.look("a")
       assert.deepStrictEqual({ holders, queueLength }, { holders: [], queueLength: 0 })
       assert.strictEqual(yield* (yield* locks.acquire("a")).token, 2)
