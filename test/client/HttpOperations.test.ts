@@ -98,6 +98,27 @@ describe("A renewal that changes the TTL over HTTP", () => {
     }))
 })
 
+it.effect.each([502, 404])(
+  "a proxy's own %i page does not make the client treat the nodes as release 0.1",
+  (status) =>
+    Effect.gen(function*() {
+      const paths: Array<string> = []
+      const fakeFetch: typeof fetch = (url) => {
+        paths.push(new URL(String(url)).pathname)
+        const body = { alive: true, ttlMs: 1000, expiresInMs: 1000 }
+        const fromNode = Response.json(body, { headers: { "holdfast-api": "3" } })
+        return Promise.resolve(paths.length === 2 ? new Response("<html>", { status }) : fromNode)
+      }
+      const renewal = { _tag: "RenewSession", id: 1 } as const
+      yield* Effect.gen(function*() {
+        const node = yield* probeVersion(yield* makeApiClient("http://127.0.0.1:8081"))
+        yield* Effect.flip(outcomeOf(node, { session, operations: [renewal] }, renewal))
+        yield* outcomeOf(node, { session, operations: [renewal] }, renewal)
+      }).pipe(Effect.provideService(FetchHttpClient.Fetch, fakeFetch))
+      assert.deepStrictEqual(paths, ["/healthz", "/v1/sessions/renew", "/v1/sessions/renew"])
+    })
+)
+
 /** Nodes behind one address that return these responses in order and record the requests. */
 const makeBalancer = (responses: ReadonlyArray<readonly [version: 1 | 2, status: number, body: object]>) => {
   const requests: Array<string> = []

@@ -1,8 +1,13 @@
 /**
- * The RPC transport reports a malformed leader address as an unreachable node instead of crashing.
+ * The RPC transport reports a malformed leader address as an unreachable node instead of crashing, and does
+ * not take a node that sends no first frame for the first release.
  */
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Deferred, Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
+import { once } from "node:events"
+import { type AddressInfo, createServer, type Socket } from "node:net"
+import { preamble, streamPreamble } from "../../src/api/rpc/Wire.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 
@@ -15,3 +20,43 @@ it.effect.each(["::1:7081", "", "leader"])(
       assert.deepInclude(rejected, { _tag: "NoAnswer", address, why: "invalid address" })
     }).pipe(Effect.scoped, Effect.provide(RpcTransport.layer([])))
 )
+
+/** Connects to a server that sends its preamble and no frame. Returns the error and the preambles that it received. */
+const connectWithoutFrame = Effect.fnUntraced(function*(then: (socket: Socket) => void) {
+  const preambles: Array<string> = []
+  const greeted = Deferred.makeUnsafe<void>()
+  const server = createServer((socket) => {
+    socket.on("error", () => {}).write(preamble)
+    socket.once("data", (bytes: Buffer) => {
+      preambles.push(bytes.subarray(0, preamble.length).toString())
+      then(socket)
+      Deferred.doneUnsafe(greeted, Effect.void)
+    })
+  })
+  yield* Effect.addFinalizer(() => Effect.sync(() => server.close()))
+  yield* Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening"))
+  const { connect } = yield* ClientTransport
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const failure = yield* Effect.forkChild(Effect.flip(connect(address, () => {})))
+  yield* Deferred.await(greeted)
+  return { failure, preambles }
+}, Effect.provide(RpcTransport.layer([])))
+
+const text = (bytes: Uint8Array) => Buffer.from(bytes).toString()
+
+it.effect("a node whose first frame times out is not retried with the first release's protocol", () =>
+  Effect.gen(function*() {
+    const { failure, preambles } = yield* connectWithoutFrame(() => {})
+    // Lets the client read the server's preamble.
+    yield* TestClock.withLive(Effect.sleep(20))
+    yield* TestClock.adjust(3_000)
+    assert.strictEqual((yield* Fiber.join(failure)).why, "no response within 3 s")
+    assert.deepStrictEqual(preambles, [text(streamPreamble(2))])
+  }))
+
+it.effect("a node that closes the connection is not retried with that protocol unless it reports release 0.1", () =>
+  Effect.gen(function*() {
+    const { failure, preambles } = yield* connectWithoutFrame((socket) => socket.end())
+    yield* Fiber.join(failure)
+    assert.deepStrictEqual(preambles, [text(streamPreamble(2)), text(preamble)])
+  }))

@@ -11,9 +11,10 @@ import {
   keyFromEnv,
   readKeyFile
 } from "../../client/transport/AccessKeyFromEnv.ts"
-import { withTrustRoots } from "../../client/transport/TrustRoots.ts"
+import { unverifiedWarning, withTrustRoots } from "../../client/transport/TrustRoots.ts"
 import { pemOf } from "../../config/ConfigFile.ts"
 import { parse } from "../../net/ClusterKeyFile.ts"
+import { warn } from "../output/Print.ts"
 
 export const credentialsFromEnv = (variables: Readonly<Record<string, string | undefined>>): CredentialsLookup => {
   const given = (name: string) => variables[name] === "" ? undefined : variables[name]
@@ -26,7 +27,14 @@ export const credentialsFromEnv = (variables: Readonly<Record<string, string | u
   // Without a CA file, these variables may just name a node's HTTPS certificate, which is not a client credential.
   const [certFile, ownKeyFile] = [given("HOLDFAST_TLS_CERT_FILE"), given("HOLDFAST_TLS_KEY_FILE")]
   const isOperator = given("HOLDFAST_CA_FILE") !== undefined && certFile !== undefined && ownKeyFile !== undefined
-  return isOperator ? fromCertificate(certFile, ownKeyFile) : Effect.succeed([])
+  if (isOperator) return fromCertificate(certFile, ownKeyFile)
+  let mustWarn = given("HOLDFAST_CA_FILE") !== undefined
+  return Effect.gen(function*() {
+    const isFirst = mustWarn
+    mustWarn = false
+    if (isFirst) yield* warn(unverifiedWarning)
+    return []
+  })
 }
 
 /** Loads an operator's client certificate, for a cluster that uses a PKI instead of a cluster key. */

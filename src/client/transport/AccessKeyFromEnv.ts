@@ -1,18 +1,20 @@
 /**
  * Reads the access key from `HOLDFAST_KEY`, or from the file named by `HOLDFAST_KEY_FILE`. CLI commands always use this
- * key. A client without a `key` option uses the key only after a node has required authentication.
+ * key. A client without a `key` option uses the key only after a node has required authentication. With an
+ * identity token and a CA, that client verifies every node from the start, whether or not it sends the token.
  */
 import { Config, Effect, Layer, Option, Result, Stream } from "effect"
 import type { Buffer } from "node:buffer"
 import { readFile, stat } from "node:fs/promises"
+import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
 import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import * as ConfigFile from "../../config/ConfigFile.ts"
 import { describeReadError } from "../../config/KeyFileErrors.ts"
-import { CredentialsError, type NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
+import { CredentialsError, NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.ts"
 import { ClientTransport } from "./ClientTransport.ts"
 import { untrustedCertificate } from "./ConnectionErrorHints.ts"
 import { authenticated, type Credentials, credentialsFromKey, CurrentCredentials } from "./Credentials.ts"
-import { withTrustRoots } from "./TrustRoots.ts"
+import { caFile, unverifiedWarning, withTrustRoots } from "./TrustRoots.ts"
 
 export type CredentialsLookup = Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>
 
@@ -97,43 +99,103 @@ const isBlankFile = (path: string): Effect.Effect<boolean> =>
     stat(path).then((stats) => stats.isFile() && readFile(path, "utf8").then((text) => text.trim() === ""))
   ).pipe(Effect.orElseSucceed(() => false))
 
+/**
+ * Creates the lookup of the credentials with which a client verifies nodes while it sends no key. The result is null
+ * unless there is a CA and the environment has had an identity token, so a token file that is briefly missing never
+ * turns verification off.
+ */
+const makeVerification = (ca: string | undefined) => {
+  let token: string | null = null
+  return Effect.gen(function*() {
+    if (ca === undefined && (yield* caFile) === "") return null
+    const { HOLDFAST_KEY: key = "", HOLDFAST_KEY_FILE: file = "" } = yield* variables
+    // A pipe may contain a token, but reading it here would consume the key.
+    if (key === "" && (yield* isSpecialFile(file))) return "with the key"
+    const text = key === "" ? yield* Effect.orElseSucceed(readKeyText(file), () => "") : key
+    if (isIdentityToken(text.trim())) token = text.trim()
+    if (token === null) return null
+    const withToken = withTrustRoots({ ...anonymous, key: token }, ca)
+    return Effect.map(withToken, (all) => all.map((credentials) => ({ ...credentials, key: null })))
+  })
+}
+
+const isSpecialFile = (path: string): Effect.Effect<boolean> =>
+  Effect.orElseSucceed(Effect.tryPromise(() => stat(path).then((stats) => !stats.isFile())), () => false)
+
+const isPlainHttp = (address: string): boolean => /^http:/i.test(address)
+
+const unverifiable = "does not use TLS, which a client with an identity token and a CA requires: use an https:// URL"
+
+/** Creates a function that warns once if a client has a CA and no key, and connects to this address without TLS. */
+const makeUnverifiedWarning = (ca: string | undefined) => {
+  let hasWarned = false
+  return Effect.fnUntraced(function*(address: string) {
+    const hasCa = ca !== undefined || (yield* caFile) !== ""
+    const isPlaintext = isPlainHttp(address) || (ca === undefined && !/^https:/i.test(address))
+    if (hasWarned || !hasCa || !isPlaintext) return
+    hasWarned = true
+    yield* Effect.logWarning(unverifiedWarning)
+  })
+}
+
+/** The ways to reach a node: without the key from the environment, and with it. A null way must not be used. */
+type Ways =
+  | { readonly keyless: Transport; readonly keyed: null }
+  | { readonly keyless: Transport | null; readonly keyed: Transport }
+
+const makeWays = (transport: Transport, ca: string | undefined) => {
+  const unverified = ca === undefined ? transport : authenticated(transport, withTrustRoots(anonymous, ca))
+  const verification = makeVerification(ca)
+  const warn = makeUnverifiedWarning(ca)
+  return Effect.fnUntraced(function*(address: string): Effect.fn.Return<Ways, NoAnswer> {
+    // Credentials in the Effect context take precedence, even if they cannot be read.
+    const current = yield* Effect.orElseSucceed(yield* CurrentCredentials, () => null)
+    if (current?.length !== 0) return { keyless: unverified, keyed: null }
+    const key = keyFromEnv(yield* variables, ca)
+    const verify = key === null ? null : yield* verification
+    if (verify !== null && isPlainHttp(address)) return yield* new NoAnswer({ address, why: unverifiable })
+    if (key === null || isPlainHttp(address)) {
+      return yield* Effect.as(warn(address), { keyless: unverified, keyed: null })
+    }
+    const keyless = verify === null ? unverified : verify === "with the key" ? null : authenticated(transport, verify)
+    return { keyless, keyed: authenticated(transport, key) }
+  })
+}
+
 const authenticateOnDemand = (transport: Transport, ca: string | undefined): Transport => {
-  const unauthenticated = ca === undefined ? transport : authenticated(transport, withTrustRoots(anonymous, ca))
+  const waysTo = makeWays(transport, ca)
   const keyFile = makeKeyFileProbe()
   let isKeyRequired = false
-  /** Returns a transport that uses the key. Null without a key, with other credentials, or for a plain HTTP URL. */
-  const keyedFor = Effect.fnUntraced(function*(address: string): Effect.fn.Return<Transport | null> {
-    const current = yield* Effect.orElseSucceed(yield* CurrentCredentials, () => null)
-    const key = current?.length === 0 && !/^http:/i.test(address) ? keyFromEnv(yield* variables, ca) : null
-    return key === null ? null : authenticated(transport, key)
-  })
   return {
     ...transport,
     connect: Effect.fnUntraced(function*(address, onOutcomes) {
-      const keyed = yield* keyedFor(address)
-      if (keyed === null) return yield* unauthenticated.connect(address, onOutcomes)
+      const { keyed, keyless } = yield* waysTo(address)
+      if (keyed === null) return yield* keyless.connect(address, onOutcomes)
       const withKey = Effect.suspend(() => {
         isKeyRequired = true
         return keyed.connect(address, onOutcomes)
       })
-      if (isKeyRequired) return yield* withKey
+      if (isKeyRequired || keyless === null) return yield* withKey
       yield* keyFile.observe
-      const withoutKey = Effect.map(unauthenticated.connect(address, onOutcomes), (link) => ({
+      const withoutKey = Effect.map(keyless.connect(address, onOutcomes), (link) => ({
         ...link,
         hasOtherKey: Effect.map(keyFile.lacksKey, (lacks) => !lacks && (isKeyRequired = true))
       }))
       return yield* Effect.catchIf(withoutKey, requiresKey, () => withKey)
     }),
     watch: (prefix) =>
-      Stream.unwrap(Effect.map(keyedFor(transport.nodes[0] ?? ""), (keyed) => {
-        if (keyed === null) return unauthenticated.watch(prefix)
+      Stream.unwrap(Effect.gen(function*() {
+        // A watch may use any node, so each of them must be acceptable.
+        const [ways] = yield* Effect.mapError(Effect.forEach(transport.nodes, waysTo), (one) => unreachableError([one]))
+        const { keyed, keyless } = ways!
+        if (keyed === null) return keyless.watch(prefix)
         const withKey = Stream.suspend(() => {
           isKeyRequired = true
           return keyed.watch(prefix)
         })
         const retry = (error: NoNodeAnswers | NotAllowed) =>
           Stream.unwrap(Effect.map(keyFile.lacksKey, (lacks) => lacks ? Stream.fail(error) : withKey))
-        return isKeyRequired ? withKey : Stream.catchIf(unauthenticated.watch(prefix), requiresKey, retry)
+        return isKeyRequired || keyless === null ? withKey : Stream.catchIf(keyless.watch(prefix), requiresKey, retry)
       }))
   }
 }

@@ -3,10 +3,12 @@
  */
 import { Effect, Layer, Option, Queue, Stream } from "effect"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
+import { firstRelease } from "../../api/ClusterEndpoints.ts"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import { toLegacyBatch } from "../../older/client/LegacyRequestTranslation.ts"
 import { NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
+import { connect as connectForRequests } from "../RpcNodeConnection.ts"
 import { watchEvents, type WatchUpdate } from "../RpcWatch.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
 import { expandNodes } from "./DnsDiscovery.ts"
@@ -53,7 +55,11 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: str
   const latest = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes), noAnswer)
   const isOlder = yield* awaitReady(latest).pipe(
     Effect.as(false),
-    Effect.catch((why) => latest.isVersionRejected() ? Effect.succeed(true) : Effect.fail(noAnswer(why)))
+    Effect.catch((why) =>
+      (latest.isClosedAfterPreamble() ? reportsFirstRelease(to) : Effect.succeed(false)).pipe(
+        Effect.filterOrFail((isOlder) => isOlder, () => noAnswer(why))
+      )
+    )
   )
   if (!isOlder) return toLink(latest, address, noAnswer)
   const older = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes, 1), noAnswer)
@@ -61,6 +67,10 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: str
   const link = toLink(older, address, noAnswer)
   return { ...link, send: (groups) => Effect.suspend(() => link.send(toLegacyBatch(groups, address, onOutcomes))) }
 })
+
+/** Any node closes connections, for example when it shuts down. Only the version that it reports proves its age. */
+const reportsFirstRelease = (node: HostAndPort): Effect.Effect<boolean, NoAnswer> =>
+  Effect.scoped(Effect.map(connectForRequests(node), ({ status }) => status.version === firstRelease))
 
 /** Waits, with a timeout, for the node's first frame, which reports the leader. */
 const awaitReady = (link: StreamProtocolClient.StreamProtocolClient): Effect.Effect<void, string> =>

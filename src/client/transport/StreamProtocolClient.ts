@@ -24,8 +24,8 @@ export interface StreamProtocolClient {
   /** Succeeds when the node has sent its first outcomes. */
   readonly ready: Effect.Effect<void, string>
   readonly ended: Effect.Effect<never, string>
-  /** Whether the node sent its preamble but no frame. A node does this if it supports only older protocol versions. */
-  readonly isVersionRejected: () => boolean
+  /** Whether the node closed the connection between its preamble and its first frame, as the first release does. */
+  readonly isClosedAfterPreamble: () => boolean
 }
 
 type OnOutcomes = (outcomes: ReadonlyArray<Outcome>) => void
@@ -44,6 +44,8 @@ interface State {
   phase: "connect" | "preamble" | "first-frame" | "next-frame"
   /** The socket's `bytesRead` at the last keep-alive, or -1 before the first. */
   bytesRead: number
+  /** Why the connection ended. */
+  reason?: string
 }
 
 /** Opens a connection to a node. The connection closes with the scope. */
@@ -76,7 +78,7 @@ export const open = Effect.fnUntraced(function*(
     send: (groups) => send(state, groups),
     ready: Deferred.await(state.ready),
     ended: Deferred.await(state.ended),
-    isVersionRejected: () => state.phase === "first-frame"
+    isClosedAfterPreamble: () => state.phase === "first-frame" && state.reason === disconnected
   }
 })
 
@@ -92,10 +94,7 @@ const receive = Effect.fnUntraced(function*(
   yield* reader.next(Wire.preambleFormat)
   state.phase = "first-frame"
   const rejection = Wire.decodeRejection(yield* reader.next(Wire.rejectionFormat))
-  if (rejection !== null) {
-    state.phase = "next-frame"
-    return end(state, rejection)
-  }
+  if (rejection !== null) return end(state, rejection)
   yield* reader.remaining.pipe(
     Wire.frameBodies(frameBytesMax, (body) => {
       if (body.length === 0) return Effect.succeed(null)
@@ -135,7 +134,9 @@ const disconnected = "ended the connection"
 const incompatible = "does not support this release's RPC protocol"
 
 /** Closes the connection with the given reason. If called more than once, the first reason is reported. */
-const end = ({ ended, net, ready }: State, reason: string): void => {
+const end = (state: State, reason: string): void => {
+  const { ended, net, ready } = state
+  state.reason ??= reason
   Deferred.doneUnsafe(ended, Effect.fail(reason))
   Deferred.doneUnsafe(ready, Effect.fail(reason))
   net.destroy()

@@ -3,7 +3,7 @@
  * or from the file named by `HOLDFAST_CA_FILE`. If there is no pin and no configured CA, Node's trust store applies.
  * The file is read for each connection, so it can be replaced without a restart.
  */
-import { Config, Effect, Option, Result } from "effect"
+import { Config, Effect, Result } from "effect"
 import { X509Certificate } from "node:crypto"
 import { readFile } from "node:fs/promises"
 import { isIdentityToken } from "../../access/IdentityTokenFormat.ts"
@@ -18,15 +18,20 @@ const variable = "HOLDFAST_CA_FILE"
 /** The value of `ca` that selects Node's trust store. */
 const systemStore = "default"
 
+/** The path in `HOLDFAST_CA_FILE`, or "". */
+export const caFile: Effect.Effect<string> = Effect.orElseSucceed(Config.String(variable), () => "")
+
+/** The warning for a client that has a CA but connects without TLS. The CA may be meant for a proxy. */
+export const unverifiedWarning = "a CA is configured, but the client connects without TLS and does not verify the " +
+  "node: set HOLDFAST_KEY or HOLDFAST_KEY_FILE to use TLS"
+
 /** Expands credentials into one entry per way of verifying the server: by pinned key, and by CA. */
 export const withTrustRoots = (
   credentials: Credentials,
   ca?: string
 ): Effect.Effect<ReadonlyArray<Credentials>, CredentialsError> => {
   if (ca !== undefined) return Effect.succeed(variants(credentials, ca === systemStore ? {} : { ca }))
-  const path = Effect.orElseSucceed(Config.option(Config.String(variable)), Option.none)
-  return Effect.flatMap(path, (found) => {
-    const name = Option.getOrElse(found, () => "")
+  return Effect.flatMap(caFile, (name) => {
     if (name === "") return Effect.succeed([credentials])
     const read = Effect.map(textOf(name), (text) => variants(credentials, { ca: text }))
     // With a pin, the file is needed only if a proxy terminates TLS.

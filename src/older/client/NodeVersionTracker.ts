@@ -18,15 +18,16 @@ const Listener = Context.Reference<(response: ResponseInfo) => void>("client/tra
   defaultValue: () => () => {}
 })
 
-/** Wraps an HTTP client so that it reports the status and API version of each response to `Listener`. */
+/** Wraps an HTTP client so that it reports the status and API version of each node response to `Listener`. */
 export const withVersionListener = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
-  HttpClient.transform(
-    client,
-    (response) =>
-      Effect.tap(response, ({ headers, status }) =>
-        Effect.map(Listener, (listener) =>
-          listener({ status, version: Number(headers["holdfast-api"] ?? 1) })))
-  )
+  HttpClient.tap(client, ({ headers, status }) =>
+    Effect.map(Listener, (listener) => {
+      const version = headers["holdfast-api"]
+      // A proxy's own error page lacks the header too, and says nothing about the nodes.
+      const isFromNode = version !== undefined || status < 300 ||
+        headers["content-type"]?.startsWith("application/problem+json") === true && unknownStatus.has(status)
+      if (isFromNode) listener({ status, version: Number(version ?? 1) })
+    }))
 
 export class NodeVersion {
   #latest = 1
