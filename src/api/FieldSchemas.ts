@@ -123,6 +123,8 @@ const AccountLimits = Schema.Struct({
   rate: accountLimit
 }).annotate({ identifier: "AccountLimits" })
 
+const SessionList = Schema.Array(Schema.Struct({ session: SessionId })).check(Schema.isMaxLength(renewalsMax))
+
 export type Field = keyof ReturnType<typeof describeConstraints>
 
 export type Fields = ReturnType<typeof makeFields>
@@ -137,10 +139,7 @@ export const makeFields = (limits: Limits) => {
   return {
     name: described("name", text(1, limits.nameBytesMax, hasNoNul, isNoDotSegment)),
     session: described("session", SessionId),
-    sessions: described(
-      "sessions",
-      Schema.Array(Schema.Struct({ session: SessionId })).check(Schema.isMaxLength(renewalsMax))
-    ),
+    sessions: described("sessions", SessionList),
     ttlMs: described("ttlMs", integer(limits.ttlMillisMin, limits.ttlMillisMax)),
     label: described("label", text(0, limits.labelBytesMax)),
     owner: described("owner", text(0, limits.ownerBytesMax)),

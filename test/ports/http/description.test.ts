@@ -47,6 +47,13 @@ const readDescription = Effect.gen(function*() {
   return json(response) as unknown as Description
 })
 
+const operationsOf = ({ paths }: Description) =>
+  Object.entries(paths).flatMap(([path, operations]) =>
+    Object.entries(operations).map(([method, { responses }]) =>
+      `${method.toUpperCase()} ${path} ${Object.keys(responses).join(" ")}`
+    )
+  )
+
 const server = HttpTestServer.layer()
 const live = { excludeTestServices: true }
 
@@ -55,13 +62,7 @@ const acquire = (fields: object) => post("/v1/locks/a/acquire", fields)
 layer(server, live)("The OpenAPI description", (it) => {
   it.effect("the OpenAPI description lists every operation with all its status codes", () =>
     Effect.gen(function*() {
-      const { paths } = yield* readDescription
-      const operations = Object.entries(paths).flatMap(([path, operations]) =>
-        Object.entries(operations).map(([method, { responses }]) =>
-          `${method.toUpperCase()} ${path} ${Object.keys(responses).join(" ")}`
-        )
-      )
-      assert.deepStrictEqual(operations, [
+      assert.deepStrictEqual(operationsOf(yield* readDescription), [
         "POST /v1/sessions 201 400 401 403 413 415 429 500 503 504",
         "GET /v1/sessions 200 400 401 403 429 500 503",
         "POST /v1/sessions/renew 200 400 401 403 404 409 413 415 429 500 503 504",
