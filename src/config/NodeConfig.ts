@@ -71,6 +71,8 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   /** Whether a node with an empty log joins a cluster instead of bootstrapping one. */
   readonly joins: boolean
   readonly timings: Timings
+  /** Whether a slow or distant leader transfers leadership by itself. Default: auto. */
+  readonly leaderPlacement?: "auto" | "off"
   readonly snapshots: SnapshotPolicy
   /** How many events this node keeps for watchers that reconnect. */
   readonly eventsKept: number
@@ -139,6 +141,7 @@ const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boole
   peers,
   joins,
   timings: timingsOf(values),
+  leaderPlacement: values.leaderPlacement,
   snapshots: {
     entries: values.snapshotEntries,
     bytesMin: values.snapshotBytesMin,

@@ -213,6 +213,15 @@ export const timings = {
   leaderWaitMillis: millis("leaderWaitMillis", 2_000, "How long a request waits while there is no leader", 0)
 }
 
+const placement = {
+  leaderPlacement: choice(
+    "leaderPlacement",
+    ["auto", "off"],
+    "auto",
+    "Whether this node, as a slow or distant leader, transfers leadership to a voter that commits faster"
+  )
+}
+
 const retention = {
   snapshotEntries: count(
     "snapshotEntries",
@@ -302,6 +311,7 @@ export const settings = {
   ...identity,
   ...http,
   ...timings,
+  ...placement,
   ...retention,
   ...limits,
   ...logs
@@ -315,7 +325,7 @@ export const sections: Readonly<Record<string, Readonly<Record<string, Setting<u
   "Encryption": encryption,
   "Workload identity": identity,
   "HTTP": http,
-  "Timing": timings,
+  "Timing": { ...timings, ...placement },
   "Retention": retention,
   "Request limits": limits,
   "Logs": logs

@@ -16,6 +16,7 @@ import { andThen, type Step } from "../raft/StepResult.ts"
 import type { AdminOutcome, AdminRefusal, AdminRequest } from "../transport/AdminRequest.ts"
 import type { PeerMessageOf } from "../transport/PeerMessage.ts"
 import type { Environment } from "./Environment.ts"
+import type { HealthExchange } from "./health/HealthExchange.ts"
 import { RequestFailed } from "./NodeErrors.ts"
 import type { Outbox } from "./peers/Outbox.ts"
 import type { Peers } from "./peers/Peers.ts"
@@ -45,6 +46,8 @@ interface PendingAdmin {
   readonly ask: AdminRequest
   /** The peer that forwarded the request; null if the request originates on this node. */
   readonly origin: NodeId | null
+  /** For a transfer by leader placement, the term in which it was decided. It is never forwarded. */
+  readonly placedIn?: Term
   readonly settle: (outcome: AdminOutcome) => void
   /** The deadline for finding a leader, and the overall deadline. */
   readonly leaderDeadlineMillis: number
@@ -54,6 +57,7 @@ interface PendingAdmin {
 
 interface Dependencies {
   readonly env: Environment
+  readonly healthExchange: Pick<HealthExchange, "roundTripMillis" | "transferStarted">
   readonly inbox: Queue.Enqueue<AdminSubmitted>
   readonly outbox: Pick<Outbox, "post">
   readonly peers: Pick<Peers, "get">
@@ -77,9 +81,14 @@ export class Administration {
   /** Enqueues a request and waits a bounded time for its outcome. Interruption ends the wait but not the request. */
   submit(request: string, ask: AdminRequest): Effect.Effect<AdminOutcome, RequestFailed> {
     return Effect.callback((resume) => {
-      const isEnqueued = this.#enqueue(request, ask, (outcome) => resume(Effect.succeed(outcome)))
+      const isEnqueued = this.#enqueue({ request, ask, settle: (outcome) => resume(Effect.succeed(outcome)) })
       if (!isEnqueued) resume(Effect.fail(new RequestFailed({ reason: "overloaded" })))
     })
+  }
+
+  /** Transfers leadership to a faster voter, provided that this node is still the leader of `term`. */
+  placeLeader(to: NodeId, term: Term): void {
+    this.#enqueue({ request: `placement/${term}`, ask: { _tag: "Transfer", to }, placedIn: term, settle: () => {} })
   }
 
   /** Registers an administrative request that has been taken from the inbox. */
@@ -141,17 +150,18 @@ export class Administration {
       this.#joinForwardedAt.set(nodeId, now)
       const request = `${state.self}/join/${nodeId}/${storeId}`
       if (this.#pending.has(request)) continue
-      this.#enqueue(request, { _tag: "Change", change: { _tag: "AddLearner", nodeId, raft: joins } }, () => {})
+      const ask: AdminRequest = { _tag: "Change", change: { _tag: "AddLearner", nodeId, raft: joins } }
+      this.#enqueue({ request, ask, settle: () => {} })
     }
   }
 
-  #enqueue(request: string, ask: AdminRequest, settle: PendingAdmin["settle"]): boolean {
+  #enqueue(fields: Pick<PendingAdmin, "ask" | "placedIn" | "request" | "settle">): boolean {
     if (this.#pending.size >= pendingMax) return false
-    const pending = this.#makePending({ request, ask, origin: null, settle })
+    const pending = this.#makePending({ ...fields, origin: null })
     return Queue.offerUnsafe(this.#deps.inbox, { _tag: "AdminSubmitted", pending })
   }
 
-  #makePending(fields: Pick<PendingAdmin, "ask" | "origin" | "request" | "settle">): PendingAdmin {
+  #makePending(fields: Pick<PendingAdmin, "ask" | "origin" | "placedIn" | "request" | "settle">): PendingAdmin {
     const { config, now } = this.#deps.env
     const nowMillis = now()
     return {
@@ -169,10 +179,10 @@ export class Administration {
 
   #route(step: Step, pending: PendingAdmin): Step {
     const [state] = step
-    if (isLeading(state)) return this.#execute(step, pending)
-    const { ask, origin, request } = pending
+    const { ask, origin, placedIn, request } = pending
+    if (isLeading(state) && (placedIn ?? state.term) === state.term) return this.#execute(step, pending)
     const leader = leaderOf(state)
-    if (origin !== null) this.#settle(request, { _tag: "NotLeader" })
+    if (origin !== null || placedIn !== undefined) this.#settle(request, { _tag: "NotLeader" })
     else if (leader !== null && this.#deps.peers.get(leader).isConnected) {
       pending.stage = { _tag: "Forwarded", to: leader, term: state.term }
       this.#deps.outbox.post(leader, { _tag: "Admin", request, ask })
@@ -195,11 +205,20 @@ export class Administration {
       // recovers. The tick also postpones the next tick, which matters because a target that lacks an entry of another
       // voter cannot be elected.
       const ticked = this.#deps.proposer.tick(step)
-      return andThen(ticked, (state) => RaftCore.step(state, Event.TransferRequested({ to: ask.to })))
+      const extraChecks = this.#extraChecks(ask.to === null ? [...step[0].links.keys()] : [ask.to])
+      this.#deps.healthExchange.transferStarted(term, pending.placedIn !== undefined)
+      return andThen(ticked, (state) => RaftCore.step(state, Event.TransferRequested({ to: ask.to, extraChecks })))
     }
     const next = andThen(step, (state) => RaftCore.step(state, Event.ChangeRequested({ change: ask.change })))
     pending.stage = { _tag: "Appended", index: next[0].log.lastIndex, term }
     return next
+  }
+
+  /** The additional quorum checks that a transfer needs, because it takes two round trips to the target. */
+  #extraChecks(targets: ReadonlyArray<NodeId>): number {
+    const { env, healthExchange } = this.#deps
+    const millis = 2 * Math.max(0, ...targets.map((id) => healthExchange.roundTripMillis(id) ?? 0))
+    return Math.min(Math.round(millis / env.config.timings.electionMillisMin), extraChecksMax)
   }
 }
 
@@ -259,5 +278,7 @@ const done = (leaderId: NodeId, term: Term): AdminOutcome => ({ _tag: "Done", le
 const unknown: AdminOutcome = { _tag: "Unknown" }
 
 const timeoutMillis = 10_000
+/** The leader accepts no commands during a transfer, so even a transfer over a slow link must end soon. */
+const extraChecksMax = 3
 const pendingMax = 64
 const joinRetryMillis = 1_000

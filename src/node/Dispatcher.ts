@@ -87,6 +87,7 @@ const dispatchTransportEvent = (replica: Replica, batch: Batch, event: Transport
     case "Disconnected":
       replica.peers.disconnected(peer)
       replica.administration.disconnected(peer)
+      replica.healthExchange.disconnected(peer)
       batch.events.push(Event.PeerDisconnected({ peer }))
       batch.snapshotWork.push(replica.snapshotFetcher.cancel(peer))
       break
@@ -120,6 +121,9 @@ const dispatchMessage = (replica: Replica, batch: Batch, from: NodeId, message: 
       break
     case "AdminAnswer":
       administration.receiveResponse(message.request, message.outcome)
+      break
+    case "Health":
+      replica.healthExchange.receive(from, message)
       break
     case "Marks":
       for (const { storeId, ...mark } of message.marks) replica.staleStores.record(storeId, mark)

@@ -6,6 +6,7 @@ import { formatAddress } from "../config/PeerList.ts"
 import { LogIndex, type Term } from "../raft/Entry.ts"
 import type { Member, NodeId } from "../raft/Membership.ts"
 import { isLeading, leaderOf, memberOf, membersOf, type RaftState } from "../raft/RaftState.ts"
+import type { Diagnosis } from "./health/Diagnosis.ts"
 import type { MemoryUsage } from "./MemoryQuota.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
 import type { Replica } from "./ReplicaAssembly.ts"
@@ -45,6 +46,10 @@ export interface NodeStatus {
    * leader, or if enough peers are connected for an election.
    */
   readonly waitsFor: string | null
+  /** The slow nodes, faulty links and expiring certificates that this node knows of. */
+  readonly diagnoses: ReadonlyArray<Diagnosis>
+  /** Why clients should use another node, if this node cannot serve requests in time while others can. */
+  readonly tooSlow: string | null
   /** The oldest lock snapshot format that can represent the applied state. Determines which releases can read it. */
   readonly stateFormat: number
   readonly memory: MemoryUsage
@@ -75,7 +80,11 @@ export const statusOf = (replica: Replica): NodeStatus => {
     upMillis: millisSince(replica.startedAtMillis),
     isCaughtUp: isLeading(state) ? applier.index >= state.commitIndex : leaderTracker.isCaughtUp(state.term),
     stalled: logWriter.stallReason,
-    waitsFor: logWriter.stallReason === null ? NoLeaderReason.describe(replica, state) : diskFull,
+    waitsFor: logWriter.stallReason === null
+      ? NoLeaderReason.describe(replica, state) ?? missingLink(replica)
+      : diskFull,
+    diagnoses: replica.health.diagnoses,
+    tooSlow: tooSlow(replica),
     stateFormat: replica.lockStore.format(),
     memory: replica.memoryQuota.usage(state),
     heldBackMillis: replica.lockStore.heldBackMillis()
@@ -83,6 +92,21 @@ export const statusOf = (replica: Replica): NodeStatus => {
 }
 
 const diskFull = "This node's disk is full, so it accepts no writes. It resumes when space is freed."
+
+/** Explains a missing leader on a node that reaches a quorum, but not the leader. */
+const missingLink = ({ health, peers, state }: Replica): string | null => {
+  if (leaderOf(state) !== null) return null
+  const peer = health.diagnoses.find(({ nodeId, peer }) =>
+    nodeId === state.self && peer && !peers.get(peer).isConnected
+  )?.peer
+  return peer === undefined ? null : `This node has no link to ${peer}, and no leader. Check the network between them.`
+}
+
+const tooSlow = ({ health, state }: Replica): string | null => {
+  if (!health.isTooSlow) return null
+  const causes = health.diagnoses.flatMap(({ message, nodeId }) => nodeId === state.self ? `${message}.` : [])
+  return ["This node cannot serve requests in time; use another node.", ...causes].join(" ")
+}
 
 const roleOf = (state: RaftState): NodeStatus["role"] => {
   const isVoter = memberOf(state, state.self)?.voter ?? false

@@ -34,6 +34,7 @@ import * as ClusterKeyStartupCheck from "./ClusterKeyStartupCheck.ts"
 import type { Answer, Query } from "./Command.ts"
 import { type Environment, makeFibers } from "./Environment.ts"
 import type { EventLog } from "./EventLog.ts"
+import * as HealthMonitor from "./health/HealthMonitor.ts"
 import { inboxLengthMax, type NodeEvent } from "./Inbox.ts"
 import { LockStore } from "./LockStore.ts"
 import { MemoryLimit } from "./MemoryQuota.ts"
@@ -146,6 +147,7 @@ const start = Effect.gen(function*() {
   yield* env.fibers.forkScoped(router.sweep(() => administration.hasPending))
   yield* env.fibers.forkScoped(memoryQuota.monitor(env.now, state))
   yield* env.fibers.forkScoped(NoLeaderReason.monitor(replica, state))
+  yield* env.fibers.forkScoped(HealthMonitor.run(replica))
   const submitter = yield* Submitter.make(env, requests, inbox)
   return RaftNode.of({ ...makeOperations(replica, submitter, processId), needsKey, join: Fiber.join(roles) })
 })

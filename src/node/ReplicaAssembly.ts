@@ -9,6 +9,8 @@ import type { SnapshotStore } from "../storage/SnapshotStore.ts"
 import { Administration } from "./Administration.ts"
 import { Applier } from "./Applier.ts"
 import type { Environment } from "./Environment.ts"
+import { ClusterHealth } from "./health/ClusterHealth.ts"
+import { HealthExchange } from "./health/HealthExchange.ts"
 import { Housekeeping } from "./Housekeeping.ts"
 import type { Inbox } from "./Inbox.ts"
 import { LeaderTracker } from "./LeaderTracker.ts"
@@ -49,6 +51,8 @@ export interface Replica extends ReplicaOptions {
   readonly admission: Admission
   readonly dialedPeers: DialedPeers
   readonly staleStores: StaleStoreDetector
+  readonly healthExchange: HealthExchange
+  readonly health: ClusterHealth
 
   readonly electionTimer: ElectionTimer
   readonly leaderTracker: LeaderTracker
@@ -77,12 +81,14 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const staleStores = new StaleStoreDetector(logStore.recovered)
   const admission = new Admission({ peers, staleStores, wantsToJoin: wantsToJoin(env.config, initial) })
   const dialedPeers = new DialedPeers({ admission, config: env.config, outbox, peers })
+  const healthExchange = new HealthExchange({ env, outbox, peers, state })
+  const health = new ClusterHealth()
   const leaderTracker = new LeaderTracker(env.now)
   const requests = new Requests({ countMax: requestsMax, bytesMax: requestBytesMax })
   const memoryQuota = new MemoryQuota({ lockStore, memoryLimit, peers })
   const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
   const applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
-  const administration = new Administration({ env, inbox, outbox, peers, proposer })
+  const administration = new Administration({ env, healthExchange, inbox, outbox, peers, proposer })
   const snapshotter = new Snapshotter({ applier, env, inbox, lockStore, snapshotStore, state })
   const snapshotSender = new SnapshotSender({ env, inbox, outbox, snapshotStore, snapshotter })
   const maintained = { administration, dialedPeers, outbox, peers, snapshotSender, snapshotter, staleStores }
@@ -92,7 +98,9 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     state: initial,
     startedAtMillis: env.now(),
     admission,
-    electionTimer: new ElectionTimer(env, initial.arming),
+    healthExchange,
+    health,
+    electionTimer: new ElectionTimer(env, initial.arming, health),
     leaderTracker,
     proposer,
     logWriter: new LogWriter({ env, inbox, leaderTracker, logStore }),

@@ -36,18 +36,24 @@ export const request = (state: RaftState, target: NodeId | null, extraChecks: nu
   if (!isLeading(state) || refusal(state, target) !== null) return nothing(state)
   const to = target ?? mostUpToDateVoter(state)
   if (to === null || to === state.self) return nothing(state)
-  return handOver(withTransfer(state, { to, checksLeft: checksMax + extraChecks }))
+  return handOver(withTransfer(state, { to, index: state.log.lastIndex, checksLeft: checksMax + extraChecks }))
 }
 
 /**
  * Sends TimeoutNow once the target has the whole log. The message may be lost, so it is repeated for each further
  * response from the target while this node is still leader.
+ *
+ * Clock ticks that were appended during the transfer need only have been sent, because they arrive before TimeoutNow.
+ * Over a link that is slower than the tick interval, the latest tick is never acknowledged.
  */
 export const handOver = (state: RaftState): Step => {
-  const to = isLeading(state) ? state.role.transfer?.to : undefined
-  if (!isLeading(state) || to === undefined || !isEligible(state, to)) return nothing(state)
-  if (state.role.progress.get(to)?.matchIndex !== state.log.lastIndex) return nothing(state)
-  return [state, [sendTimeoutNow(state, to)]]
+  if (!isLeading(state) || state.role.transfer === null) return nothing(state)
+  const { index, to } = state.role.transfer
+  const target = state.role.progress.get(to)
+  if (target === undefined || !isEligible(state, to)) return nothing(state)
+  const { lastIndex } = state.log
+  const isRestInFlight = target.matchIndex >= index && target.inflight.at(-1)?.index === lastIndex
+  return target.matchIndex === lastIndex || isRestInFlight ? [state, [sendTimeoutNow(state, to)]] : nothing(state)
 }
 
 /** A leader that steps down voluntarily asks the most up-to-date voter to campaign. */

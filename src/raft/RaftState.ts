@@ -70,6 +70,8 @@ export interface PendingRead {
 /** A leadership transfer in progress (dissertation §3.10). */
 export interface Transfer {
   readonly to: NodeId
+  /** The last log index when the transfer began. */
+  readonly index: LogIndex
   /** The number of quorum checks until the transfer is aborted. */
   readonly checksLeft: number
 }

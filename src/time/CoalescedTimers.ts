@@ -10,7 +10,8 @@ import { monotonicMillis } from "./Timer.ts"
  * and each later one a full period.
  */
 export const pause = (millis: number): Effect.Effect<void> =>
-  Effect.flatMap(Clock.Clock, (clock) => {
-    const now = monotonicMillis(clock)
-    return Effect.sleep(Math.ceil(Math.round(now / millis + 1) * millis - now))
-  })
+  Effect.flatMap(Clock.Clock, (clock) => Effect.sleep(pauseMillis(monotonicMillis(clock), millis)))
+
+/** The length of a `pause` that starts at the monotonic time `now`. */
+export const pauseMillis = (now: number, millis: number): number =>
+  Math.ceil(Math.round(now / millis + 1) * millis - now)

@@ -1,6 +1,6 @@
 /**
- * The messages between nodes: Raft messages, forwarded requests and their responses, and snapshot transfers. The bodies
- * of requests, responses and snapshots belong to the state machine, and are opaque bytes to the transport.
+ * The messages between nodes: Raft messages, forwarded requests and their responses, snapshot transfers and health
+ * reports. The bodies of requests, responses and snapshots belong to the state machine, and are opaque bytes here.
  */
 import { Schema } from "effect"
 import { Term } from "../raft/Entry.ts"
@@ -9,6 +9,7 @@ import { RaftMessage } from "../raft/RaftMessage.ts"
 import { Snapshot } from "../raft/SnapshotMetadata.ts"
 import { PeerMark } from "../storage/StoreHighWaterMark.ts"
 import { AdminOutcome, AdminRequest } from "./AdminRequest.ts"
+import { HealthReport, PastTransfer } from "./HealthReport.ts"
 
 export const PeerMessage = Schema.TaggedUnion({
   Raft: { message: RaftMessage },
@@ -43,7 +44,17 @@ export const PeerMessage = Schema.TaggedUnion({
   SnapshotWanted: { checksum: Schema.String, offset: Schema.Natural, length: Schema.Natural },
   SnapshotChunk: { checksum: Schema.String, offset: Schema.Natural, crc: Schema.Natural, bytes: Schema.Uint8Array },
   /** Aborts the snapshot transfer. Either side may send this message. */
-  SnapshotEnded: { checksum: Schema.String }
+  SnapshotEnded: { checksum: Schema.String },
+  /** The sender's health, once per second. Since protocol version 6. */
+  Health: {
+    report: HealthReport,
+    /** The sender's monotonic clock, in milliseconds. */
+    sentAt: Schema.Int,
+    /** The `sentAt` of the receiver's latest message, plus the time since it arrived. Measures the round trip. */
+    echo: Schema.NullOr(Schema.Int),
+    /** The latest leadership transfer, if the sender started it. */
+    transfer: Schema.NullOr(PastTransfer)
+  }
 })
 export type PeerMessage = typeof PeerMessage.Type
 

@@ -79,9 +79,11 @@ const messageTags: ReadonlySet<string> = new Set([...Object.keys(PeerMessage.cas
 export const messageTag = (message: PeerMessage): Exclude<PeerMessage["_tag"], "Raft"> | RaftMessage["_tag"] =>
   message._tag === "Raft" ? message.message._tag : message._tag
 
-const makeVersion = (bodies: BodyLayouts): Version => ({
+const tagsBeforeHealth = new Set([...messageTags].filter((tag) => tag !== "Health"))
+
+const makeVersion = (bodies: BodyLayouts, tags: ReadonlySet<string> = tagsBeforeHealth): Version => ({
   ...frameCodec(bodies),
-  supports: (message) => messageTags.has(messageTag(message))
+  supports: (message) => tags.has(messageTag(message))
 })
 
 const versions: ReadonlyMap<number, Version> = new Map([
@@ -90,14 +92,17 @@ const versions: ReadonlyMap<number, Version> = new Map([
   [4, makeVersion(version4)],
   // The same bytes as version 4. It signals support for entry format 8 and the queries that were added with it.
   [5, makeVersion(version4)],
-  // Signals support for entry format 9 and lock snapshot format 6.
-  [6, makeVersion(version4)]
+  // Adds the `Health` message, and signals support for entry format 9 and lock snapshot format 6.
+  [6, makeVersion(version4, messageTags)]
 ])
 
 export const ourVersions: Versions = { oldest: 2, newest: 6 }
 
 /** The first version that supports cluster keys and encryption. */
 export const oldestWithKeys = 3
+
+/** The first version that has the `Health` message. */
+export const oldestWithHealth = 6
 
 /** Returns the codec for a protocol version. Throws if the version is outside `ourVersions`. */
 export const versionOf = (number: number): Version => {

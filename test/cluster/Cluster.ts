@@ -3,7 +3,7 @@
  * clock.
  */
 import { it } from "@effect/vitest"
-import { Context, Effect, Exit, Fiber, Layer, Random, Scope, Stream } from "effect"
+import { Clock, Context, Duration, Effect, Exit, Fiber, Layer, Random, Scope, Stream } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { TestClock } from "effect/testing"
 import { NodeConfig } from "../../src/config/NodeConfig.ts"
@@ -73,6 +73,10 @@ const makeDisk = (nodeId: NodeId) => {
       )
       log.room = now === "full" ? failing : Effect.void
       log.sync = { io: failing, hangs: Effect.never, slow: Effect.sleep(100), full: Effect.void }[now ?? "full"]
+    },
+    /** Sets the duration of each log sync. */
+    syncTakes: (millis: number) => {
+      log.sync = Effect.sleep(millis)
     },
     damageSnapshot: (how: Damage) => {
       for (const [name, file] of snapshots.files) if (name.endsWith(".snapshot")) damage(file, how)
@@ -159,6 +163,9 @@ const nodeLayer = (
 /** Test options. A node that `joins` knows the existing nodes and is not one of them. */
 export interface Settings {
   readonly joins?: boolean
+  readonly leaderPlacement?: "auto" | "off"
+  /** How late each timer of a node fires, as in a process that is starved of CPU. */
+  readonly lagMillis?: (id: NodeId) => number
   readonly timings?: Partial<typeof timings>
   readonly snapshots?: Partial<NodeConfig["Service"]["snapshots"]>
   /** Returns a node's tracing configuration. Tracing is off unless a test enables it. */
@@ -180,6 +187,7 @@ const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], setting
     dataDir: "",
     peers,
     joins: settings.joins ?? false,
+    leaderPlacement: settings.leaderPlacement ?? "auto",
     timings: { ...timings, ...settings.timings },
     snapshots: { entries: 100_000, bytesMin: 64 * 1024 * 1024, retainedEntries: 10_000, ...settings.snapshots },
     eventsKept: 1000,
@@ -187,9 +195,15 @@ const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], setting
     limits: defaultLimits
   })
 
-const start = Effect.fnUntraced(function*(layer: ReturnType<typeof nodeLayer>) {
+const start = Effect.fnUntraced(function*(layer: ReturnType<typeof nodeLayer>, lagMillis = () => 0) {
   const scope = yield* Scope.make()
-  const context = yield* Layer.build(Layer.fresh(layer)).pipe(Scope.provide(scope))
+  const clock = yield* Clock.Clock
+  const sleep: Clock.Clock["sleep"] = (time) => clock.sleep(Duration.sum(time, Duration.millis(lagMillis())))
+  const lagging: Clock.Clock = Object.create(clock, { sleep: { value: sleep } })
+  const context = yield* Layer.build(Layer.fresh(layer)).pipe(
+    Scope.provide(scope),
+    Effect.provideService(Clock.Clock, lagging)
+  )
   return {
     node: Context.get(context, RaftNode),
     locks: Context.get(context, Locks),
@@ -217,7 +231,8 @@ export const makeCluster = Effect.fnUntraced(function*(
     others: (id: NodeId) => ids.filter((other) => other !== id),
     /** Starts a node of the current release, or one that speaks other protocol versions. */
     start: Effect.fnUntraced(function*(id: NodeId, versions = ourVersions, listed: ReadonlyArray<NodeId> = ids) {
-      running.set(id, yield* start(nodeLayer(id, knownOf(listed), network, disks.get(id)!, versions, settings)))
+      const layer = nodeLayer(id, knownOf(listed), network, disks.get(id)!, versions, settings)
+      running.set(id, yield* start(layer, () => settings.lagMillis?.(id) ?? 0))
     }),
     /**
      * Starts a new or wiped node on an empty disk, to join the cluster. It knows all other nodes, or only the given

@@ -19,6 +19,7 @@ describe("Replica", () => {
       "node/Dispatcher.ts",
       "node/Turn.ts",
       "node/NodeStatus.ts",
+      "node/health/HealthMonitor.ts",
       "node/metrics/MetricsSample.ts"
     ])
   })

@@ -4,6 +4,7 @@
 import { Effect, Layer, type Scope } from "effect"
 import { monitorEventLoopDelay } from "node:perf_hooks"
 import { getHeapStatistics } from "node:v8"
+import { CpuMillis } from "../../node/health/Measurements.ts"
 import { RuntimeProbe } from "../../server/metrics/RuntimeProbe.ts"
 
 const makeProbe = Effect.gen(function*() {
@@ -11,10 +12,9 @@ const makeProbe = Effect.gen(function*() {
   const startedAtSeconds = Date.now() / 1000 - process.uptime()
   return () => {
     const { external, heapTotal, heapUsed, rss } = process.memoryUsage()
-    const { system, user } = process.cpuUsage()
     return {
       startedAtSeconds,
-      cpuSeconds: (system + user) / 1e6,
+      cpuSeconds: cpuMillis() / 1000,
       residentBytes: rss,
       heapUsedBytes: heapUsed,
       heapTotalBytes: heapTotal,
@@ -25,7 +25,12 @@ const makeProbe = Effect.gen(function*() {
   }
 })
 
-export const layer = Layer.effect(RuntimeProbe, makeProbe)
+const cpuMillis = (): number => {
+  const { system, user } = process.cpuUsage()
+  return (system + user) / 1000
+}
+
+export const layer = Layer.merge(Layer.effect(RuntimeProbe, makeProbe), Layer.succeed(CpuMillis, cpuMillis))
 
 /**
  * Event loop lag over the last one to two minutes. Reading the values does not reset them, so two Prometheus servers

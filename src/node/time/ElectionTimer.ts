@@ -12,6 +12,7 @@ import type { NodeId } from "../../raft/Membership.ts"
 import { membersOf, type RaftState } from "../../raft/RaftState.ts"
 import * as Timer from "../../time/Timer.ts"
 import type { Environment } from "../Environment.ts"
+import type { ClusterHealth } from "../health/ClusterHealth.ts"
 
 type Reset = Extract<Action, { readonly _tag: "ArmElectionTimer" }>
 
@@ -19,6 +20,7 @@ type Range = readonly [min: number, max: number]
 
 export class ElectionTimer {
   readonly #env: Environment
+  readonly #health: Pick<ClusterHealth, "delaysCandidacy">
   /** The generation number of the current deadlines. The Raft core ignores timer events of older generations. */
   #arming: number
   #silentAtMillis = Infinity
@@ -26,8 +28,9 @@ export class ElectionTimer {
   /** The running timer; null unless the current role has started it. */
   #timer: Timer.Timer | null = null
 
-  constructor(env: Environment, arming: number) {
+  constructor(env: Environment, arming: number, health: Pick<ClusterHealth, "delaysCandidacy">) {
     this.#env = env
+    this.#health = health
     this.#arming = arming
   }
 
@@ -50,13 +53,16 @@ export class ElectionTimer {
     })
   }
 
-  /** Sets new deadlines. Each node draws a random delay, to avoid split votes. */
+  /**
+   * Sets new deadlines. Each node draws a random delay, to avoid split votes. A sick node waits for one more timeout,
+   * so that it campaigns only if no other node wins. It grants votes as early as usual.
+   */
   #schedule([min, max]: Range): void {
     const { config, now, random } = this.#env
     const delay = min + Math.floor(random() * (max - min + 1))
     const at = now()
     this.#silentAtMillis = at + config.timings.electionMillisMin
-    this.#timeoutAtMillis = at + delay
+    this.#timeoutAtMillis = at + delay + (this.#health.delaysCandidacy ? config.timings.electionMillisMax : 0)
     this.#setTimer()
   }
 

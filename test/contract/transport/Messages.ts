@@ -49,8 +49,8 @@ export const messages = (
         const [a, b] = yield* linked(harness)
         const whole = sent.filter((message) => !/\\ud[89a-f]/.test(JSON.stringify(message)))
         yield* a.offer(n2, [...whole, numbered(0)])
-        const { messages: layout } = versionOf(agreed)
-        const expected = layout.decode(layout.encode([...whole, numbered(0)]).slice())
+        const { messages: layout, supports } = versionOf(agreed)
+        const expected = layout.decode(layout.encode([...whole.filter(supports), numbered(0)]).slice())
         assert.deepStrictEqual((yield* expectNext(harness, b, "Received")).messages, expected)
         if (agreed === ourVersions.newest) assert.deepStrictEqual(expected, [...whole, numbered(0)])
       })),

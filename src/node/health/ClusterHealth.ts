@@ -1,0 +1,55 @@
+/**
+ * The conclusions that a node draws from successive surveys: the diagnoses, whether to turn clients away, and whether
+ * to delay its candidacy. Each conclusion must persist for several checks before it takes effect.
+ */
+import { diagnose, type Diagnosis, shouldDelayCandidacy, shouldTurnClientsAway } from "./Diagnosis.ts"
+import { Hysteresis } from "./Hysteresis.ts"
+import type { Survey } from "./Survey.ts"
+
+export interface Changes {
+  readonly began: ReadonlyArray<Diagnosis>
+  readonly ended: ReadonlyArray<Diagnosis>
+}
+
+export class ClusterHealth {
+  /** The latest wording of each recent finding, by subject and cause. */
+  readonly #findings = new Map<string, { readonly diagnosis: Diagnosis; readonly state: Hysteresis }>()
+  readonly #tooSlow = new Hysteresis(2)
+  readonly #sick = new Hysteresis(2)
+  #diagnoses: ReadonlyArray<Diagnosis> = []
+
+  /** The current diagnoses of all members. */
+  get diagnoses(): ReadonlyArray<Diagnosis> {
+    return this.#diagnoses
+  }
+
+  /** Whether this node cannot serve requests in time while other nodes can. */
+  get isTooSlow(): boolean {
+    return this.#tooSlow.isOn
+  }
+
+  get delaysCandidacy(): boolean {
+    return this.#sick.isOn
+  }
+
+  /** Records one check. `local` are diagnoses that the reports do not cover. */
+  check(survey: Survey, local: ReadonlyArray<Diagnosis>): Changes {
+    this.#tooSlow.check(shouldTurnClientsAway(survey))
+    this.#sick.check(shouldDelayCandidacy(survey))
+    const found = new Map([...diagnose(survey), ...local].map((diagnosis) => [keyOf(diagnosis), diagnosis]))
+    for (const [key, diagnosis] of found) {
+      this.#findings.set(key, { diagnosis, state: this.#findings.get(key)?.state ?? new Hysteresis(3) })
+    }
+    const [began, ended, current]: [Array<Diagnosis>, Array<Diagnosis>, Array<Diagnosis>] = [[], [], []]
+    for (const [key, { diagnosis, state }] of this.#findings) {
+      const wasOn = state.isOn
+      if (state.check(found.has(key))) current.push(diagnosis)
+      if (state.isOn !== wasOn) (wasOn ? ended : began).push(diagnosis)
+      if (state.isClear) this.#findings.delete(key)
+    }
+    this.#diagnoses = current
+    return { began, ended }
+  }
+}
+
+const keyOf = ({ cause, nodeId, peer }: Diagnosis): string => `${nodeId} ${cause} ${peer ?? ""}`

@@ -1,0 +1,140 @@
+/**
+ * Names the slow nodes and links in a survey, each in one sentence, and decides whether clients should avoid a node.
+ * These functions are pure; `ClusterHealth.ts` requires their results to persist before it reports them.
+ */
+import type { NodeId } from "../../raft/Membership.ts"
+import type { HealthReport } from "../../transport/HealthReport.ts"
+import { linkBetween, quorumOf, severeLimits, slowLimits, type Survey } from "./Survey.ts"
+
+export const causes = ["disk", "cpu", "link", "certificate"] as const
+
+export interface Diagnosis {
+  readonly nodeId: NodeId
+  readonly cause: typeof causes[number]
+  /** The other end, if a single link is at fault. */
+  readonly peer?: NodeId
+  /** One sentence that starts with the node's name. */
+  readonly message: string
+}
+
+export const diagnose = (survey: Survey): ReadonlyArray<Diagnosis> => {
+  const { members } = survey
+  const others = members.filter((id) => slowPeerLinks(survey, id) === null)
+  return [
+    ...members.flatMap((id) => [slowDisk(survey, id), slowProcess(survey, id), slowPeerLinks(survey, id)]),
+    ...others.flatMap((a, at) => others.slice(at + 1).map((b) => faultyLink(survey, a, b)))
+  ].filter((diagnosis) => diagnosis !== null)
+}
+
+/**
+ * Whether the node is slow for a reason of its own. A busy process is not sick, because the load would follow the
+ * leadership to another node.
+ */
+export const isSick = (survey: Survey, id: NodeId): boolean =>
+  slowDisk(survey, id) !== null || isStarved(survey, id) || slowPeerLinks(survey, id) !== null
+
+/** Whether the node's disk, its process or its link to the leader is too slow to serve requests in time. */
+export const isTooSlow = (survey: Survey, id: NodeId): boolean => {
+  const report = survey.reports.get(id)
+  if (report === undefined) return false
+  const limits = severeLimits(survey)
+  const toLeader = report.leader === null ? null : linkBetween(survey, id, report.leader).roundTripMillis
+  return report.syncMillis >= limits.syncMillis || (!report.isBusy && report.lagMillis >= limits.lagMillis) ||
+    (toLeader ?? 0) >= limits.roundTripMillis
+}
+
+/**
+ * Whether clients should leave this node. That helps only if the other voters can commit in time without this node. If
+ * all nodes share slow storage, they all stay ready.
+ */
+export const shouldTurnClientsAway = (survey: Survey): boolean => {
+  const { reports, self, voters } = survey
+  if (!isTooSlow(survey, self)) return false
+  const serving = voters.filter((id) => (reports.get(id)?.leader ?? null) !== null && !isTooSlow(survey, id))
+  return serving.length >= quorumOf(survey)
+}
+
+/** Whether this node should let another voter campaign first. */
+export const shouldDelayCandidacy = (survey: Survey): boolean =>
+  isSick(survey, survey.self) && survey.voters.some((id) => survey.reports.has(id) && !isSick(survey, id))
+
+const diagnosis = (nodeId: NodeId, cause: Diagnosis["cause"], text: string): Diagnosis => ({
+  nodeId,
+  cause,
+  message: `${nodeId}: ${text}`
+})
+
+const slowDisk = (survey: Survey, id: NodeId): Diagnosis | null => {
+  const millis = survey.reports.get(id)?.syncMillis ?? 0
+  if (millis < slowLimits(survey).syncMillis) return null
+  const text = millis < hungMillis
+    ? `disk syncs take ${duration(millis)}`
+    : `a disk sync has taken more than ${duration(millis)}, so the disk may be hung`
+  return diagnosis(id, "disk", text)
+}
+
+const hungMillis = 10_000
+
+const slowProcess = (survey: Survey, id: NodeId): Diagnosis | null => {
+  const report = survey.reports.get(id)
+  if (report === undefined || (!isStarved(survey, id) && report.lagMillis < severeLimits(survey).lagMillis)) return null
+  const condition = report.isBusy ? "overloaded" : "starved of CPU"
+  return diagnosis(id, "cpu", `the process is ${condition}, and its event loop lags by ${duration(report.lagMillis)}`)
+}
+
+/** Whether the process lags without using the CPU, and far more than another member. Busy machines lag everywhere. */
+const isStarved = (survey: Survey, id: NodeId): boolean => {
+  const report = survey.reports.get(id)
+  if (report === undefined || report.isBusy || report.lagMillis < slowLimits(survey).lagMillis) return false
+  const isFarFaster = ({ lagMillis }: HealthReport) => lagMillis * 4 <= report.lagMillis
+  return [...survey.reports.values()].some(isFarFaster)
+}
+
+/** Blames a node's own network if each of its links is slow or down, while two other members have a fast link. */
+const slowPeerLinks = (survey: Survey, id: NodeId): Diagnosis | null => {
+  const limit = slowLimits(survey).roundTripMillis
+  const others = survey.members.filter((other) => other !== id)
+  const links = others.map((other) => linkBetween(survey, id, other))
+  const slow = links.map(({ roundTripMillis }) => roundTripMillis ?? 0).filter((millis) => millis >= limit)
+  if (slow.length === 0 || links.some(({ isDown, roundTripMillis }) => !isDown && (roundTripMillis ?? 0) < limit)) {
+    return null
+  }
+  const isFast = (a: NodeId, b: NodeId) => {
+    const { isDown, roundTripMillis } = linkBetween(survey, a, b)
+    return !isDown && (roundTripMillis ?? Infinity) < limit
+  }
+  if (!others.some((a) => others.some((b) => isFast(a, b)))) return null
+  return diagnosis(id, "link", `round trips to its peers take ${duration(Math.min(...slow))}`)
+}
+
+/** Describes a slow or missing link from the side of the follower, which is the node whose clients are affected. */
+const faultyLink = (survey: Survey, a: NodeId, b: NodeId): Diagnosis | null => {
+  if (!isRunning(survey, a) || !isRunning(survey, b)) return null
+  const isLeader = (id: NodeId) => [...survey.reports.values()].some(({ leader }) => leader === id)
+  const [nodeId, peer] = isLeader(b) ? [a, b] : [b, a]
+  const name = isLeader(peer) ? `the leader, ${peer}` : peer
+  const { isDown, roundTripMillis } = linkBetween(survey, a, b)
+  if (isDown) return { ...diagnosis(nodeId, "link", `no link to ${name}`), peer }
+  return roundTripMillis === null || roundTripMillis < slowLimits(survey).roundTripMillis
+    ? null
+    : { ...diagnosis(nodeId, "link", `round trips to ${peer} take ${duration(roundTripMillis)}`), peer }
+}
+
+/** Whether this node or one of its linked peers has a link to the member. A stopped node has no faulty links. */
+const isRunning = ({ reports, self }: Survey, id: NodeId): boolean => {
+  const reachedFrom = (from: NodeId) => reports.get(from)?.links.flatMap(({ isUp, peer }) => isUp ? [peer] : []) ?? []
+  return id === self || [self, ...reachedFrom(self)].some((from) => reachedFrom(from).includes(id))
+}
+
+/** Reports a certificate that expires in `leftMillis`, or has expired. */
+export const expiringCertificate = (id: NodeId, what: string, leftMillis: number): Diagnosis =>
+  diagnosis(id, "certificate", `the ${what} ${leftMillis > 0 ? `expires in ${duration(leftMillis)}` : "has expired"}`)
+
+const duration = (millis: number): string => {
+  if (millis < 1_000) return `${Math.floor(millis)} ms`
+  if (millis < 10_000) return `${(millis / 1_000).toFixed(1)} s`
+  const [size, unit] = largeUnits.find(([size]) => millis >= 2 * size) ?? [1_000, "s"]
+  return `${Math.floor(millis / size)} ${unit}`
+}
+
+const largeUnits = [[86_400_000, "days"], [3_600_000, "hours"], [60_000, "minutes"]] as const

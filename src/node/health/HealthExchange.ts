@@ -1,0 +1,138 @@
+/**
+ * Exchanges health reports with the other members. The reports also measure round trips, and announce leadership
+ * transfers so that the next leader knows why it leads. They are independent of Raft's responses, which wait for the
+ * disk.
+ */
+import type { Term } from "../../raft/Entry.ts"
+import type { NodeId } from "../../raft/Membership.ts"
+import { leaderOf, memberOf, membersOf, type RaftState } from "../../raft/RaftState.ts"
+import type { HealthReport, PastTransfer } from "../../transport/HealthReport.ts"
+import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
+import { oldestWithHealth } from "../../transport/ProtocolVersions.ts"
+import type { Environment } from "../Environment.ts"
+import type { Outbox } from "../peers/Outbox.ts"
+import type { Peers } from "../peers/Peers.ts"
+import { OwnVitals, RoundTrips } from "./Measurements.ts"
+import { nextAutomaticCount } from "./Placement.ts"
+import type { Survey } from "./Survey.ts"
+
+interface Dependencies {
+  readonly env: Pick<Environment, "config" | "now">
+  readonly outbox: Pick<Outbox, "links">
+  readonly peers: Pick<Peers, "get">
+  readonly state: () => RaftState
+}
+
+/** What this node knows about one process of a peer. */
+interface PeerHealth {
+  readonly processId: string | undefined
+  readonly roundTrips: RoundTrips
+  report: HealthReport
+  receivedAtMillis: number
+  /** The peer's clock minus this node's clock when the report arrived; null once the report has been echoed. */
+  clockOffsetMillis: number | null
+}
+
+interface Transfer extends Omit<PastTransfer, "agoMillis"> {
+  readonly atMillis: number
+  /** Only the node that started a transfer announces it. */
+  readonly isOwn: boolean
+}
+
+export class HealthExchange {
+  readonly vitals = new OwnVitals()
+  readonly #deps: Dependencies
+  readonly #peers = new Map<NodeId, PeerHealth>()
+  #transfer: Transfer | null = null
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+  }
+
+  receive(from: NodeId, { echo, report, sentAt, transfer }: PeerMessageOf<"Health">): void {
+    const { env, peers, state } = this.#deps
+    if (memberOf(state(), from) === undefined) return
+    const now = env.now()
+    const processId = peers.get(from).hello?.processId
+    const roundTrips = this.#known(from)?.roundTrips ?? new RoundTrips()
+    if (echo !== null) roundTrips.add(now - echo, now)
+    this.#peers.set(from, { processId, roundTrips, report, receivedAtMillis: now, clockOffsetMillis: sentAt - now })
+    if (transfer === null || transfer.term < (this.#transfer?.term ?? 0)) return
+    const { agoMillis, automaticCount, term } = transfer
+    this.#transfer = { term, automaticCount, atMillis: now - agoMillis, isOwn: false }
+  }
+
+  disconnected(peer: NodeId): void {
+    const known = this.#peers.get(peer)
+    if (known === undefined) return
+    known.roundTrips.disconnected(this.#deps.env.now())
+    known.clockOffsetMillis = null
+  }
+
+  /** The estimated round trip to a peer; null until it is measured. */
+  roundTripMillis(peer: NodeId): number | null {
+    const known = this.#known(peer)
+    return known?.roundTrips.estimate(this.#deps.env.now(), [this.vitals.estimate, known.report]) ?? null
+  }
+
+  /** The cluster's latest leadership transfer that this node knows of, whether or not it succeeded. */
+  get lastTransfer(): PastTransfer | null {
+    if (this.#transfer === null) return null
+    const { atMillis, automaticCount, term } = this.#transfer
+    return { term, automaticCount, agoMillis: Math.round(this.#deps.env.now() - atMillis) }
+  }
+
+  /** Records a transfer that this leader starts. It is announced at once, because the leader may be shutting down. */
+  transferStarted(term: Term, isAutomatic: boolean): void {
+    const automaticCount = isAutomatic ? nextAutomaticCount(this.lastTransfer) : 0
+    this.#transfer = { term, automaticCount, atMillis: this.#deps.env.now(), isOwn: true }
+    this.exchange()
+  }
+
+  /** Sends this node's report to its peers, and returns all recent reports. A congested link drops the report. */
+  exchange(): Survey {
+    const { env: { config, now }, state } = this.#deps
+    const [members, { self }] = [membersOf(state()), state()]
+    const ids = members.map(({ nodeId }) => nodeId)
+    const own = this.#ownReport(ids.filter((id) => id !== self))
+    for (const { peer } of own.links) this.#send(peer, own)
+    const reports = new Map([[self, own]])
+    for (const [id, { receivedAtMillis, report }] of this.#peers) {
+      if (!ids.includes(id) || this.#known(id) === undefined) this.#peers.delete(id)
+      else if (now() - receivedAtMillis < reportMillisMax) reports.set(id, report)
+    }
+    const voters = members.flatMap(({ nodeId, voter }) => voter ? nodeId : [])
+    return { self, members: ids, voters, reports, electionMillisMin: config.timings.electionMillisMin }
+  }
+
+  /** What is known about the peer's current process. Nothing is known about a peer that has just restarted. */
+  #known(peer: NodeId): PeerHealth | undefined {
+    const known = this.#peers.get(peer)
+    return known?.processId === this.#deps.peers.get(peer).hello?.processId ? known : undefined
+  }
+
+  #ownReport(others: ReadonlyArray<NodeId>): HealthReport {
+    const { peers, state } = this.#deps
+    const links = others.map((peer) => ({
+      peer,
+      isUp: peers.get(peer).isConnected,
+      roundTripMillis: this.roundTripMillis(peer)
+    }))
+    return { ...this.vitals.estimate, leader: leaderOf(state()), links }
+  }
+
+  #send(to: NodeId, report: HealthReport): void {
+    const { env, outbox, peers } = this.#deps
+    const { isConnected, version = 0 } = peers.get(to)
+    if (!isConnected || version < oldestWithHealth) return
+    const [known, sentAt] = [this.#known(to), Math.round(env.now())]
+    const offset = known?.clockOffsetMillis ?? null
+    if (known !== undefined) known.clockOffsetMillis = null
+    const transfer = this.#transfer?.isOwn === true ? this.lastTransfer : null
+    const echo = offset === null ? null : Math.round(sentAt + offset)
+    outbox.links.write([to], [{ _tag: "Health", report, sentAt, echo, transfer }])
+  }
+}
+
+/** How long a report stays valid. The limit is several report intervals, because a sick node reports irregularly. */
+const reportMillisMax = 5_000

@@ -1,0 +1,86 @@
+/**
+ * Estimates a node's sync time, event loop lag and round trips from recent samples. Every estimate is a quantile, so a
+ * single pause of the process, the disk or the network changes none of them.
+ */
+import { Context } from "effect"
+import type { HealthReport } from "../../transport/HealthReport.ts"
+
+/** The CPU time of this process in milliseconds. An embedded node does not own its process, and reports none. */
+export const CpuMillis = Context.Reference<() => number>("node/health/CpuMillis", { defaultValue: () => () => 0 })
+
+export type Vitals = Pick<HealthReport, "isBusy" | "lagMillis" | "syncMillis">
+
+export class OwnVitals {
+  readonly #lags: Array<number> = []
+  readonly #syncs: Array<number> = []
+  readonly #cpuShares: Array<number> = []
+  #lastSync = { millis: 0, lastIndex: 0, repeats: 0 }
+
+  /** Records how late a timer fired, and the log's current sync time and last index. */
+  sample(lagMillis: number, syncMillis: number, lastIndex: number): void {
+    const last = this.#lastSync
+    if (last.millis === syncMillis && last.lastIndex === lastIndex) last.repeats += 1
+    else this.#lastSync = { millis: syncMillis, lastIndex, repeats: 0 }
+    keep(this.#lags, lagMillis, 16)
+    // An idle cluster writes nothing, and must not report a disk that has long recovered.
+    keep(this.#syncs, this.#lastSync.repeats < idleSamplesMax ? syncMillis : 0, 8)
+  }
+
+  /** Records the fraction of one core that the process has used since the previous call. */
+  sampleCpu(share: number): void {
+    keep(this.#cpuShares, share, 4)
+  }
+
+  get estimate(): Vitals {
+    const lagMillis = nthLargest(this.#lags, 5) ?? 0
+    return {
+      lagMillis: Math.round(lagMillis),
+      syncMillis: withoutLag(nthLargest(this.#syncs, 4) ?? 0, lagMillis),
+      isBusy: this.#cpuShares.some((share) => share >= busyShare)
+    }
+  }
+}
+
+const idleSamplesMax = 120
+const busyShare = 0.25
+
+/** The round trips of one link. A lost connection counts as a slow round trip, so that a flapping link is slow. */
+export class RoundTrips {
+  readonly #samples: Array<{ readonly millis: number; readonly atMillis: number }> = []
+
+  add(millis: number, atMillis: number): void {
+    keep(this.#samples, { millis, atMillis }, 8)
+  }
+
+  disconnected(atMillis: number): void {
+    this.add(disconnectMillis, atMillis)
+  }
+
+  /**
+   * Returns the shortest recent round trip, which measures the distance. If several took as long as a TCP
+   * retransmission, and neither end is busy enough to have queued them, returns that longer time instead.
+   */
+  estimate(nowMillis: number, ends: ReadonlyArray<Vitals>): number | null {
+    const recent = this.#samples.flatMap(({ atMillis, millis }) => nowMillis - atMillis < sampleMillisMax ? millis : [])
+    const upper = nthLargest(recent, 3)
+    if (upper === undefined) return null
+    const lagMillis = ends.reduce((sum, end) => sum + end.lagMillis, 0)
+    const isLossy = withoutLag(upper, lagMillis) >= retransmissionMillisMin && !ends.some(({ isBusy }) => isBusy)
+    return withoutLag(isLossy ? upper : Math.min(...recent), lagMillis)
+  }
+}
+
+const sampleMillisMax = 20_000
+const disconnectMillis = 1_000
+/** Linux waits at least 200 ms before it retransmits. */
+const retransmissionMillisMin = 150
+
+/** A lagging event loop delays both the start and the end of whatever it measures. */
+const withoutLag = (millis: number, lagMillis: number): number => Math.max(0, Math.round(millis - 2 * lagMillis))
+
+const keep = <A>(samples: Array<A>, sample: A, lengthMax: number): void => {
+  if (samples.push(sample) > lengthMax) samples.shift()
+}
+
+const nthLargest = (samples: ReadonlyArray<number>, n: number): number | undefined =>
+  samples.toSorted((a, b) => b - a)[n - 1]

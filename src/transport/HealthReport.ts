@@ -1,0 +1,33 @@
+/**
+ * What a node periodically reports to its peers about its own speed. The reports guide leader placement and the
+ * diagnosis of slow nodes; safety never depends on them. The field names are part of the protocol.
+ */
+import { Schema } from "effect"
+import { Term } from "../raft/Entry.ts"
+import { NodeId } from "../raft/Membership.ts"
+
+export const HealthReport = Schema.Struct({
+  /** How long a log write takes to become durable. */
+  syncMillis: Schema.Natural,
+  /** How late the event loop runs timers. */
+  lagMillis: Schema.Natural,
+  /** Whether the process uses enough CPU time for its own work to explain the lag. */
+  isBusy: Schema.Boolean,
+  leader: Schema.NullOr(NodeId),
+  /** The links to all other members. The round trip excludes event loop lag, and is null until it is measured. */
+  links: Schema.Array(Schema.Struct({
+    peer: NodeId,
+    isUp: Schema.Boolean,
+    roundTripMillis: Schema.NullOr(Schema.Natural)
+  }))
+})
+export type HealthReport = typeof HealthReport.Type
+
+/** A leadership transfer that the leader of `term` started. */
+export const PastTransfer = Schema.Struct({
+  term: Term,
+  /** The number of automatic transfers in a row, including this one; 0 for an operator's request or a shutdown. */
+  automaticCount: Schema.Natural,
+  agoMillis: Schema.Natural
+})
+export type PastTransfer = typeof PastTransfer.Type

@@ -1,0 +1,59 @@
+/**
+ * Tests the estimates of sync time, event loop lag and round trips.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { OwnVitals, RoundTrips, type Vitals } from "../../../src/node/health/Measurements.ts"
+
+describe("OwnVitals", () => {
+  const estimateOf = (count: number, sample: (at: number) => Parameters<OwnVitals["sample"]>) => {
+    const vitals = new OwnVitals()
+    for (let at = 0; at < count; at++) vitals.sample(...sample(at))
+    return vitals.estimate
+  }
+
+  it("a single pause of the process or the disk changes no estimate", () => {
+    const estimate = estimateOf(16, (at) => at === 15 ? [5_000, 5_000, at] : [0, 2, at])
+    assert.deepInclude(estimate, { lagMillis: 0, syncMillis: 2 })
+  })
+
+  it("lag in every other sample counts, and is not blamed on the disk", () => {
+    assert.deepInclude(estimateOf(16, (at) => [at % 2 * 80, 150, at]), { lagMillis: 80, syncMillis: 0 })
+  })
+
+  it("a slow sync is forgotten after 30 seconds without a write, unless a write is still overdue", () => {
+    assert.strictEqual(estimateOf(100, () => [0, 200, 7]).syncMillis, 200)
+    assert.strictEqual(estimateOf(130, () => [0, 200, 7]).syncMillis, 0)
+    assert.isAbove(estimateOf(130, (at) => [0, at * 250, 7]).syncMillis, 30_000)
+  })
+
+  it("a process is busy until it has used less than a quarter of a core for four samples", () => {
+    const vitals = new OwnVitals()
+    const states = [0.1, 0.9, 0.1, 0.1, 0.1, 0.1].map((share) => {
+      vitals.sampleCpu(share)
+      return vitals.estimate.isBusy
+    })
+    assert.deepStrictEqual(states, [false, true, true, true, true, false])
+  })
+})
+
+describe("RoundTrips", () => {
+  const idle: Vitals = { syncMillis: 0, lagMillis: 0, isBusy: false }
+
+  it.each<[string, ReadonlyArray<number | "lost">, Partial<Vitals>, number | null]>([
+    ["too few samples", [30, 30], {}, null],
+    ["a distant peer with jitter", [70, 65, 120, 90, 100], {}, 65],
+    ["two outliers", [1, 900, 1, "lost", 1], {}, 1],
+    ["packet loss", [1, 210, 1, 620, 1, 205], {}, 205],
+    ["a flapping link", [1, "lost", 1, "lost", "lost"], {}, 1_000],
+    ["a peer whose event loop lags", [300, 400, 500, 450], { lagMillis: 200 }, 0],
+    ["queues at a busy peer", [2, 300, 400, 500], { isBusy: true }, 2]
+  ])("the estimate with %s", (_, samples, peer, expected) => {
+    const roundTrips = new RoundTrips()
+    for (const sample of samples) {
+      if (sample === "lost") roundTrips.disconnected(0)
+      else roundTrips.add(sample, 0)
+    }
+    assert.strictEqual(roundTrips.estimate(19_999, [idle, { ...idle, ...peer }]), expected)
+    assert.isNull(roundTrips.estimate(20_000, [idle, idle]))
+  })
+})
