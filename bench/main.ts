@@ -13,6 +13,7 @@ import { cost } from "./cost/Command.ts"
 import { encrypted } from "./encrypted/Command.ts"
 import { failover } from "./failover/Command.ts"
 import { full } from "./full/Command.ts"
+import { gray, stability } from "./gray/Command.ts"
 import { http } from "./http/Command.ts"
 import { peers } from "./peers/Command.ts"
 import { scale } from "./scale/Command.ts"
@@ -22,8 +23,8 @@ import { throughput } from "./throughput/Command.ts"
 throughput.pipe(
   Command.withSubcommands([
     { group: "Compare", commands: [cost, encrypted, http, peers] },
-    { group: "Analyze", commands: [scale, sweep] },
-    { group: "Inject faults", commands: [budgets, chaos, failover, full] },
+    { group: "Analyze", commands: [scale, stability, sweep] },
+    { group: "Inject faults", commands: [budgets, chaos, failover, full, gray] },
     { group: "Write docs/performance/report.md", commands: [all, report] }
   ]),
   Command.run({ version: "1" }),

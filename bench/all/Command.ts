@@ -7,6 +7,8 @@ import { Cause, Console, Effect, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
 import { execFileSync } from "node:child_process"
 import type { NoAnswer } from "../../test/e2e/harness/Http.ts"
+import * as Gray from "../gray/Gray.ts"
+import * as Stability from "../gray/Stability.ts"
 import * as Http from "../http/Http.ts"
 import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
@@ -86,6 +88,16 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     command: "npm run bench -- sweep --seconds 1",
     seconds: Sweep.defaults.seconds,
     measure: ({ runs }, seconds) => Sweep.measure({ ...Sweep.defaults, seconds, runs })
+  },
+  gray: {
+    command: "npm run bench -- gray",
+    seconds: Gray.defaults.seconds,
+    measure: () => Gray.measure(Gray.defaults)
+  },
+  stability: {
+    command: "npm run bench -- stability",
+    seconds: 600,
+    measure: (_, seconds) => Stability.measure(seconds)
   }
 }
 
@@ -98,7 +110,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, option
   const results = yield* Effect.scoped(measure(options, seconds))
   yield* Console.error(`${part} took ${((performance.now() - since) / 1000).toFixed(0)} s`)
   const taken: Figures.Taken<Figures.Results[P]> = {
-    command: `${command}${runs === 5 ? "" : ` --runs ${runs}`}${
+    command: `${command}${runs === 5 || part === "gray" || part === "stability" ? "" : ` --runs ${runs}`}${
       part !== "scale" || percent === 100 ? "" : ` --percent ${percent}`
     }`,
     machine: Machine.machine(),

@@ -3,6 +3,8 @@
  * before and after, and every run.
  */
 import { readFileSync, writeFileSync } from "node:fs"
+import type { Stability } from "../gray/Stability.ts"
+import type * as Gray from "../gray/Targets.ts"
 import type * as Http from "../http/Http.ts"
 import type { Machine } from "../lib/Machine.ts"
 import type { Row } from "../peers/Peers.ts"
@@ -18,9 +20,11 @@ export interface Results {
   readonly zones: ReadonlyArray<Row>
   readonly scale: Scale.Results
   readonly sweep: ReadonlyArray<Point>
+  readonly gray: ReadonlyArray<Gray.Row>
+  readonly stability: ReadonlyArray<Stability>
 }
 
-export const parts = ["throughput", "peers", "zones", "http", "scale", "sweep"] as const
+export const parts = ["throughput", "peers", "zones", "http", "scale", "sweep", "gray", "stability"] as const
 export type Part = typeof parts[number]
 
 export interface Taken<Result> {

@@ -8,14 +8,29 @@ import type { Site } from "./BenchCluster.ts"
 
 export interface Cable {
   readonly site: Site
+  /** The bridge that connects all nodes and the host. */
+  readonly bridge: string
   readonly pull: () => void
   readonly plug: () => void
+  /** Moves the cable to another bridge, until it is plugged in again. */
+  readonly plugInto: (bridge: string) => void
   /** Silently drops all packets that the node sends to the address. Incoming packets still arrive. */
   readonly block: (host: string) => void
   readonly unblock: (host: string) => void
 }
 
-const ip = (...args: ReadonlyArray<string>): string => execFileSync("ip", args, { encoding: "utf8", stdio: "pipe" })
+export const ip = (...args: ReadonlyArray<string>): string =>
+  execFileSync("ip", args, { encoding: "utf8", stdio: "pipe" })
+
+/** A network device that these arguments of `ip` create. It is up until the scope closes, and is then deleted. */
+export const device = (name: string, create: ReadonlyArray<string>) =>
+  Effect.acquireRelease(
+    Effect.sync(() => {
+      ip(...create)
+      ip("link", "set", name, "up")
+    }),
+    () => Effect.sync(() => ip("link", "del", name))
+  )
 
 /** The reason why namespaces are unavailable, or null if they are available. */
 export const obstacle = (): string | null => {
@@ -37,14 +52,8 @@ export const obstacle = (): string | null => {
 export const make = Effect.fnUntraced(function*(count: number) {
   const net = process.pid % 250
   const bridge = `hf${net}br`
-  yield* Effect.acquireRelease(
-    Effect.sync(() => {
-      ip("link", "add", bridge, "type", "bridge")
-      ip("addr", "add", `10.209.${net}.254/24`, "dev", bridge)
-      ip("link", "set", bridge, "up")
-    }),
-    () => Effect.sync(() => ip("link", "del", bridge))
-  )
+  yield* device(bridge, ["link", "add", bridge, "address", hostMacAddress, "type", "bridge"])
+  ip("addr", "add", `10.209.${net}.254/24`, "dev", bridge)
   return yield* Effect.forEach(Array.from({ length: count }, (_, at) => at + 1), (at) => cable(bridge, net, at))
 })
 
@@ -64,13 +73,18 @@ const cable = Effect.fnUntraced(function*(bridge: string, net: number, at: numbe
   )
   return {
     site: { host, within: ["nsenter", `--net=/var/run/netns/${name}`] },
+    bridge,
     pull: () => void ip("link", "set", name, "nomaster"),
     plug: () => void ip("link", "set", name, "master", bridge),
+    plugInto: (other) => void ip("link", "set", name, "master", other),
     block: (to) =>
       void ip("-n", name, "neigh", "replace", to, "lladdr", unusedMacAddress, "dev", "eth0", "nud", "permanent"),
     unblock: (to) => void ip("-n", name, "neigh", "del", to, "dev", "eth0")
   } satisfies Cable
 })
+
+/** By default a bridge uses the address of one of its ports, so pulling that cable would cut off the host too. */
+const hostMacAddress = "02:00:00:00:00:fe"
 
 /** An Ethernet address that does not exist. */
 const unusedMacAddress = "02:00:00:00:00:01"

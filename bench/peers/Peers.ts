@@ -12,7 +12,7 @@ import { type Figures, missing, type RunRequest, type System, warmUpMillis } fro
 import { ZooKeeper } from "./zookeeper/ZooKeeper.ts"
 
 /** The fleet is the primary load. Every system uses the same number of clients. */
-const loads = {
+export const loads = {
   "fleet": { name: "256 clients", workers: 256, connections: 256, hot: false },
   "small-fleet": { name: "32 clients", workers: 32, connections: 32, hot: false },
   "contended": { name: "32 clients, one lock", workers: 32, connections: 32, hot: true },

@@ -2,6 +2,8 @@
  * Builds the tables of the performance pages. Each report section ends with its command and machine.
  */
 import type { Figures, Results, Taken } from "../all/Figures.ts"
+import * as Stability from "../gray/Stability.ts"
+import * as Gray from "../gray/Targets.ts"
 import { loads as httpLoads } from "../http/Http.ts"
 import { spread } from "../lib/Measured.ts"
 import { own } from "../peers/holdfast/Holdfast.ts"
@@ -48,7 +50,9 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
   ...section("peers", figures.peers, peers),
   ...section("zones", figures.zones, peersTable),
   ...section("scale", figures.scale, scale),
-  ...section("sweep", figures.sweep, sweep)
+  ...section("sweep", figures.sweep, sweep),
+  ...section("gray", figures.gray, (rows) => table(Gray.head, rows.map(Gray.cellsOf))),
+  ...section("stability", figures.stability, (rows) => table(Stability.head, rows.map(Stability.cellsOf)))
 ]
 
 const section = <R>(name: string, taken: Taken<R> | undefined, of: (results: R) => string) =>

@@ -9,7 +9,8 @@ import { fileURLToPath } from "node:url"
 import { freePorts } from "../../../test/e2e/harness/FreePorts.ts"
 import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
 import { until } from "../../../test/e2e/harness/Until.ts"
-import { bindHost } from "../Network.ts"
+import { loopback, type Site } from "../../lib/BenchCluster.ts"
+import type { Network } from "../Network.ts"
 import { daemon, leaderFirst, output, type Peer, type System } from "../System.ts"
 
 const Report = Schema.fromJsonString(
@@ -22,16 +23,17 @@ const sources = "/usr/share/gocode"
 /** Kept between runs, because compiling the client takes half a minute. */
 const goCache = join(tmpdir(), "holdfast-bench-go-cache")
 
-const compile = Effect.gen(function*() {
+/** Compiles a Go program that uses etcd's client. */
+export const compile = Effect.fnUntraced(function*(source: URL) {
   const load = join(yield* tempDir, "load")
   const env = { GO111MODULE: "off", GOPATH: sources, GOCACHE: goCache }
-  yield* output("go", ["build", "-o", load, fileURLToPath(new URL("load.go", import.meta.url))], env)
+  yield* output("go", ["build", "-o", load, fileURLToPath(source)], env)
   return load
 })
 
 /** Runs the Go load generator against an existing cluster, with the flags of `load.go`. */
 const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoints: ReadonlyArray<string>) {
-  const load = yield* compile
+  const load = yield* compile(new URL("load.go", import.meta.url))
   const flags = [`-endpoints=${endpoints.join(",")}`]
   return (name: string, more: ReadonlyArray<string> = []): System => ({
     name,
@@ -58,37 +60,51 @@ const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoint
 export const mutexOn = (name: string, pids: ReadonlyArray<number>, endpoints: ReadonlyArray<string>) =>
   Effect.map(loadOn(pids, endpoints), (system) => system(name))
 
-/** The position of the leader among the members with these client ports, or null during an election. */
-const leaderOf = (ports: ReadonlyArray<number>) =>
+/** The position of the leader among the members with these client URLs, or null during an election. */
+const leaderOf = (urls: ReadonlyArray<string>) =>
   Effect.promise(async () => {
-    const metricsOf = (port: number) => fetch(`http://${bindHost}:${port}/metrics`).then((response) => response.text())
-    const metrics = await Promise.all(ports.map((port) => metricsOf(port).catch(() => "")))
+    const metricsOf = (url: string) => fetch(`${url}/metrics`).then((response) => response.text())
+    const metrics = await Promise.all(urls.map((url) => metricsOf(url).catch(() => "")))
     const leader = metrics.findIndex((text) => text.includes("\netcd_server_is_leader 1"))
     return leader < 0 ? null : leader
   })
 
-const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
-  const directory = yield* tempDir
-  const ports = yield* freePorts(6)
-  yield* expose(ports)
-  const nodes = [0, 1, 2].map((at) => ({ name: `n${at}`, client: ports[2 * at]!, peer: ports[2 * at + 1]! }))
-  const pids: Array<number> = []
-  for (const { client, name, peer } of nodes) {
-    const settings = {
-      name,
-      "data-dir": join(directory, name),
-      "listen-client-urls": `http://${bindHost}:${client}`,
-      "advertise-client-urls": `http://${host}:${client}`,
-      "listen-peer-urls": `http://${bindHost}:${peer}`,
-      "initial-advertise-peer-urls": `http://${host}:${peer}`,
-      "initial-cluster": nodes.map(({ name, peer }) => `${name}=http://${host}:${peer}`).join(",")
+/** Starts one member at each site, and waits for a leader. */
+export const start = Effect.fnUntraced(
+  function*(sites: ReadonlyArray<Site>, expose: Network["expose"] = () => Effect.void) {
+    const directory = yield* tempDir
+    const ports = yield* freePorts(2 * sites.length)
+    yield* expose(ports)
+    const members = sites.map(({ host, advertisedHost = host, within }, at) => {
+      return { name: `n${at}`, host, advertisedHost, within, client: ports[2 * at]!, peer: ports[2 * at + 1]! }
+    })
+    const peers = members.map(({ advertisedHost, name, peer }) => `${name}=http://${advertisedHost}:${peer}`)
+    const pids: Array<number> = []
+    for (const { advertisedHost, client, host, name, peer, within } of members) {
+      const settings = {
+        name,
+        "data-dir": join(directory, name),
+        "listen-client-urls": `http://${host}:${client}`,
+        "advertise-client-urls": `http://${advertisedHost}:${client}`,
+        "listen-peer-urls": `http://${host}:${peer}`,
+        "initial-advertise-peer-urls": `http://${advertisedHost}:${peer}`,
+        "initial-cluster": peers.join(",")
+      }
+      const flags = Object.entries(settings).map(([setting, value]) => `--${setting}=${value}`)
+      const [command = "", ...args] = [...within, "etcd", ...flags]
+      pids.push((yield* daemon(command, args)).pid)
     }
-    const { pid } = yield* daemon("etcd", Object.entries(settings).map(([setting, value]) => `--${setting}=${value}`))
-    pids.push(pid)
+    const urls = members.map(({ client, host }) => `http://${host}:${client}`)
+    const leader = Effect.orDie(until("etcd has a leader", leaderOf(urls), 60_000))
+    yield* leader
+    return { pids, leader, addresses: members.map(({ advertisedHost, client }) => `${advertisedHost}:${client}`) }
   }
-  const clientPorts = nodes.map(({ client }) => client)
-  const leader = yield* Effect.orDie(until("etcd has a leader", leaderOf(clientPorts), 60_000))
-  const system = yield* loadOn(pids, leaderFirst(clientPorts, leader).map((port) => `${host}:${port}`))
+)
+
+const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
+  const site = { ...loopback, advertisedHost: host }
+  const { addresses, leader, pids } = yield* start([site, site, site], expose)
+  const system = yield* loadOn(pids, leaderFirst(addresses, yield* leader))
   return [system("etcd, concurrency.Mutex"), system("etcd, a transaction", ["-txn"])]
 })
 

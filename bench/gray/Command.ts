@@ -1,0 +1,52 @@
+/**
+ * `npm run bench -- gray` measures what one slow node costs the clients of Holdfast and of etcd, and `npm run bench --
+ * stability` checks that load alone does not move leadership. Both fail if Holdfast misses a target.
+ */
+import { Effect } from "effect"
+import { Command, Flag } from "effect/cli"
+import * as Flags from "../lib/Flags.ts"
+import { printResults } from "../lib/Output.ts"
+import * as Table from "../lib/Table.ts"
+import { defaults, measure } from "./Gray.ts"
+import * as Stability from "./Stability.ts"
+import { own } from "./Systems.ts"
+import { adaptMillis, cellsOf, head, missesTarget } from "./Targets.ts"
+
+const selection = <const Key extends string>(name: string, all: ReadonlyArray<Key>) =>
+  Flag.Literals(name, all).pipe(
+    Flag.withDescription(`Run only this ${name}; repeatable (default all)`),
+    Flag.atLeast(0),
+    Flag.map((chosen): ReadonlyArray<Key> => chosen.length === 0 ? all : chosen)
+  )
+
+const flags = {
+  systems: selection("system", defaults.systems),
+  faults: selection("fault", defaults.faults),
+  roles: selection("role", defaults.roles),
+  seconds: Flags.seconds(defaults.seconds).pipe(
+    Flag.filter((seconds) => seconds * 1_000 > adaptMillis, () => `more than ${adaptMillis / 1_000}`)
+  ),
+  json: Flags.json
+}
+
+const targets = "Targets: no lock is lost; at most 2 s without a grant; from 15 s on, at most twice the healthy " +
+  "median latency; the status names the cause within 15 s."
+
+export const gray = Command.make("gray", flags, ({ json, ...options }) =>
+  Effect.gen(function*() {
+    const rows = yield* measure(options)
+    if (rows.length === 0) return yield* Effect.fail(new Error("None of the selected cases can run on this machine."))
+    yield* printResults(json, `${Table.table([head, ...rows.map(cellsOf)])}\n\n${targets}`, { rows })
+    if (rows.some((row) => row.system === own && missesTarget(row))) process.exitCode = 1
+  })).pipe(Command.withDescription("Slow down one node's disk, process or network, in Holdfast and in etcd"))
+
+export const stability = Command.make(
+  "stability",
+  { seconds: Flags.seconds(600), json: Flags.json },
+  ({ json, seconds }) =>
+    Effect.gen(function*() {
+      const rows = yield* Stability.measure(seconds)
+      yield* printResults(json, Table.table([Stability.head, ...rows.map(Stability.cellsOf)]), { rows })
+      if (rows.some(({ newTerms }) => newTerms > 0)) process.exitCode = 1
+    })
+).pipe(Command.withDescription("Check that full load on a healthy cluster does not move leadership"))

@@ -1,0 +1,51 @@
+/**
+ * A detour for a node's network cable that delays or drops Ethernet frames, so that TCP retransmits as on a real
+ * network. VDE's `wirefilter` forwards the frames between two tap devices, which works on kernels without netem.
+ */
+import { Effect } from "effect"
+import { spawn } from "node:child_process"
+import { existsSync, readFileSync } from "node:fs"
+import { join } from "node:path"
+import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
+import { until } from "../../test/e2e/harness/Until.ts"
+import * as Namespaces from "../lib/Namespaces.ts"
+import { missing } from "../peers/System.ts"
+
+/** Each applies to both directions. */
+export interface Impairment {
+  readonly lossPercent: number
+  readonly delayMillis: number
+}
+
+export const obstacle = (): string | null =>
+  Namespaces.obstacle() ??
+    (missing(["vde_switch", "wirefilter"]).length === 0 ? null : "apt-get install vde-switch vde-wirefilter")
+
+/** Both programs exit when their standard input closes. */
+const start = (command: string, args: ReadonlyArray<string>) =>
+  Effect.acquireRelease(
+    Effect.sync(() => spawn(command, args, { stdio: ["pipe", "ignore", "ignore"] })),
+    (child) => Effect.sync(() => void child.kill("SIGKILL"))
+  )
+
+const awaitTrue = (what: string, test: () => boolean) =>
+  Effect.orDie(until(what, Effect.sync(() => test() ? true : null)))
+
+/** Returns a function that routes a cable of this bridge through the detour until its scope closes. */
+export const make = Effect.fnUntraced(function*(bridge: string, { delayMillis, lossPercent }: Impairment) {
+  const [detour, inner, outer] = [`${bridge}d`, `${bridge}i`, `${bridge}o`]
+  yield* Namespaces.device(detour, ["link", "add", detour, "type", "bridge"])
+  for (const [tap, master] of [[inner, detour], [outer, bridge]] as const) {
+    yield* Namespaces.device(tap, ["tuntap", "add", tap, "mode", "tap"])
+    Namespaces.ip("link", "set", tap, "master", master)
+  }
+  const socket = join(yield* tempDir, "switch")
+  yield* start("vde_switch", ["--hub", "--tap", inner, "--sock", socket])
+  yield* awaitTrue("vde_switch listens", () => existsSync(join(socket, "ctl")))
+  yield* start("wirefilter", ["-v", `${socket}:tap://${outer}`, "-d", `${delayMillis}`, "-l", `${lossPercent}`])
+  // A bridge forwards to a tap device only some time after a program has opened the device.
+  const isForwarding = (tap: string) => readFileSync(`/sys/class/net/${tap}/brport/state`, "utf8").trim() === "3"
+  yield* awaitTrue("wirefilter forwards", () => [inner, outer].every(isForwarding))
+  return (cable: Namespaces.Cable) =>
+    Effect.acquireRelease(Effect.sync(() => cable.plugInto(detour)), () => Effect.sync(cable.plug))
+})

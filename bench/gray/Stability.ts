@@ -1,0 +1,47 @@
+/**
+ * Counts the leadership changes of a healthy cluster under full load. Leader placement must not mistake load for a
+ * fault.
+ */
+import { Console, Effect } from "effect"
+import * as BenchCluster from "../lib/BenchCluster.ts"
+import * as Child from "../lib/Child.ts"
+import { loads } from "../peers/Peers.ts"
+import type { Figures, RunRequest } from "../peers/System.ts"
+
+export interface Stability {
+  readonly load: string
+  readonly seconds: number
+  readonly perSecond: number
+  /** Every election and every transfer starts a new term. */
+  readonly newTerms: number
+}
+
+/** Runs each of the two loads that saturate a cluster for half of the time. */
+export const measure = Effect.fnUntraced(function*(totalSeconds: number) {
+  const nodes = yield* BenchCluster.make(Array.from({ length: 3 }, () => BenchCluster.loopback))
+  const currentTerm = Effect.map(Effect.orDie(BenchCluster.caughtUp(nodes)), ({ term }) => term)
+  const generator = yield* Child.make(
+    new URL("../peers/holdfast/main.ts", import.meta.url),
+    BenchCluster.addressesOf(nodes)
+  )
+  const seconds = totalSeconds / 2
+  const rows: Array<Stability> = []
+  let term = yield* currentTerm
+  for (const { name, ...load } of [loads.fleet, loads.shared]) {
+    yield* Console.error(`${name}, for ${seconds} s`)
+    const { perSecond } = yield* generator.ask<Figures>({ ...load, seconds } satisfies RunRequest)
+    const newTerms = (yield* currentTerm) - term
+    rows.push({ load: name, seconds, perSecond, newTerms })
+    term += newTerms
+  }
+  return rows
+}, Effect.scoped)
+
+export const head = ["load", "seconds", "cycles/s", "leadership changes"]
+
+export const cellsOf = ({ load, newTerms, perSecond, seconds }: Stability): ReadonlyArray<string> => [
+  load,
+  `${seconds}`,
+  perSecond.toFixed(0),
+  `${newTerms} ${newTerms === 0 ? "✓" : "✗"}`
+]
