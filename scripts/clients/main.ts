@@ -9,6 +9,7 @@ import { join } from "node:path"
 import * as Cluster from "../../test/conformance/Cluster.ts"
 import * as Suite from "../../test/conformance/Suite.ts"
 import { optionsOf } from "../CommandLine.ts"
+import { apiListers, checkClientsSurface } from "../surface/clients.ts"
 import { compete, install } from "./installed.ts"
 import { checkSamples } from "./samples.ts"
 import { subjects } from "./subjects.ts"
@@ -34,7 +35,7 @@ const step = (title: string, work: Effect.Effect<unknown, never, Scope.Scope>) =
 // These run beside the conformance suite, which mostly waits. With a low priority they do not delay its leases.
 const inPython = (...args: ReadonlyArray<string>) => exec(pythonPackage, ["nice", python, "-m", ...args])
 const inGo = (...args: ReadonlyArray<string>) => exec(goPackage, ["nice", ...args])
-const pythonSources = ["src", "tests", join(adapters, "python")]
+const pythonSources = ["src", "tests", join(adapters, "python"), apiListers]
 const ruff = ["--config", "pyproject.toml", ...pythonSources]
 
 const pythonChecks = Effect.all([
@@ -44,10 +45,11 @@ const pythonChecks = Effect.all([
 ])
 
 const goChecks = Effect.all([
-  step("gofmt", Effect.map(inGo("gofmt", "-l", ".", adapters), (files) => assert.equal(files, ""))),
+  step("gofmt", Effect.map(inGo("gofmt", "-l", ".", adapters, apiListers), (files) => assert.equal(files, ""))),
   step("go vet", inGo("go", "vet", "./...")),
   // Most of the time goes into compiling the standard library for the race detector, so skip what tests do not need.
   step("go test -race", inGo("go", "test", "-race", "-vet=off", "-gcflags=all=-dwarf=false", "./...")),
+  step("the released Python and Go APIs are unchanged", checkClientsSurface(python)),
   step("the sample files wait for an unresponsive node only once", checkSamples(python))
 ])
 

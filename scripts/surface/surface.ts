@@ -3,6 +3,7 @@
  */
 import { join } from "node:path"
 import { API } from "typescript/unstable/sync"
+import { chartEntries } from "./chart.ts"
 import { commandEntries } from "./commands.ts"
 import { exportEntries } from "./exports.ts"
 import { openApiEntries } from "./openApi.ts"
@@ -20,6 +21,7 @@ export const currentSurface = async (recorded: Surface): Promise<Surface> => {
     const project = api.updateSnapshot({ openProjects: [config] }).getProject(config)!
     const scanned = scanSource(project, root)
     return {
+      chart: chartEntries(root),
       exports: exportEntries(project, root, recorded["exports"] ?? []),
       http: [...openApiEntries(Product.openApi()), ...Product.problemTypes(), ...scanned.routes],
       cli: [...await commandEntries(root), ...Product.exitCodes(), ...scanned.jsonOutput],
