@@ -12,7 +12,7 @@ import { applyKeyTxn } from "./keys/EtcdTxnRules.ts"
 import { formatFor, type LockCommand } from "./LockCommand.ts"
 import type { Settled } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
-import { transact } from "./MultiLockTransactions.ts"
+import { transact, transactBatch } from "./MultiLockTransactions.ts"
 import { abandon, release, setValue } from "./ReleaseRules.ts"
 import { endSession, openSession, renewSession } from "./SessionRules.ts"
 import { grantAfterRestoreDelay } from "./StateAfterRestore.ts"
@@ -103,6 +103,8 @@ const applyCommand = (state: LockState, command: LockCommand): void => {
       return free(state, command)
     case "Transact":
       return transact(state, command)
+    case "TransactBatch":
+      return transactBatch(state, command)
     case "KeyTxn":
       return applyKeyTxn(state, command)
     case "Tick":

@@ -43,12 +43,14 @@ const tells = Schema.optionalKey(Schema.Boolean)
  * A precondition of a transaction on one lock.
  *
  * - `session`: the expected session of the first holder. If absent, the lock must have no holder.
+ * - `token`: the expected token of that holder. A session of another protocol can acquire the same lock repeatedly.
  * - `deadline`: the expected expiry time of that session on the replicated clock.
  * - `busy`: whether the lock is expected to be in use (held, waited for, or in a lock-delay).
  */
 const Expectation = Schema.Struct({
   lock: LockName,
   session: Schema.optionalKey(SessionHash),
+  token: Schema.optionalKey(FencingToken),
   deadline: Schema.optionalKey(Schema.Number),
   busy: Schema.optionalKey(Schema.Boolean)
 })
@@ -72,6 +74,14 @@ const LockChange = Schema.TaggedUnion({
   Release: { lock: LockName, session: SessionHash }
 })
 export type LockChange = typeof LockChange.Type
+
+/** One transaction of a batch. With `ifFree`, it is skipped if a lock that it would acquire is in use. */
+const TransactStep = Schema.Struct({
+  expect: Schema.Array(Expectation),
+  changes: Schema.Array(LockChange),
+  ifFree: Schema.optionalKey(Schema.Literal(true))
+})
+export type TransactStep = typeof TransactStep.Type
 
 /** Commands as nodes forward them. In this form, the acquire parameters are flattened into the `Acquire` command. */
 export const FlatCommand = Schema.TaggedUnion({
@@ -161,6 +171,8 @@ export const FlatCommand = Schema.TaggedUnion({
   },
   /** Atomically changes several distinct locks if all preconditions hold (see `TransactRules`). */
   Transact: { request: RequestId, expect: Schema.Array(Expectation), changes: Schema.Array(LockChange) },
+  /** Runs transactions in order, and stops before the first one that fails. The earlier ones keep their effect. */
+  TransactBatch: { request: RequestId, steps: Schema.Array(TransactStep) },
   /** A transaction of an etcd client: see `keys/`. */
   KeyTxn: { request: RequestId, txn: KeyTxn },
   /** A no-op command that only advances the replicated clock. It has no reply. */
@@ -181,6 +193,7 @@ export type Abandon = typeof FlatCommand.cases.Abandon.Type
 export type Free = typeof FlatCommand.cases.Free.Type
 export type SetValue = typeof FlatCommand.cases.SetValue.Type
 export type Transact = typeof FlatCommand.cases.Transact.Type
+export type TransactBatch = typeof FlatCommand.cases.TransactBatch.Type
 export type KeyTxnCommand = typeof FlatCommand.cases.KeyTxn.Type
 
 export const flatten = (command: LockCommand): FlatCommand => {
@@ -212,8 +225,11 @@ export const formatFor = (command: LockCommand): FormatVersion => {
     case "SetValue":
       return 4
     case "Transact":
+      return command.expect.some(({ token }) => token !== undefined) ? 6 : 5
     case "KeyTxn":
       return 5
+    case "TransactBatch":
+      return 6
     case "OpenSession":
     case "EndSession":
     case "Release":

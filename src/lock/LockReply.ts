@@ -119,6 +119,8 @@ export const LockReply = Schema.TaggedUnion({
   ValueSet: {},
   /** The transaction succeeded. `tokens` has the fencing token of each `Take` change, in order. */
   Transacted: { tokens: Schema.Array(Schema.Number) },
+  /** For each step of a batch before the first failure, the tokens as in `Transacted`, or null if it was skipped. */
+  BatchTransacted: { steps: Schema.Array(Schema.NullOr(Schema.Array(Schema.Number))) },
   /** A condition of the transaction does not hold. Nothing was done. */
   Conflict: {},
   KeyTxnDone: { outcome: KeyOutcome },

@@ -9,7 +9,7 @@
  */
 import { plain } from "./AcquireParams.ts"
 import type { KeyOperation } from "./keys/EtcdTxnSchemas.ts"
-import type { LockChange, LockCommand } from "./LockCommand.ts"
+import type { LockChange, LockCommand, Transact, TransactBatch } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { bytesOfClaim, bytesOfKey, bytesOfParams, bytesOfSession } from "./RecordList.ts"
@@ -24,12 +24,18 @@ export type QuotaExceeded = "full" | Extract<LockReply, { readonly _tag: "LimitR
 export const bytesAddedBy = (command: LockCommand): number => {
   if (command._tag === "OpenSession") return bytesOfSession(command.label)
   if (command._tag === "SetValue") return bytesOfParams({ ...plain, value: command.value })
-  if (command._tag === "Transact") return command.changes.reduce((bytes, change) => bytes + bytesOfChange(change), 0)
+  if (isTransaction(command)) return changesOf(command).reduce((bytes, change) => bytes + bytesOfChange(change), 0)
   if (command._tag === "KeyTxn") return Math.max(0, ...[...command.txn.success, ...command.txn.failure].map(bytesOfPut))
   if (command._tag !== "Acquire") return 0
   const { lock, mint } = command
   return bytesOfClaim(lock, command) + (mint === undefined ? 0 : bytesOfSession(mint.label))
 }
+
+const isTransaction = (command: LockCommand): command is Transact | TransactBatch =>
+  command._tag === "Transact" || command._tag === "TransactBatch"
+
+const changesOf = (command: Transact | TransactBatch): ReadonlyArray<LockChange> =>
+  command._tag === "Transact" ? command.changes : command.steps.flatMap(({ changes }) => changes)
 
 const bytesOfChange = (change: LockChange): number => {
   if (change._tag === "Release" || change.value === undefined) return 0
@@ -66,7 +72,7 @@ export const checkQuota = (
  */
 const isNew = (state: LockState, command: LockCommand): boolean => {
   if (command._tag === "SetValue") return true
-  if (command._tag === "Transact" || command._tag === "KeyTxn") return bytesAddedBy(command) > 0
+  if (isTransaction(command) || command._tag === "KeyTxn") return bytesAddedBy(command) > 0
   if (command._tag !== "OpenSession" && command._tag !== "Acquire") return false
   const session = state.sessions.get(command.session)
   if (session === undefined) return command._tag === "OpenSession" || command.mint !== undefined
@@ -79,8 +85,8 @@ export const accountOf = (state: LockState, command: LockCommand): string | unde
   if (command._tag === "OpenSession") return command.account
   if (command._tag === "SetValue") return state.sessions.get(command.session)?.account
   if (command._tag === "KeyTxn") return command.txn.account
-  if (command._tag === "Transact") {
-    const change = command.changes.find((one) => bytesOfChange(one) > 0)
+  if (isTransaction(command)) {
+    const change = changesOf(command).find((one) => bytesOfChange(one) > 0)
     return change?._tag === "Take" ? change.account : change && state.sessions.get(change.session)?.account
   }
   if (command._tag !== "Acquire") return undefined

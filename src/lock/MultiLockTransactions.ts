@@ -7,7 +7,7 @@ import { acquireParamsOf } from "./AcquireParams.ts"
 import { acquire } from "./AcquireRules.ts"
 import type { Claim } from "./Claim.ts"
 import type { LockName, RequestId } from "./Identifiers.ts"
-import type { Expectation, LockChange, Transact } from "./LockCommand.ts"
+import type { Expectation, LockChange, Transact, TransactBatch, TransactStep } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import type { LockKeys } from "./LockView.ts"
@@ -33,16 +33,40 @@ export const lockKeys = (state: LockState, names: ReadonlyArray<LockName>, now: 
   })
 })
 
-export const transact = (state: LockState, { changes, expect, request }: Transact): void => {
+export const transact = (state: LockState, command: Transact): void => {
+  const { changes, request } = command
+  state.reply(request, validate(state, command) ?? { _tag: "Transacted", tokens: applyAll(state, changes, request) })
+}
+
+/** Each step has the same effect as a separate `Transact` command in the same log entry. */
+export const transactBatch = (state: LockState, { request, steps }: TransactBatch): void => {
+  const results: Array<ReadonlyArray<number> | null> = []
+  for (const step of steps) {
+    if (isSkipped(state, step)) {
+      results.push(null)
+      continue
+    }
+    if (validate(state, step) !== undefined) break
+    state.revisions.beginStep()
+    results.push(applyAll(state, step.changes, `${request}/step ${results.length}`))
+    state.wake()
+  }
+  state.reply(request, { _tag: "BatchTransacted", steps: results })
+}
+
+const isSkipped = ({ grantsAfter, locks, time }: LockState, { changes, ifFree }: TransactStep): boolean =>
+  ifFree === true && time >= grantsAfter &&
+  changes.some(({ _tag, lock }) => _tag === "Take" && locks.get(lock) !== undefined)
+
+/** Returns the reply that rejects a transaction, or undefined if the transaction can be applied. */
+const validate = (state: LockState, { changes, expect }: TransactStep): LockReply | undefined => {
   const isValid = expect.every((one) => isMet(state, one)) && areDistinct(changes) &&
     changes.every((change) => isPossible(state, change))
-  const rejection = isValid
-    ? limitReached(state, changes) ?? checkRevocation(state, changes)
-    : { _tag: "Conflict" } as const
-  if (rejection !== undefined) return state.reply(request, rejection)
-  const tokens = changes.flatMap((change, at) => apply(state, change, `${request}/take ${at}` as RequestId))
-  state.reply(request, { _tag: "Transacted", tokens })
+  return isValid ? limitReached(state, changes) ?? checkRevocation(state, changes) : { _tag: "Conflict" }
 }
+
+const applyAll = (state: LockState, changes: ReadonlyArray<LockChange>, request: string): ReadonlyArray<number> =>
+  changes.flatMap((change, at) => apply(state, change, `${request}/take ${at}` as RequestId))
 
 const firstHolder = (state: LockState, name: LockName): Claim | undefined => {
   let claim = state.locks.get(name)?.first
@@ -50,9 +74,10 @@ const firstHolder = (state: LockState, name: LockName): Claim | undefined => {
   return claim?.phase === "held" ? claim : undefined
 }
 
-const isMet = (state: LockState, { busy, deadline, lock, session }: Expectation): boolean => {
-  const holder = firstHolder(state, lock)?.session
-  return holder?.hash === session && (deadline === undefined || holder?.deadline === deadline) &&
+const isMet = (state: LockState, { busy, deadline, lock, session, token }: Expectation): boolean => {
+  const holder = firstHolder(state, lock)
+  return holder?.session.hash === session && (token === undefined || holder?.token === token) &&
+    (deadline === undefined || holder?.session.deadline === deadline) &&
     (busy === undefined || busy === (state.locks.get(lock) !== undefined))
 }
 

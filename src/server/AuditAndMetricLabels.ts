@@ -20,6 +20,7 @@ export const operationNames = {
   Release: "Release",
   SetValue: "SetValue",
   Transact: "Transact",
+  TransactBatch: "Transact",
   KeyTxn: "KeyTxn",
   keys: "keys",
   readKeys: "readKeys",

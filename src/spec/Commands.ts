@@ -139,13 +139,27 @@ export type LockChange =
   )
 
 /** An atomic change of several locks. It applies only if each lock in `expect` has the given holder and deadline. */
-export interface Transact {
+export interface Transaction {
+  readonly expect: ReadonlyArray<{
+    readonly lock: string
+    readonly session?: string
+    readonly token?: number
+    readonly deadline?: number
+    readonly busy?: boolean
+  }>
+  readonly changes: ReadonlyArray<LockChange>
+}
+
+export interface Transact extends Transaction {
   readonly _tag: "Transact"
   readonly request: string
-  readonly expect: ReadonlyArray<
-    { readonly lock: string; readonly session?: string; readonly deadline?: number; readonly busy?: boolean }
-  >
-  readonly changes: ReadonlyArray<LockChange>
+}
+
+/** Transactions in order, up to the first that fails. With `ifFree`, an acquire of a lock in use is skipped instead. */
+export interface TransactBatch {
+  readonly _tag: "TransactBatch"
+  readonly request: string
+  readonly steps: ReadonlyArray<Transaction & { readonly ifFree?: true }>
 }
 
 interface OnKey {
@@ -200,6 +214,7 @@ export type Command =
   | Abandon
   | Free
   | Transact
+  | TransactBatch
   | KeyTxn
   | Tick
 
@@ -337,6 +352,7 @@ export type Reply =
   | { readonly _tag: "Abandoned"; readonly withdrawn: boolean }
   | Released
   | { readonly _tag: "Transacted"; readonly tokens: ReadonlyArray<number> }
+  | { readonly _tag: "BatchTransacted"; readonly steps: ReadonlyArray<ReadonlyArray<number> | null> }
   | { readonly _tag: "KeyTxnDone"; readonly outcome: KeyOutcome }
   | { readonly _tag: "SessionExpired"; readonly lives: "for-another-lock" | "taken-back" }
   | PlainReply

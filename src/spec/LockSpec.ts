@@ -14,7 +14,7 @@ import { grantAfterRestore, locksAwaitingGrant, wake } from "./Grants.ts"
 import { abandon, release, setValue } from "./Release.ts"
 import { end, open, renew } from "./Sessions.ts"
 import type { State } from "./State.ts"
-import { transact } from "./Transactions.ts"
+import { transact, transactBatch } from "./Transactions.ts"
 import { checkToken, viewLock, viewSessions } from "./Views.ts"
 
 /** The state that a cluster inherits from a backup. */
@@ -124,6 +124,8 @@ const perform = (state: State, command: Command): void => {
       return free(state, command)
     case "Transact":
       return transact(state, command)
+    case "TransactBatch":
+      return transactBatch(state, command)
     case "KeyTxn":
       return keyTxn(state, command)
     case "Tick":

@@ -2,29 +2,48 @@
  * Conditional changes of several locks at once. A transaction takes effect completely or not at all.
  */
 import { acquire } from "./Acquire.ts"
-import type { LimitReached, LockChange, Transact } from "./Commands.ts"
+import type { LimitReached, LockChange, Reply, Transact, TransactBatch, Transaction } from "./Commands.ts"
 import { endSession, free } from "./Expiry.ts"
+import { wake } from "./Grants.ts"
 import { mustExpire } from "./LossNotifications.ts"
 import { consumeChangeRevision } from "./Revisions.ts"
 import { hasGraceElapsed, ttlFor } from "./Sessions.ts"
-import { type Claim, settle, settlePlain, type State } from "./State.ts"
+import { type Claim, settle, type State } from "./State.ts"
 
-export const transact = (state: State, { changes, expect, request }: Transact): void => {
-  const isMet = expect.every(({ busy, deadline, lock, session }) => {
-    const holder = firstHolder(state, lock)?.session
-    return holder?.id === session && (deadline === undefined || holder?.deadline === deadline) &&
+export const transact = (state: State, command: Transact): void =>
+  settle(state, command.request, attempt(state, command, command.request))
+
+export const transactBatch = (state: State, { request, steps }: TransactBatch): void => {
+  const results: Array<ReadonlyArray<number> | null> = []
+  for (const [at, step] of steps.entries()) {
+    const isInUse = step.changes.some(({ _tag, lock }) => _tag === "Take" && state.locks.has(lock))
+    if (step.ifFree && isInUse && state.time >= state.grantsAfter) {
+      results.push(null)
+      continue
+    }
+    state.deletion = undefined
+    const reply = attempt(state, step, `${request}/step ${at}`)
+    if (reply._tag !== "Transacted") break
+    results.push(reply.tokens)
+    wake(state)
+  }
+  settle(state, request, { _tag: "BatchTransacted", steps: results })
+}
+
+const attempt = (state: State, { changes, expect }: Transaction, request: string): Reply => {
+  const isMet = expect.every(({ busy, deadline, lock, session, token }) => {
+    const holder = firstHolder(state, lock)
+    return holder?.session.id === session && (token === undefined || holder?.token === token) &&
+      (deadline === undefined || holder?.session.deadline === deadline) &&
       (busy === undefined || busy === state.locks.has(lock))
   })
   if (!isMet || !changes.every((change, at) => isPossible(state, change, changes.slice(0, at)))) {
-    return settlePlain(state, request, "Conflict")
+    return { _tag: "Conflict" }
   }
   const limit = changes.map((change, at) => limitFor(state, change, changes.slice(0, at))).find(Boolean)
-  if (limit !== undefined) return settle(state, request, limit)
-  if (changes.some((change) => isRevoked(state, change))) {
-    return settle(state, request, { _tag: "SessionExpired", lives: "taken-back" })
-  }
-  const tokens = changes.flatMap((change, at) => apply(state, change, `${request}/take ${at}`))
-  settle(state, request, { _tag: "Transacted", tokens })
+  if (limit !== undefined) return limit
+  if (changes.some((change) => isRevoked(state, change))) return { _tag: "SessionExpired", lives: "taken-back" }
+  return { _tag: "Transacted", tokens: changes.flatMap((change, at) => apply(state, change, `${request}/take ${at}`)) }
 }
 
 const firstHolder = (state: State, lock: string): Claim | undefined =>

@@ -67,6 +67,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
   "entry-6": Codec.batch,
   "entry-7": Codec.batch,
   "entry-8": Codec.batch,
+  "entry-9": Codec.batch,
   "lock-snapshot-2": lockSnapshot,
   "lock-snapshot-3": lockSnapshot,
   "lock-snapshot-4": lockSnapshot,

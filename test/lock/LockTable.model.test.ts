@@ -126,6 +126,7 @@ const unreachable = new Set([
   "NodeTooOld",
   "TooManyOutcomes",
   "Transacted",
+  "BatchTransacted",
   "Conflict",
   "KeyTxnDone"
 ])

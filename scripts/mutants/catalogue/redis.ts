@@ -5,6 +5,8 @@ import type { Mutant } from "../Mutant.ts"
 
 const drive = { drive: "node", needsRedis: true } as const
 
+const batchTest = "test/ports/redis/Batch.test.ts"
+
 export const redisMutants: ReadonlyArray<Mutant> = [
   {
     name: "SET NX succeeds if the lock is held with the same value",
@@ -19,6 +21,41 @@ export const redisMutants: ReadonlyArray<Mutant> = [
     from: "{ _tag: \"Transact\", expect, changes }",
     to: "{ _tag: \"Transact\", expect: [], changes }",
     ...drive
+  },
+  {
+    name: "a step of a batch is not conditional on the locks that it only read",
+    file: "ports/redis/LockBackend.ts",
+    from: "{ expect: this.#expect(plan), changes }",
+    to: "{ expect: [], changes }",
+    test: batchTest
+  },
+  {
+    name: "a batch continues after a step has failed",
+    file: "lock/MultiLockTransactions.ts",
+    from: "if (validate(state, step) !== undefined) break",
+    to: "if (validate(state, step) !== undefined) continue",
+    test: batchTest
+  },
+  {
+    name: "a batch with an unknown outcome is retried",
+    file: "ports/redis/Batch.ts",
+    from: "failure.reason === \"OutcomeUnknown\" || ",
+    to: "",
+    test: batchTest
+  },
+  {
+    name: "a batch acquires locks without permission",
+    file: "server/access/GuardedLocks.ts",
+    from: "denied < 0 ? operation.steps : operation.steps.slice(0, denied)",
+    to: "operation.steps",
+    test: "test/ports/redis/LostPermission.test.ts"
+  },
+  {
+    name: "a transaction identifies a native grant only by its session",
+    file: "lock/MultiLockTransactions.ts",
+    from: "(token === undefined || holder?.token === token)",
+    to: "true",
+    test: "test/ports/redis/Transaction.test.ts"
   },
   {
     name: "a waiter is told \"not acquired\" while it is still in the queue",

@@ -18,6 +18,11 @@ export class ClientMemory {
     this.#bytesMax = bytesMax
   }
 
+  /** Whether more than half of the limit is in use. Connections then stop reading ahead. */
+  get isScarce(): boolean {
+    return this.#total > this.#bytesMax / 2
+  }
+
   /** Measures a connection again and enforces the limit. Call this whenever its memory usage may have grown. */
   update(user: MemoryUser): void {
     this.#measure(user)

@@ -5,8 +5,8 @@
 import { Effect } from "effect"
 import { withCredential } from "../../server/access/Caller.ts"
 import type { Pacer } from "../CpuPacer.ts"
+import { transactBatch } from "./Batch.ts"
 import { checkName } from "./ClientState.ts"
-import type { CommandTurn } from "./CommandSequencer.ts"
 import type { Budget } from "./CpuBudget.ts"
 import * as DiscoveryReplies from "./DiscoveryReplies.ts"
 import {
@@ -32,7 +32,7 @@ import {
   type ServerContext
 } from "./ServerCommands.ts"
 import { Subscriptions } from "./Subscriptions.ts"
-import { type Backend, type Program, transact } from "./Transaction.ts"
+import { type Backend, type CommandTurn, type Program, transact } from "./Transaction.ts"
 import { Keyspace, locksMax, tooManyLocks, TransactionView } from "./TransactionView.ts"
 
 export interface DispatcherContext extends ServerContext {
@@ -51,11 +51,18 @@ type Response = Effect.Effect<Reply | Pushes, RedisError>
 /** Compiles a validated command. Call it only once: commands such as `SELECT` take effect during compilation. */
 type Compile = (budget: Budget) => Program
 
+/** A validated command that can share a commit with its neighbors. */
+export interface Prepared {
+  readonly name: string
+  readonly program: Program
+}
+
 interface OpenTransaction {
   readonly commands: Array<Compile>
   bytes: number
   /** Whether a command failed to be queued, in which case `EXEC` will fail. */
   isAborted: boolean
+  isBatchable: boolean
 }
 
 const queuedCommandsMax = 1_000
@@ -70,6 +77,10 @@ export const sizeOf = (words: CommandArgs): number => words.reduce((bytes, word)
 const beforeAuthentication = new Set(["AUTH", "HELLO", "QUIT", "RESET"])
 const inTransaction = new Set(["DISCARD", "EXEC", "MULTI", "QUIT", "RESET", "WATCH"])
 const whileSubscribed = new Set(["PSUBSCRIBE", "PUNSUBSCRIBE", "QUIT", "RESET", "SUBSCRIBE", "UNSUBSCRIBE"])
+
+/** Whether a command leaves the client's state unchanged, so that it can be executed ahead of its commit. */
+const isStateless = (name: string): boolean =>
+  keyCommands.has(name) || scriptCommands.has(name) || name === "PING" || name === "ECHO"
 
 export class CommandDispatcher {
   readonly subscriptions = new Subscriptions()
@@ -91,6 +102,46 @@ export class CommandDispatcher {
       this.#watchedNameBytes
   }
 
+  /**
+   * Validates a command for `executeBatch`, possibly before the earlier commands have completed. Returns null and does
+   * nothing if the command must run alone. No later command may be prepared until that command has completed.
+   */
+  prepare(command: Command): Prepared | null {
+    if (command === oversized) return null
+    const name = command[0]!.toUpperCase()
+    if (!this.#isBatchable(name)) return null
+    try {
+      this.#admit(name, command)
+      return { name, program: this.#programFor(name, command) }
+    } catch (error) {
+      if (!(error instanceof RedisError)) throw error
+      const reply = this.#abortTransaction(name, error)
+      return { name, program: () => reply }
+    }
+  }
+
+  #isBatchable(name: string): boolean {
+    const transaction = this.#transaction
+    if (this.subscriptions.count > 0) return false
+    if (transaction === null) return name === "MULTI" || isStateless(name)
+    return name === "EXEC" ? transaction.isBatchable && this.#watched.size === 0 : !connectionCommands.has(name)
+  }
+
+  /** Executes at least the first command, and returns the replies. The other commands have had no effect. */
+  executeBatch(commands: ReadonlyArray<Prepared>, turn: CommandTurn): Effect.Effect<ReadonlyArray<Reply>> {
+    const alone = () =>
+      Effect.match(this.#transact(commands[0]!.program, turn), {
+        onFailure: Array.of<Reply>,
+        onSuccess: Array.of<Reply>
+      })
+    const replies = commands.length === 1 ? alone() : Effect.filterOrElse(
+      transactBatch(this.#context, commands.map(({ program }) => program)),
+      ({ length }) => length > 0,
+      alone
+    )
+    return Effect.map(replies, (all) => all.map((reply, at) => this.#report(commands[at]!.name, reply)))
+  }
+
   /** Executes one command. A Redis error does not fail the effect: it is returned as the reply. */
   execute(command: Command, turn: CommandTurn): Effect.Effect<Reply | Pushes> {
     const name = command === oversized ? "other" : command[0]!.toUpperCase()
@@ -103,10 +154,12 @@ export class CommandDispatcher {
         return Effect.fail(this.#abortTransaction(name, error))
       }
     })
-    return response.pipe(Effect.catch((error) => {
-      if (error instanceof Rejection) this.#context.onRejection(name, error)
-      return Effect.succeed(error)
-    }))
+    return response.pipe(Effect.catch((error) => Effect.succeed(this.#report(name, error))))
+  }
+
+  #report(name: string, reply: Reply): Reply {
+    if (reply instanceof Rejection) this.#context.onRejection(name, reply)
+    return reply
   }
 
   /** Aborts the open transaction, if any, after a command fails validation. Redis does the same. */
@@ -121,22 +174,36 @@ export class CommandDispatcher {
       : new RedisError(`EXECABORT Transaction discarded because of: ${error.message}`)
   }
 
-  #dispatch(name: string, words: CommandArgs, turn: CommandTurn): Response {
-    const { client, needsAuthentication } = this.#context
-    if (!beforeAuthentication.has(name) && needsAuthentication()) throw authenticationRequired
+  #admit(name: string, words: CommandArgs): void {
+    if (!beforeAuthentication.has(name) && this.#context.needsAuthentication()) throw authenticationRequired
     const arity = connectionCommands.get(name)
     if (arity !== undefined) checkArity(name, arity, words.length)
-    if (this.subscriptions.count > 0 && client.protocol === 2 && !whileSubscribed.has(name)) {
+  }
+
+  #dispatch(name: string, words: CommandArgs, turn: CommandTurn): Response {
+    this.#admit(name, words)
+    if (this.subscriptions.count > 0 && this.#context.client.protocol === 2 && !whileSubscribed.has(name)) {
       return name === "PING" ? Effect.succeed(["pong", words[1] ?? ""]) : Effect.fail(onlyPubSub)
     }
-    if (arity !== undefined) {
-      if (this.#transaction !== null && !inTransaction.has(name)) throw unsupported(`${name} in a transaction`)
-      return attempt(() => this.#control(name, words.slice(1), turn))
+    if (!connectionCommands.has(name)) return this.#transact(this.#programFor(name, words), turn)
+    if (this.#transaction !== null && !inTransaction.has(name)) throw unsupported(`${name} in a transaction`)
+    return attempt(() => this.#control(name, words.slice(1), turn))
+  }
+
+  #programFor(name: string, words: CommandArgs): Program {
+    if (name === "EXEC") return this.#takeTransaction()
+    if (name === "MULTI") {
+      this.#beginTransaction()
+      return () => ok
     }
     const compile = this.#validate(name, words)
-    if (this.#transaction !== null) return Effect.succeed(enqueue(this.#transaction, compile, sizeOf(words)))
+    if (this.#transaction !== null) {
+      enqueue(this.#transaction, compile, sizeOf(words))
+      this.#transaction.isBatchable &&= isStateless(name)
+      return () => queued
+    }
     if (name === "UNWATCH") this.#unwatch()
-    return this.#transact(compiledOnce(compile), turn)
+    return compiledOnce(compile)
   }
 
   #control(name: string, args: CommandArgs, turn: CommandTurn): Response {
@@ -149,8 +216,7 @@ export class CommandDispatcher {
       case "RESET":
         return Effect.succeed(this.#reset())
       case "MULTI":
-        if (this.#transaction !== null) throw new RedisError("ERR MULTI calls can not be nested")
-        this.#transaction = { commands: [], bytes: 0, isAborted: false }
+        this.#beginTransaction()
         return Effect.succeed(ok)
       case "DISCARD":
         if (this.#transaction === null) throw new RedisError("ERR DISCARD without MULTI")
@@ -259,16 +325,26 @@ export class CommandDispatcher {
     })
   }
 
-  #exec(turn: CommandTurn): Response {
+  #beginTransaction(): void {
+    if (this.#transaction !== null) throw new RedisError("ERR MULTI calls can not be nested")
+    this.#transaction = { commands: [], bytes: 0, isAborted: false, isBatchable: true }
+  }
+
+  /** Ends the open transaction, and returns the program that executes it. */
+  #takeTransaction(): Program {
     const [transaction, watched] = [this.#transaction, [...this.#watched]]
     if (transaction === null) throw new RedisError("ERR EXEC without MULTI")
     this.#endTransaction()
-    if (transaction.isAborted) throw new RedisError("EXECABORT Transaction discarded because of previous errors.")
+    if (transaction.isAborted) return () => execAbort
     const programs = transaction.commands.map(compiledOnce)
-    const program: Program = (view) =>
+    return (view) =>
       watched.filter(([name, version]) => view.version(name) !== version).length > 0
         ? nullArray
-        : programs.map((queued) => orErrorReply(() => queued(view)))
+        : programs.map((command) => orErrorReply(() => command(view)))
+  }
+
+  #exec(turn: CommandTurn): Response {
+    const program = this.#takeTransaction()
     // Restore the client state if the transaction aborts: `SELECT` or `CLIENT SETNAME` may already have changed it.
     const { client } = this.#context
     const before = { ...client }
@@ -331,17 +407,18 @@ const compiledOnce = (compile: Compile): Program => {
   }
 }
 
-const enqueue = (transaction: OpenTransaction, command: Compile, bytes: number): Reply => {
-  if (transaction.isAborted) return queued
+const enqueue = (transaction: OpenTransaction, command: Compile, bytes: number): void => {
+  if (transaction.isAborted) return
   if (transaction.commands.length === queuedCommandsMax || transaction.bytes + bytes > queuedBytesMax) {
     throw overLimit(`${queuedCommandsMax} commands and ${queuedBytesMax} bytes in a transaction`)
   }
   transaction.commands.push(command)
   transaction.bytes += bytes
-  return queued
 }
 
 const queued = new Status("QUEUED")
+
+const execAbort = new RedisError("EXECABORT Transaction discarded because of previous errors.")
 
 const parseHello = ([version, ...args]: CommandArgs) => {
   const hello: { protocol?: Protocol; key?: string; name?: string } = {}

@@ -1,53 +1,175 @@
 /**
- * Runs the commands of one connection in order: each command starts only after the previous one has completed.
+ * Runs the commands of one connection in order. Commands that arrive during a commit wait, and then share the next one.
  *
- * Submitting changes in order would not be enough. A request that is resent after a leader change or a reconnect can
- * reach the log after a later one.
+ * Only one request is in flight at a time. Submitting requests in order would not be enough, because a request that is
+ * resent after a leader change or a reconnect can reach the log after a later one.
  */
-import { Deferred, Effect } from "effect"
+import { Cause, Deferred, Effect } from "effect"
+import { type Pacer, requestSteps } from "../CpuPacer.ts"
+import { type CommandDispatcher, type Prepared, sizeOf } from "./CommandDispatcher.ts"
+import { Rejection } from "./Errors.ts"
+import { type Pushes, RedisError, type Reply } from "./Reply.ts"
+import { type Command, oversized } from "./Resp.ts"
+import type { CommandTurn } from "./Transaction.ts"
 
-/** The running command's handle on its connection's command sequence. */
-export interface CommandTurn {
-  /** Whether the running command is the only one that the client has sent and is waiting for. */
-  readonly isAlone: () => boolean
-  /** Succeeds when another command has arrived, or the connection is closing. */
-  readonly awaitSuccessor: Effect.Effect<void>
-  readonly complete: () => void
+export const batchCommandsMax = 256
+
+/** The estimated memory of a waiting command, without its words. */
+const entryBytes = 64
+
+export type Replies = ReadonlyArray<Reply | Pushes>
+
+export interface SequencerOptions {
+  readonly dispatcher: Pick<CommandDispatcher, "execute" | "executeBatch" | "prepare">
+  readonly pacer: Pacer
+  /** Called with the replies to the oldest commands, in order. */
+  readonly onReplies: (replies: Replies) => void
+  /** Called if this node has no leader, after the commands that failed have been answered. */
+  readonly onNoLeader: () => void
 }
 
-interface Running {
+interface Entry {
+  readonly command: Command
   readonly bytes: number
-  readonly successor: Deferred.Deferred<void>
-  readonly completed: Deferred.Deferred<void>
+  /** Undefined until the command is prepared, and null if it must run alone. */
+  prepared?: Prepared | null
 }
 
 export class CommandSequencer {
-  #running: Running | null = null
+  readonly #options: SequencerOptions
+  /** The commands that have no reply yet, including the running ones. */
+  readonly #entries: Array<Entry> = []
+  #bytes = 0
+  #isRunning = false
+  #isInputOver = false
+  #isStopped = false
+  /** Completes when a command arrives or the input ends. Created on demand. */
+  #arrival: Deferred.Deferred<void> | null = null
+  /** Completes when commands have been answered or the sequencer becomes idle. Created on demand. */
+  #progress: Deferred.Deferred<void> | null = null
 
-  /** Waits until no command is running. */
-  readonly ready: Effect.Effect<void> = Effect.suspend(() => {
-    if (this.#running === null) return Effect.void
-    const { completed, successor } = this.#running
-    Deferred.doneUnsafe(successor, Effect.void)
-    return Deferred.await(completed)
+  constructor(options: SequencerOptions) {
+    this.#options = options
+  }
+
+  /** The estimated memory of the commands that have no reply yet. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  get isRunning(): boolean {
+    return this.#isRunning
+  }
+
+  /** Queues a command. Call `run` afterwards. */
+  add(command: Command): void {
+    const bytes = entryBytes + (command === oversized ? 0 : sizeOf(command))
+    this.#entries.push({ command, bytes })
+    this.#bytes += bytes
+    this.#notifyArrival()
+  }
+
+  /** Discards the commands that have not started. The running ones still complete. */
+  stop(): void {
+    this.#isStopped = true
+  }
+
+  /** Waits until at least one command has been answered, or none is running. */
+  readonly awaitProgress: Effect.Effect<void> = Effect.suspend(() =>
+    this.#isRunning ? Deferred.await(this.#progress ??= Deferred.makeUnsafe()) : Effect.void
+  )
+
+  /** Ends the input, and waits until the queued commands have completed. */
+  readonly finish: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
+    this.#isInputOver = true
+    this.#notifyArrival()
+    yield* this.run
+    while (this.#isRunning) yield* this.awaitProgress
   })
 
-  /** The size of the running command, in bytes. */
-  get bytes(): number {
-    return this.#running?.bytes ?? 0
+  /** Executes commands until none is left. Returns immediately if another fiber is doing so. */
+  readonly run: Effect.Effect<void> = Effect.suspend(() => {
+    if (this.#isRunning) return Effect.void
+    this.#isRunning = true
+    return this.#drain()
+  })
+
+  readonly #drain = Effect.fnUntraced(function*(this: CommandSequencer) {
+    for (let limit = batchCommandsMax; this.#entries.length > 0;) {
+      yield* this.#options.pacer.admit
+      if (this.#isStopped) break
+      let started = 1
+      const execution = Effect.suspend(() => {
+        const batch = this.#prepare(limit)
+        started = Math.max(1, batch.length)
+        return this.#execute(batch)
+      })
+      const replies = yield* Effect.catchCause(execution, (cause) => logDefect(cause, started))
+      // A batch that ends early is planned again. Smaller batches keep that work linear if it happens repeatedly.
+      const isCutShort = replies.length < started
+      limit = Math.min(batchCommandsMax, isCutShort ? 2 * replies.length : 4 * limit)
+      this.#complete(replies)
+    }
+    this.#isRunning = false
+    this.#notifyProgress()
+  })
+
+  /** Prepares the oldest commands, up to the first one that must run alone. */
+  #prepare(limit: number): ReadonlyArray<Prepared> {
+    const { dispatcher, pacer } = this.#options
+    const batch: Array<Prepared> = []
+    for (const entry of this.#entries) {
+      if (batch.length === limit) break
+      if (entry.prepared === undefined) {
+        pacer.charge(requestSteps)
+        entry.prepared = dispatcher.prepare(entry.command)
+      }
+      if (entry.prepared === null) break
+      batch.push(entry.prepared)
+    }
+    return batch
   }
 
-  /** Marks a command as running. The caller must wait for `ready` first. */
-  start(bytes: number): CommandTurn {
-    const [successor, completed] = [Deferred.makeUnsafe<void>(), Deferred.makeUnsafe<void>()]
-    this.#running = { bytes, successor, completed }
-    return {
-      isAlone: () => !Deferred.isDoneUnsafe(successor),
-      awaitSuccessor: Deferred.await(successor),
-      complete: () => {
-        this.#running = null
-        Deferred.doneUnsafe(completed, Effect.void)
-      }
-    }
+  #execute(batch: ReadonlyArray<Prepared>): Effect.Effect<Replies> {
+    const { dispatcher } = this.#options
+    return batch.length > 0
+      ? dispatcher.executeBatch(batch, this.#turn)
+      : Effect.map(dispatcher.execute(this.#entries[0]!.command, this.#turn), (reply) => [reply])
+  }
+
+  readonly #turn: CommandTurn = {
+    isAlone: () => this.#entries.length === 1 && !this.#isInputOver,
+    awaitSuccessor: Effect.suspend(() =>
+      this.#turn.isAlone() ? Deferred.await(this.#arrival ??= Deferred.makeUnsafe()) : Effect.void
+    )
+  }
+
+  #complete(replies: Replies): void {
+    for (const { bytes } of this.#entries.splice(0, replies.length)) this.#bytes -= bytes
+    this.#options.onReplies(replies)
+    if (replies.some((reply) => reply instanceof Rejection && reply.reason === "NoLeader")) this.#options.onNoLeader()
+    this.#notifyProgress()
+  }
+
+  #notifyArrival(): void {
+    const arrival = this.#arrival
+    this.#arrival = null
+    if (arrival !== null) Deferred.doneUnsafe(arrival, Effect.void)
+  }
+
+  #notifyProgress(): void {
+    const progress = this.#progress
+    this.#progress = null
+    if (progress !== null) Deferred.doneUnsafe(progress, Effect.void)
   }
 }
+
+const logDefect = (cause: Cause.Cause<never>, commandCount: number): Effect.Effect<Replies> =>
+  Cause.hasInterruptsOnly(cause)
+    ? Effect.failCause(cause)
+    : Effect.as(
+      Effect.logError("Internal error in a Redis command", cause),
+      Array.from({ length: commandCount }, () => internalError)
+    )
+
+const internalError = new RedisError("UNCERTAIN Internal error in Holdfast: see the node's log.")

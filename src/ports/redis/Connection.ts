@@ -1,20 +1,24 @@
 /**
- * One connection of the Redis port: reads commands, executes them one at a time, and writes their replies in order.
+ * One connection of the Redis port: reads commands, queues them for execution, and writes their replies in order.
  *
- * A command that has started is never interrupted by the client. After `QUIT`, the end of the input or a protocol
- * error, all earlier commands complete before the connection closes.
+ * Reading continues while commands commit. After `QUIT`, a protocol error, the end of the input or a broken connection,
+ * all commands that were read complete before the connection closes.
  */
-import { Cause, Deferred, Effect, FiberSet } from "effect"
+import { Deferred, Effect, FiberSet } from "effect"
 import type { Socket } from "node:net"
-import { type Pacer, parseSteps, requestSteps } from "../CpuPacer.ts"
+import { type Pacer, parseSteps } from "../CpuPacer.ts"
 import type { ClientMemory, MemoryUser } from "./ClientMemoryLimit.ts"
-import { type CommandDispatcher, sizeOf } from "./CommandDispatcher.ts"
-import { CommandSequencer } from "./CommandSequencer.ts"
+import type { CommandDispatcher } from "./CommandDispatcher.ts"
+import { CommandSequencer, type Replies } from "./CommandSequencer.ts"
 import { overLimit, Rejection } from "./Errors.ts"
-import { type Pushes, RedisError, type Reply } from "./Reply.ts"
+import type { Pushes } from "./Reply.ts"
 import { type Command, CommandParser, encode, oversized, type Protocol, ProtocolError } from "./Resp.ts"
 
 const unreadBytesMax = 4 * 1024 * 1024
+
+/** The size of the unanswered commands at which a connection stops reading, normally and while memory is scarce. */
+const waitingBytesMax = 1024 * 1024
+const waitingBytesMin = 1024
 
 /** The cost of cleaning up after a connection. */
 const closeSteps = 500
@@ -24,7 +28,7 @@ const httpCommands = new Set(["POST", "HOST:"])
 
 export interface ConnectionOptions {
   readonly socket: Pick<Socket, "destroy" | "writable" | "writableLength" | "write">
-  readonly dispatcher: Pick<CommandDispatcher, "execute" | "retainedBytes">
+  readonly dispatcher: Pick<CommandDispatcher, "execute" | "executeBatch" | "prepare" | "retainedBytes">
   readonly protocol: () => Protocol
   readonly commandBytesMax: number
   readonly pacer: Pacer
@@ -41,17 +45,23 @@ type Run = (effect: Effect.Effect<void>) => unknown
 export class Connection implements MemoryUser {
   readonly #options: ConnectionOptions
   readonly #parser: CommandParser
-  readonly #pipeline = new CommandSequencer()
-  /** Pending replies in command order. A reply's text is null until its command has completed. */
-  readonly #replies: Array<{ text: string | null }> = []
+  readonly #sequencer: CommandSequencer
   readonly #stopped = Deferred.makeUnsafe<void>()
-  /** The total size of the replies that are queued behind an unfinished command. */
-  #pendingReplyBytes = 0
+  /** The encoded pub/sub messages that wait for the reply to the running command. */
+  #pendingPushes = ""
+  #protocolError: Rejection | null = null
   #isEvicted = false
 
   constructor(options: ConnectionOptions) {
     this.#options = options
     this.#parser = new CommandParser(options.commandBytesMax)
+    this.#sequencer = new CommandSequencer({
+      dispatcher: options.dispatcher,
+      pacer: options.pacer,
+      onReplies: (replies) => this.#write(replies),
+      // A sentinel client looks for another master only after it has lost its connection.
+      onNoLeader: () => this.stop()
+    })
   }
 
   /** Serves the connection until all replies have been written. `pull` reads more input, and fails at end of input. */
@@ -59,28 +69,29 @@ export class Connection implements MemoryUser {
     const run = yield* FiberSet.makeRuntime()
     yield* Effect.addFinalizer(() => Effect.sync(() => this.#options.memory.remove(this)))
     yield* Effect.raceFirst(Effect.ignore(this.#read(first, pull, run)), Deferred.await(this.#stopped))
-    yield* this.#pipeline.ready
+    yield* this.#sequencer.finish
+    if (this.#protocolError !== null && !Deferred.isDoneUnsafe(this.#stopped)) this.#write([this.#protocolError])
     // Thousands of connections can end at once, and their cleanup must not delay heartbeats.
     yield* this.#options.pacer.admit
     this.#options.pacer.charge(closeSteps)
   }, Effect.scoped)
 
-  /** Stops reading commands. The command that is already running still completes. */
+  /** Stops reading and starting commands. The commands that are already running still complete. */
   stop(): void {
+    this.#sequencer.stop()
     Deferred.doneUnsafe(this.#stopped, Effect.void)
   }
 
-  /** Sends an unsolicited message, such as a pub/sub notification, after all pending replies. */
-  push(reply: Reply | Pushes): void {
-    const slot = { text: null }
-    this.#replies.push(slot)
-    this.#write(slot, reply)
+  /** Sends pub/sub messages, after the reply to the running command. */
+  push(messages: Pushes): void {
+    this.#pendingPushes += encode(messages, this.#options.protocol())
+    if (!this.#sequencer.isRunning) this.#write([])
   }
 
   bytes(): number {
     if (this.#isEvicted) return 0
     const { dispatcher, socket } = this.#options
-    return this.#parser.bufferedBytes + this.#pipeline.bytes + dispatcher.retainedBytes + this.#pendingReplyBytes +
+    return this.#parser.bufferedBytes + this.#sequencer.bytes + dispatcher.retainedBytes + this.#pendingPushes.length +
       socket.writableLength
   }
 
@@ -98,7 +109,8 @@ export class Connection implements MemoryUser {
 
   readonly #read = Effect.fnUntraced(
     function*(this: Connection, first: Chunks, pull: Effect.Effect<Chunks, unknown>, run: Run) {
-      const { memory, pacer } = this.#options
+      const { memory, onCommand, pacer } = this.#options
+      const sequencer = this.#sequencer
       for (let chunks = first;; chunks = yield* pull) {
         for (const chunk of chunks) this.#parser.push(chunk)
         memory.update(this)
@@ -108,15 +120,27 @@ export class Connection implements MemoryUser {
           const name = command === endOfInput || command === oversized ? "" : command[0]!.toUpperCase()
           if (httpCommands.has(name)) return this.#options.onRejection(notResp)
           if (command === endOfInput || this.#isEvicted) return
-          yield* this.#pipeline.ready
-          yield* pacer.admit
-          this.#start(command, run)
+          while (this.#isFull()) {
+            if (!sequencer.isRunning) run(sequencer.run)
+            yield* sequencer.awaitProgress
+            yield* pacer.admit
+          }
+          onCommand()
+          sequencer.add(command)
+          memory.update(this)
           if (name === "QUIT") return
         }
-        memory.update(this)
+        // Commands start only now, so that the commands of one read share a batch.
+        if (!sequencer.isRunning) run(sequencer.run)
       }
     }
   )
+
+  #isFull(): boolean {
+    const { bytes } = this.#sequencer
+    if (Deferred.isDoneUnsafe(this.#stopped)) return false
+    return bytes >= waitingBytesMax || (bytes >= waitingBytesMin && this.#options.memory.isScarce)
+  }
 
   /** Parses the next command. Returns null if more input is needed. */
   #next(): Command | typeof endOfInput | null {
@@ -124,51 +148,23 @@ export class Connection implements MemoryUser {
       return this.#parser.next()
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error
-      const rejection = new Rejection("ERR", "protocol", `Protocol error: ${error.message}`)
-      this.#options.onRejection(rejection)
-      this.push(rejection)
+      this.#protocolError = new Rejection("ERR", "protocol", `Protocol error: ${error.message}`)
+      this.#options.onRejection(this.#protocolError)
       return endOfInput
     }
   }
 
-  #start(command: Command, run: Run): void {
-    const { dispatcher, onCommand, pacer } = this.#options
-    const bytes = command === oversized ? 0 : sizeOf(command)
-    const slot = { text: null }
-    this.#replies.push(slot)
-    pacer.charge(requestSteps)
-    onCommand()
-    const turn = this.#pipeline.start(bytes)
-    run(Effect.map(Effect.catchCause(dispatcher.execute(command, turn), logDefect), (reply) => {
-      this.#write(slot, reply)
-      // A sentinel client looks for another master only after it has lost its connection.
-      if (reply instanceof Rejection && reply.reason === "NoLeader") this.stop()
-      turn.complete()
-    }))
-  }
-
-  /** Records a reply, and writes all pending replies that precede the first unfinished command. */
-  #write(slot: { text: string | null }, reply: Reply | Pushes): void {
+  #write(replies: Replies): void {
     const { memory, protocol, socket } = this.#options
-    slot.text = encode(reply, protocol())
-    this.#pendingReplyBytes += slot.text.length
-    const incomplete = this.#replies.findIndex(({ text }) => text === null)
-    const ready = this.#replies.splice(0, incomplete < 0 ? Infinity : incomplete).map(({ text }) => text).join("")
-    this.#pendingReplyBytes -= ready.length
-    if (ready !== "" && socket.writable) socket.write(ready, "latin1")
-    if (socket.writableLength + this.#pendingReplyBytes > unreadBytesMax) this.#close(notReading)
+    const text = replies.map((reply) => encode(reply, protocol())).join("") + this.#pendingPushes
+    this.#pendingPushes = ""
+    if (text !== "" && socket.writable) socket.write(text, "latin1")
+    if (socket.writableLength > unreadBytesMax) this.#close(notReading)
     else memory.update(this)
   }
 }
 
 const endOfInput = Symbol("end of input")
-
-const logDefect = (cause: Cause.Cause<never>): Effect.Effect<Reply> =>
-  Cause.hasInterruptsOnly(cause)
-    ? Effect.failCause(cause)
-    : Effect.as(Effect.logError("Internal error in a Redis command", cause), internalError)
-
-const internalError = new RedisError("UNCERTAIN Internal error in Holdfast: see the node's log.")
 
 const notResp = new Rejection("ERR", "protocol", "This port serves the Redis protocol, not HTTP.")
 

@@ -6,13 +6,13 @@
  * A grant is never rolled back, because the client may learn of it through another connection. As in Redis, it lasts
  * until it is released or expires.
  */
-import { Effect, Fiber } from "effect"
+import { Effect, Fiber, Struct } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Base64Url } from "effect/encoding"
 import { Limits } from "../../api/Limits.ts"
 import { OutcomeUnknown } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
-import { LockName, SessionHash } from "../../lock/Identifiers.ts"
+import { FencingToken, LockName, SessionHash } from "../../lock/Identifiers.ts"
 import type { Expectation, LockChange } from "../../lock/LockCommand.ts"
 import type { LockReply } from "../../lock/LockReply.ts"
 import type { HolderWithSession } from "../../lock/LockView.ts"
@@ -29,8 +29,18 @@ import { portMessage } from "../../server/RejectedRequestLog.ts"
 import { type Client, labelOf } from "./ClientState.ts"
 import { Rejection } from "./Errors.ts"
 import { makeRedlockDetector } from "./RedlockDetector.ts"
-import { type Backend, singleChange, type Tokens } from "./Transaction.ts"
-import type { Change, KeyState, KeyStates, Plan, Release, Take, Update } from "./TransactionView.ts"
+import { type Backend, singleChange, type Step, type Tokens } from "./Transaction.ts"
+import {
+  type Change,
+  type Held,
+  type KeyState,
+  type KeyStates,
+  pendingToken,
+  type Plan,
+  type Release,
+  type Take,
+  type Update
+} from "./TransactionView.ts"
 
 /** The prefix of all session hashes created by the Redis port. HTTP and RPC session hashes never start with it. */
 export const sessionPrefix = "redis/"
@@ -90,20 +100,66 @@ class ClusterBackend implements Backend {
   }
 
   commit(plan: Plan): Effect.Effect<Tokens | null, Rejection> {
-    const change = singleChange(plan)
-    // Single changes use the commands of earlier releases, so ordinary locking does not prevent a downgrade.
-    const committed = () => change === undefined ? this.#transact(plan) : this.#apply(change)
     return this.#asClient(
       plan.changes,
-      () => Effect.tap(committed(), (tokens) => tokens === null ? this.#checkRestore(plan) : this.#audit(plan))
+      () => Effect.tap(this.#commit(plan), (tokens) => tokens === null ? this.#checkRestore(plan) : this.#audit(plan))
     )
+  }
+
+  readBatch(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Rejection> {
+    return this.#asClient(names.map((name) => ({ name })), () => this.#readAtomically(names))
+  }
+
+  stage(plan: Plan, before: KeyStates, ifFree: boolean): Effect.Effect<Step> {
+    return Effect.map(Effect.forEach(plan.changes, (change) => this.#lockChange(change)), (changes) => {
+      const after = new Map<string, KeyState>()
+      for (const [at, change] of plan.changes.entries()) {
+        const state = before.get(change.name)
+        const isExpected = change._tag !== "Take" || state?._tag === "Free"
+        if (isExpected) after.set(change.name, stateAfter(change, changes[at]!, state!))
+      }
+      return { plan, after, logged: ifFree ? { expect: [], changes, ifFree } : { expect: this.#expect(plan), changes } }
+    })
+  }
+
+  commitBatch(steps: ReadonlyArray<Step>): Effect.Effect<ReadonlyArray<Tokens | null>, Rejection> {
+    const invalid = steps.findIndex(({ plan }) => plan.changes.some((one) => checkLimits(this.#deps, one) !== null))
+    if (invalid === 0) return Effect.succeed([])
+    const logged = steps.slice(0, invalid < 0 ? undefined : invalid).map((step) => step.logged)
+    return this.#asClient([], () =>
+      Effect.flatMap(
+        this.#perform<"BatchTransacted">({ _tag: "TransactBatch", steps: logged }, ""),
+        (reply) => Effect.forEach(reply.steps, (tokens, at) => this.#afterStep(steps[at]!, tokens))
+      ))
+  }
+
+  #afterStep({ logged, plan }: Step, tokens: ReadonlyArray<number> | null): Effect.Effect<Tokens | null> {
+    const result = tokens && tokensOf(plan, tokens)
+    if (logged.ifFree) return Effect.as(this.#detectRedlock(plan.changes[0] as Take, result), result)
+    return Effect.as(this.#audit(plan), result)
   }
 
   wait(take: Take, until: Effect.Effect<void>): Effect.Effect<Tokens | null, Rejection> {
     return this.#asClient([], () => Effect.flatMap(this.#deps.newSession, (hash) => this.#wait(take, hash, until)))
   }
 
+  #commit(plan: Plan): Effect.Effect<Tokens | null, Failure> {
+    const change = singleChange(plan)
+    if (change === undefined) return this.#transact(plan)
+    // Acquires and releases use the commands of earlier releases, so they do not prevent a downgrade.
+    if (change._tag !== "Update") return this.#apply(change)
+    return Effect.catchIf(this.#submit(plan, this.#expect(plan)), isTooOld, () => this.#extend(change))
+  }
+
   #read(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Failure> {
+    return Effect.catchIf(
+      this.#readAtomically(names),
+      isKnownTooOld,
+      () => readInSteps(names, (name) => this.#readFromOlderLeader(name))
+    )
+  }
+
+  #readAtomically(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Failure> {
     return this.#deps.locks.keys(names, "linearizable").pipe(
       Effect.map(({ heldBackMs, keys }): KeyStates =>
         new Map(keys.map(({ busy, holder, lastToken, lockDelayLeftMs = 0 }, at): [string, KeyState] => {
@@ -111,8 +167,7 @@ class ClusterBackend implements Backend {
           if (holder !== null) return [name, this.#held(name, holder, holder.deadline ?? Infinity)]
           return [name, busy && heldBackMs === 0 ? inLockDelay(lockDelayLeftMs) : { _tag: "Free", lastToken }]
         }))
-      ),
-      Effect.catchIf(isKnownTooOld, () => readInSteps(names, (name) => this.#readFromOlderLeader(name)))
+      )
     )
   }
 
@@ -171,12 +226,15 @@ class ClusterBackend implements Backend {
   }
 
   #take(take: Take, session: string): Effect.Effect<Tokens | null, Failure> {
-    const { redlock } = this.#deps
-    const value = storedValue(take.value)
     return Effect.tap(
       this.#acquire(take, session, { waitMs: 0, mint: this.#implicitSession(take) }),
-      (tokens) => tokens === null ? redlock.denied(take.name, value) : Effect.sync(() => redlock.granted(value))
+      (tokens) => this.#detectRedlock(take, tokens)
     )
+  }
+
+  #detectRedlock(take: Take, tokens: Tokens | null): Effect.Effect<void> {
+    const [{ redlock }, value] = [this.#deps, storedValue(take.value)]
+    return tokens === null ? redlock.denied(take.name, value) : Effect.sync(() => redlock.granted(value))
   }
 
   #acquire(
@@ -211,6 +269,7 @@ class ClusterBackend implements Backend {
     })
   }
 
+  /** Extends a lock in two steps, while some member may be unable to read `Transact`. */
   #extend({ grant, name, ttlMs = null }: Update): Effect.Effect<Tokens | null, Failure> {
     const requested = this.#sessionTtl(ttlMs)
     const renewal = this.#perform<"SessionRenewed">(
@@ -222,8 +281,11 @@ class ClusterBackend implements Backend {
       this.#readHolder(name, "linearizable").pipe(
         // The TTL has changed, so the error must not claim that nothing was done.
         Effect.mapError((error) => renewed === null ? error : new OutcomeUnknown({})),
-        Effect.flatMap((state) => {
-          if (state._tag !== "Held" || state.grant?.token !== grant.token) return Effect.succeed(null)
+        Effect.flatMap((state): Effect.Effect<Tokens | null, Failure> => {
+          if (state._tag !== "Held" || state.grant?.token !== grant.token) {
+            // The grant may have ended before or after the renewal.
+            return renewed === null ? Effect.succeed(null) : Effect.fail(new OutcomeUnknown({}))
+          }
           const isExtended = renewed !== null && (renewed.expires === "never" || renewed.ttlMs >= requested)
           if (isExtended) return Effect.succeed(noTokens)
           return state.grant.session === grant.session ? Effect.fail(beingRevoked) : Effect.succeed(null)
@@ -242,27 +304,39 @@ class ClusterBackend implements Backend {
   }
 
   #transact(plan: Plan): Effect.Effect<Tokens | null, Failure> {
-    const taken = plan.changes.filter(({ _tag }) => _tag === "Take")
-    // After a restore, a lock without a holder appears free even if it is busy.
-    const isRestoring = this.#deps.node.heldBackMillis() > 0
-    const expect = plan.conditions.map(({ exists, grant, includesDeadline, name }): Expectation => ({
-      lock: LockName.make(name),
-      ...grant !== null && { session: SessionHash.make(grant.session) },
-      ...grant === null && (exists || !isRestoring) && { busy: exists },
-      ...includesDeadline && grant?.deadline !== undefined && { deadline: grant.deadline }
-    }))
-    return Effect.forEach(plan.changes, (change) => this.#lockChange(change)).pipe(
-      Effect.flatMap((changes) => this.#perform<"Transacted" | "Conflict">({ _tag: "Transact", expect, changes }, "")),
-      Effect.map((reply): Tokens | null =>
-        reply._tag === "Conflict" ? null : new Map(taken.map(({ name }, at) => [name, reply.tokens[at]!]))
+    const expect = this.#expect(plan)
+    return this.#submit(plan, expect).pipe(
+      // Release 0.2.0 identifies a grant only by its session.
+      Effect.catchIf(
+        (error) => isKnownTooOld(error) && expect.some(({ token }) => token !== undefined),
+        () => this.#submit(plan, expect.map((one) => Struct.omit(one, ["token"])))
       ),
-      Effect.catchTag("SessionExpired", () => Effect.fail(beingRevoked)),
       Effect.catchIf(
         (error) =>
           isKnownTooOld(error) && plan.changes.every((one) => one._tag !== "Update" || one.value === undefined),
         () => commitInSteps(plan, { read: (names) => this.#read(names), apply: (change) => this.#apply(change) })
       )
     )
+  }
+
+  #submit(plan: Plan, expect: ReadonlyArray<Expectation>): Effect.Effect<Tokens | null, Failure> {
+    return Effect.forEach(plan.changes, (change) => this.#lockChange(change)).pipe(
+      Effect.flatMap((changes) => this.#perform<"Transacted" | "Conflict">({ _tag: "Transact", expect, changes }, "")),
+      Effect.map((reply) => reply._tag === "Conflict" ? null : tokensOf(plan, reply.tokens)),
+      Effect.catchTag("SessionExpired", () => Effect.fail(beingRevoked))
+    )
+  }
+
+  #expect({ conditions }: Plan): ReadonlyArray<Expectation> {
+    // After a restore, a lock without a holder appears free even if it is busy.
+    const isRestoring = this.#deps.node.heldBackMillis() > 0
+    return conditions.map(({ exists, grant, includesDeadline, name }): Expectation => ({
+      lock: LockName.make(name),
+      ...grant !== null && { session: SessionHash.make(grant.session) },
+      ...grant !== null && !isRedisSession(grant.session) && { token: FencingToken.make(grant.token) },
+      ...grant === null && (exists || !isRestoring) && { busy: exists },
+      ...includesDeadline && grant?.deadline !== undefined && { deadline: grant.deadline }
+    }))
   }
 
   #lockChange(change: Change): Effect.Effect<LockChange> {
@@ -345,7 +419,34 @@ const free: KeyState = { _tag: "Free", lastToken: 0 }
 /** Presents a lock in lock-delay as an existing key, so that `GET` agrees with `SET NX`, which fails for that lock. */
 const inLockDelay = (ttlMs: number): KeyState => ({ _tag: "Held", grant: null, value: "holdfast:0", ttlMs })
 
+const tokensOf = ({ changes }: Plan, tokens: ReadonlyArray<number>): Tokens =>
+  new Map(changes.filter(({ _tag }) => _tag === "Take").map(({ name }, at) => [name, tokens[at]!]))
+
+/** Predicts a lock's state after a change. A new deadline is unknown, and no other client can change it in a batch. */
+const stateAfter = (change: Change, logged: LockChange, before: KeyState): KeyState => {
+  if (change._tag === "Release" || logged._tag === "Release") return free
+  const ttlMs = logged.ttlMs === Infinity ? null : logged.ttlMs
+  if (logged._tag === "Take") {
+    const grant = {
+      token: pendingToken,
+      session: logged.session,
+      deadline: undefined,
+      label: logged.label,
+      isOwn: true
+    }
+    return { _tag: "Held", grant, value: change.value!, ttlMs: ttlMs ?? null }
+  }
+  const held = before as Held
+  const grant = { ...held.grant!, session: logged.newSession ?? logged.session }
+  const value = change.value ?? held.value
+  return ttlMs === undefined
+    ? { ...held, grant, value }
+    : { ...held, grant: { ...grant, deadline: undefined }, value, ttlMs }
+}
+
 const storedValue = (bytes: string): string => encodeValue(Buffer.from(bytes, "latin1"))
+
+const isTooOld = (error: Failure): boolean => !(error instanceof Rejection) && error._tag === "NodeTooOld"
 
 /** Detects an acquire that a later acquire replaced: it fails with `OutcomeUnknown` and a non-default detail. */
 const isSuperseded = (error: Failure): boolean =>

@@ -7,8 +7,8 @@
  */
 import { Effect } from "effect"
 import { isDeepStrictEqual } from "node:util"
+import type { TransactStep } from "../../lock/LockCommand.ts"
 import type { Pacer } from "../CpuPacer.ts"
-import type { CommandTurn } from "./CommandSequencer.ts"
 import { orErrorReply, Rejection } from "./Errors.ts"
 import type { Reply } from "./Reply.ts"
 import {
@@ -28,6 +28,22 @@ export type Program = (view: TransactionView) => Reply
 /** The fencing tokens of the acquired locks, by lock name. */
 export type Tokens = ReadonlyMap<string, number>
 
+/** A running command's view of its connection. */
+export interface CommandTurn {
+  /** Whether the running command is the only one that the client has sent and is waiting for. */
+  readonly isAlone: () => boolean
+  /** Succeeds when another command has arrived, or the connection is closing. */
+  readonly awaitSuccessor: Effect.Effect<void>
+}
+
+/** One command's plan as part of a batch. */
+export interface Step {
+  readonly plan: Plan
+  readonly logged: TransactStep
+  /** The expected states of the locks that the step changes. */
+  readonly after: KeyStates
+}
+
 /** Access to the cluster's locks with one client's permissions. */
 export interface Backend {
   /** Reads the given locks in one atomic, linearizable read. */
@@ -38,6 +54,12 @@ export interface Backend {
   readonly commit: (plan: Plan) => Effect.Effect<Tokens | null, Rejection>
   /** Waits briefly in the lock's queue, stopping early if `until` completes. Leaves the queue before returning. */
   readonly wait: (take: Take, until: Effect.Effect<void>) => Effect.Effect<Tokens | null, Rejection>
+  /** Like `read`, but fails if the leader cannot read all locks atomically. */
+  readonly readBatch: (names: ReadonlyArray<string>) => Effect.Effect<KeyStates, Rejection>
+  /** Prepares a step without submitting it. With `ifFree`, the plan is one acquire, skipped if the lock is in use. */
+  readonly stage: (plan: Plan, before: KeyStates, ifFree: boolean) => Effect.Effect<Step>
+  /** Commits steps in order, up to the first that fails. Returns the tokens of each, or null if it was skipped. */
+  readonly commitBatch: (steps: ReadonlyArray<Step>) => Effect.Effect<ReadonlyArray<Tokens | null>, Rejection>
 }
 
 /** Returns a plan's change if it is the only one and depends only on the lock that it changes; otherwise undefined. */
@@ -47,7 +69,7 @@ export const singleChange = ({ changes: [change], conditions }: Plan): Change | 
     ? change
     : undefined
 
-interface Execution {
+export interface Execution {
   readonly known: KeyStates
   readonly view: TransactionView
   readonly plan: Plan
@@ -56,11 +78,14 @@ interface Execution {
   readonly rejection: Rejection | null
 }
 
-interface Context {
-  readonly backend: Backend
+export interface Executor {
   readonly pacer: Pacer
-  readonly turn: CommandTurn
   readonly program: Program
+}
+
+interface Context extends Executor {
+  readonly backend: Backend
+  readonly turn: CommandTurn
 }
 
 const conflictsMax = 32
@@ -83,14 +108,12 @@ export const transact = Effect.fnUntraced(function*(context: Context) {
   return yield* Effect.fail(contended)
 })
 
-const nothingKnown: KeyStates = new Map()
-
-const noChanges: Plan = { conditions: [], changes: [] }
+export const nothingKnown: KeyStates = new Map()
 
 /** The cost of the read or commit of one lock, which follows an execution. */
 const lockSteps = 100
 
-const execute = ({ pacer, program }: Context, known: KeyStates, tokens?: Tokens): Effect.Effect<Execution> =>
+export const execute = ({ pacer, program }: Executor, known: KeyStates, tokens?: Tokens): Effect.Effect<Execution> =>
   Effect.map(pacer.admit, () => {
     const view = new TransactionView(known, tokens)
     try {
@@ -99,7 +122,7 @@ const execute = ({ pacer, program }: Context, known: KeyStates, tokens?: Tokens)
       return { known, view, plan: view.plan(), reply, rejection: null }
     } catch (error) {
       if (!(error instanceof Rejection)) throw error
-      return { known, view, plan: noChanges, reply: null, rejection: error }
+      return { known, view, plan: { conditions: view.conditions(), changes: [] }, reply: null, rejection: error }
     } finally {
       pacer.charge(view.budget.spent + view.names.length * lockSteps)
     }
@@ -147,10 +170,10 @@ const commitGuess = Effect.fnUntraced(function*({ backend, turn }: Context, { ch
 })
 
 /** Returns the reply after a commit. A command that reads a new fencing token is re-executed with the real token. */
-const replyAfter = (context: Context, run: Execution, tokens: Tokens): Effect.Effect<Reply, Rejection> =>
+export const replyAfter = (executor: Executor, run: Execution, tokens: Tokens): Effect.Effect<Reply, Rejection> =>
   run.view.needsTokens
     ? Effect.flatMap(
-      execute(context, run.known, tokens),
+      execute(executor, run.known, tokens),
       ({ plan, reply }) => isDeepStrictEqual(plan, run.plan) ? Effect.succeed(reply) : Effect.fail(dependsOnToken)
     )
     : Effect.succeed(run.reply)

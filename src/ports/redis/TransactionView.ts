@@ -17,9 +17,12 @@ export interface Held {
   readonly ttlMs: number | null
 }
 
+/** The token of a grant that an earlier command of the same batch will create. */
+export const pendingToken = 0
+
 export interface Grant {
   readonly token: number
-  /** The holder's session hash. It changes whenever the value does, so it identifies both the grant and its value. */
+  /** The holder's session hash. For a Redis client, it is unique to the grant, and changes whenever the value does. */
   readonly session: string
   /** The expiry time on the replicated clock, or undefined if the leader does not report it. */
   readonly deadline: number | undefined
@@ -135,6 +138,7 @@ export class TransactionView {
   token(name: string): number | null {
     if (!this.has(name)) return null
     const held = this.#held(name)
+    if (held?.grant?.token === pendingToken) this.needsRead = true
     if (held !== undefined) return held.grant?.token ?? null
     this.needsTokens = true
     return this.#tokens.get(name) ?? 0
@@ -144,7 +148,7 @@ export class TransactionView {
   version(name: string): string {
     Object.assign(this.#access(name), { hasReadValue: true, hasReadTtl: true })
     const state = this.#known.get(name)
-    if (state?._tag === "Held") return `${state.grant?.session} ${state.grant?.deadline}`
+    if (state?._tag === "Held") return `${state.grant?.session} ${state.grant?.token} ${state.grant?.deadline}`
     if (state?._tag === "Free") return `${state.lastToken}`
     this.needsRead = true
     return ""
@@ -173,22 +177,20 @@ export class TransactionView {
 
   /** Converts the recorded reads and writes into conditions and changes. Throws a `Rejection` for a forbidden write. */
   plan(): Plan {
-    const conditions: Array<Condition> = []
     const changes: Array<Change> = []
     for (const [name, access] of this.#accesses) {
-      const state = this.#known.get(name)
-      const held = state?._tag === "Held" ? state : undefined
-      const grant = held?.grant ?? null
-      conditions.push({
-        name,
-        grant,
-        exists: held !== undefined,
-        includesDeadline: grant !== null && access.hasReadTtl
-      })
-      const change = access.write === undefined ? null : changeOf(name, held, access, access.write)
+      const change = access.write === undefined ? null : changeOf(name, this.#knownHeld(name), access, access.write)
       if (change !== null) changes.push(change)
     }
-    return { conditions, changes }
+    return { conditions: this.conditions(), changes }
+  }
+
+  conditions(): ReadonlyArray<Condition> {
+    return Array.from(this.#accesses, ([name, { hasReadTtl }]) => {
+      const held = this.#knownHeld(name)
+      const grant = held?.grant ?? null
+      return { name, grant, exists: held !== undefined, includesDeadline: grant !== null && hasReadTtl }
+    })
   }
 
   #access(name: string): Access {
@@ -202,8 +204,12 @@ export class TransactionView {
 
   /** Returns a lock's state if it is held. Call this wherever a command depends on more than the key's existence. */
   #held(name: string): Held | undefined {
+    if (this.#known.get(name)?._tag === "Unavailable") this.needsRead = true
+    return this.#knownHeld(name)
+  }
+
+  #knownHeld(name: string): Held | undefined {
     const state = this.#known.get(name)
-    if (state?._tag === "Unavailable") this.needsRead = true
     return state?._tag === "Held" ? state : undefined
   }
 }

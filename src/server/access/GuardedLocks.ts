@@ -48,6 +48,14 @@ const guardPerform = (
     if (operation._tag === "Acquire" && isNotAllowed(error)) onAcquireDenied(operation, inSession)
     return () => {}
   }
+  if (operation._tag === "TransactBatch") {
+    // A denied step ends the batch like a failed one. The caller learns the reason when it sends that step alone.
+    const denied = operation.steps.findIndex(({ changes }) => checkTakes(guard, caller, changes) !== null)
+    const steps = denied < 0 ? operation.steps : operation.steps.slice(0, denied)
+    if (steps.length > 0) return locks.perform({ ...operation, steps }, inSession, settle)
+    settle({ _tag: "BatchTransacted", steps: [] })
+    return () => {}
+  }
   if (operation._tag !== "Acquire") return locks.perform(operation, inSession, settle)
   const { lock, takeBackMs, waitMs } = operation
   // The holder loses the lock even if the caller does not wait for the reply, so this is audited immediately.

@@ -30,6 +30,7 @@ export const required = {
   SetValue: "own",
   // Each `Take` change also requires the permission for an acquire.
   Transact: "own",
+  TransactBatch: "own",
   // The locks of a key range are known only to the state machine: see `etcd/KeyPermissions.ts`.
   KeyTxn: "own",
   readKeys: "known",

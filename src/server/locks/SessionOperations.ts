@@ -16,7 +16,8 @@ import {
   isPlainRenewal,
   type LockChange,
   type Release,
-  type RenewSession
+  type RenewSession,
+  type TransactStep
 } from "../../lock/LockCommand.ts"
 import type { RaftNode, Request } from "../../node/RaftNode.ts"
 import { type Caller, noCredentials } from "../access/Caller.ts"
@@ -75,13 +76,14 @@ export type SessionOperation =
   /** Changes the value of one of the session's grants. The reply is `ValueSet`. */
   | { readonly _tag: "SetValue"; readonly lock: string; readonly token: number; readonly value: string }
   /**
-   * `Transact` and `KeyTxn` specify their own sessions, and are never withdrawn. The node adds the caller's account.
+   * Transactions specify their own sessions, and are never withdrawn. The node adds the caller's account.
    */
   | {
     readonly _tag: "Transact"
     readonly expect: ReadonlyArray<Expectation>
     readonly changes: ReadonlyArray<LockChange>
   }
+  | { readonly _tag: "TransactBatch"; readonly steps: ReadonlyArray<TransactStep> }
   | { readonly _tag: "KeyTxn"; readonly txn: KeyTxn }
 
 export interface SessionContext extends SessionHashes {
@@ -210,10 +212,11 @@ const commandOf = (
       const { lock, token, value } = operation
       return { _tag: "SetValue", request, lock: lock as LockName, session, token: token as FencingToken, value }
     }
-    case "Transact": {
+    case "Transact":
+      return { request, ...withAccount(operation, sessionAccountOf(node, caller)) }
+    case "TransactBatch": {
       const account = sessionAccountOf(node, caller)
-      const changes = operation.changes.map((change) => change._tag === "Take" ? { ...change, ...account } : change)
-      return { _tag: "Transact", request, expect: operation.expect, changes }
+      return { _tag: "TransactBatch", request, steps: operation.steps.map((step) => withAccount(step, account)) }
     }
     case "KeyTxn":
       return { _tag: "KeyTxn", request, txn: { ...operation.txn, ...sessionAccountOf(node, caller) } }
@@ -221,6 +224,11 @@ const commandOf = (
       return releaseOf(request, session, operation, seqDone)
   }
 }
+
+const withAccount = <Step extends TransactStep>(step: Step, account: { readonly account: string } | undefined): Step =>
+  account === undefined
+    ? step
+    : { ...step, changes: step.changes.map((change) => change._tag === "Take" ? { ...change, ...account } : change) }
 
 const renewalOf = (
   request: RequestId,

@@ -1,7 +1,7 @@
 /** Builders for the transactions of Redis and etcd clients, and a seeded generator that mixes them into histories. */
-import { RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
+import { FencingToken, RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { KeyOperation, KeyRange, KeyTxn, KeyValue } from "../../../src/lock/keys/EtcdTxnSchemas.ts"
-import type { Expectation, LockChange, LockCommand } from "../../../src/lock/LockCommand.ts"
+import type { Expectation, LockChange, LockCommand, TransactStep } from "../../../src/lock/LockCommand.ts"
 import type { LockTable } from "../../../src/lock/LockTable.ts"
 import { name } from "./commands.ts"
 import { lockNames } from "./History.ts"
@@ -41,6 +41,12 @@ export const transact = (
   changes: ReadonlyArray<LockChange>
 ): LockCommand => ({ _tag: "Transact", request: RequestId.make(request), expect, changes })
 
+export const transactBatch = (request: string, ...steps: ReadonlyArray<TransactStep>): LockCommand => ({
+  _tag: "TransactBatch",
+  request: RequestId.make(request),
+  steps
+})
+
 export const take = (lock: string, session: string, ttlMs = 40): LockChange => ({
   _tag: "Take",
   lock: name(lock),
@@ -50,9 +56,11 @@ export const take = (lock: string, session: string, ttlMs = 40): LockChange => (
   value: session
 })
 
+const picker = (random: () => number) => <A>(all: ReadonlyArray<A>): A => all[Math.floor(random() * all.length)]!
+
 /** One transaction that fits the table's current state most of the time. */
 export const randomTransaction = (table: LockTable, request: string, random: () => number): LockCommand => {
-  const oneOf = <A>(all: ReadonlyArray<A>): A => all[Math.floor(random() * all.length)]!
+  const oneOf = picker(random)
   const [session, lock] = [oneOf(["ann", "bob", "cy"]), oneOf(lockNames)]
   if (random() < 0.6) {
     const compare = [{
@@ -64,12 +72,26 @@ export const randomTransaction = (table: LockTable, request: string, random: () 
     const otherwise = oneOf([putKey(session, lock, request), deleteKey(session, lock)])
     return keyTxn(request, { compare, success: [putKey(session, lock)], failure: [otherwise] })
   }
-  const locks = [lock, oneOf([...lockNames, name("x"), name("y")])]
+  if (random() < 0.6) {
+    return { _tag: "Transact", request: RequestId.make(request), ...randomStep(table, request, random) }
+  }
+  const steps = [0, 1, 2, 3].map((at): TransactStep =>
+    random() < 0.4
+      ? { expect: [], changes: [take(oneOf([...lockNames, name("x")]), `${request} ${at}`)], ifFree: true }
+      : randomStep(table, `${request}.${at}`, random)
+  )
+  return transactBatch(request, ...steps)
+}
+
+const randomStep = (table: LockTable, request: string, random: () => number): TransactStep => {
+  const oneOf = picker(random)
+  const locks = [oneOf(lockNames), oneOf([...lockNames, name("x"), name("y")])]
   const { keys } = table.keys(locks, table.time)
   const expect = locks.map((lock, at): Expectation => {
     const { busy, holder } = keys[at]!
     if (holder === null) return oneOf([{ lock }, { lock, busy }, { lock, busy }, { lock, busy: !busy }])
-    const { deadline = Infinity, session } = holder
+    const { deadline = Infinity, session, token } = holder
+    if (random() < 0.3) return { lock, session, token: FencingToken.make(token + oneOf([0, 0, 1])) }
     return { lock, session, deadline: deadline + oneOf([0, 0, 0, 0, 1]) }
   })
   // Sometimes the second lock is only read, so that its expectation alone decides the outcome.
@@ -83,5 +105,5 @@ export const randomTransaction = (table: LockTable, request: string, random: () 
       renamed ? { _tag: "Release", lock, session } : { _tag: "Update", lock, session }
     ])
   })
-  return transact(request, expect, changes)
+  return { expect, changes }
 }

@@ -78,6 +78,7 @@ const replyOf = (operation: Done, session: SessionHash): LockReply | Problem => 
     case "SetValue":
       return { _tag: "ValueSet" }
     case "Transact":
+    case "TransactBatch":
     case "KeyTxn":
       return { _tag: "Conflict" }
   }

@@ -6,7 +6,7 @@ import { Effect, Queue } from "effect"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
 import { ClientMemory } from "../../../src/ports/redis/ClientMemoryLimit.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
-import { cluster, connect, extend, type Line, release } from "./support/MemoryPort.ts"
+import { cluster, connect, type Line, release } from "./support/MemoryPort.ts"
 import { encode } from "./support/RawRedis.ts"
 
 const unique = "0123456789abcdef"
@@ -14,24 +14,6 @@ const unique = "0123456789abcdef"
 const repeat = (count: number, line: Line): ReadonlyArray<Line> => Array.from({ length: count }, () => line)
 
 describe("A pipeline", () => {
-  it.effect("a pipeline submits each write only after the previous write has committed", () =>
-    Effect.gen(function*() {
-      const client = yield* connect()
-      yield* client.pipeline(`SETNX a ${unique}`, `SETNX b ${unique}`, "SETNX c short")
-      client.operations.length = 0
-      yield* client.pause
-      yield* client.send(
-        ["EVAL", release, 1, "a", unique],
-        ["EVAL", extend, 1, "b", unique, 9_000],
-        "DEL c",
-        "SETNX d v"
-      )
-      assert.deepStrictEqual(client.operations, ["Release"])
-      yield* client.resume
-      assert.deepStrictEqual(yield* client.receive(4), [1, 1, 1, 1])
-      assert.deepStrictEqual(client.operations, ["Release", "RenewSession", "Release", "Acquire"])
-    }).pipe(Effect.provide(cluster)))
-
   it.effect("a pipelined read waits until an earlier write to another lock has committed", () =>
     Effect.gen(function*() {
       const [client, other] = [yield* connect(), yield* connect()]
@@ -41,16 +23,6 @@ describe("A pipeline", () => {
       assert.deepStrictEqual(yield* other.pipeline("SETNX b v", "GET a"), [1, null])
       yield* client.resume
       assert.deepStrictEqual(yield* client.receive(2), [1, "v"])
-    }).pipe(Effect.provide(cluster)))
-
-  it.effect("pipelined commands on one lock and its fencing token run in order", () =>
-    Effect.gen(function*() {
-      const client = yield* connect()
-      yield* client.pause
-      yield* client.send("SETNX a v", "DEL a", "SETNX a w", "GET holdfast:token:a")
-      assert.deepStrictEqual(client.operations, ["Acquire"])
-      yield* client.resume
-      assert.deepStrictEqual(yield* client.receive(4), [1, 1, 1, "2"])
     }).pipe(Effect.provide(cluster)))
 
   it.effect("GETDEL returns the current value even if the node's copy of the lock is stale", () =>
@@ -77,7 +49,7 @@ describe("A pipeline", () => {
       yield* other.pipeline("DEL a", `SETNX a ${unique}`)
       yield* client.resume
       assert.deepStrictEqual(yield* client.receive(2), [1, 1])
-      assert.deepStrictEqual(client.operations, ["Acquire", "Release", "Release", "Acquire"])
+      assert.deepStrictEqual(client.operations, ["Acquire", "TransactBatch", "Release", "Acquire"])
       assert.strictEqual(yield* other.ask("GET a"), null)
     }).pipe(Effect.provide(cluster)))
 })
@@ -105,28 +77,61 @@ describe("Connection shutdown", () => {
   )
 })
 
+describe("Reading ahead", () => {
+  const releases = (count: number) => Array.from({ length: count }, (_, at) => `DEL ${at}`)
+
+  it.effect("commands that arrive during a commit are executed even if the connection then breaks", () =>
+    Effect.gen(function*() {
+      const [client, other] = [yield* connect(), yield* connect()]
+      const keys = Array.from({ length: 600 }, (_, at) => `${at}`)
+      yield* client.pipeline(...keys.map((key) => `SETNX ${key} v`))
+      yield* client.pause
+      for (const line of releases(600)) yield* client.send(line)
+      yield* client.reset
+      yield* Effect.andThen(client.resume, client.closed)
+      assert.deepStrictEqual(new Set(yield* other.pipeline(...keys.map((key) => `EXISTS ${key}`))), new Set([0]))
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect.each([[Infinity, 1_100_000], [400_000, 250_000]] as const)(
+    "with a memory limit of %d, a connection stops reading below %d bytes and is not closed",
+    ([limit, bytesMax]) =>
+      Effect.gen(function*() {
+        const client = yield* connect({ memory: new ClientMemory(limit) })
+        yield* Effect.andThen(client.pause, client.send("SETNX a v"))
+        for (let count = 0; count < 200; count++) yield* client.send(["ECHO", "x".repeat(10_000)])
+        assert.isBelow(client.bytes(), bytesMax)
+        assert.isAbove(client.bytes(), bytesMax / 2)
+        if (limit === Infinity) yield* Effect.andThen(client.resume, client.receive(201))
+        assert.deepStrictEqual(client.rejections, [])
+      }).pipe(Effect.provide(cluster))
+  )
+})
+
 describe("The node's time slices", () => {
-  const inFirstSlice = Effect.fnUntraced(function*(connections: number, lines: ReadonlyArray<Line>) {
+  const mostInOneSlice = Effect.fnUntraced(function*(connections: number, lines: ReadonlyArray<Line>) {
     const slices: Array<() => void> = []
     const pacer = new Pacer((resume) => slices.push(resume))
     const clients = yield* Effect.replicateEffect(connect({ pacer }), connections)
     for (const { send } of clients) yield* send(...lines)
     const replied = () => clients.reduce((count, { output }) => count + Queue.sizeUnsafe(output), 0)
-    const first = replied()
+    let most = replied()
     while (replied() < connections * lines.length) {
+      const before = replied()
       yield* Effect.andThen(
         Effect.yieldNow,
         Effect.sync(() => slices.shift()?.())
       )
+      yield* Effect.repeat(Effect.yieldNow, { times: 5 })
+      most = Math.max(most, replied() - before)
     }
-    return first
+    return most
   }, Effect.provide(cluster))
 
   it.effect("a long pipeline of small commands is spread over several time slices", () =>
-    Effect.map(inFirstSlice(1, repeat(2_000, "PING")), (count) => assert.isTrue(count > 0 && count <= 250, `${count}`)))
+    Effect.map(mostInOneSlice(1, repeat(4_000, "PING")), (count) => assert.isTrue(count <= 512, `${count}`)))
 
   it.effect("a time slice runs only one expensive script, even if eight connections each send one", () =>
-    Effect.map(inFirstSlice(8, [["EVAL", "while true do end", 0]]), (count) => assert.strictEqual(count, 1)))
+    Effect.map(mostInOneSlice(8, [["EVAL", "while true do end", 0]]), (count) => assert.strictEqual(count, 1)))
 })
 
 describe("A connection", () => {

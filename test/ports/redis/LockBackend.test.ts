@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Queue } from "effect"
 import { TestClock } from "effect/testing"
-import { NoLeader } from "../../../src/api/Problems.ts"
+import { NodeTooOld, NoLeader } from "../../../src/api/Problems.ts"
 import { Forbidden } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import type { Outcome } from "../../../src/node/requests/PendingRequests.ts"
@@ -66,11 +66,16 @@ describe("A Redis lock", () => {
       assert.deepStrictEqual(yield* client.receive(1), [0])
     }).pipe(Effect.provide(cluster)))
 
-  it.effect("PEXPIRE fails with UNCERTAIN if the TTL changed but the leader was lost before the reply", () =>
+  it.effect("with a 0.1.0 member, PEXPIRE fails with UNCERTAIN if the leader is lost after the renewal", () =>
     Effect.gen(function*() {
       const noLeader = Effect.fail(new NoLeader({}))
+      const tooOld = new NodeTooOld({ node: "n2", detail: "n2 runs an older release." })
       const client = yield* connect({
-        locks: (locks) => ({ holders: (name, how) => how === "stale" ? locks.holders(name, how) : noLeader })
+        locks: (locks) => ({
+          holders: (name, how) => how === "stale" ? locks.holders(name, how) : noLeader,
+          perform: (operation, inSession, settle) =>
+            operation._tag === "Transact" ? (settle(tooOld), () => {}) : locks.perform(operation, inSession, settle)
+        })
       })
       yield* client.ask(acquire)
       assert.match(String(yield* client.ask("PEXPIRE a 2000")), /^-UNCERTAIN /)

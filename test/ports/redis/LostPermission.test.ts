@@ -4,6 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
+import { Overloaded } from "../../../src/api/Problems.ts"
 import { Forbidden, type NotAllowed } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
@@ -12,23 +13,26 @@ import * as FakeGuard from "../../server/access/FakeGuard.ts"
 import { cluster, connect } from "./support/MemoryPort.ts"
 
 /** A connection behind a guard. `revoke` denies its pending acquires. */
-const connectGuarded = Effect.fnUntraced(function*(overrides: Partial<Locks["Service"]> = {}) {
-  const pending = new Set<(denial: NotAllowed) => void>()
-  const guard: Guard["Service"] = {
-    ...Context.get(yield* Layer.build(FakeGuard.layer()), Guard),
-    isExempt: () => false,
-    watchPermission: (_caller, _operation, _name, onDenied) => {
-      pending.add(onDenied)
-      return () => void pending.delete(onDenied)
+const connectGuarded = Effect.fnUntraced(
+  function*(overrides: Partial<Locks["Service"]> = {}, rules: Partial<Guard["Service"]> = {}) {
+    const pending = new Set<(denial: NotAllowed) => void>()
+    const guard: Guard["Service"] = {
+      ...Context.get(yield* Layer.build(FakeGuard.layer()), Guard),
+      isExempt: () => false,
+      watchPermission: (_caller, _operation, _name, onDenied) => {
+        pending.add(onDenied)
+        return () => void pending.delete(onDenied)
+      },
+      ...rules
     }
+    const guarded = yield* GuardedLocks.make.pipe(
+      Effect.provideService(Guard, guard),
+      Effect.provideService(Locks, { ...yield* Locks, ...overrides })
+    )
+    const revoke = Effect.sync(() => pending.forEach((deny) => deny(new Forbidden({ detail: "revoked" }))))
+    return { ...yield* connect({ locks: () => guarded }), revoke: Effect.andThen(revoke, TestClock.adjust(1)) }
   }
-  const guarded = yield* GuardedLocks.make.pipe(
-    Effect.provideService(Guard, guard),
-    Effect.provideService(Locks, { ...yield* Locks, ...overrides })
-  )
-  const revoke = Effect.sync(() => pending.forEach((deny) => deny(new Forbidden({ detail: "revoked" }))))
-  return { ...yield* connect({ locks: () => guarded }), revoke: Effect.andThen(revoke, TestClock.adjust(1)) }
-})
+)
 
 const place = { position: 1, waitedMs: 0, ttlMs: 5_000, expiresInMs: 5_000, isMinted: true }
 
@@ -62,5 +66,28 @@ describe("An acquire that loses its permission", () => {
       yield* waiter.revoke
       assert.match(String(yield* waiter.receive(1)), /^-NOPERM/)
       assert.deepStrictEqual(yield* holder.pipeline("DEL a", "GET a"), [1, null])
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("A batch behind a guard", () => {
+  const codesOf = (replies: ReadonlyArray<unknown>) => replies.map((reply) => String(reply).split(" ")[0])
+
+  it.effect("an acquire without permission fails with NOPERM, and the other commands succeed", () =>
+    Effect.gen(function*() {
+      const forbidden = new Forbidden({ detail: "" })
+      const { ask, pipeline } = yield* connectGuarded({}, {
+        authorize: (_, operation, name) => operation === "Acquire" && name === "secret" ? forbidden : null
+      })
+      const replies = yield* pipeline("SETNX secret v", "SETNX a v", "SETNX b v", "SETNX secret v", "SETNX c v")
+      assert.deepStrictEqual(codesOf(replies), ["-NOPERM", "1", "1", "-NOPERM", "1"])
+      assert.strictEqual(yield* ask("EXISTS secret"), 0)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("the acquires within the account's rate limit succeed, and later releases still run", () =>
+    Effect.gen(function*() {
+      let allowed = 3
+      const { pipeline } = yield* connectGuarded({}, { checkRate: () => allowed-- > 0 ? null : new Overloaded({}) })
+      const replies = yield* pipeline(..."abcde".split("").map((key) => `SETNX ${key} v`), "DEL a")
+      assert.deepStrictEqual(codesOf(replies), ["1", "1", "1", "-REJECTED", "-REJECTED", "1"])
     }).pipe(Effect.provide(cluster)))
 })

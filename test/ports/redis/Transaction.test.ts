@@ -2,9 +2,10 @@
  * Atomicity of commands, scripts and transactions. Another client acts between a command's read and its commit.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, FiberSet } from "effect"
 import { TestClock } from "effect/testing"
 import { NodeTooOld } from "../../../src/api/Problems.ts"
+import { SessionHash } from "../../../src/lock/Identifiers.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { cluster, connect, extend, type Line, type Options, release } from "./support/MemoryPort.ts"
 
@@ -96,7 +97,7 @@ const withoutTransactions = (error: NodeTooOld): Options => ({
   locks: (locks) => ({
     keys: () => Effect.fail(tooOld),
     perform: (operation, inSession, settle) => {
-      if (operation._tag !== "Transact") return locks.perform(operation, inSession, settle)
+      if (!operation._tag.startsWith("Transact")) return locks.perform(operation, inSession, settle)
       settle(error)
       return () => {}
     }
@@ -141,12 +142,39 @@ describe("A cluster with a member on an older release", () => {
     }).pipe(Effect.provide(cluster)))
 })
 
+describe("An extension whose lock is deleted right after the new TTL takes effect", () => {
+  const extendThenDelete = Effect.fnUntraced(function*(options: Options) {
+    const other = yield* connect()
+    const run = yield* FiberSet.makeRuntime()
+    const client = yield* connect({
+      locks: (real) => {
+        const locks = { ...real, ...options.locks?.(real) }
+        return {
+          perform: (operation, inSession, settle) =>
+            locks.perform(operation, inSession, (result) => {
+              const isExtended = result._tag === "Transacted" || result._tag === "SessionRenewed"
+              if (isExtended) run(Effect.map(other.ask("DEL a"), () => settle(result)))
+              else settle(result)
+            })
+        }
+      }
+    })
+    yield* client.pipeline(...held)
+    return yield* client.ask(script(extend, "a"))
+  }, Effect.provide(cluster))
+
+  it.effect("the extension returns 1", () => Effect.map(extendThenDelete({}), (reply) => assert.strictEqual(reply, 1)))
+
+  it.effect("with a member on release 0.1.0, the extension fails with UNCERTAIN", () =>
+    Effect.map(extendThenDelete(withOlderMember), (reply) => assert.match(String(reply), /^-UNCERTAIN /)))
+})
+
 describe("A command", () => {
-  it.effect("single-lock commands use only operations of earlier releases, and acquire without a read", () =>
+  it.effect("single-lock commands use only operations of earlier releases, and need no read", () =>
     Effect.gen(function*() {
-      const { operations, pipeline } = yield* connect({ locks: () => ({ keys: () => Effect.die("unexpected read") }) })
-      assert.deepStrictEqual(yield* pipeline(...held, script(extend, "a"), script(release, "a")), ["OK", 1, 1])
-      assert.deepStrictEqual(operations, ["Acquire", "RenewSession", "Release"])
+      const { ask, operations } = yield* connect({ locks: () => ({ keys: () => Effect.die("unexpected read") }) })
+      const replies = yield* Effect.forEach([...held, script(extend, "a"), script(release, "a")], ask)
+      assert.deepStrictEqual([replies, operations], [["OK", 1, 1], ["Acquire", "Transact", "Release"]])
     }).pipe(Effect.provide(cluster)))
 
   it.effect("a command never replies from the node's stale copy of a lock", () =>
@@ -223,6 +251,25 @@ describe("WATCH", () => {
   ])(
     "EXEC aborts if the lock was %s after the first WATCH",
     ([, setUp, rival]) => Effect.map(execAfter(setUp, rival), (reply) => assert.isNull(reply))
+  )
+
+  it.effect.each(["before EXEC", "between the read and the commit of EXEC"])(
+    "EXEC aborts if a native session releases the watched lock and acquires it again %s",
+    (when) =>
+      Effect.gen(function*() {
+        const [client, locks] = [yield* connect(), yield* Locks]
+        const inSession = { session: SessionHash.make("native") }
+        const acquire = locks.execute<"Granted">({ _tag: "Acquire", lock: "a", owner: "", waitMs: 0 }, inSession)
+        yield* locks.execute({ _tag: "OpenSession", ttlMs: 9_000, label: "" }, inSession)
+        const { token } = yield* acquire
+        const again = Effect.andThen(locks.execute({ _tag: "Release", lock: "a", token }, inSession), acquire)
+        yield* client.pipeline("WATCH a", "MULTI", "SETNX b v")
+        if (when === "before EXEC") yield* again
+        yield* Effect.andThen(client.pause, client.send("EXEC"))
+        if (when !== "before EXEC") yield* again
+        yield* client.resume
+        assert.deepStrictEqual([yield* client.receive(1), yield* client.ask("EXISTS b")], [[null], 0])
+      }).pipe(Effect.provide(cluster))
   )
 
   it.effect("a connection can watch at most 100 locks", () =>

@@ -120,7 +120,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Authori
     Effect.map(ClosedNode, (node) => {
       const asked = new Set(Object.values(ports).flatMap((of) => Object.values(of(node)).map(({ does }) => does)))
       // These are not available over HTTP or RPC.
-      const inside = ["SetValue", "holders", "Transact", "keys", "KeyTxn", "readKeys"]
+      const inside = ["SetValue", "holders", "Transact", "TransactBatch", "keys", "KeyTxn", "readKeys"]
       const unasked = Object.keys(required).filter((operation) => !asked.has(operation as Operation))
       assert.sameMembers(unasked, inside)
     }))

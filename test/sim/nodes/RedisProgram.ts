@@ -1,7 +1,7 @@
 /**
  * Simulated Redis lock clients. Each command may go to another node, because the port keeps no state about a lock.
  */
-import { Clock, Effect, Option } from "effect"
+import { Clock, Deferred, Effect, Option } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Limits } from "../../../src/api/Limits.ts"
 import { LockName } from "../../../src/lock/Identifiers.ts"
@@ -11,7 +11,7 @@ import { CommandDispatcher } from "../../../src/ports/redis/CommandDispatcher.ts
 import { CommandSequencer } from "../../../src/ports/redis/CommandSequencer.ts"
 import { Failover } from "../../../src/ports/redis/Failover.ts"
 import * as LockBackend from "../../../src/ports/redis/LockBackend.ts"
-import { RedisError } from "../../../src/ports/redis/Reply.ts"
+import { type Pushes, RedisError, type Reply } from "../../../src/ports/redis/Reply.ts"
 import { ScriptCache } from "../../../src/ports/redis/Scripts.ts"
 import { LocalNode, localNodeOf } from "../../../src/server/LocalNodeState.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
@@ -163,15 +163,26 @@ const usePair = Effect.fnUntraced(function*(attempt: Attempt) {
 /** Stands for the reply to a command that failed or timed out. */
 const noReply = Symbol("no reply")
 
-/** Sends one command to a random node. After a random delay another command arrives, which ends a wait in the queue. */
+/**
+ * Sends one command to a random node. Another command follows, either in the same batch or after a random delay, which
+ * ends a wait in the queue.
+ */
 const send = Effect.fnUntraced(function*(context: SessionlessContext, ...text: ReadonlyArray<string>) {
   const { cluster: { up }, rng, scenario: { clients } } = context
   if (up.length === 0) return noReply
   const dispatcher = yield* connect(context, pickAt(up, rng.next()))
-  const pipeline = new CommandSequencer()
-  const response = dispatcher.execute(text, pipeline.start(0))
-  const successor = Effect.delay(Effect.andThen(pipeline.ready, Effect.never), Math.ceil(rng.next() * 50))
-  const reply = yield* Effect.timeoutOption(Effect.raceFirst(response, successor), clients.patienceMillis)
+  const response = Deferred.makeUnsafe<Reply | Pushes>()
+  const sequencer = new CommandSequencer({
+    dispatcher,
+    pacer: new Pacer((resume) => resume()),
+    onReplies: ([first]) => void Deferred.doneUnsafe(response, Effect.succeed(first ?? null)),
+    onNoLeader: () => sequencer.stop()
+  })
+  sequencer.add(text)
+  if (rng.chance(0.3)) sequencer.add(["EXISTS", ...pair])
+  const successor = Effect.delay(Effect.sync(() => sequencer.add(["PING"])), Math.ceil(rng.next() * 50))
+  const running = Effect.andThen(Effect.all([sequencer.run, successor], { concurrency: 2 }), Effect.never)
+  const reply = yield* Effect.timeoutOption(Effect.raceFirst(Deferred.await(response), running), clients.patienceMillis)
   return Option.isNone(reply) || reply.value instanceof RedisError ? noReply : reply.value
 })
 

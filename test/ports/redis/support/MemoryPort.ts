@@ -72,6 +72,15 @@ export const connect = Effect.fnUntraced(function*(options: Options = {}) {
     onRejection: ({ reason }) => rejections.push(reason)
   })
   const served = yield* Effect.forkScoped(connection.serve([], Queue.takeAll(input)))
+  const [closed, bytes] = [Fiber.join(served), () => connection.bytes()]
+  return { ...clientSide(input, output, socket), closed, bytes, rejections, operations, pause, resume }
+})
+
+const clientSide = (
+  input: Queue.Queue<Uint8Array, Cause.Done>,
+  output: Queue.Queue<WireReply>,
+  socket: ReturnType<typeof makeSocket>
+) => {
   const write = (bytes: string) => Effect.andThen(Queue.offer(input, Buffer.from(bytes, "latin1")), settle)
   const send = (...lines: ReadonlyArray<Line>) =>
     write(lines.map((line) => encode(typeof line === "string" ? line.split(" ") : line)).join(""))
@@ -79,9 +88,13 @@ export const connect = Effect.fnUntraced(function*(options: Options = {}) {
   const pipeline = (...lines: ReadonlyArray<Line>) => Effect.andThen(send(...lines), receive(lines.length))
   const ask = (line: Line) => Effect.map(pipeline(line), ([reply = null]) => reply)
   const end = Effect.andThen(Queue.end(input), settle)
-  const closed = Fiber.join(served)
-  return { ask, pipeline, send, write, receive, end, closed, socket, rejections, operations, pause, resume, output }
-})
+  // Like a socket that is reset, this discards the unread input.
+  const reset = Effect.suspend(() => {
+    socket.destroy()
+    return Effect.andThen(Queue.clear(input), end)
+  })
+  return { ask, pipeline, send, write, receive, end, reset, socket, output }
+}
 
 /** Lets all fibers run until they wait. */
 const settle = Effect.repeat(Effect.yieldNow, { times: 5 }).pipe(Effect.asVoid)

@@ -1,0 +1,185 @@
+/**
+ * Pipelined commands that share a commit: their order, their replies, and batches that fail or end early.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { NodeTooOld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
+import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
+import { batchCommandsMax } from "../../../src/ports/redis/CommandSequencer.ts"
+import { Locks } from "../../../src/server/locks/Locks.ts"
+import { Rng } from "../../../src/sim/Rng.ts"
+import { generate } from "./differential/Generator.ts"
+import { cluster, connect, extend, type Line, type Options, release } from "./support/MemoryPort.ts"
+
+const times = <A>(count: number, make: (at: number) => A): Array<A> =>
+  Array.from({ length: count }, (_, at) => make(at))
+
+const acquires = (count: number): Array<Line> => times(count, (at) => `SET ${at} v NX PX 9000`)
+
+const failingBatches = (problem: Problem): Options => ({
+  locks: (locks) => ({
+    perform: (operation, inSession, settle) =>
+      operation._tag === "TransactBatch" ? (settle(problem), () => {}) : locks.perform(operation, inSession, settle)
+  })
+})
+
+/** Makes an acquire fail at once instead of waiting in the queue, which would need the clock to advance. */
+const withoutWaiting: NonNullable<Options["locks"]> = (locks) => ({
+  perform: (operation, ...rest) =>
+    locks.perform(operation._tag === "Acquire" ? { ...operation, waitMs: 0 } : operation, ...rest)
+})
+
+describe("A batch", () => {
+  it.effect("an extension behind 1,000 acquires waits for four commits, and tokens rise in command order", () =>
+    Effect.gen(function*() {
+      const { ask, operations, pipeline } = yield* connect()
+      yield* ask("SET job me NX PX 5000")
+      operations.length = 0
+      const replies = yield* pipeline(...acquires(1_000), ["EVAL", extend, 1, "job", "me", 7_000])
+      assert.deepStrictEqual(replies, [...times(1_000, () => "OK"), 1])
+      assert.deepStrictEqual(operations, times(4, () => "TransactBatch"))
+      const tokens = yield* pipeline(...times(1_000, (at) => `GET holdfast:token:${at}`))
+      assert.deepStrictEqual(tokens, times(1_000, (at) => `${at + 2}`))
+      assert.deepStrictEqual([yield* ask("PTTL job"), operations.length], [7_000, 4])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("commands see the changes of earlier commands in the same commit", () =>
+    Effect.gen(function*() {
+      const { operations, pipeline } = yield* connect()
+      const replies = yield* pipeline(
+        "SET a v NX PX 500",
+        "SETNX a w",
+        "PTTL a",
+        "SET a w XX KEEPTTL",
+        "PEXPIRE a 4000",
+        "PING",
+        "PTTL a",
+        ["EVAL", release, 1, "a", "v"],
+        ["EVAL", release, 1, "a", "w"],
+        "MULTI",
+        "SETNX a x",
+        "GET a",
+        "EXEC"
+      )
+      assert.deepStrictEqual(replies, ["OK", 0, 1_000, "OK", 1, "PONG", 4_000, 0, 1, "OK", "QUEUED", "QUEUED", [
+        1,
+        "x"
+      ]])
+      assert.deepStrictEqual(operations, ["TransactBatch"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("a command gets the real token of a lock that it or an earlier command acquires", () =>
+    Effect.gen(function*() {
+      const { pipeline } = yield* connect()
+      const acquire = "return redis.call('set', KEYS[1], 'v', 'NX') and redis.call('get', 'holdfast:token:' .. KEYS[1])"
+      const lines = ["SETNX a v", "DEL a", "SETNX a w", "GET holdfast:token:a"]
+      const replies = yield* pipeline(...lines, ...["b", "c", "b"].map((key) => ["EVAL", acquire, 1, key]))
+      assert.deepStrictEqual(replies, [1, 1, 1, "2", "3", "4", null])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("a pipeline with one change uses no new log format", () =>
+    Effect.gen(function*() {
+      const { operations, pipeline } = yield* connect()
+      assert.deepStrictEqual(yield* pipeline("PING", "GET a", "SETNX a v", "ECHO x"), ["PONG", null, 1, "x"])
+      assert.deepStrictEqual(operations, ["Acquire"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect.each([1, batchCommandsMax - 1, batchCommandsMax + 44])(
+    "after a conflict at command %d, the later commands run again in order, and the earlier ones do not",
+    (position) =>
+      Effect.gen(function*() {
+        const [client, other] = [yield* connect(), yield* connect()]
+        yield* client.ask("SETNX a old")
+        yield* client.pause
+        yield* client.send(...acquires(position), "GETDEL a", "SETNX b v", "SETNX a new")
+        yield* other.ask("SET a changed XX")
+        yield* client.resume
+        assert.deepStrictEqual(yield* client.receive(position + 3), [...times(position, () => "OK"), "changed", 1, 1])
+        const tokens = yield* other.ask("MGET holdfast:token:b holdfast:token:a")
+        assert.deepStrictEqual(tokens, [`${position + 2}`, `${position + 3}`])
+      }).pipe(Effect.provide(cluster))
+  )
+
+  it.effect("a read behind a change sees what another client has changed before the commit", () =>
+    Effect.gen(function*() {
+      const [client, other] = [yield* connect(), yield* connect()]
+      yield* Effect.andThen(client.pause, client.send("SETNX a v", "GET b", "SETNX c v"))
+      yield* Effect.andThen(other.pipeline("SETNX b w", "GET a"), client.resume)
+      assert.deepStrictEqual(yield* client.receive(3), [1, "w", 1])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("a waiter gets a lock that a batch releases before a later command of the batch can acquire it", () =>
+    Effect.gen(function*() {
+      const [client, waiter] = [yield* connect(), yield* connect()]
+      yield* Effect.andThen(client.ask("SETNX a v"), waiter.send("SET a w NX PX 5000"))
+      assert.deepStrictEqual(yield* client.pipeline("DEL a", "SETNX a v", "GET a"), [1, 0, "w"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("an invalid or forbidden command gets its own error, and its neighbors succeed", () =>
+    Effect.gen(function*() {
+      const { pipeline, rejections } = yield* connect()
+      const request = { ttlMs: 9_000, waitMs: 0, label: "", owner: "", mode: "exclusive", permits: 1 } as const
+      yield* (yield* Locks).acquire("native", { ...request, lockDelayMs: 0 })
+      const invalid = ["SET long v NX EX 999999", "DEL native", `GET ${"x".repeat(600)}`, "SET plain v", "GET"]
+      const replies = yield* pipeline(...invalid.flatMap((line, at) => [`SETNX ${at} v`, line]), "SETNX last v")
+      const expected = ["1", "-REJECTED", "1", "-ERR", "1", "-REJECTED", "1", "-ERR", "1", "-ERR", "1"]
+      assert.deepStrictEqual(replies.map((reply) => String(reply).split(" ")[0]), expected)
+      assert.deepStrictEqual(rejections, ["SET ttl", "DEL not-holder", "GET name", "SET unsupported"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("large values end a batch before its command limit", () =>
+    Effect.gen(function*() {
+      const { operations, pipeline } = yield* connect()
+      yield* pipeline(...times(128, (at) => ["SETNX", at, "x".repeat(4_096)]))
+      assert.deepStrictEqual(operations, ["TransactBatch", "TransactBatch"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("generated pipelines get the same replies as their commands sent one at a time", () =>
+    Effect.gen(function*() {
+      for (let seed = 1; seed <= 25; seed++) {
+        const rng = new Rng(seed)
+        const lines = times(4, () => generate(rng.between(1, 1e6), { hasIfEq: true }).steps).flat()
+          .flatMap(({ commands }) => commands).filter(([name]) => name !== "QUIT")
+        const play = (send: (client: Effect.Success<ReturnType<typeof connect>>) => Effect.Effect<unknown>) =>
+          Effect.flatMap(connect({ locks: withoutWaiting }), send).pipe(
+            Effect.scoped,
+            Effect.provide(cluster, { local: true })
+          )
+        const together = yield* play(({ pipeline }) => pipeline(...lines))
+        const singly = yield* play(({ ask }) => Effect.forEach(lines, ask))
+        assert.deepStrictEqual(together, singly, `seed ${seed}`)
+      }
+    }))
+})
+
+describe("A batch that fails", () => {
+  it.effect.each(
+    [
+      ["an older member", new NodeTooOld({ node: "n2", detail: "" })],
+      ["a member of unknown version", new NodeTooOld({ node: "n2", detail: "", versionUnknown: true })],
+      ["an overloaded leader", new Overloaded({})]
+    ] as const
+  )("with %s, the commands commit one at a time", ([, problem]) =>
+    Effect.gen(function*() {
+      const { operations, pipeline } = yield* connect(failingBatches(problem))
+      assert.deepStrictEqual(yield* pipeline(...acquires(300), "DEL 0"), [...times(300, () => "OK"), 1])
+      assert.lengthOf(operations.filter((tag) => tag === "Acquire"), 300)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("after an unknown outcome, every command from the first change on is UNCERTAIN and is not retried", () =>
+    Effect.gen(function*() {
+      const { operations, pipeline } = yield* connect(failingBatches(new OutcomeUnknown({})))
+      const replies = yield* pipeline("GET a", "SETNX a v", "PING", "GET a", "SETNX b v")
+      const codes = replies.map((reply) => String(reply).split(" ")[0])
+      assert.deepStrictEqual(codes, ["null", "-UNCERTAIN", "PONG", "-UNCERTAIN", "-UNCERTAIN"])
+      assert.deepStrictEqual(operations, ["TransactBatch"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("without a leader, the batch fails with CLUSTERDOWN, and the connection closes before the next one", () =>
+    Effect.gen(function*() {
+      const client = yield* connect(failingBatches(new NoLeader({})))
+      yield* Effect.andThen(client.send(...acquires(batchCommandsMax + 10)), client.closed)
+      for (const reply of yield* client.receive(batchCommandsMax)) assert.match(String(reply), /^-CLUSTERDOWN /)
+      assert.deepStrictEqual(client.operations, ["TransactBatch"])
+    }).pipe(Effect.provide(cluster)))
+})
