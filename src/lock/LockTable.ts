@@ -14,6 +14,7 @@ import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.t
 import { readKeys } from "./keys/EtcdTxnRules.ts"
 import type { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/EtcdTxnSchemas.ts"
 import { keyEvents, touchedKeys } from "./keys/EtcdWatchEvents.ts"
+import type { LatestKeyChanges } from "./keys/Revisions.ts"
 import type { LockCommand } from "./LockCommand.ts"
 import type { LockEvent } from "./LockEvent.ts"
 import * as LockReader from "./LockReader.ts"
@@ -118,6 +119,7 @@ export interface LockTable {
   readonly readKeys: (txn: KeyTxn) => KeyOutcome
   readonly keyEvents: (query: KeyEventsQuery) => KeyEventPage
   readonly touchedKeys: (after: number | null) => TouchedKeys
+  readonly latestKeyChanges: () => LatestKeyChanges
   /** Whether the token belongs to a current holder. */
   readonly check: (name: LockName, token: FencingToken) => boolean
   /** The grant or waiter of this session and owner; null if there is none. */
@@ -246,7 +248,8 @@ const readsOf = (state: () => LockState) =>
     keys: (names, now) => lockKeys(state(), names, now),
     readKeys: (txn) => readKeys(state(), txn),
     keyEvents: (query) => keyEvents(state(), query),
-    touchedKeys: (after) => touchedKeys(state(), after)
+    touchedKeys: (after) => touchedKeys(state(), after),
+    latestKeyChanges: () => state().revisions.latest
   }) satisfies Partial<LockTable>
 
 /** The default size of a snapshot block. Writing one block takes about a millisecond. */

@@ -8,6 +8,7 @@ import { Event } from "../raft/Event.ts"
 import * as RaftLog from "../raft/RaftLog.ts"
 import { leaderOf, type RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/SnapshotMetadata.ts"
+import { CommitAnnouncer } from "./CommitAnnouncer.ts"
 import type { Environment } from "./Environment.ts"
 import { type ClusterEvent, EventLog } from "./EventLog.ts"
 import type { LockStore } from "./LockStore.ts"
@@ -33,6 +34,7 @@ export class Applier {
   readonly events: EventLog
   readonly #deps: Dependencies
   readonly #noticeListeners = new Set<(session: SessionHash) => void>()
+  readonly #announcer: CommitAnnouncer
   #index: LogIndex
   #term: Term
   #time: number
@@ -41,6 +43,7 @@ export class Applier {
   /** `snapshot` is the snapshot from which the lock store was restored, if any. */
   constructor(deps: Dependencies, snapshot: Snapshot | null) {
     this.#deps = deps
+    this.#announcer = new CommitAnnouncer(deps.env.config.timings.heartbeatMillis)
     this.#index = snapshot?.index ?? LogIndex.make(0)
     this.#term = snapshot?.term ?? Term.make(0)
     this.#time = snapshot?.time ?? 0
@@ -89,6 +92,13 @@ export class Applier {
       this.#applyNext(state)
     }
     this.events.wake()
+    if (state.role._tag === "Leader" && this.#index === state.log.lastIndex) this.#announceCommit(state.term)
+  }
+
+  #announceCommit(term: Term): void {
+    const { env, inbox, lockStore } = this.#deps
+    if (!this.#announcer.isDue(lockStore.latestKeyChanges(), env.now)) return
+    Queue.offerUnsafe(inbox, Event.HeartbeatDue({ term }))
   }
 
   /** Called when an installed snapshot has replaced the state of the lock store. */

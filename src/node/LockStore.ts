@@ -61,6 +61,7 @@ export class LockStore extends Context.Service<LockStore, {
   /** The oldest snapshot format that can represent this state. Format 2 means that every release can read the data. */
   readonly format: () => FormatVersion
   readonly totals: () => Totals
+  readonly latestKeyChanges: LockTable["latestKeyChanges"]
   readonly summaries: LockTable["summaries"]
   /** The approximate memory usage of the lock state. */
   readonly bytes: () => number
@@ -115,6 +116,7 @@ export class LockStore extends Context.Service<LockStore, {
       heldBackMillis: () => table.heldBackMillis,
       format: () => table.format === 2 && accessTable.isKept ? 3 : table.format,
       totals: () => table.totals(),
+      latestKeyChanges: () => table.latestKeyChanges(),
       summaries: (after, now) => table.summaries(after, now),
       bytes: () => table.bytes(),
       checkQuota: (command, reservedBytes, bytesMax) => table.checkQuota(command, reservedBytes, bytesMax),

@@ -55,15 +55,18 @@ class Cache {
       this.#from = page.through + 1
       more = page.more
     }
-    const shown = (kvs: Iterable<KeyValue>) =>
-      Array.from(kvs, (kv) => JSON.stringify({ ...kv, token: undefined })).toSorted()
+    // In a lock-delay, the key with the lock's own name has the revisions of the latest shared grant, without an event.
+    const text = (kv: KeyValue) => kv.key === range.start ? kv.key : JSON.stringify({ ...kv, token: undefined })
+    const shown = (kvs: Iterable<KeyValue>) => Array.from(kvs, text).toSorted()
     assertSame(shown(this.#keys.values()), shown(keysIn(table, range)))
   }
 }
 
 const play = (history: ReadonlyArray<Entry>, seed: number, seen: Set<string>): void => {
   const [table, spec, player, rng] = [makeLockTable(), new LockSpec(), new Player(), new Rng(seed)]
-  const caches = lockNames.map(() => new Cache())
+  // The second range also contains the key with the lock's own name.
+  const ranges = lockNames.flatMap((lock) => [prefix(lock), { start: lock, end: `${lock}0` }])
+  const caches = ranges.map(() => new Cache())
   const opening = [keyTxn("on"), ...player.opening()]
   assertSame(withoutReads(table.apply(0, opening)), spec.apply(0, opening))
   history.forEach((entry, at) => {
@@ -83,7 +86,7 @@ const play = (history: ReadonlyArray<Entry>, seed: number, seen: Set<string>): v
     }
     assertExclusion(table)
     assertKeysAgree(table, spec, player.time, seen)
-    lockNames.forEach((lock, index) => caches[index]!.follow(table, prefix(lock)))
+    ranges.forEach((range, index) => caches[index]!.follow(table, range))
     player.learn(settled)
     for (const { reply } of settled) seen.add(reply._tag === "KeyTxnDone" ? reply.outcome._tag : reply._tag)
     const kvs = keysIn(table, prefix("a"))

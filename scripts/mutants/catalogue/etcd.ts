@@ -1,5 +1,5 @@
 /**
- * Bugs in the key view of etcd clients. Each of them lets two clients hold one lock.
+ * Bugs in the key view of etcd clients.
  */
 import type { Mutant } from "../Mutant.ts"
 
@@ -19,5 +19,26 @@ export const etcdMutants: ReadonlyArray<Mutant> = [
     from: "created <= (maxCreateRevision ?? Infinity)",
     to: "created >= (maxCreateRevision ?? 0) && created <= (minCreateRevision ?? maxCreateRevision ?? Infinity)",
     ...drive
+  },
+  {
+    name: "a held read of the predecessor is answered from a state that is older than its linearizable read",
+    file: "ports/etcd/HeldPredecessorRead.ts",
+    from: "outcome.revision > first.revision && ",
+    to: "",
+    test: "test/ports/etcd/Handover.test.ts"
+  },
+  {
+    name: "a holder's queue key appears without an event",
+    file: "lock/keys/Revisions.ts",
+    from: "for (const change of holders.splice(0)) this.#record(...change)",
+    to: "",
+    test: "test/lock/rules/KeyView.test.ts"
+  },
+  {
+    name: "a leader does not announce a commit that changed etcd keys",
+    file: "node/CommitAnnouncer.ts",
+    from: "    return true\n",
+    to: "    return false\n",
+    test: "test/ports/etcd/Handover.test.ts"
   }
 ]

@@ -85,7 +85,9 @@ export class EtcdRangeScan {
   findAt(range: KeyRange, revision: number): Array<KeyValue> {
     const { compactedThrough } = this.#state.revisions
     const current = this.findAll(range).map(({ kv }) => kv)
-    if (range.end === undefined && current[0] !== undefined && current[0].modRevision <= revision) return current
+    // A holder's queue key can appear later than its revisions suggest, so the log decides while it is available.
+    const isExact = revision < compactedThrough || !/\/holder-\d+$/.test(range.start)
+    if (range.end === undefined && isExact && (current[0]?.modRevision ?? Infinity) <= revision) return current
     if (revision < compactedThrough) throw new Rejection("compacted")
     const later = []
     for (const change of this.#state.revisions.from(revision + 1)) {

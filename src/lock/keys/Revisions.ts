@@ -20,6 +20,12 @@ export interface Change {
   readonly after: ClaimImage | undefined
 }
 
+/** The revision of the latest change of any key, and of a key that an etcd client created or waits for. */
+export interface LatestKeyChanges {
+  readonly any: number
+  readonly withEtcdClient: number
+}
+
 /** The size limits of the revision log. When either is exceeded, the oldest changes are discarded. */
 export const changesKeptMax = 50_000
 const textKeptMax = 8 * 1024 * 1024
@@ -29,6 +35,7 @@ export class Revisions {
   isOn = false
   /** The latest compacted revision. The log has every change after this revision. */
   compactedThrough = 0
+  readonly latest = { any: 0, withEtcdClient: 0 }
   #changes: Array<Change | undefined> = []
   #first = 0
   #text = 0
@@ -89,15 +96,24 @@ export class Revisions {
    * Records that an etcd client has started waiting. The client waits only for keys that it can see, so every holder
    * and waiter ahead of it gets a queue key. The scan stops at an earlier etcd waiter, because all claims ahead of that
    * waiter already have queue keys.
+   *
+   * A holder's queue key keeps its token as its create revision. If the key was not visible before, it appears in the
+   * first waiter's revision.
    */
   queued(claim: Claim): void {
     const ahead: Array<Claim> = []
     for (let one = claim.previous; one !== undefined && !isEtcdWaiter(one); one = one.previous) ahead.push(one)
+    const holders: Array<readonly [before: ClaimImage, after: ClaimImage]> = []
     for (const one of [...ahead.toReversed(), claim]) {
       if (one.key?.queuedAt !== undefined) continue
-      const { token } = imageOf(one)
-      this.setKey(one, { ...one.key, queuedAt: token ?? this.#nextRevision() })
-      if (token === undefined) this.#record(undefined, imageOf(one))
+      const before = imageOf(one)
+      this.setKey(one, { ...one.key, queuedAt: before.token ?? this.#nextRevision() })
+      if (before.token !== undefined) {
+        holders.push([before, imageOf(one)])
+        continue
+      }
+      for (const change of holders.splice(0)) this.#record(...change)
+      this.#record(undefined, imageOf(one))
     }
   }
 
@@ -157,6 +173,9 @@ export class Revisions {
 
   #record(before: ClaimImage | undefined, after: ClaimImage | undefined): void {
     const change = { revision: this.#state.lastToken, before, after }
+    const { name, queuedAt } = (after ?? before)!.key
+    this.latest.any = change.revision
+    if (name !== undefined || queuedAt !== undefined) this.latest.withEtcdClient = change.revision
     this.#changes.push(change)
     this.#text += textOf(change)
     while (this.#changes.length - this.#first > changesKeptMax || this.#text > textKeptMax) {

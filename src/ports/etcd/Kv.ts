@@ -47,19 +47,23 @@ export const txn = Effect.fnUntraced(function*(
 
 const none = { range: undefined, put: undefined, deleteRange: undefined, txn: undefined }
 
+/** May replace the result of the mutex recipe's query for a waiter's predecessor with a later result. */
+export type OnPredecessorRead = (query: KeyTxn, result: KeysDone) => Effect.Effect<KeysDone>
+
 export const range = Effect.fnUntraced(function*(
   backend: Backend,
   client: Client,
-  request: Messages.RangeRequest
+  request: Messages.RangeRequest,
+  onPredecessorRead?: OnPredecessorRead
 ): Effect.fn.Return<Messages.RangeResponse, GrpcError> {
   const operation = { ...none, range: request }
   const single = yield* validate(() => toKeyTxn(backend, client, { compare: [], success: [operation], failure: [] }))
   const get = single.success[0] as KeyGet
   const own = ownKeyOf(get)
-  const done = LegacyKv.isLegacyRange(request)
-    ? null
-    : yield* evaluate(backend, client, own === null ? single : { ...single, success: [get, own] })
-  if (done === null) return yield* LegacyKv.range(backend, client, request)
+  const query = own === null ? single : { ...single, success: [get, own] }
+  const read = LegacyKv.isLegacyRange(request) ? null : yield* evaluate(backend, client, query)
+  if (read === null) return yield* LegacyKv.range(backend, client, request)
+  const done = own === null || onPredecessorRead === undefined ? read : yield* onPredecessorRead(query, read)
   const result = done.results[0]!
   const isFirst = own !== null && result.kvs.length === 0
   const kv = isFirst ? done.results[1]!.kvs[0] : get.range.end === undefined ? result.kvs[0] : undefined

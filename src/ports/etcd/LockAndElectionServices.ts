@@ -9,6 +9,7 @@ import { fromProblem, leaseNotFound, validate } from "./Errors.ts"
 import { GrpcError } from "./grpc/GrpcError.ts"
 import type { Send } from "./grpc/Method.ts"
 import type { Encodable } from "./grpc/Protobuf.ts"
+import { holdUntilFirst } from "./HeldPredecessorRead.ts"
 import { keyText } from "./KeyRanges.ts"
 import * as Kv from "./Kv.ts"
 import { grantLease } from "./LeaseCalls.ts"
@@ -111,7 +112,7 @@ const awaitFirstInQueue = Effect.fnUntraced(function*(
   })
   const granted = Effect.gen(function*() {
     while (true) {
-      const { header, kvs: [ahead] = [] } = yield* Kv.range(context, client, request)
+      const { header, kvs: [ahead] = [] } = yield* Kv.range(context, client, request, holdUntilFirst(context, client))
       if (ahead === undefined) return header!.revision!
       yield* awaitDeletion(context, client, ahead.key!, header!.revision!)
     }

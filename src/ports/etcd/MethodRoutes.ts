@@ -8,6 +8,7 @@ import { healthKey, probeHealth } from "./ClusterCalls.ts"
 import { fromProblem, unsupported } from "./Errors.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
 import { bidirectional, type Methods, serverStreaming, unary } from "./grpc/Method.ts"
+import { holdUntilFirst } from "./HeldPredecessorRead.ts"
 import * as Kv from "./Kv.ts"
 import { grantLease, leaseTimeToLive, renewLease, revokeLease } from "./LeaseCalls.ts"
 import * as Recipes from "./LockAndElectionServices.ts"
@@ -35,7 +36,7 @@ const kvCalls = (context: WatchContext, supervisor: WaiterPermissionMonitor): Me
     Messages.RangeRequest,
     Messages.RangeResponse,
     (request, client) => {
-      const read = Kv.range(context, client, request)
+      const read = Kv.range(context, client, request, holdUntilFirst(context, client))
       return request.key.equals(healthKey) ? probeHealth(context, read) : read
     }
   ),

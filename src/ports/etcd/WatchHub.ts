@@ -87,6 +87,20 @@ export class WatchHub {
     )
   }
 
+  /** Runs `check` now, and after each change of the key or grant of its lock, until it returns a result. */
+  recheckOnChange<A>(key: string, check: Effect.Effect<A | undefined>): Effect.Effect<A> {
+    const watcher = new Watcher(0)
+    const loop = Effect.gen(function*() {
+      while (true) {
+        watcher.changedAt = Infinity
+        const result = yield* check
+        if (result !== undefined) return result
+        yield* awaitChange(watcher)
+      }
+    })
+    return Effect.acquireUseRelease(Effect.sync(() => this.#add({ start: key }, watcher)), () => loop, Effect.sync)
+  }
+
   /** Registers a watcher, and returns a function that unregisters it. */
   #add(range: KeyRange, watcher: Watcher): () => void {
     if (this.#stopListening === undefined) {

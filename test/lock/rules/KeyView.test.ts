@@ -55,6 +55,22 @@ describe("The key view", () => {
     assert.deepStrictEqual([story.look(), shown(story)], ["held by ann#11", ["l/ann@5"]])
   })
 
+  it("the queue key of a plain key's holder appears with an event when a waiter arrives, and not in the past", () => {
+    const story = started()
+    const { table } = story
+    const range = { start: "l", end: "m" }
+    story.at(1, write({ ...putKey("ann"), range: { start: "l" } } as KeyOperation))
+    story.at(2, write(putKey("bob")))
+    const events = table.keyEvents({ range, from: 3 }).events.map(({ key, revision }) => `${key}@${revision}`)
+    assert.deepStrictEqual(events, ["l@3", "l/holder-3@5", "l/bob@5"])
+    const keysAt = (revision: number, range: KeyRange) => {
+      const outcome = table.readKeys({ compare: [], success: [{ _tag: "Get", range, revision }], failure: [] })
+      return outcome._tag === "Done" ? outcome.results[0]!.kvs.map(({ key }) => key) : outcome.reason
+    }
+    assert.deepStrictEqual([keysAt(4, range), keysAt(5, range)], [["l"], ["l", "l/bob", "l/holder-3"]])
+    assert.deepStrictEqual([4, 5].map((revision) => keysAt(revision, { start: "l/holder-3" })), [[], ["l/holder-3"]])
+  })
+
   it("an expired holder's key remains visible throughout its lock-delay", () => {
     const story = started()
     story.at(1, acquire("h", "native", { lockDelayMs: 50 }))
