@@ -5,6 +5,7 @@
  */
 import { type Clock, Effect, FiberSet, Schedule, type Scope } from "effect"
 import type { Server, Socket } from "node:net"
+import { makeIsAbandoned } from "./AbandonedConnections.ts"
 
 /** Returns the socket to serve, which is a TLS socket if the client started TLS. Null rejects the connection. */
 export type Negotiate = (net: Socket, idle: IdleConnections) => Effect.Effect<Socket | null>
@@ -14,6 +15,8 @@ export interface Options {
   readonly enter: Negotiate | null
   /** Connections beyond this number are closed immediately. Default: 10,000. */
   readonly connectionsMax?: number | undefined
+  /** Whether to drop, in a burst, the connections that clients have already closed. Their requests have no effect. */
+  readonly dropsAbandoned?: boolean | undefined
   /** Called when the port is near its connection limit, so that the protocol can evict additional connections. */
   readonly onNearLimit?: (() => void) | undefined
 }
@@ -29,6 +32,7 @@ export class ConnectionLimiter {
   readonly #open = new Set<Socket>()
   readonly #negotiating = new Set<Socket>()
   readonly #unauthorized = new Set<Socket>()
+  readonly #isAbandoned = makeIsAbandoned()
   #isClosed = false
 
   constructor(options: Options) {
@@ -95,10 +99,16 @@ export class ConnectionLimiter {
   }
 
   #negotiate(net: Socket): Effect.Effect<Socket | null> {
-    const { enter } = this.#options
-    if (enter === null) return Effect.succeed(net)
+    const { dropsAbandoned = false, enter } = this.#options
+    const negotiated = Effect.flatMap(
+      dropsAbandoned ? this.#isAbandoned(net) : Effect.succeed(false),
+      (isAbandoned) => {
+        if (isAbandoned) return Effect.succeed(null)
+        return enter === null ? Effect.succeed(net) : enter(net, this.idle)
+      }
+    )
     this.#negotiating.add(net)
-    return Effect.onExit(enter(net, this.idle), (exit) =>
+    return Effect.onExit(negotiated, (exit) =>
       Effect.sync(() => {
         this.#negotiating.delete(net)
         if (exit._tag === "Failure" || exit.value === null) net.destroy()

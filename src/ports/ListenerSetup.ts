@@ -16,14 +16,14 @@ export interface Options
 
 /** Creates a port's connection limiter. When the scope closes, connections are closed after their pending writes. */
 export const makeLimiter = Effect.fnUntraced(function*(
-  { alwaysRequestsCertificate = false, connectionsMax, onNearLimit, ...entry }: Options
+  { alwaysRequestsCertificate = false, connectionsMax, dropsAbandoned, onNearLimit, ...entry }: Options
 ): Effect.fn.Return<ConnectionLimiter.ConnectionLimiter, never, ClusterKeys | OwnCertificate | Scope.Scope> {
   const keys = yield* ClusterKeys
   const certificate = alwaysRequestsCertificate ? null : yield* OwnCertificate
   const enter = keys === null && certificate === null
     ? null
     : TlsDetection.make({ ...entry, alwaysRequestsCertificate, certificate, keys: keys ?? Effect.succeed([]) })
-  const limiter = new ConnectionLimiter.ConnectionLimiter({ enter, connectionsMax, onNearLimit })
+  const limiter = new ConnectionLimiter.ConnectionLimiter({ enter, connectionsMax, dropsAbandoned, onNearLimit })
   yield* Effect.addFinalizer(() => Effect.sync(() => limiter.close()))
   return limiter
 })

@@ -69,6 +69,18 @@ export const makePending = (
   isQueued: false
 })
 
+/** The share of the request table and of the inbox that any request may use. */
+const unreservedShare = 7 / 8
+
+/**
+ * How much of a capacity a request may use. The rest is reserved for requests that keep or free locks, so an overloaded
+ * node rejects acquires first.
+ */
+export const capacityFor = ({ operation }: Pending, capacity: number): number =>
+  "command" in operation && mayUseReserve.has(operation.command._tag) ? capacity : capacity * unreservedShare
+
+const mayUseReserve: ReadonlySet<Command["_tag"]> = new Set(["RenewSession", "Release", "EndSession", "Abandon"])
+
 export class Requests {
   readonly #table = new ShortLivedMap<string, Pending>()
   readonly #listeners = new Set<() => void>()
@@ -88,7 +100,7 @@ export class Requests {
   /** Adds a request. Returns false and changes nothing if the table is full or the request ID is already present. */
   add(pending: Pending): boolean {
     const bytes = this.#bytes + bytesOf(pending)
-    const isFull = this.#table.size >= this.#countMax || bytes > this.#bytesMax
+    const isFull = this.#table.size >= capacityFor(pending, this.#countMax) || bytes > this.#bytesMax
     if (isFull || this.#table.has(pending.request)) return false
     this.#table.set(pending.request, pending)
     this.#bytes = bytes

@@ -6,7 +6,14 @@ import { Effect, Queue, type Scope, type Tracer } from "effect"
 import type { Answer, Reply } from "../Command.ts"
 import type { Environment } from "../Environment.ts"
 import { RequestFailed } from "../NodeErrors.ts"
-import { makePending, type Operation, type Outcome, type Pending, type Requests } from "./PendingRequests.ts"
+import {
+  capacityFor,
+  makePending,
+  type Operation,
+  type Outcome,
+  type Pending,
+  type Requests
+} from "./PendingRequests.ts"
 import * as RenewalBatcher from "./RenewalBatcher.ts"
 
 /** A request from a local caller. */
@@ -41,7 +48,9 @@ export const make = Effect.fnUntraced(function*(
 ): Effect.fn.Return<Submitter, never, Scope.Scope> {
   const pacer = yield* RenewalBatcher.make((pending) => {
     // While the pacer held the request, it may have been sent or settled.
-    if (!requests.isUnsent(pending) || Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })) return
+    if (!requests.isUnsent(pending)) return
+    const hasCapacity = inbox.messages.length < capacityFor(pending, inbox.capacity)
+    if (hasCapacity && Queue.offerUnsafe(inbox, { _tag: "Submitted", pending })) return
     requests.remove(pending.request)
     pending.settle({ failure: "overloaded" })
   })

@@ -86,6 +86,7 @@ const makeListener = Effect.fnUntraced(function*(options: Options) {
     limiter: yield* ListenerSetup.makeLimiter({
       alwaysRequestsCertificate: true,
       connectionsMax,
+      dropsAbandoned: true,
       detectionMillisMax: handshakeMillisMax
     }),
     turn: FairScheduler.turn(yield* FairScheduler.make),

@@ -1,0 +1,39 @@
+/**
+ * Detects connections whose clients gave up while they waited in the accept queue. After an outage, these can be most
+ * connections, and serving them would keep the queue so long that the next clients give up too.
+ */
+import { Effect } from "effect"
+import type { Socket } from "node:net"
+import { monotonicMillis } from "../time/Timer.ts"
+
+/** Only the connections beyond this number in one second are checked, because the check delays a connection. */
+export const uncheckedPerSecond = 50
+
+/** Node.js reads the data of a new socket, and then its end, in separate iterations of the event loop. */
+const iterations = 3
+
+/** Creates the check for one port. It consumes no data of a connection that is still open. */
+export const makeIsAbandoned = (): (net: Socket) => Effect.Effect<boolean> => {
+  let since = -Infinity
+  let count = 0
+  return (net) =>
+    Effect.clockWith((clock) => {
+      const now = monotonicMillis(clock)
+      if (now - since >= 1_000) [since, count] = [now, 0]
+      return ++count > uncheckedPerSecond ? hasEnded(net) : Effect.succeed(false)
+    })
+}
+
+const hasEnded = Effect.fnUntraced(function*(net: Socket) {
+  // A socket reports its end only after its data has been consumed.
+  const chunks: Array<Uint8Array> = []
+  const onData = (chunk: Uint8Array) => {
+    if (chunks.push(chunk) > 1) net.pause()
+  }
+  net.on("data", onData)
+  yield* Effect.replicateEffect(Effect.yieldNow, iterations, { discard: true })
+  net.off("data", onData).pause()
+  if (!net.readable) return true
+  for (const chunk of chunks.toReversed()) net.unshift(chunk)
+  return false
+})
