@@ -23,7 +23,7 @@ import { acquireHeld, asWorkOf, CurrentLock, lockOf, whileHeld } from "./Lock.ts
  * const show = (leader: Leader | null) => leader === null ? "no leader" : `${leader.label} at ${leader.value}`
  *
  * const program = Effect.gen(function*() {
- *   const { observe } = (yield* LockClient).elect("scheduler")
+ *   const { observe } = (yield* LockClient).elect("elections/scheduler")
  *   yield* observe.pipe(Stream.take(1), Stream.runForEach((leader) => Effect.log(show(leader))))
  * })
  *

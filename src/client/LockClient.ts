@@ -47,7 +47,7 @@ type WithLock<Provided> = <A, E, R>(
  * })
  *
  * const program = Effect.gen(function*() {
- *   const election: ElectionOf = (yield* LockClient).elect("scheduler", { value: "10.0.0.1:3000" })
+ *   const election: ElectionOf = (yield* LockClient).elect("elections/scheduler", { value: "10.0.0.1:3000" })
  *   yield* election.lead(work)
  * })
  *

@@ -52,6 +52,11 @@ export class HostNames {
     })
   }
 
+  /** The addresses from the last successful lookup of a host name, if any. */
+  known(host: string): ReadonlyArray<string> {
+    return this.#names.get(host)?.addresses ?? []
+  }
+
   /** Waits for a fresh DNS lookup, bypassing the cache. Used before calling an API that does its own resolution. */
   awaitLookup(host: string): Effect.Effect<void> {
     if (isIP(host) !== 0) return Effect.void

@@ -5,7 +5,7 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { type Context, Effect } from "effect"
 import type { HttpClient } from "effect/http"
-import { Agent as PlainAgent, type ClientRequestArgs } from "node:http"
+import { Agent as PlainAgent, type AgentOptions, type ClientRequestArgs } from "node:http"
 import { Agent } from "node:https"
 import type { Socket } from "node:net"
 import type { Duplex } from "node:stream"
@@ -34,11 +34,13 @@ class VerifyingAgent extends Agent {
   }
 }
 
-/** Creates the HTTP client. Without `dial`, HTTPS connections get only the default checks of Node.js. */
-export const make = (dial?: Dial): Effect.Effect<HttpClient.HttpClient> =>
+/** Creates the HTTP client. Without `dial`, connections use `socket`, and HTTPS gets the default checks of Node.js. */
+export const make = (dial?: Dial, socket: AgentOptions = {}): Effect.Effect<HttpClient.HttpClient> =>
   Effect.contextWith((context: Context.Context<never>) =>
     Effect.provideService(NodeHttpClient.makeNodeHttp, NodeHttpClient.HttpAgent, {
-      http: new PlainAgent(options),
-      https: dial === undefined ? new Agent(options) : new VerifyingAgent(dial, Effect.runForkWith(context))
+      http: new PlainAgent({ ...options, ...socket }),
+      https: dial === undefined
+        ? new Agent({ ...options, ...socket })
+        : new VerifyingAgent(dial, Effect.runForkWith(context))
     })
   )

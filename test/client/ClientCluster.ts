@@ -34,6 +34,8 @@ export interface Faults {
   readonly silent: Set<NodeId>
   /** Nodes that apply requests but whose responses are lost. */
   readonly droppingResponses: Set<NodeId>
+  /** How long each node delays its outcomes. Pongs and the leader's address are not delayed. */
+  readonly slowMillis: Map<NodeId, number>
   /** Addresses of nodes that cannot be reached. */
   readonly unreachable: Set<NodeId>
   /** The sessions that clients have used, in order of first use. */
@@ -77,9 +79,13 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
         ended: () => void Queue.endUnsafe(outbox)
       })
       yield* Stream.fromQueue(outbox).pipe(
-        Stream.runForEach((bytes) =>
-          Effect.sync(() => deliversResponses() && onOutcomes(BatchCodec.outcomes.decode(bytes)))
-        ),
+        Stream.runForEach((bytes) => {
+          const outcomes = BatchCodec.outcomes.decode(bytes)
+          const deliver = Effect.sync(() => deliversResponses() && onOutcomes(outcomes))
+          const isPrompt = outcomes.every(({ _tag }) => _tag === "Pong" || _tag === "Leader")
+          const millis = isPrompt ? 0 : faults.slowMillis.get(id) ?? 0
+          return millis === 0 ? deliver : Effect.asVoid(Effect.forkScoped(Effect.delay(deliver, millis)))
+        }),
         Effect.andThen(state.end),
         Effect.forkScoped({ startImmediately: true })
       )
@@ -106,6 +112,7 @@ export const makeClientCluster = Effect.fnUntraced(function*(settings: Settings 
     links: new Set(),
     silent: new Set(),
     droppingResponses: new Set(),
+    slowMillis: new Map(),
     unreachable: new Set(),
     sessions: new Set(),
     connections: 0,

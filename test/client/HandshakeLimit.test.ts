@@ -2,11 +2,14 @@
  * A process with very many clients limits its concurrent handshakes per node, so a hung node does not delay the others.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
+import { TestClock } from "effect/testing"
 import { type AddressInfo, createServer } from "node:net"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
+import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import { CurrentCredentials } from "../../src/client/transport/Credentials.ts"
 import { dial } from "../../src/client/transport/Dial.ts"
+import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 import { until } from "../e2e/harness/Until.ts"
 
 const { certificate, pin, privateKey } = newKey([])
@@ -44,3 +47,15 @@ describe("A process that dials a hung node", () => {
       assert.deepStrictEqual([one.connections(), other.connections()], [16, 16])
     }))
 })
+
+it.live("a process opens at most 64 plaintext connections to a hung node at a time", () =>
+  Effect.gen(function*() {
+    const { connections, host, port } = yield* silentNode
+    const { connect } = yield* ClientTransport
+    // The test clock keeps the attempts from timing out.
+    const connecting = Effect.provideService(connect(`${host}:${port}`, () => {}), Clock.Clock, yield* TestClock.make())
+    for (let client = 0; client < 80; client++) yield* Effect.forkScoped(Effect.ignore(connecting))
+    yield* Effect.orDie(until("64 connections are open", Effect.sync(() => connections() >= 64 ? true : null)))
+    yield* Effect.sleep("50 millis")
+    assert.strictEqual(connections(), 64)
+  }).pipe(Effect.provide(RpcTransport.layer([]))))

@@ -22,6 +22,8 @@ export interface HttpFaults {
   readonly leaderless: Set<NodeId>
   /** Nodes whose connections fail, except for those of blocking acquires. */
   readonly broken: Set<NodeId>
+  /** How long each node delays its responses, except to status requests and health checks. */
+  readonly slowMillis: Map<NodeId, number>
   /** The node that each blocking acquire was sent to, in order. */
   readonly waits: Array<NodeId>
   /** How many blocking acquires the client has aborted. */
@@ -108,12 +110,14 @@ const makeFetch =
         responseOf(value === undefined ? 204 : method === "POST" && path[2] === undefined ? 201 : 200, value),
       onFailure: (error) => responseOf((error as { readonly status: number }).status, { ...(error as object) })
     })
-    return Effect.runPromiseWith(context)(response, init?.signal ? { signal: init.signal } : {})
+    const millis = method === "GET" ? 0 : faults.slowMillis.get(id) ?? 0
+    const delayed = millis === 0 ? response : Effect.tap(response, () => Effect.sleep(millis))
+    return Effect.runPromiseWith(context)(delayed, init?.signal ? { signal: init.signal } : {})
   }
 
 /** Creates HTTP clients for an existing cluster. */
 export const makeHttpClients = Effect.fnUntraced(function*(cluster: Cluster) {
-  const faults: HttpFaults = { leaderless: new Set(), broken: new Set(), waits: [], aborted: 0 }
+  const faults: HttpFaults = { leaderless: new Set(), broken: new Set(), slowMillis: new Map(), waits: [], aborted: 0 }
   const context = yield* Effect.context<never>()
   const fetch = makeFetch(cluster, faults, context)
   const transport = HttpTransport.layer(cluster.ids.map((id) => ({ url: `http://${id}`, headers: Effect.succeed({}) })))

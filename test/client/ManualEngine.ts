@@ -143,12 +143,12 @@ const drainOutbox = (dispatcher: Dispatcher): ReadonlyArray<Sent> => {
   return batches.flat().flatMap((group) => group.operations.map((operation) => ({ group, operation })))
 }
 
-export const makeManualEngine = () => {
+export const makeManualEngine = (random = () => 0.5) => {
   let now = 0
   const outbox = new Outbox(new Scheduler.MixedScheduler().makeDispatcher())
   const clock = { now: () => now, atLeast: () => now }
   const sleepers = makeSleepers()
-  const dispatcher = new Dispatcher({ ...noCallbacks, clock, random: () => 0.5, outbox })
+  const dispatcher = new Dispatcher({ ...noCallbacks, clock, random, outbox })
   const sessions = new SessionPool({ dispatcher, label: "", fork: sleepers.fork })
   const responses: Array<Outcome> = []
   const node = makeNode(() => now, (outcome) => responses.push(outcome))

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
+import { FetchHttpClient } from "effect/http"
 import { TestClock } from "effect/testing"
 import { LockClient } from "../../src/client/LockClient.ts"
 import { expandNodes } from "../../src/client/transport/DnsDiscovery.ts"
@@ -82,5 +83,18 @@ layer(Node.layer, { excludeTestServices: true, timeout: 60_000 })("A client that
       )
       assert.strictEqual(token, 1)
       assert.isAbove(lookups, 2)
+    }))
+
+  it.effect("an HTTP client treats each address of a host name as a node", () =>
+    Effect.gen(function*() {
+      const url = `http://holdfast.internal:${(yield* RealNode).http.split(":").at(-1)}`
+      const hostNames = new HostNames((_, callback) => callback(null, ["127.0.0.2", "127.0.0.1"]))
+      const lock = yield* Effect.flatMap(LockClient, ({ get }) => get("a")).pipe(
+        Effect.provide(LockClient.layerHttp({ nodes: [url] })),
+        Effect.provideService(CurrentHostNames, hostNames),
+        // `fetch` has picked an address whose node hangs.
+        Effect.provideService(FetchHttpClient.Fetch, () => new Promise<Response>(() => {}))
+      )
+      assert.strictEqual(lock.name, "a")
     }))
 })

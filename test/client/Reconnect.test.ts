@@ -108,3 +108,30 @@ describe("A node that closes every connection immediately", () => {
       assert.isAtMost(connections, 30)
     }))
 })
+
+describe("The error of a retried acquire", () => {
+  it("an acquire is not retried before the delay that an overloaded node asks for", () => {
+    const client = makeManualEngine(() => 0)
+    client.acquire("a")
+    client.reject(client.take()[0]!, new Overloaded({ retryAfterMs: 1000 }))
+    for (const [millis, retries] of [[999, 0], [1, 1]] as const) {
+      client.pass(millis)
+      client.dispatcher.tick()
+      assert.lengthOf(client.take(), retries)
+    }
+  })
+
+  it("a waiter no longer reports NoLeader once the node completes other requests again", () => {
+    const client = makeManualEngine()
+    client.acquire("a")
+    client.settle()
+    client.acquire("a")
+    client.reject(client.take()[0]!, new NoLeader({}))
+    client.live(200)
+    client.pass(50)
+    assert.strictEqual(client.dispatcher.problem?._tag, "NoLeader")
+    client.acquire("b")
+    client.settle()
+    assert.isNull(client.dispatcher.problem)
+  })
+})

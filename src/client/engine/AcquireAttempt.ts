@@ -117,6 +117,7 @@ export class AcquireAttempt implements Waiter {
       operation: (id, now) => this.#operation(id, now),
       deadline: this.#isGranted ? Math.max(deadline, dispatcher.now) + graceMillis : deadline,
       isBlocking,
+      hedge: "renew instead",
       ...(isBlocking && first?.request.heldLocks?.().length
         ? { updateAt: first.startedAt + deadlockCheckMillis }
         : undefined),

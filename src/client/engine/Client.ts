@@ -197,7 +197,9 @@ export const callWithoutSession = <Tag extends Outcome["_tag"]>(
       return resume(Effect.fail((problem ?? unavailableError(name, dispatcher.nodeErrors)) as AskError))
     }
     const deadline = dispatcher.now + requestTimeoutMillis
-    const call = dispatcher.submit({ session: null, operation, deadline, isBlocking: false, settle })
+    // A duplicate force-release could end the grant of the next holder.
+    const hedge = tag === "Freed" ? undefined : "copy"
+    const call = dispatcher.submit({ session: null, operation, deadline, isBlocking: false, hedge, settle })
     return Effect.sync(() => dispatcher.drop(call))
   })
 

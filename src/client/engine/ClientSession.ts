@@ -33,8 +33,10 @@ export interface SessionOptions {
   readonly atLeastMillis?: number | undefined
   /** Tracks the pending `EndSession` requests for abandoned sessions. */
   readonly endRequests: WaitGroup
-  /** Called when an abandoned session no longer has running work or unreleased handles. */
-  readonly onDrained: () => void
+  /** Whether the client has so many sessions that an idle one should be closed. */
+  readonly hasSurplus: () => boolean
+  /** Called when the session is over, and again when it stops lingering. */
+  readonly onOver: (session: ClientSession) => void
 }
 
 /** Identifies a grant in a release request. */
@@ -127,6 +129,8 @@ export class ClientSession implements CallSession {
   #onEnded: (() => void) | null = null
   readonly #ownerPrefix: string
   #ownerCount = 0
+  /** The value of `seqDone` at the last lease check. */
+  #checkedSeq = -1
 
   constructor(options: SessionOptions) {
     this.options = options
@@ -266,6 +270,10 @@ export class ClientSession implements CallSession {
     else this.dispatcher.resend(this.#renewal)
   }
 
+  renewEarly(): void {
+    if (this.#renewal === null && !this.isKnownOver && !this.#isStalled) this.#renew()
+  }
+
   /** Sends a release request. The request also completes if the session ends first. */
   submitRelease(
     { name: lock, owner, token }: GrantId,
@@ -279,6 +287,7 @@ export class ClientSession implements CallSession {
       operation: (id) => ({ _tag: "Release", id, seq, lock, owner, token }),
       deadline,
       isBlocking: false,
+      hedge: "copy",
       retryOn: releaseRetryOn,
       isCleanup: true,
       onRejected,
@@ -309,6 +318,7 @@ export class ClientSession implements CallSession {
     this.#isAbandoned = false
     if (problem === null) this.#isOver = true
     else this.#end("session-ended", problem)
+    this.options.onOver(this)
   }
 
   /** Called when the cluster no longer has this session. */
@@ -352,6 +362,7 @@ export class ClientSession implements CallSession {
       operation: (id) => ({ _tag: "OpenSession", id, ttlMs, label, notices: true }),
       deadline: Infinity,
       isBlocking: false,
+      hedge: "copy",
       opensSession: true,
       settle: (result) => this.#isOver ? this.#openedAfterClose(result) : this.#opened(call, result)
     })
@@ -399,7 +410,9 @@ export class ClientSession implements CallSession {
   /** Renews the session every third of its TTL, and detects its expiry. */
   readonly #keepAlive: Effect.Effect<void> = Effect.suspend(() => {
     if (this.isOver) return Effect.void
-    if (this.isDedicated && this.#unreleased === 0 && this.seqs.size === 0) {
+    const isSurplus = this.seqDone === this.#checkedSeq && this.options.hasSurplus()
+    this.#checkedSeq = this.seqDone
+    if ((this.isDedicated || isSurplus) && this.#unreleased === 0 && this.seqs.size === 0) {
       return Effect.sync(() => this.close(this.options.endRequests))
     }
     const { now } = this.dispatcher
@@ -418,6 +431,7 @@ export class ClientSession implements CallSession {
       operation: (id) => ({ _tag: "RenewSession", id }),
       deadline: Infinity,
       isBlocking: false,
+      hedge: "renewal",
       retryOn: renewalRetryOn,
       canSend: () => !this.#isStalled,
       settle: (result) => this.#renewed(call, result)
@@ -467,6 +481,7 @@ export class ClientSession implements CallSession {
     // Set only after the loop, because some holders release their locks from within the notification.
     this.#isAbandoned = reason !== "session-ended" && this.#id !== null
     this.dispatcher.failCallsOf(this, problem, reason === "closed")
+    this.options.onOver(this)
     this.#endIfUnused()
   }
 
@@ -476,7 +491,7 @@ export class ClientSession implements CallSession {
     if (!this.#isAbandoned || (this.#cleanup === null ? this.#unreleased : this.#working.size) > 0) return
     this.#isAbandoned = false
     this.#endInCluster((this.#cleanup ?? this.options.endRequests).add())
-    this.options.onDrained()
+    this.options.onOver(this)
   }
 
   /**
@@ -487,7 +502,7 @@ export class ClientSession implements CallSession {
     const { dispatcher } = this
     const expiresAt = dispatcher.now + this.ttlMillis
     const operation = (id: number): Operation => ({ _tag: "EndSession", id })
-    const call = { session: this, isBlocking: false, retryOn: releaseRetryOn, operation }
+    const call = { session: this, isBlocking: false, hedge: "copy", retryOn: releaseRetryOn, operation } as const
     let isDone = false
     const finish = () => {
       if (!isDone) done()

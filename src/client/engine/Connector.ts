@@ -1,13 +1,15 @@
 /**
  * Keeps a client connected to the leader if possible, and otherwise to any node. Nodes are dialed concurrently with
- * staggered starts, and a new connection is opened before the current connection is closed.
+ * staggered starts, and a new connection is opened before the current connection is closed. The client leaves a node
+ * that is slower than another one, and then avoids that node for a while even if it is the leader.
  */
 import { Effect, Exit, type Fiber, Latch, Random, Scope } from "effect"
-import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { NoAnswer } from "../ClientErrors.ts"
 import type { ClientTransport, Link } from "../transport/ClientTransport.ts"
 import { unreachableMessage } from "./CallErrors.ts"
 import type { Batch, Dispatcher } from "./Dispatcher.ts"
+import { hedge, type OnOutcomes } from "./Hedge.ts"
+import { staggered } from "./Staggered.ts"
 
 interface OpenLink {
   readonly link: Link
@@ -19,12 +21,14 @@ interface OpenLink {
 /** Takes ownership of a new connection without being interrupted, and returns the connection to use. */
 type Adopt = (opened: OpenLink) => Effect.Effect<OpenLink>
 
-const staggerMillis = 100
+/** The delay before the next node is dialed too. It doubles during an outage, to spare the nodes when they return. */
+const staggerMillisMin = 100
+const staggerMillisMax = 800
 
 /** A connection that ends within this time counts as a failure and causes a backoff, which avoids a tight loop. */
 const linkMillisMin = 1_000
 
-/** How long the client prefers other nodes after a node has failed or become unresponsive. */
+/** How long the client prefers other nodes after a node has failed, or become slow or unresponsive. */
 const avoidMillis = 10_000
 
 const leaderRetryMillis = 5_000
@@ -41,6 +45,8 @@ export class Connector {
   readonly #leaderReported = Latch.makeUnsafe(false)
   readonly #switchRequested = Latch.makeUnsafe(false)
   readonly #keyRejected = Latch.makeUnsafe(false)
+  /** The node addresses that were found most recently. */
+  #nodes: ReadonlyArray<string> = []
   #avoided = { address: "", until: -Infinity }
   /** When to warn that no node is reachable; `Infinity` once the current outage has been logged. */
   #warnAt = Infinity
@@ -72,9 +78,10 @@ export class Connector {
     let next: OpenLink | null = null
     this.#warnAt = dispatcher.now + warnAfterMillis
     while (true) {
-      next ??= yield* Effect.orElseSucceed(this.#connectToAny(yield* this.#candidates()), () => null)
+      next ??= yield* Effect.orElseSucceed(this.#connectToAny(yield* this.#candidates(), failures), () => null)
       if (next === null) {
         failures += 1
+        dispatcher.overdue.backOff(dispatcher.now)
         yield* this.#warnIfUnreachable()
         yield* backOff(failures)
         continue
@@ -83,9 +90,8 @@ export class Connector {
       const connectedAt = dispatcher.now
       next = yield* this.#use(next)
       this.#warnAt = dispatcher.now + warnAfterMillis
-      // The client is switching to the leader or to a new key, so the previous node is not at fault.
       if (next !== null) continue
-      this.#avoided = { address, until: dispatcher.now + avoidMillis }
+      this.#avoid(address)
       failures = dispatcher.now - connectedAt < linkMillisMin ? failures + 1 : 0
       if (failures > 0) yield* backOff(failures)
     }
@@ -93,6 +99,10 @@ export class Connector {
 
   get #avoidedAddress(): string | null {
     return this.#dispatcher.now < this.#avoided.until ? this.#avoided.address : null
+  }
+
+  #avoid(address: string): void {
+    this.#avoided = { address, until: this.#dispatcher.now + avoidMillis }
   }
 
   #warnIfUnreachable(): Effect.Effect<void> {
@@ -108,31 +118,37 @@ export class Connector {
     const avoided = this.#avoidedAddress
     const shuffled = Effect.flatMap(transport.nodesNow ?? Effect.succeed(transport.nodes), Random.shuffle)
     return Effect.map(shuffled, (nodes) => {
+      this.#nodes = nodes
       const all = new Set(leader === null ? nodes : [leader, ...nodes])
       if (avoided !== null && all.delete(avoided)) all.add(avoided)
       return [...all]
     })
   }
 
-  #connectToAny(addresses: ReadonlyArray<string>): Effect.Effect<OpenLink, NoAnswer> {
+  #connectToAny(addresses: ReadonlyArray<string>, failures: number): Effect.Effect<OpenLink, unknown> {
     let first: OpenLink | null = null
     const adopt: Adopt = (opened) => {
       if (first !== null) return Effect.andThen(opened.close, Effect.succeed(first))
       first = opened
       return Effect.succeed(opened)
     }
-    return Effect.raceAll(addresses.map((address, at) => Effect.delay(this.#open(address, adopt), at * staggerMillis)))
+    const staggerMillis = Math.min(staggerMillisMax, staggerMillisMin * 2 ** failures)
+    return staggered(addresses.map((address) => this.#open(address, adopt)), staggerMillis)
   }
 
   /** Opens a connection that outlives the calling fiber and stays open until it is closed explicitly. */
-  #open(address: string, adopt: Adopt): Effect.Effect<OpenLink, NoAnswer> {
+  #open(
+    address: string,
+    adopt: Adopt,
+    receive: OnOutcomes = (outcomes) => this.#dispatcher.receive(outcomes)
+  ): Effect.Effect<OpenLink, NoAnswer> {
     const dispatcher = this.#dispatcher
     return Effect.uninterruptibleMask((restore) =>
       Effect.gen({ self: this }, function*() {
         const scope = yield* Scope.make()
         const state = { close: Scope.close(scope, Exit.void), isSuperseded: false }
-        const onOutcomes = (outcomes: ReadonlyArray<Outcome>) => {
-          if (!state.isSuperseded) dispatcher.receive(outcomes)
+        const onOutcomes: OnOutcomes = (outcomes) => {
+          if (!state.isSuperseded) receive(outcomes)
         }
         const link = yield* restore(this.#transport.connect(address, onOutcomes)).pipe(
           Scope.provide(scope),
@@ -175,6 +191,7 @@ export class Connector {
       Effect.andThen(this.#switchRequested.await, record("unresponsive or without a leader")),
       sendCalls(this.#dispatcher, link),
       this.#transport.followsLeader ? this.#moveToLeader(link, adopt) : Effect.never,
+      this.#leaveIfSlow(link, adopt),
       this.#rotateKey(link, adopt),
       this.#rotateToken(link, adopt)
     ])
@@ -196,6 +213,34 @@ export class Connector {
         const retry = isElsewhere ? Effect.sleep(leaderRetryMillis) : Effect.never
         yield* Effect.raceFirst(retry, this.#leaderReported.await)
       }
+    })
+  }
+
+  /** Hedges overdue calls, one at a time, and succeeds once another node has responded before the current node. */
+  #leaveIfSlow({ address }: Link, adopt: Adopt): Effect.Effect<void> {
+    const dispatcher = this.#dispatcher
+    const hedgeNext = Effect.gen({ self: this }, function*() {
+      const call = yield* dispatcher.overdue.next
+      dispatcher.overdue.backOff(dispatcher.now)
+      const others = (yield* this.#candidates()).filter((other) => other !== address)
+      const unused = new Set<OpenLink>()
+      yield* Effect.addFinalizer(() => Effect.forEach(unused, ({ close }) => close, { discard: true }))
+      const track: Adopt = (opened) => Effect.sync(() => (unused.add(opened), opened))
+      const winner = yield* hedge(dispatcher, call, others, (other, receive) => this.#open(other, track, receive))
+      if (winner === null) return false
+      yield* Effect.uninterruptible(
+        Effect.tap(adopt(winner.opened), () => Effect.sync(() => unused.delete(winner.opened)))
+      )
+      this.#avoid(address)
+      winner.deliver()
+      return true
+    })
+    const hasOthers = () => this.#nodes.some((other) => other !== address)
+    return Effect.gen({ self: this }, function*() {
+      // Connecting may have revealed that a host name has several addresses.
+      if (!hasOthers()) yield* this.#candidates()
+      if (!hasOthers()) yield* Effect.never
+      yield* Effect.repeat(Effect.scoped(hedgeNext), { until: (hasLeft) => hasLeft })
     })
   }
 

@@ -10,6 +10,7 @@ import type { Group, Operation, Outcome, Problem } from "../../api/rpc/StreamPro
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
 import type { Outbox } from "./Outbox.ts"
+import { OverdueCalls } from "./OverdueCalls.ts"
 import type { Call, CallOptions, CallSession } from "./PendingCall.ts"
 
 export interface DispatcherOptions {
@@ -65,6 +66,7 @@ export class Dispatcher {
   readonly options: DispatcherOptions
   /** Maps each node address that was tried to the reason why the node did not respond. */
   readonly nodeErrors = new Map<string, string>()
+  readonly overdue = new OverdueCalls(tickMillis)
   /** All pending calls, keyed by the ID of their latest attempt. */
   readonly #pending = new ShortLivedMap<number, Call>()
   #lastId = 0
@@ -105,7 +107,7 @@ export class Dispatcher {
 
   /** The transient error that is causing a pending call to be retried, or null. */
   get problem(): Problem | null {
-    return this.#calls().map(problemOf).find((problem) => problem !== null) ?? null
+    return this.#calls().map((call) => this.#problemOf(call)).find((problem) => problem !== null) ?? null
   }
 
   /** Whether the dispatcher has been closed and no longer sends calls. */
@@ -119,6 +121,7 @@ export class Dispatcher {
       ...options,
       id: -1,
       sentAt: -1,
+      waitedMillis: 0,
       retryAt: Infinity,
       isInOutbox: false,
       isUpdated: false,
@@ -137,6 +140,16 @@ export class Dispatcher {
   /** Sends the call again, unless it has already completed. */
   resend(call: Call): void {
     if (this.#pending.delete(call.id)) this.#enqueue(call)
+  }
+
+  /** Whether the call's latest attempt has been sent and has no outcome yet. */
+  isAwaiting(call: Call): boolean {
+    return this.#isPending(call) && isInFlight(call) && !call.isInOutbox && isReady(call)
+  }
+
+  /** Builds a duplicate of the call's latest attempt. */
+  copyOf(call: Call): Batch {
+    return batchOf(new Map([[call.session, [call.operation(call.id, this.now)]]]))
   }
 
   /** Sends the calls that were waiting for this session to open. */
@@ -170,11 +183,11 @@ export class Dispatcher {
   receive(outcomes: ReadonlyArray<Outcome>): void {
     this.#silentTicks = 0
     // Updates the clock once for all outcomes: a grant is void if the system was suspended past the end of its lease.
-    this.options.clock.now()
+    const now = this.options.clock.now()
     for (const outcome of outcomes) {
       if (outcome._tag === "Leader") this.options.onLeader(outcome.address)
       else if (outcome._tag === "RenewNow") this.options.onRenewNow()
-      else this.#settle(outcome)
+      else this.#settle(outcome, now)
     }
   }
 
@@ -195,19 +208,21 @@ export class Dispatcher {
   }
 
   /**
-   * Times out expired calls, resends calls that are due, and pings a node that has not responded. Returns true if the
-   * node is unresponsive and the client should switch to another node.
+   * Times out expired calls, resends calls that are due, reports overdue calls, and pings a silent node.
+   * Returns true if the node is unresponsive and the client should switch to another node.
    */
   tick(): boolean {
     const now = this.now
     let nodeTimeout = Infinity
-    for (const call of this.#calls()) {
+    const calls = this.#calls()
+    for (const call of calls) {
       if (!this.#isPending(call)) continue
       if (call.deadline + this.#graceFor(call) <= now) this.#timeOut(call)
       else if (!call.isUpdated && call.updateAt !== undefined && call.updateAt <= now) this.#update(call)
-      else if (call.retryAt <= now || isOverdue(call, now)) this.resend(call)
+      else if (call.retryAt <= now || isPresumedLost(call, now)) this.resend(call)
       else if (isInFlight(call)) nodeTimeout = Math.min(nodeTimeout, nodeTimeoutFor(call))
     }
+    this.overdue.tick(calls.filter((call) => this.isAwaiting(call)), now)
     // If a call with a shorter TTL was just sent, the earlier silence does not count against its timeout.
     const isShorter = nodeTimeout < this.#nodeTimeout
     this.#nodeTimeout = nodeTimeout
@@ -253,6 +268,7 @@ export class Dispatcher {
   #enqueue(call: Call): void {
     this.#lastId += 1
     call.id = this.#lastId
+    call.waitedMillis = 0
     call.retryAt = Infinity
     call.authFailure = null
     this.#pending.set(call.id, call)
@@ -261,7 +277,9 @@ export class Dispatcher {
     this.options.onBusy()
   }
 
-  #settle(outcome: Exclude<Outcome, { readonly _tag: "Leader" | "RenewNow" }>): void {
+  #settle(outcome: Exclude<Outcome, { readonly _tag: "Leader" | "RenewNow" }>, now: number): void {
+    const isProgress = outcome._tag === "Failed" ? !isTransient(outcome.problem) : outcome._tag !== "Pong"
+    if (isProgress) this.overdue.progress(now)
     const call = this.#pending.get(outcome.id)
     // The response belongs to a superseded attempt.
     if (call === undefined) return
@@ -291,13 +309,23 @@ export class Dispatcher {
   #scheduleRetry(call: Call, problem: TransientProblem): void {
     call.problem = problem
     const hasDelay = "retryAfterMs" in problem && problem._tag === "Overloaded"
-    call.retryAt = this.now + (hasDelay ? problem.retryAfterMs : transientRetryMillis) * (0.5 + this.options.random())
+    const jitter = this.options.random()
+    call.retryAt = this.now +
+      (hasDelay ? problem.retryAfterMs * (1 + jitter / 2) : transientRetryMillis * (0.5 + jitter))
     if (problem._tag === "NoLeader") this.options.onNoLeader()
   }
 
   #timeOut(call: Call): void {
+    const problem = this.#problemOf(call)
     this.#pending.delete(call.id)
-    call.settle({ _tag: "TimedOut", problem: problemOf(call), isConnected: this.#isConnected })
+    call.settle({ _tag: "TimedOut", problem, isConnected: this.#isConnected })
+  }
+
+  /** The error that keeps a call from completing. An outage is over once the node makes progress again. */
+  #problemOf(call: Call): Problem | null {
+    const isOutageOver = call.isBlocking && call.problem?._tag !== "Overloaded" && this.isAwaiting(call) &&
+      this.overdue.hasProgressSince(call)
+    return isOutageOver ? null : call.problem ?? call.session?.openProblem ?? null
   }
 }
 
@@ -306,14 +334,12 @@ type TransientProblem = Extract<Problem, { readonly _tag: "NoLeader" | "OutcomeU
 const isTransient = (problem: Problem): problem is TransientProblem =>
   problem._tag === "NoLeader" || problem._tag === "OutcomeUnknown" || problem._tag === "Overloaded"
 
-const problemOf = ({ problem, session }: Call): Problem | null => problem ?? session?.openProblem ?? null
-
 const isReady = ({ canSend, session }: Call): boolean =>
   (session === null || session.id !== null) && canSend?.() !== false
 
 const isInFlight = ({ retryAt, sentAt }: Call): boolean => sentAt >= 0 && retryAt === Infinity
 
-const isOverdue = (call: Call, now: number): boolean =>
+const isPresumedLost = (call: Call, now: number): boolean =>
   isInFlight(call) && now - call.sentAt >= (call.isBlocking ? blockingResendMillis : responseMillisMax)
 
 /**

@@ -26,6 +26,8 @@ export interface CallSession {
   readonly openProblem: Problem | null
   /** Whether an attempt to open the session has failed and none has succeeded yet. */
   readonly isRetryingOpen: boolean
+  /** Sends a renewal ahead of schedule, unless one is pending. */
+  readonly renewEarly: () => void
 }
 
 export interface CallOptions {
@@ -39,6 +41,11 @@ export interface CallOptions {
   readonly deadline: number
   /** Whether the call waits for a lock, so that the node may take arbitrarily long to respond. */
   readonly isBlocking: boolean
+  /**
+   * What to do if the call is overdue: send a copy to another node, in time for the lease if it is a renewal, or renew
+   * the session to test the node. An acquire is never copied, because abandoning a copy could withdraw the grant.
+   */
+  readonly hedge?: "copy" | "renewal" | "renew instead" | undefined
   /** The call is not sent while this function returns false. Call `Dispatcher.resend` when it becomes true. */
   readonly canSend?: () => boolean
   readonly opensSession?: boolean
@@ -59,6 +66,8 @@ export interface Call extends CallOptions {
   id: number
   /** When the latest attempt was sent; -1 before the first. */
   sentAt: number
+  /** How long the latest attempt has waited for the node, as counted by `OverdueCalls`. */
+  waitedMillis: number
   /** The time at which a rejected call is retried. `Infinity` while an attempt is in flight. */
   retryAt: number
   /** Whether the call is waiting in the outbox to be sent. */

@@ -2,6 +2,8 @@
  * The sessions of one client, normally one for each TTL in use. Additional sessions are opened when thousands of
  * acquires wait at once, because the cluster retains a limited number of results per session. A lock with `progress` or
  * `atLeast` gets a dedicated session.
+ *
+ * An idle session is kept for the next acquire, unless the client has many sessions, as when it computes its TTLs.
  */
 import { Effect, Latch } from "effect"
 import { WaitGroup } from "../../data/WaitGroup.ts"
@@ -10,15 +12,18 @@ import { ClientSession, type SessionOptions } from "./ClientSession.ts"
 
 type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label">
 
+/** Idle sessions are closed while the client has sessions for more TTLs than this. */
+const ttlsKeptMax = 8
+
 export class SessionPool {
   /** The pending `EndSession` requests for abandoned sessions, whose locks may block this client in the meantime. */
   readonly endRequests = new WaitGroup()
   /** The pending release and `EndSession` requests that were sent because the client is closing. */
   readonly cleanup = new WaitGroup()
   readonly #options: PoolOptions
-  readonly #byTtl = new Map<number, Array<ClientSession>>()
+  readonly #byTtl = new Map<number, Set<ClientSession>>()
   /** Sessions that the client has abandoned but that may still exist in the cluster. */
-  #lingering: Array<ClientSession> = []
+  readonly #lingering = new Set<ClientSession>()
   readonly #drained = Latch.makeUnsafe(false)
   #isClosed = false
 
@@ -32,29 +37,28 @@ export class SessionPool {
 
   /** Finds or opens a session for an acquire. An owner that already holds or awaits the lock reuses that session. */
   sessionFor({ atLeastMillis, name, owner, progressMillis, ttlMillis }: AcquireRequest): ClientSession {
-    const all = this.#byTtl.get(ttlMillis) ?? []
-    const live = all.filter(({ isKnownOver }) => !isKnownOver)
+    const live = [...this.#byTtl.get(ttlMillis) ?? []].filter(({ isKnownOver }) => !isKnownOver)
     const needsDedicated = progressMillis !== undefined || atLeastMillis !== undefined
     const shared = needsDedicated ? [] : live.filter(({ isDedicated }) => !isDedicated)
     const ofOwner = owner === null ? undefined : shared.find(({ claims }) => claims.has(name, owner))
     const existing = ofOwner ?? shared.find(({ acceptsAcquires }) => acceptsAcquires)
     if (existing !== undefined) return existing
-    this.#lingering = [...this.#lingering, ...all].filter(({ isLingering }) => isLingering)
     const session = new ClientSession({
       ...this.#options,
       ttlMillis,
       progressMillis,
       atLeastMillis,
       endRequests: this.endRequests,
-      onDrained: () => void this.#drained.openUnsafe()
+      hasSurplus: () => this.#byTtl.size > ttlsKeptMax,
+      onOver: (session) => this.#remove(session)
     })
-    this.#byTtl.set(ttlMillis, [...live, session])
+    this.#byTtl.set(ttlMillis, (this.#byTtl.get(ttlMillis) ?? new Set<ClientSession>()).add(session))
     return session
   }
 
   /** Renews all sessions ahead of schedule, to fetch a revocation notice. */
   renewNow(): void {
-    for (const session of [...this.#byTtl.values()].flat()) session.renewNow()
+    for (const session of this.#all) session.renewNow()
   }
 
   /** Closes all sessions, and rejects further acquires. */
@@ -72,6 +76,14 @@ export class SessionPool {
   })
 
   get #all(): ReadonlyArray<ClientSession> {
-    return [...this.#byTtl.values(), this.#lingering].flat()
+    return [...this.#byTtl.values(), this.#lingering].flatMap((sessions) => [...sessions])
+  }
+
+  #remove(session: ClientSession): void {
+    const sameTtl = this.#byTtl.get(session.ttlMillis)
+    if (sameTtl?.delete(session) === true && sameTtl.size === 0) this.#byTtl.delete(session.ttlMillis)
+    if (session.isLingering) this.#lingering.add(session)
+    else this.#lingering.delete(session)
+    this.#drained.openUnsafe()
   }
 }

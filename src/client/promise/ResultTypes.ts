@@ -12,7 +12,7 @@ import type { LockMode } from "./Types.ts"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
  * const show = (leader: Leader | null) => leader === null ? "no leader" : `${leader.label} at ${leader.value}`
- * for await (const leader of client.elect("scheduler").observe()) {
+ * for await (const leader of client.elect("elections/scheduler").observe()) {
  *   console.log(show(leader))
  *   break
  * }

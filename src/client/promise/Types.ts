@@ -118,7 +118,7 @@ export type Work<A> = (held: Held) => PromiseLike<A> | A
  * import { createClient, type Election } from "holdfast/promise"
  *
  * await using client = await createClient({ nodes: ["127.0.0.1:7081"] })
- * const election: Election = client.elect("scheduler", { value: "10.0.0.1:3000" })
+ * const election: Election = client.elect("elections/scheduler", { value: "10.0.0.1:3000" })
  * await election.lead(async ({ signal, token }) => {
  *   console.log(`leading with token ${token}`, signal.aborted)
  * })

@@ -2,12 +2,13 @@
  * Opens a connection to a node's RPC port, which is closed with the scope. The connection uses TLS if and only if the
  * client has credentials, such as an access key.
  */
-import { Effect, type Scope, Semaphore } from "effect"
+import { Effect, type Scope } from "effect"
 import { createConnection, type Socket } from "node:net"
-import { formatAddress, type HostAndPort } from "../../api/Address.ts"
+import type { HostAndPort } from "../../api/Address.ts"
 import { encodeKey } from "../../api/rpc/Wire.ts"
 import { CredentialsError } from "../ClientErrors.ts"
 import { CurrentCredentials } from "./Credentials.ts"
+import { makeThrottle } from "./NodeThrottle.ts"
 import { dialVerified, type ResolvedNode, resolveHost, socketOptions } from "./TlsDial.ts"
 
 /** Resolves the host name and opens a socket. The socket may still be connecting: see `whenConnected`. */
@@ -20,7 +21,7 @@ export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Re
     orElse: () => Effect.fail(new CredentialsError(`no response within ${handshakeMillisMax / 1000} s`))
   })
   const { credentials, tls } = yield* Effect.acquireRelease(
-    throttleOf(node).withPermits(1)(dialed),
+    throttleHandshake(node, dialed),
     ({ tls }) => Effect.sync(() => tls.destroy()),
     { interruptible: true }
   )
@@ -30,22 +31,7 @@ export const dial = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Re
 
 const handshakeMillisMax = 3_000
 
-/**
- * The limit on concurrent handshakes from this process to one node. If thousands of clients reconnected at once, all
- * their handshakes would time out. The limit is per node, so a hung node does not delay connections to the others.
- */
-const handshakesMax = 16
-
-const throttles = new Map<string, Semaphore.Semaphore>()
-
-const throttleOf = (node: HostAndPort): Semaphore.Semaphore => {
-  const address = formatAddress(node)
-  const known = throttles.get(address)
-  if (known !== undefined) return known
-  const throttle = Semaphore.makeUnsafe(handshakesMax)
-  throttles.set(address, throttle)
-  return throttle
-}
+const throttleHandshake = makeThrottle(16)
 
 const dialPlaintext = (found: ResolvedNode) =>
   Effect.acquireRelease(

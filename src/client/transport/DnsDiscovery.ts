@@ -19,10 +19,13 @@ const expandName = Effect.fnUntraced(function*(node: HostAndPort): Effect.fn.Ret
     Effect.timeout(lookupMillisMax),
     Effect.orElseSucceed((): ReadonlyArray<string> => [])
   )
-  const ipv6Count = hosts.filter(isIPv6).length
-  // One IPv4 and one IPv6 address count as one node, as for `localhost`: a connection to the name tries both.
-  const isSingleNode = ipv6Count < 2 && hosts.length - ipv6Count < 2
-  return isSingleNode ? [node] : hosts.map((host) => ({ host, port: node.port, name: node.host }))
+  return isSingleNode(hosts) ? [node] : hosts.map((host) => ({ host, port: node.port, name: node.host }))
 })
+
+/** One IPv4 and one IPv6 address count as one node, as for `localhost`: a connection to the name tries both. */
+export const isSingleNode = (hosts: ReadonlyArray<string>): boolean => {
+  const ipv6Count = hosts.filter(isIPv6).length
+  return ipv6Count < 2 && hosts.length - ipv6Count < 2
+}
 
 const lookupMillisMax = 1_000

@@ -1,7 +1,7 @@
 /**
  * Translates each operation of the client protocol into an HTTP request, and its response into an outcome.
  */
-import { Clock, Context, Effect, type Layer } from "effect"
+import { Clock, Context, Effect, type Layer, Schema } from "effect"
 import { FetchHttpClient, HttpClient, HttpClientError, HttpClientRequest } from "effect/http"
 import { HttpApi, HttpApiClient } from "effect/http-api"
 import { makeApi } from "../../api/Api.ts"
@@ -9,14 +9,23 @@ import type { SessionId } from "../../api/FieldSchemas.ts"
 import { defaults } from "../../api/Limits.ts"
 import { type Grant, Waiting } from "../../api/LockEndpoints.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
-import type { Acquire, Free, Group, Operation, Outcome, Problem, Release } from "../../api/rpc/StreamProtocol.ts"
+import {
+  type Acquire,
+  type Free,
+  type Group,
+  type Operation,
+  type Outcome,
+  Problem,
+  type Release
+} from "../../api/rpc/StreamProtocol.ts"
+import { connectOptions } from "../../net/HostNames.ts"
 import { make as makeVerifiedClient } from "../../net/ServerVerifyingHttpClient.ts"
 import { endSession, renewalOutcome } from "../../older/client/HttpSessions.ts"
 import { tooOld } from "../../older/client/LegacyRequestTranslation.ts"
 import { type NodeVersion, withVersionListener } from "../../older/client/NodeVersionTracker.ts"
 import { type Credentials, CurrentCredentials } from "./Credentials.ts"
 import { withKey } from "./NodeUrl.ts"
-import { dialVerified, resolveHost } from "./TlsDial.ts"
+import { attemptMillis, dialVerified, resolveHost } from "./TlsDial.ts"
 
 // Nodes enforce their own limits, so the client enforces none.
 const unlimited = Object.fromEntries(
@@ -39,7 +48,9 @@ export const makeApiClient = Effect.fnUntraced(function*(
   baseUrl: string,
   headers: HeadersOf = Effect.succeed({}),
   /** The HTTP client for connections without credentials. */
-  plainHttp: Layer.Layer<HttpClient.HttpClient> = FetchHttpClient.layer
+  plainHttp: Layer.Layer<HttpClient.HttpClient> = FetchHttpClient.layer,
+  /** The IP address to connect to. Default: any address of the URL's host. */
+  ip?: string
 ) {
   const [credentials, ...others] = yield* yield* CurrentCredentials
   const isVerified = credentials !== undefined && baseUrl.startsWith("https:")
@@ -49,17 +60,27 @@ export const makeApiClient = Effect.fnUntraced(function*(
   const transformClient = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
     HttpClient.mapRequestEffect(withVersionListener(untraced(client)), (request) => withHeaders(request, all))
   return yield* HttpApiClient.make(api, { baseUrl, transformClient }).pipe(
-    Effect.provide(isVerified ? verifiedHttp([credentials, ...others]) : plainHttp)
+    Effect.provide(isVerified ? verifiedHttp([credentials, ...others], ip) : ip === undefined ? plainHttp : httpVia(ip))
   )
 })
 
 /** An HTTP client that verifies each node before it sends a request. Idle connections close by themselves. */
-const verifiedHttp = (all: readonly [Credentials, ...ReadonlyArray<Credentials>]): Layer.Layer<HttpClient.HttpClient> =>
+const verifiedHttp = (
+  all: readonly [Credentials, ...ReadonlyArray<Credentials>],
+  ip: string | undefined
+): Layer.Layer<HttpClient.HttpClient> =>
   HttpClient.layerMergedContext(
     makeVerifiedClient((to) =>
-      Effect.flatMap(resolveHost(to), (node) => Effect.map(dialVerified(node, all, "1.2"), ({ tls }) => tls))
+      Effect.flatMap(
+        ip === undefined ? resolveHost(to) : Effect.succeed({ ...to, addresses: [ip] }),
+        (node) => Effect.map(dialVerified(node, all, "1.2"), ({ tls }) => tls)
+      )
     )
   )
+
+/** An HTTP client that connects to one IP address, which `fetch` cannot do while keeping the URL's host name. */
+const httpVia = (ip: string): Layer.Layer<HttpClient.HttpClient> =>
+  HttpClient.layerMergedContext(makeVerifiedClient(undefined, connectOptions([ip], attemptMillis)))
 
 const withHeaders = (request: HttpClientRequest.HttpClientRequest, headers: HeadersOf) =>
   Effect.gen(function*() {
@@ -261,27 +282,12 @@ const release = ({ client, version }: NodeClient, inSession: InSession, operatio
   return Effect.as(released, { _tag: "Released", id } as const)
 }
 
-const problems = new Set([
-  "Forbidden",
-  "Unauthenticated",
-  "Deadlock",
-  "NodeTooOld",
-  "InvalidRequest",
-  "LockHeld",
-  "ModeConflict",
-  "NoLeader",
-  "NotHolder",
-  "OutcomeUnknown",
-  "Overloaded",
-  "RequestStale",
-  "SessionExpired",
-  "WaitTimeout"
-])
+const isProblem = Schema.is(Problem)
 
 /** Extracts the node's error response from a failure. Returns null if the failure is not a recognized response. */
 export const problemOf = (error: unknown): Problem | null => {
   if (!(error instanceof Error) || !("_tag" in error)) return null
-  if (problems.has(String(error._tag))) return error as Problem
+  if (isProblem(error)) return error
   // The response came from a node of another release or from a proxy.
   if (isPermanentRejection(error)) {
     return new InvalidRequest({ field: "request", detail: "The server rejected the request." })

@@ -15,26 +15,57 @@ import { NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.
 import { WatchCursor } from "../WatchCursor.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
 import { describeHttpError } from "./ConnectionErrorHints.ts"
+import { isSingleNode } from "./DnsDiscovery.ts"
 import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
 import type { HttpNode } from "./NodeUrl.ts"
 
 /** How long a node has to respond to the first request, excluding the DNS lookup. */
 const timeoutMillis = 3_000
 
-export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTransport> => {
-  const byUrl = new Map(nodes.map((node) => [node.url, node]))
-  return Layer.succeed(ClientTransport, {
-    nodes: [...byUrl.keys()],
-    followsLeader: false,
-    connect: (url, onOutcomes) => connect(byUrl.get(url)!, onOutcomes),
-    watch: (prefix) => watch(nodes, prefix)
-  })
+/** A URL, or one IP address of a URL whose host name has several. */
+interface Target extends HttpNode {
+  readonly ip?: string
 }
+
+export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTransport> =>
+  Layer.sync(ClientTransport, () => {
+    const byUrl = new Map(nodes.map((node) => [node.url, node]))
+    let found: ReadonlyMap<string, Target> = byUrl
+    return {
+      nodes: [...byUrl.keys()],
+      nodesNow: Effect.map(Effect.forEach(nodes, targetsOf), (targets) => {
+        found = new Map(targets.flat().map((target) => [addressOf(target), target]))
+        return [...found.keys()]
+      }),
+      followsLeader: false,
+      connect: (address, onOutcomes) => {
+        const target = found.get(address)
+        return target === undefined
+          ? Effect.fail(new NoAnswer({ address, why: "is no longer in DNS" }))
+          : connect(target, onOutcomes)
+      },
+      watch: (prefix) => watch(nodes, prefix)
+    }
+  })
+
+/**
+ * Each address of the host name is a node, as far as earlier connections have resolved the name. The URL itself remains
+ * a target, because `fetch` may reach it through a proxy where direct connections fail.
+ */
+const targetsOf = (node: HttpNode): Effect.Effect<ReadonlyArray<Target>> =>
+  Effect.map(CurrentHostNames, (names) => {
+    const ips = names.known(hostOf(node.url))
+    return isSingleNode(ips) ? [node] : [node, ...ips.map((ip) => ({ ...node, ip }))]
+  })
+
+const addressOf = ({ ip, url }: Target): string => ip === undefined ? url : `${url} via ${ip}`
+
+const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, "")
 
 type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
 
-const connect = Effect.fnUntraced(function*(node: HttpNode, onOutcomes: OnOutcomes) {
-  const address = node.url
+const connect = Effect.fnUntraced(function*(node: Target, onOutcomes: OnOutcomes) {
+  const address = addressOf(node)
   const client = yield* probe(node)
   let isDraining = false
   const ended = Deferred.makeUnsafe<never, NoAnswer>()
@@ -90,10 +121,10 @@ const noAnswerOf = (address: string, error: unknown) =>
 const lost = (address: string) => new NoAnswer({ address, why: "ended the connection" })
 
 /** Succeeds if a node responds at this URL in time. */
-const probe = Effect.fnUntraced(function*(node: HttpNode): Effect.fn.Return<NodeClient, NoAnswer> {
-  const { headers, url: address } = node
+const probe = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<NodeClient, NoAnswer> {
+  const address = addressOf(node)
   const client = yield* Effect.mapError(
-    makeApiClient(address, headers),
+    makeApiClient(node.url, node.headers, undefined, node.ip),
     ({ message: why }) => new NoAnswer({ address, why })
   )
   const version = new NodeVersion()
@@ -102,15 +133,15 @@ const probe = Effect.fnUntraced(function*(node: HttpNode): Effect.fn.Return<Node
     Effect.catchIf(isNotAllowed, () => Effect.void),
     Effect.mapError((error) => noAnswerOf(address, error))
   )
-  yield* Effect.raceFirst(response, timeout(address))
+  yield* Effect.raceFirst(response, timeout(node))
   return { client, version }
 })
 
 /** The connection timeout, excluding DNS. `fetch` does not expose its lookup, so a parallel lookup starts the timer. */
-const timeout = Effect.fnUntraced(function*(address: string): Effect.fn.Return<never, NoAnswer> {
-  yield* (yield* CurrentHostNames).awaitLookup(new URL(address).hostname.replace(/^\[|\]$/g, ""))
+const timeout = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<never, NoAnswer> {
+  yield* (yield* CurrentHostNames).awaitLookup(hostOf(node.url))
   yield* Effect.sleep(timeoutMillis)
-  return yield* new NoAnswer({ address, why: `no response within ${timeoutMillis / 1000} s` })
+  return yield* new NoAnswer({ address: addressOf(node), why: `no response within ${timeoutMillis / 1000} s` })
 })
 
 const watch = (nodes: ReadonlyArray<HttpNode>, prefix: string) =>

@@ -12,10 +12,13 @@ import { connect as connectForRequests } from "../RpcNodeConnection.ts"
 import { watchEvents, type WatchUpdate } from "../RpcWatch.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
 import { expandNodes } from "./DnsDiscovery.ts"
+import { makeThrottle } from "./NodeThrottle.ts"
 import * as StreamProtocolClient from "./StreamProtocolClient.ts"
 
 /** The timeout for a node's first response. */
-const responseMillisMax = 3_000
+const responseSecondsMax = 3
+
+const throttleConnect = makeThrottle(64)
 
 export const layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<ClientTransport> =>
   Layer.sync(ClientTransport, () => {
@@ -28,8 +31,12 @@ export const layer = (nodes: ReadonlyArray<HostAndPort>): Layer.Layer<ClientTran
         return [...found.keys()]
       }),
       followsLeader: true,
-      connect: (address, onOutcomes) =>
-        connect(found.get(address) ?? Option.getOrNull(parseAddress(address)), address, onOutcomes),
+      connect: (address, onOutcomes) => {
+        const to = found.get(address) ?? Option.getOrUndefined(parseAddress(address))
+        // The leader's address comes from a node and may be malformed.
+        if (to === undefined) return Effect.fail(new NoAnswer({ address, why: "invalid address" }))
+        return throttleConnect(to, connect(to, address, onOutcomes))
+      },
       watch: (prefix) => watch(nodes, prefix)
     }
   })
@@ -48,10 +55,8 @@ const isConnectionEvent = (watched: WatchUpdate): watched is Exclude<WatchUpdate
 
 type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
 
-const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: string, onOutcomes: OnOutcomes) {
+const connect = Effect.fnUntraced(function*(to: HostAndPort, address: string, onOutcomes: OnOutcomes) {
   const noAnswer = (why: string) => new NoAnswer({ address, why })
-  // The leader's address comes from a node and may be malformed.
-  if (to === null) return yield* noAnswer("invalid address")
   const latest = yield* Effect.mapError(StreamProtocolClient.open(to, onOutcomes), noAnswer)
   const isOlder = yield* awaitReady(latest).pipe(
     Effect.as(false),
@@ -72,12 +77,18 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort | null, address: str
 const reportsFirstRelease = (node: HostAndPort): Effect.Effect<boolean, NoAnswer> =>
   Effect.scoped(Effect.map(connectForRequests(node), ({ status }) => status.version === firstRelease))
 
-/** Waits, with a timeout, for the node's first frame, which reports the leader. */
+/**
+ * Waits for the node's first frame, which reports the leader. The timeout runs in steps, so that a client whose own
+ * event loop has stalled reads the frame before it gives up.
+ */
 const awaitReady = (link: StreamProtocolClient.StreamProtocolClient): Effect.Effect<void, string> =>
-  Effect.timeoutOrElse(link.ready, {
-    duration: responseMillisMax,
-    orElse: () => Effect.fail(`no response within ${responseMillisMax / 1000} s`)
-  })
+  Effect.raceFirst(
+    link.ready,
+    Effect.andThen(
+      Effect.replicateEffect(Effect.sleep("1 second"), responseSecondsMax),
+      Effect.fail(`no response within ${responseSecondsMax} s`)
+    )
+  )
 
 const toLink = (
   link: StreamProtocolClient.StreamProtocolClient,

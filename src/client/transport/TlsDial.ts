@@ -30,7 +30,7 @@ export const socketOptions = ({ addresses, host, port }: ResolvedNode) => ({
 })
 
 /** How long to try one IP address before trying the next. Long enough for a connection to another continent. */
-const attemptMillis = 250
+export const attemptMillis = 250
 
 interface Dialed {
   readonly tls: Tls.TLSSocket

@@ -4,7 +4,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
-import { createServer, type Server } from "node:net"
+import { connect, createServer, type Server, type Socket } from "node:net"
 import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
 import type { Acquire, Group, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { frameBodies, framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
@@ -12,17 +12,30 @@ import { ClientTransport } from "../../../src/client/transport/ClientTransport.t
 import * as RpcTransport from "../../../src/client/transport/RpcTransport.ts"
 import { readSocket } from "../../../src/net/SocketReader.ts"
 import { until } from "../../ports/http/RawHttp.ts"
+import * as RpcTestServer from "../../ports/rpc/RpcTestServer.ts"
 
 const leader = framed(BatchCodec.outcomes.encode([{ _tag: "Leader", address: null }]))
 
-/** A fake node of release 0.1.0, which closes connections that do not start with that release's preamble. */
+/** Passes an `effect/rpc` connection, which already has a node's preamble, to a server that reports release 0.1.0. */
+const forward = (socket: Socket, first: Buffer, port: number) => {
+  const upstream = connect(port, "127.0.0.1").on("error", () => {})
+  upstream.once("data", () => {
+    upstream.write(first)
+    socket.pipe(upstream).pipe(socket)
+  })
+  socket.pause()
+}
+
+/** A fake node of release 0.1.0, which closes connections that do not start with that release's preambles. */
 const olderNode = Effect.gen(function*() {
+  const statusPort = yield* RpcTestServer.port
   const received: Array<Group> = []
   const server = yield* Effect.acquireRelease(
     Effect.callback<Server>((resume) => {
       const server = createServer((socket) => {
         socket.write(preamble)
-        socket.once("data", (first) => {
+        socket.once("data", (first: Buffer) => {
+          if (Buffer.compare(first.subarray(0, 8), preamble) === 0) return forward(socket, first, statusPort)
           if (Buffer.compare(first.subarray(0, 8), streamPreamble(1)) !== 0) return socket.destroySoon()
           socket.write(leader)
           const bodies = frameBodies(1_000_000, Effect.succeed)(Stream.scoped(Stream.fromPull(readSocket(socket))))
@@ -63,5 +76,5 @@ describe("A client with a node of release 0.1.0", () => {
       const problem = refused?._tag === "Failed" ? refused.problem : null
       assert.strictEqual(problem?._tag, "NodeTooOld")
       assert.include(problem?.detail, `${address} runs release 0.1, which does not support \`take\``)
-    }).pipe(Effect.scoped))
+    }).pipe(Effect.scoped, Effect.provide(RpcTestServer.layer())))
 })

@@ -1,0 +1,103 @@
+/**
+ * Decides when a call has waited too long for the current node. A node can answer pings and still commit slowly,
+ * so only the outcomes of real operations count.
+ *
+ * The hedge delay doubles with every hedge and decays slowly. If all nodes are slow, a client therefore sends about one
+ * hedge in five seconds, whatever its request rate.
+ */
+import { Effect } from "effect"
+import type { Call } from "./PendingCall.ts"
+
+const delayMillisMin = 100
+const delayMillisMax = 10_000
+
+/** The delay halves after each such period without a hedge. */
+const halfLifeMillis = 5_000
+
+/** A hedged `OpenSession` can leave an unused session behind until its TTL ends, so it is hedged late. */
+const openMillisMin = 1_000
+
+/** Silence is normal for a blocking acquire, so the node is tested only after this time. */
+const blockingMillisMin = 500
+
+/** With this many outcomes in one tick, calls are waiting behind the client's own requests and not for a slow node. */
+const busyOutcomesMin = 50
+
+export class OverdueCalls {
+  readonly #tickMillis: number
+  #delayMillis = delayMillisMin
+  /** When the delay was last doubled. */
+  #raisedAt = -Infinity
+  /** When the node last completed an operation other than a ping. */
+  #progressAt = -Infinity
+  #outcomesInTick = 0
+  #onOverdue: ((call: Call) => void) | null = null
+
+  constructor(tickMillis: number) {
+    this.#tickMillis = tickMillis
+  }
+
+  /** Waits for an overdue call that may be sent to another node. Calls are watched only while a fiber waits here. */
+  readonly next: Effect.Effect<Call> = Effect.callback((resume) => {
+    this.#onOverdue = (call) => {
+      this.#onOverdue = null
+      resume(Effect.succeed(call))
+    }
+    return Effect.sync(() => {
+      this.#onOverdue = null
+    })
+  })
+
+  /** Records that the node has completed an operation. */
+  progress(now: number): void {
+    this.#progressAt = now
+    this.#outcomesInTick += 1
+  }
+
+  /** Whether the node has completed any operation since this call was sent. */
+  hasProgressSince({ sentAt }: Call): boolean {
+    return this.#progressAt > sentAt
+  }
+
+  /** Doubles the delay, after a hedge or a failed connection. */
+  backOff(now: number): void {
+    this.#delayMillis = Math.min(delayMillisMax, 2 * this.#delayAt(now))
+    this.#raisedAt = now
+  }
+
+  /** How long a node may take to respond to this call. A renewal must leave time to reach another node. */
+  delayFor(call: Call, now: number): number {
+    const millis = this.#delayAt(now)
+    if (call.isBlocking) return Math.max(millis, blockingMillisMin)
+    if (call.opensSession === true) return Math.max(millis, openMillisMin)
+    return call.hedge === "renewal" ? Math.min(millis, renewalMillisMax(call)) : millis
+  }
+
+  /** Checks the calls that are in flight. Counts ticks and not time, because the client itself may have been paused. */
+  tick(inFlight: ReadonlyArray<Call>, now: number): void {
+    const isBusy = this.#outcomesInTick >= busyOutcomesMin
+    this.#outcomesInTick = 0
+    if (this.#onOverdue === null) return
+    let overdue: Call | null = null
+    for (const call of inFlight) {
+      if (call.hedge === undefined) continue
+      if (!isBusy) call.waitedMillis += this.#tickMillis
+      if (!this.#isOverdue(call, now)) continue
+      if (call.hedge === "renewal" || (call.hedge === "copy" && overdue === null)) overdue = call
+      else if (call.hedge === "renew instead" && !this.hasProgressSince(call)) call.session?.renewEarly()
+    }
+    if (overdue !== null) this.#onOverdue?.(overdue)
+  }
+
+  #isOverdue(call: Call, now: number): boolean {
+    const delay = this.delayFor(call, now)
+    if (now - this.#raisedAt < delay) return false
+    return call.waitedMillis > delay || (call.hedge === "renewal" && now - call.sentAt > renewalMillisMax(call))
+  }
+
+  #delayAt(now: number): number {
+    return Math.max(delayMillisMin, this.#delayMillis / 2 ** Math.floor((now - this.#raisedAt) / halfLifeMillis))
+  }
+}
+
+const renewalMillisMax = ({ session }: Call): number => (session?.ttlMillis ?? Infinity) / 4

@@ -1,0 +1,140 @@
+/**
+ * The client with nodes that answer pings at once but complete operations slowly. It leaves one slow node, and stays
+ * where it is if all nodes are slow.
+ */
+import { assert, describe } from "@effect/vitest"
+import { Clock, Effect, Fiber } from "effect"
+import { TestClock } from "effect/testing"
+import type { LockClient } from "../../src/client/LockClient.ts"
+import { clusterTest, during, makeCluster } from "../cluster/Cluster.ts"
+import { makeClientCluster } from "./ClientCluster.ts"
+import { makeHttpClients } from "./HttpCluster.ts"
+
+const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(25), millis / 25, { discard: true })
+
+const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effect, { startImmediately: true })
+
+/** Acquires and releases a lock ten times a second for a while. Returns the latencies and the longest gap. */
+const cycleFor = Effect.fnUntraced(function*(client: LockClient["Service"], millis: number) {
+  const latencies: Array<number> = []
+  let grantedAt = yield* Clock.currentTimeMillis
+  let gap = 0
+  const cycle = Effect.scoped(Effect.gen(function*() {
+    const startedAt = yield* Clock.currentTimeMillis
+    yield* client.acquire("work")
+    const now = yield* Clock.currentTimeMillis
+    latencies.push(now - startedAt)
+    gap = Math.max(gap, now - grantedAt)
+    grantedAt = now
+  }))
+  const worker = yield* fork(Effect.forever(Effect.andThen(cycle, Effect.sleep(100))))
+  yield* pass(millis)
+  gap = Math.max(gap, (yield* Clock.currentTimeMillis) - grantedAt)
+  yield* during(Fiber.interrupt(worker))
+  return { gap, latencies, median: latencies.toSorted((a, b) => a - b)[latencies.length >> 1]! }
+})
+
+describe("One slow node", () => {
+  for (const millis of [300, 60_000]) {
+    clusterTest(`a holder with a TTL of 5 s keeps its lock if its node takes ${millis} ms`, function*() {
+      const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
+      const lock = yield* during((yield* client({ ttl: "5 seconds" })).acquire("a"))
+      const leader = (yield* cluster.leader)!
+      faults.slowMillis.set(leader, millis)
+      yield* pass(2_500)
+      assert.lengthOf(linkedTo(), 1)
+      assert.notInclude(linkedTo(), leader)
+      // Long enough for the client to try the leader again.
+      yield* pass(16_000)
+      yield* lock.assertHeld
+    })
+
+    clusterTest(`acquires stay fast if the client's node takes ${millis} ms`, function*() {
+      const { client, cluster, faults } = yield* makeClientCluster()
+      const one = yield* client()
+      const healthy = yield* cycleFor(one, 1_000)
+      faults.slowMillis.set((yield* cluster.leader)!, millis)
+      const { gap, median } = yield* cycleFor(one, 16_000)
+      assert.isBelow(gap, 1_000)
+      assert.isAtMost(median, 2 * healthy.median)
+    })
+  }
+
+  clusterTest("a client returns to the leader after the leader has recovered", function*() {
+    const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
+    yield* during((yield* client({ ttl: "5 seconds" })).acquire("a"))
+    const leader = (yield* cluster.leader)!
+    faults.slowMillis.set(leader, 4_000)
+    yield* pass(2_500)
+    faults.slowMillis.clear()
+    yield* pass(5_000)
+    assert.notInclude(linkedTo(), leader)
+    yield* pass(10_000)
+    assert.deepStrictEqual(linkedTo(), [leader])
+  })
+
+  clusterTest("a lease that another node renews counts from before the first copy was sent", function*() {
+    const { client, cluster, faults } = yield* makeClientCluster()
+    const lock = yield* during((yield* client({ ttl: "6 seconds" })).acquire("a"))
+    const leader = (yield* cluster.leader)!
+    faults.slowMillis.set(leader, 60_000)
+    for (const id of cluster.others(leader)) faults.slowMillis.set(id, 1_000)
+    // The renewal is sent at 2 s, and its copy is answered after 3.1 s.
+    yield* pass(3_500)
+    for (const id of cluster.ids) faults.droppingResponses.add(id)
+    yield* pass(3_750)
+    assert.notStrictEqual(yield* lock.state, "lost")
+    yield* pass(250)
+    assert.strictEqual(yield* lock.state, "lost")
+  })
+
+  clusterTest("an HTTP client leaves a slow node, and its waiter keeps its queue position", function*() {
+    const cluster = yield* makeCluster(3)
+    yield* cluster.elect
+    const { client, faults } = yield* makeHttpClients(cluster)
+    const [holder, first, second] = [yield* client(), yield* client({ ttl: "5 seconds" }), yield* client()]
+    const lock = yield* during(holder.acquire("a"))
+    const waiting = yield* fork(first.acquire("a"))
+    yield* pass(200)
+    const slow = faults.waits.at(-1)!
+    const behind = yield* fork(second.acquire("a"))
+    const held = yield* during(first.acquire("b"))
+    faults.slowMillis.set(slow, 60_000)
+    assert.isBelow((yield* cycleFor(first, 10_000)).gap, 1_000)
+    yield* held.assertHeld
+    yield* during(lock.release)
+    yield* during(Fiber.join(waiting), 1_000)
+    assert.isUndefined(behind.pollUnsafe())
+  })
+})
+
+describe("Healthy or equally slow nodes", () => {
+  clusterTest("a long wait on a healthy node causes no hedge", function*() {
+    const { client, faults } = yield* makeClientCluster()
+    yield* during((yield* client()).acquire("a"))
+    yield* fork((yield* client()).acquire("a"))
+    yield* pass(200)
+    const { connections } = faults
+    yield* pass(10_000)
+    assert.strictEqual(faults.connections, connections)
+  })
+
+  clusterTest("if all nodes are slow, a client stays with the leader and sends few copies", function*() {
+    const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
+    const one = yield* client()
+    const lock = yield* during(one.acquire("a"))
+    const [link] = faults.links
+    for (const id of cluster.ids) faults.slowMillis.set(id, 600)
+    yield* cycleFor(one, 5_000)
+    const { connections } = faults
+    const { latencies } = yield* cycleFor(one, 30_000)
+    assert.isAbove(latencies.length, 20)
+    // One hedge for each time that the delay halves.
+    assert.isAtMost(faults.connections - connections, 7)
+    faults.slowMillis.clear()
+    yield* pass(1_000)
+    assert.deepStrictEqual(linkedTo(), [yield* cluster.leader])
+    assert.isTrue(faults.links.has(link!))
+    yield* lock.assertHeld
+  })
+})
