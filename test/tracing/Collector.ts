@@ -12,6 +12,7 @@ export interface Span {
   readonly parentSpanId?: string
   readonly name: string
   readonly kind: number
+  readonly status: { readonly code: number }
   readonly startTimeUnixNano: string
   readonly endTimeUnixNano: string
   readonly attributes: ReadonlyArray<{ readonly key: string; readonly value: Readonly<Record<string, unknown>> }>

@@ -25,6 +25,16 @@ describe("The OTLP exporter", () => {
       assert.deepStrictEqual([headers["content-type"], headers["x-key"]], ["application/x-protobuf", "1"])
     }))
 
+  it.live("a span has the status Error if it failed, and otherwise no status", () =>
+    Effect.gen(function*() {
+      const collector = yield* makeCollector
+      const tracing = (yield* tracingTo({ ...collector.settings, delayMillis: 5 }))!
+      tracing.end(tracing.begin("succeeded", { parent: null })!)
+      tracing.end(tracing.begin("failed", { parent: null })!, {}, "no leader")
+      yield* collector.until(() => collector.spans.length === 2)
+      assert.deepStrictEqual(collector.spans.map(({ status }) => status.code), [0, 2])
+    }))
+
   it.live("the OTLP exporter logs once when exports fail, and once when they recover", () => {
     const logged: Array<string> = []
     const logger = Logger.map(Logger.formatJson, (line) => void logged.push(line))

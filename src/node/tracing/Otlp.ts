@@ -3,10 +3,11 @@
  * slow or down, spans are dropped with a warning. No request is delayed, and the buffered data is bounded.
  */
 import { Clock, ConfigProvider, Effect, Layer, type Scope, type Tracer } from "effect"
-import { FetchHttpClient, HttpClient, HttpClientError, type HttpClientRequest } from "effect/http"
+import { FetchHttpClient } from "effect/http"
 import { OtlpExporter, OtlpSerialization, OtlpTracer } from "effect/observability"
 import { version } from "../../config/ReleaseVersion.ts"
 import type { TraceSettings } from "../../config/TraceSettings.ts"
+import * as CollectorClient from "./CollectorClient.ts"
 import * as Tracing from "./Tracing.ts"
 
 /** How long a stopping node waits for its last spans to be accepted. */
@@ -14,9 +15,6 @@ const flushMillisMax = 1_000
 
 /** The maximum number of spans per request. */
 const batchMax = 512
-
-/** The maximum number of batches in flight. Further batches are dropped. */
-const inFlightMax = 8
 
 /**
  * Enables tracing for the lifetime of the layer, unless `settings` is null. `instance` identifies this process within
@@ -71,51 +69,34 @@ export const makeTracer = (
     }
   }).pipe(
     Effect.provide([
-      settings.protocol === "http/json" ? OtlpSerialization.layerJson : OtlpSerialization.layerProtobuf,
-      Layer.provide(bounded(settings), FetchHttpClient.layer),
+      Layer.provide(
+        withoutOkStatus,
+        settings.protocol === "http/json" ? OtlpSerialization.layerJson : OtlpSerialization.layerProtobuf
+      ),
+      Layer.provide(CollectorClient.layer(settings), FetchHttpClient.layer),
       OtlpExporter.layerFlusher
     ]),
     // Otherwise the tracer would read some environment variables again, with different rules.
     Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromUnknown({}))
   )
 
-/** Limits the requests in flight. Logs once when exports start to fail, and once when they recover. */
-const bounded = ({ timeoutMillis, url }: TraceSettings) =>
-  Layer.effect(
-    HttpClient.HttpClient,
-    Effect.map(HttpClient.HttpClient, (client) => {
-      let inFlight = 0
-      const report = makeStatusLog(url)
-      return HttpClient.transform(client, (response, request) =>
-        Effect.suspend(() => {
-          if (inFlight >= inFlightMax) return Effect.andThen(report("is too slow"), nonRetryable(request))
-          inFlight += 1
-          return response.pipe(
-            Effect.tapError(() => report("cannot be reached")),
-            Effect.tap(({ status }) => report(status < 300 ? null : `returned HTTP ${status}`)),
-            Effect.timeoutOrElse({
-              duration: timeoutMillis,
-              orElse: () => Effect.andThen(report("timed out"), nonRetryable(request))
-            }),
-            Effect.ensuring(Effect.sync(() => (inFlight -= 1)))
-          )
-        }))
-    })
-  )
+const statusCodes = { unset: 0, ok: 1 } as const
 
-/** Returns a function that logs when exports start to fail or recover. Its argument is null after a success. */
-const makeStatusLog = (endpoint: string) => {
-  let isFailing = false
-  return (failure: string | null) =>
-    Effect.suspend(() => {
-      if (isFailing === (failure !== null)) return Effect.void
-      isFailing = failure !== null
-      return isFailing
-        ? Effect.logWarning(`dropping traces: the collector ${failure}`)
-        : Effect.logInfo("trace export has resumed")
-    }).pipe(Effect.annotateLogs({ endpoint }))
-}
-
-/** An error that makes the exporter drop the batch. The exporter retries all other errors. */
-const nonRetryable = (request: HttpClientRequest.HttpClientRequest) =>
-  new HttpClientError.HttpClientError({ reason: new HttpClientError.EncodeError({ request }) })
+/**
+ * Effect's tracer gives every span that did not fail the status OK. OpenTelemetry reserves that status for
+ * applications, and requires instrumentation to leave it unset.
+ */
+const withoutOkStatus = Layer.effect(
+  OtlpSerialization.OtlpSerialization,
+  Effect.map(OtlpSerialization.OtlpSerialization, (serialization) => ({
+    ...serialization,
+    traces: (data) => {
+      for (const { spans } of data.resourceSpans.flatMap(({ scopeSpans }) => scopeSpans)) {
+        for (const { status } of spans) {
+          if (status.code === statusCodes.ok) Object.assign(status, { code: statusCodes.unset })
+        }
+      }
+      return serialization.traces(data)
+    }
+  }))
+)
