@@ -98,7 +98,12 @@ const peerProtocol = async (load: Load): Promise<Fixtures> => {
       encode: (frame: unknown) => encodeFrame(frame, version),
       decode: (bytes: Uint8Array) => Result.getOrThrow(decodeFrame(bytes, version))
     }
-    return recordAll(`peer-${number}`, codec, version.namesKeys ? [...frames, ...keys] : frames)
+    const all = version.namesKeys || version.exchangesKeys ? [...frames, ...keys] : frames
+    const subject = `peer-${number}`
+    // An older version omits the fields that it lacks.
+    return number === ourVersions.newest
+      ? recordAll(subject, codec, all)
+      : all.map((one) => record(subject, codec, one))
   })
 }
 

@@ -58,28 +58,33 @@ const credentials = async (load: Load): Promise<ReadonlyArray<Derivation>> => {
 }
 
 const ports = async (load: Load): Promise<ReadonlyArray<Derivation>> => {
-  const Leases = await load("src/server/etcd/Leases.ts")
-  if (Leases === undefined) return []
-  const Keys = await load("src/server/etcd/Keys.ts")
-  const { Keyspace } = await load("src/server/redis/Keyspace.ts")
+  const leases = await load("src/server/etcd/Leases.ts")
+  if (leases === undefined) return []
+  // Release 0.2.0 moved functions between these two modules.
+  const etcd = { ...leases, ...await load("src/server/etcd/Keys.ts") }
+  const { Keyspace, TransactionView } = await load("src/server/redis/Keyspace.ts")
   const { hashPrefix } = await load("src/server/redis/Looking.ts")
   const { textFor } = await load("src/server/cluster/ValueBytes.ts")
   const lease = 0x5a4f_c2ef_0123_4567n
   const etcdKeys = ["", `/${lease.toString(16)}`, `/${lease}`, "/holder-7", `/before-${lease.toString(16)}`, "/other"]
-  const session = (lease: string, account: string) => Leases.sessionOf(BigInt(lease), account || null)
+  const session = (lease: string, account: string) => etcd.sessionOf(BigInt(lease), account || null)
   const values = ["c3a9", "00ff", hex(Buffer.from("base64:"))]
   const redisKeys = [["0", "jobs"], ["2", "jobs"], ["15", "a:b"], ["2", "holdfast:token:jobs"], ["0", "\xc3\xa9"]]
+  const lockName = (database: string, key: string): string =>
+    TransactionView === undefined
+      ? redisLockName(Keyspace, database, key)
+      : new Keyspace(new TransactionView(new Map()), Number(database)).lockBehind(key)
   return [
     ...derive("lock value", (bytes) => textFor(Buffer.from(bytes, "hex")), ...values.map((value) => [value])),
-    ...derive("redis lock name", (database, key) => redisLockName(Keyspace, database, key), ...redisKeys),
+    ...derive("redis lock name", lockName, ...redisKeys),
     ...derive("redis session prefix", () => hashPrefix, []),
     ...derive("etcd session", session, [`${lease}`, ""], [`${lease}`, "billing"]),
-    ...derive("etcd owner", Leases.ownerOf, [session(`${lease}`, "")]),
-    ...derive("etcd owner is recognized", Leases.isOfDoor, ["etcd 0123456789ab"], ["thread 1"]),
-    ...derive("etcd lock name", (key) => Keys.keyOf(Buffer.from(key)).lock, ...etcdKeys.map((end) => [`/a/b${end}`])),
-    ...derive("etcd claim key", (lock, lease) => Keys.claimKey(lock, BigInt(lease)), ["jobs", `${lease}`]),
-    ...derive("etcd holder key", (lock, token) => Keys.holderKey(lock, Number(token)), ["jobs", "7"]),
-    ...derive("etcd predecessor key", (lock, lease) => Keys.beforeKey(lock, BigInt(lease)), ["jobs", `${lease}`])
+    ...derive("etcd owner", etcd.ownerOf, [session(`${lease}`, "")]),
+    ...derive("etcd owner is recognized", etcd.isOfDoor, ["etcd 0123456789ab"], ["thread 1"]),
+    ...derive("etcd lock name", (key) => etcd.keyOf(Buffer.from(key)).lock, ...etcdKeys.map((end) => [`/a/b${end}`])),
+    ...derive("etcd claim key", (lock, lease) => etcd.claimKey(lock, BigInt(lease)), ["jobs", `${lease}`]),
+    ...derive("etcd holder key", (lock, token) => etcd.holderKey(lock, Number(token)), ["jobs", "7"]),
+    ...derive("etcd predecessor key", (lock, lease) => etcd.beforeKey(lock, BigInt(lease)), ["jobs", `${lease}`])
   ]
 }
 

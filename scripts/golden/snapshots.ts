@@ -5,16 +5,16 @@
 import { Arbitrary, Effect } from "effect"
 import { toJson } from "../../test/golden/Fixture.ts"
 import { snapshotCodec } from "../../test/golden/SnapshotCodec.ts"
-import { randomLogs } from "../upgrade/logs/randomLogs.ts"
+import { type Generators, randomLogs } from "../upgrade/logs/randomLogs.ts"
 import { pathsIn, samplesOf } from "./samples.ts"
 import { type Load, record, type SubjectEncoding, type Untyped } from "./source.ts"
 
-export const snapshotFixtures = async (load: Load): Promise<ReadonlyArray<SubjectEncoding>> => {
+export const snapshotFixtures = async (load: Load, generators: Generators): Promise<ReadonlyArray<SubjectEncoding>> => {
   const { LockStore } = await load("src/node/LockStore.ts")
   const makeStore = (): Untyped => Effect.runSync(Effect.provide(LockStore, LockStore.layer) as Untyped)
   const codec = snapshotCodec(makeStore)
   const { featuresOf, required } = await observeWriter(load)
-  const logs = randomLogs(await load("test/lock/support/History.ts"), false)
+  const logs = randomLogs(generators, false)
   const seen = new Set<string>()
   const fixtures: Array<SubjectEncoding> = []
   for (const makeLog of await Effect.runPromise(Arbitrary.sampleEffect(logs, { count: 150, size: 40, seed: 1 }))) {

@@ -44,6 +44,12 @@ export const released = {
     commit: "5a4fc2ef0466607ddd6fd3574683ee198d6c178b",
     make: buildPackage,
     library: "dist/promise.js"
+  },
+  fourth: {
+    version: "0.2.0",
+    commit: "1a36456c00a08dbf36ce480c3654841658f98e6e",
+    make: buildPackage,
+    library: "dist/promise.js"
   }
 } satisfies Readonly<Record<string, Released>>
 

@@ -76,6 +76,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
   "peer-2": peerFrames(2),
   "peer-3": peerFrames(3),
   "peer-4": peerFrames(4),
+  "peer-5": peerFrames(5),
   "forwarded-commands": Codec.command,
   "forwarded-queries": Codec.query,
   "forwarded-outcomes": Codec.outcome,

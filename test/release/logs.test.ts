@@ -5,17 +5,19 @@ import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Effect } from "effect"
 import { join } from "node:path"
 import { type Both, differenceIn } from "../../scripts/upgrade/logs/compare.ts"
-import { randomLogs } from "../../scripts/upgrade/logs/randomLogs.ts"
+import { loadGenerators, randomLogs } from "../../scripts/upgrade/logs/randomLogs.ts"
 import { loadStateMachine, type Store } from "../../scripts/upgrade/logs/StateMachine.ts"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
-import * as histories from "../lock/support/History.ts"
+
+const root = join(import.meta.dirname, "../..")
 
 type Fault = (store: Store) => Partial<Store>
 
 /** The kinds of difference between the current code and a faulty variant. */
 const differences = (fault: Fault, leader: keyof Both<unknown> = "earlier") =>
   Effect.gen(function*() {
-    const earlier = yield* Effect.promise(() => loadStateMachine(join(import.meta.dirname, "../..")))
+    const earlier = yield* Effect.promise(() => loadStateMachine(root))
+    const histories = yield* Effect.promise(() => loadGenerators(root))
     const make = (): Store => {
       const store = earlier.make()
       return { ...store, ...fault(store) }

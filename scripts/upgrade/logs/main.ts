@@ -6,14 +6,12 @@
  */
 import { Arbitrary, Effect } from "effect"
 import { join } from "node:path"
-import { pathToFileURL } from "node:url"
-import type * as Histories from "../../../test/lock/support/History.ts"
 import { type Both, type Difference, differenceIn } from "./compare.ts"
-import { randomLogs } from "./randomLogs.ts"
+import { loadGenerators, randomLogs } from "./randomLogs.ts"
 import { loadStateMachine } from "./StateMachine.ts"
 
 const [version = "", sources = "", count = ""] = process.argv.slice(2)
-const histories: typeof Histories = await import(pathToFileURL(join(sources, "test/lock/support/History.ts")).href)
+const histories = await loadGenerators(sources)
 const machines = {
   earlier: await loadStateMachine(sources),
   current: await loadStateMachine(join(import.meta.dirname, "../../.."))
