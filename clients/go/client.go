@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/url"
 	"sync"
 	"time"
+	"unicode/utf8"
 )
 
 const (
@@ -18,15 +20,11 @@ const (
 type Client struct {
 	config  Config
 	cluster *cluster
+	renewer *renewer
 
-	mu       sync.Mutex
-	closed   chan struct{}
-	sessions map[*session]struct{}
+	closeOnce sync.Once
+	closed    chan struct{}
 }
-
-// Work is a function that runs while a lock is held. Its context is canceled when the lock is lost, or when the
-// caller's context ends.
-type Work func(ctx context.Context, lock *Lock) error
 
 // New creates a client. It connects when it is first used.
 func New(config Config) (*Client, error) {
@@ -34,37 +32,53 @@ func New(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	var initial credentials
-	if config.usesTLS() {
-		if initial, err = config.loadCredentials(); err != nil {
-			return nil, err
-		}
+	config.Logf = nonBlocking(config.Logf)
+	transport, err := newTransport(config)
+	if err != nil {
+		return nil, err
 	}
-	transport := &transport{custom: config.Transport, credentials: &credentialCache{
-		load: config.loadCredentials, now: leaseClock, logf: config.Logf, maxDelay: maxReloadDelay,
-		current: initial, startedAt: -forever,
-	}}
-	return &Client{
-		config: config,
-		cluster: &cluster{
-			urls: config.Nodes, transport: transport, now: leaseClock, logf: config.Logf, changed: make(chan struct{}),
-		},
-		closed:   make(chan struct{}),
-		sessions: map[*session]struct{}{},
-	}, nil
+	nodes := newNodeList(config.Nodes, leaseClock)
+	if config.Transport == nil {
+		nodes.lookup = net.DefaultResolver.LookupHost
+	}
+	cluster := &cluster{
+		nodes: nodes, transport: transport, now: leaseClock, logf: config.Logf,
+		opens:    make(limiter, maxConcurrentCalls),
+		renewals: make(limiter, maxConcurrentCalls),
+		ends:     make(limiter, maxConcurrentCalls),
+	}
+	renewer := &renewer{cluster: cluster, sessions: map[*session]struct{}{}, wake: make(chan struct{}, 1)}
+	return &Client{config: config, cluster: cluster, renewer: renewer, closed: make(chan struct{})}, nil
 }
 
 // Acquire waits for the lock in FIFO order. The caller must release it.
 //
 // The context limits only the wait: once Acquire has returned, canceling it has no effect on the lock. If it ends
 // first, the request leaves the queue and the error matches the context's error.
+//
+// Locks are not reentrant. If ctx comes from the [Work] of another lock, and the wait would never end because of that
+// lock, Acquire fails with [ErrDeadlock].
 func (c *Client) Acquire(ctx context.Context, name string, options ...Option) (*Lock, error) {
+	return c.acquire(ctx, c.newClaim(name, options))
+}
+
+func (c *Client) newClaim(name string, options []Option) *claim {
 	claim := &claim{name: name, ttl: c.config.TTL, wait: forever, permits: 1, take: 1}
 	for _, option := range options {
 		option(claim)
 	}
+	return claim
+}
+
+func (c *Client) acquire(ctx context.Context, claim *claim) (*Lock, error) {
 	if err := claim.validate(); err != nil {
 		return nil, err
+	}
+	if lacksUnit(claim.atLeast) || lacksUnit(claim.lockDelay) {
+		c.config.Logf("holdfast: lock %q: WithAtLeast or WithLockDelay is below 1 ms; is a unit missing?", claim.name)
+	}
+	if !claim.hasHolding {
+		claim.holding, _ = ctx.Value(enclosingLocks{}).(lockSet)
 	}
 	waitUntil := c.cluster.now() + claim.wait
 	deadline := waitUntil + waitGrace
@@ -82,7 +96,7 @@ func (c *Client) Acquire(ctx context.Context, name string, options ...Option) (*
 		case !errors.Is(err, errSessionExpired):
 			return nil, err
 		case c.cluster.now() >= deadline:
-			return nil, fmt.Errorf("%w: the session expired while waiting for %q", ErrUnavailable, name)
+			return nil, fmt.Errorf("%w: the session expired while waiting for %q", ErrUnavailable, claim.name)
 		}
 	}
 	return nil, ErrClosed
@@ -93,57 +107,48 @@ func (c *Client) TryAcquire(ctx context.Context, name string, options ...Option)
 	return c.Acquire(ctx, name, append(options[:len(options):len(options)], WithWait(0))...)
 }
 
-// Do acquires the lock, calls work, and releases the lock. If the lock was lost in the meantime, it returns a
-// [*LostError], and otherwise the error of work.
-func (c *Client) Do(ctx context.Context, name string, work Work, options ...Option) error {
-	lock, err := c.Acquire(ctx, name, options...)
-	if err != nil {
-		return err
-	}
-	_, err = lock.run(ctx, work)
-	return err
-}
-
-// Lead campaigns for leadership, and calls work when elected. After a loss, it waits for work to return and campaigns
-// again. It returns the result of the first term that ends without a loss.
-func (c *Client) Lead(ctx context.Context, name string, work Work, options ...Option) error {
-	for {
-		lock, err := c.Acquire(ctx, name, options...)
-		if err != nil {
-			return err
-		}
-		if lost, err := lock.run(ctx, work); !lost {
-			return err
-		}
-	}
-}
-
 // Leader returns the current leader of an election, or nil if there is none.
 func (c *Client) Leader(ctx context.Context, name string) (*Holder, error) {
 	holders, err := c.Holders(ctx, name)
-	if len(holders) == 0 {
-		return nil, err
-	}
-	return &holders[0], nil
+	leader, _ := leaderOf(holders)
+	return leader, err
 }
 
 // Holders returns the current holders of a lock.
 func (c *Client) Holders(ctx context.Context, name string) ([]Holder, error) {
-	if isClosed(c.closed) {
-		return nil, ErrClosed
-	}
-	req := request{path: "/v1/lock?name=" + url.QueryEscape(name), succeeded: hasHolders}
-	resp, err := c.cluster.send(ctx, req, maxHedgeDelay, c.cluster.now()+requestTimeout)
+	return c.holders(ctx, name, c.cluster.now()+requestTimeout)
+}
+
+func (c *Client) holders(ctx context.Context, name string, deadline time.Duration) ([]Holder, error) {
+	resp, err := c.read(ctx, request{path: "/v1/lock?name=" + url.QueryEscape(name), succeeded: hasHolders}, deadline)
 	if err != nil {
 		return nil, err
 	}
 	return resp.Holders, nil
 }
 
+// Check reports whether a fencing token belongs to a current holder of the lock. The holder can lose the lock right
+// after the check, so a resource that can compare tokens itself should do that instead.
+func (c *Client) Check(ctx context.Context, name string, token int64) (bool, error) {
+	if !utf8.ValidString(name) {
+		return false, invalidRequest("the name must be valid UTF-8")
+	}
+	req := request{path: "/v1/locks/check", body: fields{"name": name, "token": token}, succeeded: hasValidity}
+	resp, err := c.read(ctx, req, c.cluster.now()+requestTimeout)
+	return err == nil && *resp.Valid, err
+}
+
+func (c *Client) read(ctx context.Context, req request, deadline time.Duration) (*response, error) {
+	if isClosed(c.closed) {
+		return nil, ErrClosed
+	}
+	return c.cluster.newCall(req, maxHedgeDelay, deadline).do(ctx)
+}
+
 // Refresh renews all leases now, so that revocations take effect without waiting for the next renewal.
 // Programs do not have to call it.
 func (c *Client) Refresh(ctx context.Context) error {
-	for _, s := range c.openSessions() {
+	for _, s := range c.renewer.all() {
 		ctx, cancel := until(ctx, s.ctx.Done())
 		err := s.renew(ctx)
 		cancel()
@@ -160,13 +165,10 @@ func (c *Client) Refresh(ctx context.Context) error {
 // expire. Close waits for either, or until ctx ends. Inside the work, pass the lock's context: Close then returns at
 // once, instead of waiting for the caller's own lease to expire.
 func (c *Client) Close(ctx context.Context) error {
-	c.mu.Lock()
-	if !isClosed(c.closed) {
-		close(c.closed)
-	}
-	c.mu.Unlock()
-	defer c.cluster.transport.closeIdleConnections()
-	sessions := c.openSessions()
+	c.closeOnce.Do(func() { close(c.closed) })
+	c.renewer.close()
+	defer c.cluster.closeIdleConnections()
+	sessions := c.renewer.all()
 	for _, s := range sessions {
 		s.stop(ReasonClosed)
 	}
@@ -187,7 +189,7 @@ func (c *Client) acquireInNewSession(
 	if err != nil {
 		return nil, err
 	}
-	token, err := s.waitForGrant(ctx, waitUntil, deadline)
+	grant, err := s.waitForGrant(ctx, waitUntil, deadline)
 	if _, reason := s.status(); reason != "" && ctx.Err() == nil {
 		err = errSessionExpired
 	} else if err == nil {
@@ -197,48 +199,29 @@ func (c *Client) acquireInNewSession(
 		s.end(0)
 		return nil, err
 	}
-	lockCtx := &leaseContext{s.ctx, s.cancel, s}
-	return &Lock{session: s, ctx: lockCtx, token: token, keepUntil: s.now() + claim.atLeast}, nil
+	s.granted(grant)
+	lock := &Lock{session: s, token: grant.Token, keepUntil: s.now() + claim.atLeast}
+	lock.ctx = &leaseContext{Context: s.ctx, cancel: s.cancel, locks: lockSet{lock}}
+	return lock, nil
 }
 
 func (c *Client) openSession(ctx context.Context, claim *claim, deadline time.Duration) (*session, error) {
 	body := fields{"ttlMs": millis(claim.ttl), "label": c.config.Label, "notices": true}
 	req := request{path: "/v1/sessions", body: body, succeeded: hasLease}
-	resp, err := c.cluster.send(ctx, req, hedgeDelay(claim.ttl), deadline)
+	open := c.cluster.newCall(req, attemptTimeout(claim.ttl), deadline)
+	open.limiter = c.cluster.opens
+	resp, err := open.do(ctx)
 	if err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if isClosed(c.closed) {
+	s := &session{
+		cluster: c.cluster, renewer: c.renewer, id: resp.Session, claim: claim,
+		renewedAt: resp.sentAt, dueAt: resp.sentAt + claim.ttl/3, endsAt: forever, stallsAt: forever,
+		noticed: make(chan struct{}), ending: make(chan struct{}), ended: make(chan struct{}),
+	}
+	s.ctx, s.cancel = withCancelCause(detached{ctx})
+	if !c.renewer.add(s) {
 		return nil, ErrClosed // The session holds nothing, and expires by itself.
 	}
-	s := &session{
-		cluster: c.cluster, id: resp.Session, claim: claim, renewedAt: resp.sentAt, revokedAt: forever,
-		noticed: make(chan struct{}), ending: make(chan struct{}), ended: make(chan struct{}), onEnded: c.forget,
-	}
-	s.ctx, s.cancel = context.WithCancel(detached{ctx})
-	c.sessions[s] = struct{}{}
-	go s.watchLease()
-	go s.keepAlive()
 	return s, nil
-}
-
-func (c *Client) forget(s *session) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	delete(c.sessions, s)
-	if isClosed(c.closed) {
-		c.cluster.transport.closeIdleConnections()
-	}
-}
-
-func (c *Client) openSessions() []*session {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	sessions := make([]*session, 0, len(c.sessions))
-	for s := range c.sessions {
-		sessions = append(sessions, s)
-	}
-	return sessions
 }

@@ -2,9 +2,13 @@ package holdfast
 
 import (
 	"context"
+	"fmt"
+	"net/http"
 	"sync"
 	"testing"
 	"time"
+
+	"holdfast/internal/memory"
 )
 
 func TestContextOfAcquireLimitsOnlyTheWait(t *testing.T) {
@@ -59,6 +63,9 @@ func TestRejectionsMatchTheirSentinelErrors(t *testing.T) {
 		{WithPermits(2), ErrModeConflict},
 		{WithPermits(0), ErrInvalidRequest},
 		{WithTTL(0), ErrInvalidRequest},
+		{WithTTL(15000), ErrInvalidRequest},
+		{WithMaxHold(60), ErrInvalidRequest},
+		{WithProgress(60), ErrInvalidRequest},
 		{WithWait(-1), ErrInvalidRequest},
 	} {
 		_, err := h.Acquire(background, "pool", WithPermits(3), test.option)
@@ -152,4 +159,35 @@ func TestCloseInsideTheWorkDoesNotDeadlock(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCheckAcceptsOnlyTheTokenOfACurrentHolder(t *testing.T) {
+	h := newHarness(t)
+	old := h.acquire("x")
+	wantError(t, old.Release(background), nil)
+	current := h.acquire("x")
+	if must(h.Check(background, "x", old.Token())) || !must(h.Check(background, "x", current.Token())) {
+		t.Fatal("only the current token is valid")
+	}
+	h.inject("abc", func(r *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		h.clock.Add(int64(requestTimeout))
+		return responding(200, "{}")(r, serve)
+	})
+	_, err := h.Check(background, "x", current.Token())
+	wantError(t, err, ErrUnavailable)
+}
+
+func TestBlockedLogFunctionDoesNotBlockTheClient(t *testing.T) {
+	unblock, returned := make(chan struct{}), make(chan struct{})
+	defer close(unblock)
+	client := must(New(Config{
+		Nodes: []string{"http://a"}, Transport: &memory.Server{}, Logf: func(string, ...any) { <-unblock },
+	}))
+	go func() {
+		defer close(returned)
+		for i := 0; i < 2*maxBlockedLogCalls; i++ {
+			must(client.Acquire(background, fmt.Sprint(i), WithAtLeast(3600))) // Warns about the missing unit.
+		}
+	}()
+	receive(t, returned)
 }

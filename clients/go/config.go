@@ -15,7 +15,7 @@ import (
 // Config configures a [Client]. Every field is optional.
 type Config struct {
 	// Nodes are the base URLs of the nodes, such as "http://127.0.0.1:8081".
-	// The default is HOLDFAST_HTTP, separated by commas.
+	// Each address of a host name counts as a node. The default is HOLDFAST_HTTP, separated by commas.
 	Nodes []string
 
 	// TTL is how long a lock stays held after its holder crashes. The default is 15 seconds.
@@ -34,13 +34,16 @@ type Config struct {
 	KeyFunc func() (string, error)
 
 	// CAFile is a PEM file with CAs to trust, or "default" for the system trust store. With an identity token, the
-	// file can contain the cluster's certificate instead. The default is HOLDFAST_CA_FILE.
+	// file can contain the cluster's certificate instead. The client then rejects http:// nodes, which it cannot verify.
+	// The default is HOLDFAST_CA_FILE.
 	CAFile string
 
-	// Transport replaces the HTTP transport. The replacement is responsible for verifying the nodes.
+	// Transport replaces the HTTP transport. The replacement is responsible for verifying the nodes, and for
+	// choosing among the addresses of a host name.
 	Transport http.RoundTripper
 
 	// Logf receives warnings, for example when no node has responded for 3 seconds. The default is [log.Printf].
+	// If it blocks, the client continues without it.
 	Logf func(format string, args ...any)
 }
 

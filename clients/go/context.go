@@ -34,18 +34,18 @@ func (detached) Deadline() (time.Time, bool) { return time.Time{}, false }
 func (detached) Done() <-chan struct{}       { return nil }
 func (detached) Err() error                  { return nil }
 
-// A leaseContext checks the lease on every use, so that it does not depend on a timer after the process was paused.
+// A leaseContext checks the leases on every use, so that it needs no timer after the process was paused.
 type leaseContext struct {
 	context.Context
-	cancel  context.CancelFunc
-	session *session
+	cancel func(cause error)
+	locks  lockSet
 }
 
 func (c *leaseContext) Done() <-chan struct{} { c.check(); return c.Context.Done() }
 func (c *leaseContext) Err() error            { c.check(); return c.Context.Err() }
 
 func (c *leaseContext) check() {
-	if _, reason := c.session.status(); reason != "" {
-		c.cancel()
+	if err := c.locks.err(); err != nil {
+		c.cancel(err)
 	}
 }

@@ -24,6 +24,8 @@ type credentialCache struct {
 	now      clock
 	logf     func(format string, args ...any)
 	maxDelay time.Duration
+	// alwaysReloads is set if a request must be refused as soon as the key file contains an identity token.
+	alwaysReloads bool
 
 	mu        sync.Mutex
 	current   credentials
@@ -40,7 +42,7 @@ type reload struct {
 // get returns the credentials for the next request.
 func (c *credentialCache) get(ctx context.Context) credentials {
 	c.mu.Lock()
-	if c.current.isToken && c.now()-c.startedAt >= tokenMaxAge {
+	if (c.current.isToken || c.alwaysReloads) && c.now()-c.startedAt >= tokenMaxAge {
 		c.startLocked()
 	}
 	pending, delay := c.pending, c.startedAt+c.maxDelay-c.now()

@@ -21,12 +21,13 @@ import (
 const (
 	systemCA      = "default"
 	dialTimeout   = 10 * time.Second
-	maxTokenBytes = 4000
+	maxTokenBytes = 16384
 )
 
 var (
 	errWrongCluster = errors.New("the server's certificate is not the cluster's")
-	identityToken   = regexp.MustCompile(`^eyJ[\w-]*\.[\w-]+\.[\w-]+$`)
+	errUnverified   = errors.New("an http:// node cannot be verified, and the client has an identity token and a CA file")
+	threeSegments   = regexp.MustCompile(`^([\w-]+)\.[\w-]+\.[\w-]+$`)
 )
 
 // credentials authenticate the client and the cluster to each other.
@@ -49,7 +50,7 @@ func (c Config) loadCredentials() (loaded credentials, err error) {
 		return loaded, fmt.Errorf("holdfast: reading the access key or identity token: %w", err)
 	}
 	loaded.key = strings.TrimSpace(text)
-	loaded.isToken = identityToken.MatchString(loaded.key)
+	loaded.isToken = isIdentityToken(loaded.key)
 	if loaded.isToken && len(loaded.key) > maxTokenBytes {
 		err = fmt.Errorf("is an identity token of more than %d bytes, which nodes reject", maxTokenBytes)
 	} else if !loaded.isToken && origin != "" {
@@ -60,6 +61,26 @@ func (c Config) loadCredentials() (loaded credentials, err error) {
 	}
 	loaded.ca, err = c.readCA()
 	return loaded, err
+}
+
+// loadForPlaintext replaces loadCredentials if all nodes are http://. No key is sent to them, so an invalid key is not
+// an error, and only its kind matters.
+func (c Config) loadForPlaintext() (credentials, error) {
+	text, _, err := c.readKey()
+	if err != nil {
+		return credentials{}, fmt.Errorf("holdfast: reading the access key or identity token: %w", err)
+	}
+	return credentials{trust: trust{isToken: isIdentityToken(strings.TrimSpace(text))}}, nil
+}
+
+// isIdentityToken reports whether text has the form of a JWT, whose first segment is a JSON object.
+func isIdentityToken(text string) bool {
+	match := threeSegments.FindStringSubmatch(text)
+	if match == nil {
+		return false
+	}
+	header, _ := base64.RawURLEncoding.DecodeString(match[1])
+	return bytes.HasPrefix(bytes.TrimLeft(header, " \t\r\n"), []byte("{"))
 }
 
 // readKey returns the configured key and the name of its source. The name is empty if no key is configured.
@@ -81,11 +102,15 @@ func (c Config) readKey() (text, origin string, err error) {
 	return "", "", nil
 }
 
-func (c Config) readCA() (string, error) {
-	path := c.CAFile
-	if path == "" {
-		path = os.Getenv("HOLDFAST_CA_FILE")
+func (c Config) caPath() string {
+	if c.CAFile != "" {
+		return c.CAFile
 	}
+	return os.Getenv("HOLDFAST_CA_FILE")
+}
+
+func (c Config) readCA() (string, error) {
+	path := c.caPath()
 	if path == "" || path == systemCA {
 		return path, nil
 	}
@@ -139,7 +164,7 @@ func pinOfCertificate(certificate *x509.Certificate) string {
 
 // dialTLS connects to a server that has a pinned public key, or else to a server whose certificate a trusted CA has
 // signed. An access key with a pin trusts CAs only if they were configured explicitly.
-func (t trust) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+func (t trust) dialTLS(ctx context.Context, network, address, host string) (net.Conn, error) {
 	dial := func(config *tls.Config) (net.Conn, error) {
 		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: config}
 		return dialer.DialContext(ctx, network, address)
@@ -149,7 +174,7 @@ func (t trust) dialTLS(ctx context.Context, network, address string) (net.Conn, 
 			return conn, err
 		}
 	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: host}
 	if t.ca != "" && t.ca != systemCA {
 		config.RootCAs = x509.NewCertPool()
 		config.RootCAs.AppendCertsFromPEM([]byte(t.ca))

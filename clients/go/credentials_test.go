@@ -81,12 +81,12 @@ func TestKeyIsSentOnlyToThePinnedServerAndIsReloadedForANewPin(t *testing.T) {
 	key = makeKey(pin[:])
 
 	transport := client.cluster.transport
-	_, err = transport.send(background, url, request{})
+	_, err = transport.send(background, &node{url: url}, request{})
 	if !errors.Is(err, errWrongCluster) || requests.Load() != 0 {
 		t.Fatalf("got %v after %d requests", err, requests.Load())
 	}
 	transport.credentials.awaitPending(background)
-	_, err = transport.send(background, url, request{})
+	_, err = transport.send(background, &node{url: url}, request{})
 	wantError(t, err, nil)
 }
 
@@ -119,7 +119,7 @@ func TestIdentityTokenIsSentOnlyToAVerifiedServer(t *testing.T) {
 		url, requests := serveTLS(t, test.server)
 		client, err := New(Config{Nodes: []string{url}, Key: token, CAFile: test.caFile})
 		wantError(t, err, nil)
-		_, err = client.cluster.transport.send(background, url, request{})
+		_, err = client.cluster.transport.send(background, &node{url: url}, request{})
 		client.cluster.transport.credentials.awaitPending(background)
 		if got := requests.Load(); got != test.want {
 			t.Errorf("%s: got %d requests and error %v, want %d requests", name, got, err, test.want)
@@ -144,22 +144,30 @@ func TestInvalidConfigIsRejectedWithoutShowingSecrets(t *testing.T) {
 	clearEnvironment(t)
 	encrypted := []string{"https://node"}
 	for want, config := range map[string]Config{
-		"no nodes":             {},
-		"not a node URL":       {Nodes: []string{"127.0.0.1:7081"}},
-		"or password":          {Nodes: []string{"https://ann:secret@node"}},
-		"start with https://":  {Nodes: []string{"http://a"}, Key: token},
-		"more than 4000 bytes": {Nodes: encrypted, Key: token + strings.Repeat("secret", 700)},
-		"or an identity token": {Nodes: encrypted, Key: token + ".secret"},
-		"sent only over TLS":   {Nodes: []string{"https://a", "http://b"}, Key: otherKey},
-		"not an access key":    {Nodes: encrypted, Key: otherKey[:51]},
-		"invalid checksum":     {Nodes: encrypted, Key: strings.Replace(otherKey, "c3Nz", "c3Ny", 1)},
-		"no PEM certificate":   {Nodes: encrypted, CAFile: os.DevNull},
+		"no nodes":              {},
+		"not a node URL":        {Nodes: []string{"127.0.0.1:7081"}},
+		"or password":           {Nodes: []string{"https://ann:secret@node"}},
+		"start with https://":   {Nodes: []string{"http://a"}, Key: token},
+		"more than 16384 bytes": {Nodes: encrypted, Key: token + strings.Repeat("secret", 2800)},
+		"or an identity token":  {Nodes: encrypted, Key: token + ".secret"},
+		"sent only over TLS":    {Nodes: []string{"https://a", "http://b"}, Key: otherKey},
+		"not an access key":     {Nodes: encrypted, Key: otherKey[:51]},
+		"invalid checksum":      {Nodes: encrypted, Key: strings.Replace(otherKey, "c3Nz", "c3Ny", 1)},
+		"no PEM certificate":    {Nodes: encrypted, CAFile: os.DevNull},
 	} {
 		_, err := New(config)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		} else if strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), otherKey[12:50]) {
 			t.Errorf("%q shows a secret", err)
+		}
+	}
+}
+
+func TestIdentityTokenIsRecognizedByItsHeader(t *testing.T) {
+	for header, want := range map[string]bool{`{"alg":"ES256"}`: true, "\n {}": true, "[]": false, "text": false} {
+		if got := isIdentityToken(base64.RawURLEncoding.EncodeToString([]byte(header)) + ".e30.c2ln"); got != want {
+			t.Errorf("header %q: got %v", header, got)
 		}
 	}
 }

@@ -27,6 +27,8 @@ var (
 	ErrNodeTooOld      error = problemType("node-too-old")    // A node runs a release that does not support an option.
 	ErrUnauthenticated error = problemType("unauthenticated") // The key or identity token is missing, invalid or expired.
 	ErrForbidden       error = problemType("forbidden")       // The account lacks a permission.
+	ErrDeadlock        error = problemType("deadlock")        // The lock's holders wait for a lock that the caller holds.
+	ErrOverloaded      error = problemType("overloaded")      // A limit of the account or the node was still reached after retries.
 
 	errSessionExpired error = problemType("session-expired")
 )
@@ -47,6 +49,26 @@ func (e *RejectedError) Error() string { return fmt.Sprintf("holdfast: %s: %s", 
 // Is reports whether target is the sentinel error for e's type.
 func (e *RejectedError) Is(target error) bool { return target == problemType(e.Type) }
 
+func invalidRequest(detail string) error {
+	return &RejectedError{Type: "invalid-request", Detail: detail}
+}
+
+// alsoMatching returns an error that reads like err, and also matches other unless that is nil.
+func alsoMatching(err, other error) error {
+	if other == nil {
+		return err
+	}
+	return &doubleError{error: err, other: other}
+}
+
+type doubleError struct {
+	error
+	other error
+}
+
+func (e *doubleError) Is(target error) bool { return errors.Is(e.other, target) }
+func (e *doubleError) Unwrap() error        { return e.error }
+
 // A LossReason explains why a lock is no longer held.
 type LossReason string
 
@@ -55,6 +77,8 @@ const (
 	ReasonExpired      LossReason = "expired"       // The lease could not be renewed in time.
 	ReasonSessionEnded LossReason = "session-ended" // The cluster ended the session, or rejected the credentials.
 	ReasonFreed        LossReason = "freed"         // An operator or another client revoked the lock.
+	ReasonMaxHold      LossReason = "max-hold"      // The limit of [WithMaxHold] was reached.
+	ReasonNoProgress   LossReason = "no-progress"   // The work did not call [Lock.Beat] in time.
 	ReasonClosed       LossReason = "closed"        // The client was closed.
 	ReasonReleased     LossReason = "released"      // The holder released the lock.
 )
@@ -75,18 +99,23 @@ func (e *LostError) Is(target error) bool { return target == ErrLockLost }
 
 // An unavailableError matches ErrUnavailable, and also the context's error if that ended the call.
 type unavailableError struct {
-	failures map[string]string // The latest failure of each node.
+	failures string
 	cause    error
 }
 
-func (e *unavailableError) Error() string {
+// unavailable returns an error that lists the latest failure of each node.
+func unavailable(failures map[string]string, cause error) error {
 	var nodes []string
-	for url, failure := range e.failures {
-		nodes = append(nodes, fmt.Sprintf("%s (%s)", url, failure))
+	for node, failure := range failures {
+		nodes = append(nodes, fmt.Sprintf("%s (%s)", node, failure))
+	}
+	if len(nodes) == 0 {
+		nodes = []string{"no response"}
 	}
 	sort.Strings(nodes)
-	return fmt.Sprintf("%v: %s", ErrUnavailable, strings.Join(nodes, ", "))
+	return &unavailableError{failures: strings.Join(nodes, ", "), cause: cause}
 }
 
+func (e *unavailableError) Error() string        { return fmt.Sprintf("%v: %s", ErrUnavailable, e.failures) }
 func (e *unavailableError) Is(target error) bool { return target == ErrUnavailable }
 func (e *unavailableError) Unwrap() error        { return e.cause }

@@ -72,8 +72,8 @@ func ExampleWithAtLeast() {
 func ExampleClient_Lead() {
 	client := newClient()
 
-	err := client.Lead(context.Background(), "scheduler", func(ctx context.Context, _ *holdfast.Lock) error {
-		leader, err := client.Leader(ctx, "scheduler")
+	err := client.Lead(context.Background(), "elections/scheduler", func(ctx context.Context, _ *holdfast.Lock) error {
+		leader, err := client.Leader(ctx, "elections/scheduler")
 		if err == nil {
 			fmt.Println("the leader is at", leader.Value)
 		}
@@ -83,4 +83,43 @@ func ExampleClient_Lead() {
 		log.Fatal(err)
 	}
 	// Output: the leader is at 10.0.0.1:3000
+}
+
+func ExampleClient_DoAll() {
+	client := newClient()
+
+	err := client.DoAll(context.Background(), []string{"savings", "checking"}, func(_ context.Context, locks []*holdfast.Lock) error {
+		fmt.Println("from", locks[0].Name(), "to", locks[1].Name())
+		return nil
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	// Output: from savings to checking
+}
+
+func ExampleClient_Observe() {
+	ctx, client := context.Background(), newClient()
+	term, err := client.Acquire(ctx, "elections/scheduler", holdfast.WithValue("10.0.0.1:3000"))
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	leaders, err := client.Observe(ctx, "elections/scheduler")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer leaders.Close()
+	for {
+		leader, err := leaders.Next()
+		if err != nil || leader == nil {
+			fmt.Println("no leader")
+			return
+		}
+		fmt.Println("the leader is at", leader.Value)
+		term.Release(ctx)
+	}
+	// Output:
+	// the leader is at 10.0.0.1:3000
+	// no leader
 }

@@ -6,20 +6,18 @@ import (
 	"math/rand"
 	"net/http"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 )
 
 const (
-	maxHedgeDelay       = time.Second // The longest time to wait for one node before also trying the next.
 	maxAttemptsInFlight = 6
+	maxConcurrentCalls  = 64 // For each of: opening, renewing and ending sessions.
 	firstBackoff        = 50 * time.Millisecond
+	maxRetryAfter       = time.Minute
+	probeAfter          = 500 * time.Millisecond
 	warnAfter           = 3 * time.Second
 )
-
-// hedgeDelay is how long to wait for a node before also trying the next. A renewal can try three nodes in time.
-func hedgeDelay(ttl time.Duration) time.Duration { return earliest(maxHedgeDelay, ttl/6) }
 
 // A cluster retries a request across the nodes until one of them accepts or rejects it.
 //
@@ -27,112 +25,155 @@ func hedgeDelay(ttl time.Duration) time.Duration { return earliest(maxHedgeDelay
 // goes to the next one, and the first attempt stays open. That matters for waiters: a node removes a waiter from the
 // queue when its connection closes, unless a newer attempt has taken over its place.
 type cluster struct {
-	urls      []string
+	nodes     *nodeList
 	transport *transport
+	hedger    hedger
 	now       clock
 	logf      func(format string, args ...any)
 	hasWarned atomic.Bool
+	responses atomic.Uint64 // The number of calls that have received a definite response.
 
-	mu        sync.Mutex
-	preferred int
-	changed   chan struct{} // Closed when preferred changes.
+	// Each kind of request has its own limit, so that a burst of acquires delays no renewal and no release.
+	opens, renewals, ends limiter
 }
 
-func (c *cluster) preference() (node int, changed <-chan struct{}) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.preferred, c.changed
-}
-
-func (c *cluster) prefer(node int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if node != c.preferred {
-		close(c.changed)
-		c.preferred, c.changed = node, make(chan struct{})
+func (c *cluster) closeIdleConnections() {
+	for _, n := range c.nodes.all() {
+		n.closeIdleConnections()
 	}
 }
+
+// A limiter is a semaphore that limits concurrent calls, and with them the number of connections.
+type limiter chan struct{}
 
 // A call is one request, and all attempts to get a response to it.
 type call struct {
 	*cluster
-	request    func() request // Called for each attempt.
-	hedgeDelay time.Duration
-	deadline   time.Duration
+	request  func() request // Called for each attempt.
+	timeout  time.Duration  // See attemptTimeout.
+	deadline time.Duration
+	limiter  limiter // May be nil.
+	isUrgent bool    // Whether a lease depends on the call, which therefore does not wait for Retry-After.
+	probe    func()  // Sends a request that reveals a slow node, because a long poll cannot. May be nil.
 
 	attempts int
 	inFlight []attempt // Oldest first.
 	results  chan result
-	failures map[string]string
+
+	origin       *node           // The preferred node, as last seen.
+	changed      <-chan struct{} // Closed when the preferred node changes.
+	staleThrough int             // The last attempt that was sent before origin was preferred.
+
+	failures   map[string]string // The latest failure of each node.
+	failedAt   uint64            // The value of cluster.responses at the latest failure.
+	overloaded *response         // The latest failure, if that was a 429.
+	isWaiting  bool              // Whether the latest attempt is a long poll that is not overdue.
 }
 
 type attempt struct {
 	number int
+	node   *node
 	cancel context.CancelFunc
 }
 
 type result struct {
-	attempt, node int
-	resp          *response // Nil if the attempt failed.
-	failure       string
+	attempt    int
+	node       *node
+	resp       *response // Nil if there was no response.
+	isDefinite bool
+	failure    string
 }
 
-// send makes a call that uses the same request for every attempt.
-func (c *cluster) send(ctx context.Context, req request, hedgeDelay, deadline time.Duration) (*response, error) {
-	return (&call{cluster: c, request: func() request { return req }, hedgeDelay: hedgeDelay, deadline: deadline}).do(ctx)
+// newCall returns a call that uses the same request for every attempt.
+func (c *cluster) newCall(req request, timeout, deadline time.Duration) *call {
+	return &call{cluster: c, request: func() request { return req }, timeout: timeout, deadline: deadline}
 }
 
 // do returns a successful response, a *RejectedError, an *unavailableError, or the context's error.
 func (c *call) do(ctx context.Context) (*response, error) {
+	if err := c.enter(ctx); err != nil {
+		return nil, err
+	}
+	defer c.leave()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.results, c.failures = make(chan result), map[string]string{}
+	c.nodes.refresh(addressesMaxAge)
+	c.origin, c.changed = c.nodes.preference()
 	warnAt := forever
-	node, changed := c.preference()
-	for {
+	for target := c.origin; ; {
 		if len(c.inFlight) == maxAttemptsInFlight {
-			c.finish(c.inFlight[0].number)
+			c.finish(c.inFlight[1].number) // The oldest stays, so that a response can arrive however slow the nodes are.
 		}
 		req := c.request()
-		c.start(ctx, node, req)
-		won, next := c.wait(ctx, node, changed, earliest(req.blocks+c.hedgeDelay, c.deadline-c.now()))
-		switch {
-		case won != nil:
+		c.start(ctx, target, req)
+		var won *result
+		if won, target = c.wait(ctx, target, req.blocks); won != nil {
 			return c.accept(won)
-		case ctx.Err() != nil && len(c.failures) == 0:
-			return nil, ctx.Err()
-		case ctx.Err() != nil || c.now() >= c.deadline:
-			return nil, &unavailableError{c.failures, ctx.Err()}
 		}
-		if warnAt = earliest(warnAt, c.now()+warnAfter); c.now() >= warnAt && !c.hasWarned.Swap(true) {
-			c.logf("%v; still trying", &unavailableError{failures: c.failures})
+		if ctx.Err() != nil || c.now() >= c.deadline || target == nil {
+			return nil, c.failure(ctx.Err())
 		}
-		node = next
-		_, changed = c.preference()
+		if !c.hasFailed() {
+			warnAt = forever
+		} else if warnAt = earliest(warnAt, c.now()+warnAfter); c.now() >= warnAt && !c.hasWarned.Swap(true) {
+			c.logf("%v; still trying", c.failure(nil))
+		}
+	}
+}
+
+func (c *call) enter(ctx context.Context) error {
+	if c.limiter == nil {
+		return nil
+	}
+	select {
+	case c.limiter <- struct{}{}:
+		return nil
+	default:
+	}
+	timer := time.NewTimer(c.deadline - c.now())
+	defer timer.Stop()
+	select {
+	case c.limiter <- struct{}{}:
+		return nil
+	case <-timer.C:
+		return fmt.Errorf("%w: %d earlier requests are still unanswered", ErrUnavailable, cap(c.limiter))
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (c *call) leave() {
+	if c.limiter != nil {
+		<-c.limiter
 	}
 }
 
 // start sends another attempt in the background.
-func (c *call) start(ctx context.Context, node int, req request) {
+func (c *call) start(ctx context.Context, target *node, req request) {
 	c.attempts++
+	c.isWaiting = req.blocks > 0
 	ctx, cancel := context.WithCancel(ctx)
-	c.inFlight = append(c.inFlight, attempt{c.attempts, cancel})
-	r, sentAt := result{attempt: c.attempts, node: node}, c.now()
+	c.inFlight = append(c.inFlight, attempt{number: c.attempts, node: target, cancel: cancel})
+	r, sentAt := result{attempt: c.attempts, node: target}, c.now()
 	go func() {
-		switch resp, err := c.transport.send(ctx, c.urls[node], req); {
-		case err != nil:
+		var err error
+		if r.resp, err = c.transport.send(ctx, target, req); err != nil {
 			r.failure = err.Error()
-		case !isDefinite(req, resp):
-			r.failure = strings.TrimSpace(fmt.Sprintf("status %d %s", resp.status, resp.Detail))
-		default:
-			resp.sentAt = sentAt
-			r.resp = resp
+		} else {
+			r.resp.sentAt = sentAt
+			r.isDefinite = req.isDefinite(r.resp)
+			r.failure = strings.TrimSpace(fmt.Sprintf("status %d %s", r.resp.status, r.resp.Detail))
 		}
 		if ctx.Err() == nil {
 			select {
 			case c.results <- r:
+				return
 			case <-ctx.Done():
 			}
+		}
+		if r.resp != nil && r.resp.events != nil {
+			r.resp.events.close()
 		}
 	}()
 }
@@ -148,75 +189,141 @@ func (c *call) finish(number int) {
 	}
 }
 
-// wait returns a definite result, or else the node for the next attempt. That attempt is due after the timeout, after
-// the latest attempt has failed, or when another call has failed over. The last rule moves a waiter, whose long poll
-// is expected to be slow, away from a frozen node.
-func (c *call) wait(ctx context.Context, node int, changed <-chan struct{}, timeout time.Duration) (*result, int) {
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
+// wait returns a definite result, or else the node for the next attempt, or neither if the call is over. The next
+// attempt is due when the latest one is overdue or has failed, or when another call has failed over. The last rule moves
+// a waiter, whose long poll is expected to be slow, away from a frozen node.
+func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*result, *node) {
+	sentAt, responses := time.Now(), c.responses.Load()
+	next, count := c.nodes.after(target)
+	timeout := time.NewTimer(earliest(blocks+c.timeout, c.deadline-c.now()))
+	defer timeout.Stop()
+	overdue := time.NewTimer(c.overdueAfter(blocks, count))
+	defer overdue.Stop()
 	var retry <-chan time.Time
-	next := (node + 1) % len(c.urls)
+	silence, hedge, changed := timeout.C, overdue.C, c.changed
 	for {
 		select {
 		case r := <-c.results:
 			c.finish(r.attempt)
 			isLatest := r.attempt == c.attempts
 			// A 202 for an older attempt must not cancel the latest attempt, which holds the place in the queue.
-			if r.resp != nil && (isLatest || r.resp.status != http.StatusAccepted) {
-				return &r, node
+			if r.isDefinite && (isLatest || r.resp.status != http.StatusAccepted) {
+				return &r, nil
 			}
-			if r.resp == nil {
-				c.failures[c.urls[r.node]] = r.failure
+			// A long poll that a later attempt has replaced ends with an error, which is not a failure.
+			if !r.isDefinite && (isLatest || blocks == 0) {
+				c.recordFailure(r.node, r.failure, r.resp)
 			}
 			if isLatest {
-				retry = time.After(c.backoff())
+				delay, left := c.backoff(count, r.resp), c.deadline-c.now()
+				if c.overloaded != nil && delay >= left && len(c.inFlight) == 0 {
+					return nil, nil
+				}
+				c.isWaiting, silence, hedge, retry = false, nil, nil, time.After(earliest(delay, left))
+				if c.overloaded != nil {
+					changed = nil // An account's limit applies at every node.
+				}
 			}
 		case <-changed:
-			var preferred int
-			if preferred, changed = c.preference(); preferred != node {
-				return nil, preferred
+			c.origin, c.changed = c.nodes.preference()
+			if changed = c.changed; c.origin != target {
+				c.staleThrough = c.attempts
+				return nil, c.origin
 			}
-		case <-timer.C:
-			if c.failures[c.urls[node]] == "" {
-				c.failures[c.urls[node]] = "no response"
+			c.staleThrough = c.attempts - 1
+		case <-hedge:
+			if blocks > 0 {
+				if c.responses.Load() == responses {
+					c.probe()
+				}
+			} else if left := c.hedger.admit(sentAt, time.Now()); left > 0 {
+				overdue.Reset(left)
+			} else {
+				return nil, next
+			}
+		case <-silence:
+			c.isWaiting = false
+			for _, a := range c.inFlight {
+				c.recordFailure(a.node, "no response", nil)
+				c.transport.discardConnections(a.node, sentAt)
 			}
 			return nil, next
 		case <-retry:
 			return nil, next
 		case <-ctx.Done():
-			return nil, next
+			return nil, nil
 		}
 	}
 }
 
+// overdueAfter returns when to consider a hedge, or a probe in the case of a long poll.
+func (c *call) overdueAfter(blocks time.Duration, nodes int) time.Duration {
+	switch {
+	case blocks > 0 && c.probe != nil:
+		return probeAfter
+	case blocks == 0 && c.attempts < nodes:
+		return minHedgeDelay
+	}
+	return forever
+}
+
+func (c *call) recordFailure(n *node, failure string, resp *response) {
+	c.failures[n.String()], c.failedAt, c.overloaded = failure, c.responses.Load(), nil
+	if resp != nil && resp.status == http.StatusTooManyRequests && resp.isProblem() {
+		c.overloaded = resp
+	}
+	c.nodes.refresh(minAgeAfterFailure)
+}
+
+// hasFailed reports whether the call has a failure that still matters. A waiter has recovered if its latest long poll is
+// open, and the cluster has responded to any request since the failure.
+func (c *call) hasFailed() bool {
+	return len(c.failures) > 0 && !(c.isWaiting && c.responses.Load() > c.failedAt)
+}
+
+// failure explains why the call has no definite response. The cause is the context's error, if that ended the call.
+func (c *call) failure(cause error) error {
+	switch {
+	case cause != nil && !c.hasFailed():
+		return cause
+	case c.overloaded != nil:
+		return alsoMatching(c.overloaded.rejection(), cause)
+	}
+	return unavailable(c.failures, cause)
+}
+
 func (c *call) accept(r *result) (*response, error) {
+	c.responses.Add(1)
 	c.hasWarned.Store(false)
-	if c.attempts > 1 {
-		c.prefer(r.node)
+	if r.attempt > c.staleThrough && r.node != c.origin {
+		c.nodes.failOver(c.origin, r.node)
 	}
 	if r.resp.status >= 400 {
-		return nil, &RejectedError{strings.TrimPrefix(r.resp.Type, "/problems/"), r.resp.Detail, r.resp.Holders}
+		return r.resp, r.resp.rejection()
 	}
 	return r.resp, nil
 }
 
-// backoff returns 0 within a round over all nodes, and an exponential delay with jitter between rounds.
-func (c *call) backoff() time.Duration {
-	if c.attempts%len(c.urls) != 0 {
-		return 0
+// backoff returns 0 within a round over all nodes, and an exponential delay between rounds. Its full jitter spreads the
+// clients' reconnects after an outage.
+func (c *call) backoff(nodes int, resp *response) time.Duration {
+	var delay time.Duration
+	endsRound := c.attempts%nodes == 0
+	if endsRound {
+		delay = firstBackoff
+		for round := 1; round < c.attempts/nodes && delay < c.timeout; round++ {
+			delay *= 2
+		}
+		delay = jitter(earliest(delay, c.timeout))
 	}
-	delay := firstBackoff
-	for round := 1; round < c.attempts/len(c.urls) && delay < c.hedgeDelay; round++ {
-		delay *= 2
+	if resp != nil && !c.isUrgent && (endsRound || resp.status == http.StatusTooManyRequests) {
+		delay += resp.retryAfter + jitter(resp.retryAfter/4)
 	}
-	return time.Duration(float64(earliest(delay, c.hedgeDelay)) * (1 - rand.Float64()/2))
+	return delay
 }
 
-// isDefinite reports whether a node accepted or rejected the request. A page from a proxy counts as neither.
-func isDefinite(req request, resp *response) bool {
-	if resp.status/100 == 2 {
-		return req.succeeded(resp)
-	}
-	isProblem := strings.HasPrefix(resp.Type, "/problems/")
-	return isProblem && resp.status/100 == 4 && resp.status != http.StatusTooManyRequests
+// jitter returns a random duration below limit. Before Go 1.20, every process has the same sequence of random numbers,
+// so the clock is mixed in.
+func jitter(limit time.Duration) time.Duration {
+	return time.Duration((rand.Uint64() + uint64(time.Now().UnixNano())) % uint64(limit+1))
 }

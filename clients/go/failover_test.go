@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -106,7 +107,7 @@ func TestGrantWithUnknownOutcomeIsReleased(t *testing.T) {
 func TestWaiterFollowsAFailoverAndKeepsItsOldRequestOpen(t *testing.T) {
 	h := newHarness(t)
 	holder := h.acquire("x", WithTTL(time.Hour))
-	h.cluster.prefer(0)
+	h.prefer(0)
 	var oldRequest atomic.Pointer[http.Request]
 	h.inject("a", func(r *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
 		if !strings.HasSuffix(r.URL.Path, "/acquire") {
@@ -118,7 +119,7 @@ func TestWaiterFollowsAFailoverAndKeepsItsOldRequestOpen(t *testing.T) {
 	})
 	waiter := h.enqueue(background, "x", WithTTL(time.Hour))
 	before := h.count("c/v1/locks/acquire")
-	h.cluster.prefer(2)
+	h.prefer(2)
 	h.eventually("the waiter moves", func() bool { return h.count("c/v1/locks/acquire") > before })
 	if old := oldRequest.Load(); old != nil {
 		wantError(t, old.Context().Err(), nil)
@@ -129,10 +130,123 @@ func TestWaiterFollowsAFailoverAndKeepsItsOldRequestOpen(t *testing.T) {
 
 func TestStatus202ForAnOlderAttemptIsIgnored(t *testing.T) {
 	h := newHarness(t)
-	c := &call{cluster: h.cluster, attempts: 2, results: make(chan result, 2)}
-	c.results <- result{attempt: 1, resp: &response{status: http.StatusAccepted}}
-	c.results <- result{attempt: 2, resp: &response{status: http.StatusOK}}
-	if won, _ := c.wait(background, 0, nil, timeout); won.attempt != 2 {
+	c := &call{cluster: h.cluster, attempts: 2, timeout: timeout, deadline: forever, results: make(chan result, 2)}
+	c.results <- result{attempt: 1, isDefinite: true, resp: &response{status: http.StatusAccepted}}
+	c.results <- result{attempt: 2, isDefinite: true, resp: &response{status: http.StatusOK}}
+	if won, _ := c.wait(background, nil, timeout); won.attempt != 2 {
 		t.Fatal("the older attempt ended the call, which would cancel the attempt that holds the place in the queue")
+	}
+}
+
+func TestHedgeDelayDoublesWithEachHedgeAndHalvesWithoutOne(t *testing.T) {
+	var h hedger
+	start := time.Now()
+	for _, step := range []struct{ sentAt, now, want time.Duration }{
+		{0, 99, 1}, {0, 100, 0}, {0, 100, 100}, {0, 200, 0}, {1000, 1000, 400}, {5200, 5200, 200}, {99000, 99000, 100},
+	} {
+		got := h.admit(start.Add(step.sentAt*time.Millisecond), start.Add(step.now*time.Millisecond))
+		if got != step.want*time.Millisecond {
+			t.Fatalf("at %d ms: got %v, want %d ms", step.now, got, step.want)
+		}
+	}
+}
+
+func TestOverdueRequestIsHedgedBeforeItsAttemptTimesOut(t *testing.T) {
+	h := newHarness(t)
+	h.inject("a", frozen)
+	ctx, cancel := context.WithTimeout(background, timeout)
+	defer cancel()
+	_, err := h.cluster.newCall(request{path: "/v1/lock", succeeded: hasHolders}, time.Hour, forever).do(ctx)
+	wantError(t, err, nil)
+	if preferred, _ := h.cluster.nodes.preference(); preferred.url == "http://a" {
+		t.Fatal("the client stayed with the slow node")
+	}
+}
+
+func TestWaiterLeavesASlowNodeBeforeItsRenewalIsDue(t *testing.T) {
+	h := newHarness(t)
+	h.inject("a", func(r *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		if r.URL.Path == "/v1/sessions" {
+			return serve()
+		}
+		return frozen(r, serve)
+	})
+	h.inject("bc", on("/v1/sessions", down))
+	h.acquire("x", WithTTL(time.Hour))
+	if h.count("a/v1/sessions/renew") == 0 {
+		t.Fatal("the waiter stayed with the slow node for a whole poll")
+	}
+}
+
+func TestLateGrantFromTheOldNodeDoesNotUndoAFailover(t *testing.T) {
+	h := newHarness(t)
+	moved := make(chan struct{})
+	h.inject("a", on("/acquire", func(_ *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		h.prefer(2)
+		<-moved
+		return serve()
+	}))
+	h.inject("b", down)
+	var once sync.Once
+	h.inject("c", func(r *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		if strings.HasSuffix(r.URL.Path, "/acquire") {
+			once.Do(func() { close(moved) })
+		}
+		return frozen(r, serve)
+	})
+	poll := h.cluster.newCall(request{
+		path: "/v1/locks/acquire", body: fields{"session": "unknown"}, succeeded: hasLease, blocks: time.Hour,
+	}, time.Hour, forever)
+	_, err := poll.do(background)
+	wantError(t, err, errSessionExpired)
+	if preferred, _ := h.cluster.nodes.preference(); preferred.url != "http://c" {
+		t.Fatalf("the client prefers %v", preferred)
+	}
+}
+
+func TestCanceledWaitAfterAFailoverIsNotAnOutage(t *testing.T) {
+	h := newHarness(t)
+	h.acquire("x", WithTTL(time.Hour))
+	h.prefer(0)
+	h.inject("a", on("/acquire", down))
+	h.inject("bc", on("/v1/sessions", down))
+	ctx, cancel := context.WithCancel(background)
+	waiter := h.enqueue(ctx, "x", WithTTL(time.Hour))
+	must(h.Holders(background, "x"))
+	cancel()
+	if err := receive(t, waiter); err != context.Canceled {
+		t.Fatalf("got %v, want only the context's error", err)
+	}
+}
+
+func TestAccountLimitIsErrOverloadedAndIsNotRetriedBeforeRetryAfter(t *testing.T) {
+	h := newHarness(t)
+	limit := responding(429, `{"type": "/problems/overloaded", "detail": "limit of locks"}`)
+	h.inject("abc", withHeader("Retry-After", "3600", limit))
+	req := request{path: "/v1/lock", succeeded: hasHolders, blocks: time.Hour} // A long poll is never hedged.
+	_, err := h.cluster.newCall(req, time.Hour, requestTimeout).do(background)
+	wantError(t, err, ErrOverloaded)
+	if errors.Is(err, ErrUnavailable) || h.count("/v1/lock") != 1 {
+		t.Fatalf("got %v after %d requests", err, h.count("/v1/lock"))
+	}
+}
+
+func TestContextThatEndsDuringAnAccountLimitMatchesBothErrors(t *testing.T) {
+	c := &call{failures: map[string]string{"a": ""}, overloaded: &response{Type: "/problems/overloaded"}}
+	var rejected *RejectedError
+	err := c.failure(context.DeadlineExceeded)
+	if !errors.Is(err, context.DeadlineExceeded) || !errors.As(err, &rejected) || rejected.Type != "overloaded" {
+		t.Fatalf("got %v", err)
+	}
+}
+
+func TestBackoffBetweenRoundsIsSpreadOverItsWholeRange(t *testing.T) {
+	c := &call{attempts: 30, timeout: time.Second}
+	quarters := map[time.Duration]bool{}
+	for i := 0; i < 1000; i++ {
+		quarters[c.backoff(3, nil)/(time.Second/4+1)] = true
+	}
+	if len(quarters) != 4 {
+		t.Fatalf("delays fell into these quarters of a second: %v", quarters)
 	}
 }

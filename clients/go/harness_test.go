@@ -64,6 +64,11 @@ func (h *harness) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (h *harness) setClock(now time.Duration) { h.clock.Store(int64(now)) }
 
+func (h *harness) prefer(index int) {
+	current, _ := h.cluster.nodes.preference()
+	h.cluster.nodes.failOver(current, h.cluster.nodes.all()[index])
+}
+
 // inject sets the fault of each node in the string. A nil fault restores normal service.
 func (h *harness) inject(nodes string, f fault) {
 	h.mu.Lock()
@@ -138,6 +143,34 @@ func responding(status int, body string) fault {
 	return func(*http.Request, func() (*http.Response, error)) (*http.Response, error) {
 		return &http.Response{StatusCode: status, Body: io.NopCloser(strings.NewReader(body))}, nil
 	}
+}
+
+// on applies a fault only to the requests whose path ends with suffix.
+func on(suffix string, f fault) fault {
+	return func(r *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		if strings.HasSuffix(r.URL.Path, suffix) {
+			return f(r, serve)
+		}
+		return serve()
+	}
+}
+
+// withHeader sets a header in the responses of a fault.
+func withHeader(name, value string, f fault) fault {
+	return func(r *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		resp, err := f(r, serve)
+		if err == nil {
+			resp.Header = http.Header{name: {value}}
+		}
+		return resp, err
+	}
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
 }
 
 func receive[T any](t *testing.T, from <-chan T) T {

@@ -34,7 +34,7 @@ func (l *Lock) Name() string { return l.session.claim.name }
 func (l *Lock) Token() int64 { return l.token }
 
 // Context returns a context that is canceled when the lock is lost or released. It has the values of the context that
-// was passed to Acquire, but not its deadline or cancellation.
+// was passed to Acquire, but not its deadline or cancellation. From Go 1.20, its context.Cause is the [*LostError].
 func (l *Lock) Context() context.Context { return l.ctx }
 
 // Err returns nil while the lock is held, and a [*LostError] afterward. It only reads the clock, so it is cheap enough
@@ -50,6 +50,24 @@ func (l *Lock) Err() error {
 func (l *Lock) Remaining() time.Duration {
 	left, _ := l.session.status()
 	return left
+}
+
+// Beat reports that the work has made progress. See [WithProgress].
+func (l *Lock) Beat() { l.session.beat() }
+
+// Renew sends a renewal now and waits for it. It returns nil only if the cluster has confirmed this renewal and the lock
+// is still held. The client renews in the background, so only a program that needs this confirmation has to call it.
+func (l *Lock) Renew(ctx context.Context) error {
+	ctx, cancel := until(ctx, l.session.ctx.Done())
+	defer cancel()
+	err := l.Err()
+	if err == nil {
+		err = l.session.renew(ctx)
+	}
+	if lost := l.Err(); lost != nil {
+		return lost
+	}
+	return err
 }
 
 // Revoked returns a channel that is closed when a revocation notice arrives. The lock is still held, but the holder
@@ -78,22 +96,4 @@ func (l *Lock) Release(ctx context.Context) error {
 func (l *Lock) ReleaseNow(ctx context.Context) error {
 	l.session.end(0)
 	return l.session.awaitEnd(ctx)
-}
-
-// run calls work and releases the lock. It returns the loss, if there was one, and otherwise the error of work.
-func (l *Lock) run(ctx context.Context, work Work) (lost bool, err error) {
-	defer func() {
-		if err := l.Release(context.Background()); err != nil {
-			l.session.logf("holdfast: lock %q is left to expire after its TTL: %v", l.Name(), err)
-		}
-		if _, reason := l.session.status(); reason != ReasonReleased {
-			lost, err = true, l.Err()
-		}
-	}()
-	ctx, cancel := until(ctx, l.ctx.Done())
-	defer cancel()
-	if err := l.Err(); err != nil {
-		return true, err
-	}
-	return false, work(&leaseContext{ctx, cancel, l.session}, l)
 }

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 const (
-	clockCheckInterval = 250 * time.Millisecond // Timers stop while the machine is suspended.
-	releaseTimeout     = 5 * time.Second
-	minTTL             = time.Second
+	releaseTimeout = 5 * time.Second
+	minTTL         = time.Second
 )
 
 // usable returns the 90% of a lease during which the lock counts as held. The rest allows for clock drift, and for the
@@ -25,23 +25,30 @@ func usable(lease time.Duration) time.Duration { return lease / 10 * 9 }
 // grant, and a late duplicate finds that the session has ended.
 type session struct {
 	*cluster
+	renewer *renewer
 	id      string
 	claim   *claim
 	ctx     context.Context // Canceled when the session stops.
-	cancel  context.CancelFunc
+	cancel  func(cause error)
 	noticed chan struct{}
 
-	mu        sync.Mutex
-	renewedAt time.Duration // When the last successful renewal was sent.
-	revokedAt time.Duration
-	reason    LossReason // Empty until the session stops. It never changes afterward.
-	notice    *Notice
+	hasLogged atomic.Bool // Whether a rejected renewal was logged.
+
+	mu         sync.Mutex
+	token      int64
+	renewedAt  time.Duration // When the last successful renewal was sent.
+	dueAt      time.Duration // When the next renewal is due.
+	isRenewing bool
+	stallsAt   time.Duration // When renewals stop, unless the work reports progress.
+	endsAt     time.Duration // When a revocation or the maximum hold ends the lock, regardless of renewals.
+	endReason  LossReason
+	reason     LossReason // Empty until the session stops. It never changes afterward.
+	notice     *Notice
 
 	endOnce sync.Once
 	ending  chan struct{} // Closed when the work has ended.
 	ended   chan struct{} // Closed when the cluster has confirmed the end, or the client has given up.
 	endErr  error
-	onEnded func(*session)
 }
 
 // status returns the time left on the lease, or the reason why the session has stopped. It reads the clock, so a
@@ -56,16 +63,23 @@ func (s *session) statusLocked() (time.Duration, LossReason) {
 	if s.reason != "" {
 		return 0, s.reason
 	}
-	deadline, reason := s.renewedAt+usable(s.claim.ttl), ReasonExpired
-	if s.revokedAt <= deadline {
-		deadline, reason = s.revokedAt, ReasonFreed
-	}
+	deadline, reason := s.deadlineLocked()
 	if left := deadline - s.now(); left > 0 {
 		return left, ""
 	}
-	s.reason = reason
-	s.cancel()
+	s.stopLocked(reason)
 	return 0, reason
+}
+
+func (s *session) deadlineLocked() (time.Duration, LossReason) {
+	switch expiresAt := s.renewedAt + usable(s.claim.ttl); {
+	case s.endsAt <= expiresAt:
+		return s.endsAt, s.endReason
+	case s.stallsAt <= expiresAt:
+		return expiresAt, ReasonNoProgress
+	default:
+		return expiresAt, ReasonExpired
+	}
 }
 
 // stop marks the lock as no longer held, and stops renewing. The cluster keeps it until end is called or the TTL ends.
@@ -73,9 +87,13 @@ func (s *session) stop(reason LossReason) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, earlier := s.statusLocked(); earlier == "" {
-		s.reason = reason
-		s.cancel()
+		s.stopLocked(reason)
 	}
+}
+
+func (s *session) stopLocked(reason LossReason) {
+	s.reason = reason
+	s.cancel(&LostError{Name: s.claim.name, Token: s.token, Reason: reason})
 }
 
 func (s *session) sinceRenewal() time.Duration {
@@ -84,33 +102,78 @@ func (s *session) sinceRenewal() time.Duration {
 	return s.now() - s.renewedAt
 }
 
-// watchLease stops the session when the lease runs out, even if the application never checks the lock.
-func (s *session) watchLease() {
-	for left, _ := s.status(); left > 0; left, _ = s.status() {
-		s.pause(left)
+// schedule returns when the next renewal is due, and when the lease ends. It stops the session if the lease has run out.
+func (s *session) schedule() (dueAt, endsAt time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, reason := s.statusLocked(); reason != "" {
+		return forever, s.renewedAt + s.claim.ttl // Close waits for the work until the cluster expires the session.
 	}
+	endsAt, _ = s.deadlineLocked()
+	if s.isRenewing || s.now() >= s.stallsAt {
+		return forever, endsAt
+	}
+	return s.dueAt, endsAt
 }
 
-// keepAlive renews the lease every third of the TTL.
-func (s *session) keepAlive() {
-	for left, _ := s.status(); left > 0; left, _ = s.status() {
-		if dueIn := s.claim.ttl/3 - s.sinceRenewal(); dueIn > 0 {
-			s.pause(dueIn)
-		} else if err := s.renew(s.ctx); err != nil && s.ctx.Err() == nil {
+// reschedule must be called after any change that can make the result of schedule earlier.
+func (s *session) reschedule() { s.renewer.scanBy(earliest(s.schedule())) }
+
+// isAbandoned reports whether the lock was lost and the application has not released it.
+func (s *session) isAbandoned() bool { return isClosed(s.ctx.Done()) && !isClosed(s.ending) }
+
+func (s *session) update(change func()) {
+	s.mu.Lock()
+	if _, reason := s.statusLocked(); reason == "" {
+		change()
+	}
+	s.mu.Unlock()
+	s.reschedule()
+}
+
+func (s *session) beginRenewal() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isRenewing = true
+}
+
+func (s *session) endRenewal(err error) {
+	s.update(func() {
+		s.isRenewing = false
+		if err != nil {
 			// The session may still exist, so the lease stays valid and the renewal is retried.
-			s.logf("holdfast: cannot renew lock %q: %v", s.claim.name, err)
-			s.pause(forever)
+			s.dueAt = s.now() + earliest(clockCheckInterval, s.claim.ttl/6)
 		}
+	})
+	if err != nil && s.ctx.Err() == nil && !s.hasLogged.Swap(true) {
+		s.logf("holdfast: cannot renew lock %q: %v", s.claim.name, err)
 	}
 }
 
-// pause sleeps for d or clockCheckInterval, whichever is shorter, or until the session stops.
-func (s *session) pause(d time.Duration) {
-	timer := time.NewTimer(earliest(d, clockCheckInterval))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-s.ctx.Done():
+func (s *session) renewEarly() { s.update(func() { s.dueAt = s.now() }) }
+
+// beat restarts the progress timeout.
+func (s *session) beat() {
+	if s.claim.progress > 0 {
+		s.update(func() { s.stallsAt = s.now() + s.claim.progress })
+	}
+}
+
+// granted starts the progress timeout and the maximum hold.
+func (s *session) granted(grant *response) {
+	s.beat()
+	s.update(func() {
+		s.token = grant.Token
+		if grant.HoldEndsInMs != nil {
+			left := time.Duration(*grant.HoldEndsInMs) * time.Millisecond
+			s.endByLocked(grant.sentAt+left-s.claim.holdMargin(), ReasonMaxHold)
+		}
+	})
+}
+
+func (s *session) endByLocked(at time.Duration, reason LossReason) {
+	if at < s.endsAt {
+		s.endsAt, s.endReason = at, reason
 	}
 }
 
@@ -128,25 +191,25 @@ func (s *session) renew(ctx context.Context) error {
 }
 
 func (s *session) extend(resp *response) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, reason := s.statusLocked(); reason != "" {
-		return
-	}
-	s.renewedAt = latest(s.renewedAt, resp.sentAt)
-	// The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
-	for _, n := range resp.Notices {
-		s.revokedAt = earliest(s.revokedAt, resp.sentAt+usable(time.Duration(n.EndsInMs)*time.Millisecond))
-		if s.notice == nil {
-			s.notice = &Notice{By: n.By, Reason: n.Reason, Deadline: time.Now().Add(s.revokedAt - s.now())}
-			close(s.noticed)
+	s.update(func() {
+		// A retry that was sent after the work had stalled must not postpone the loss.
+		if resp.sentAt < s.stallsAt {
+			s.renewedAt = latest(s.renewedAt, resp.sentAt)
+			s.dueAt = s.renewedAt + s.claim.ttl/3
 		}
-	}
-	s.statusLocked()
+		// The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
+		for _, n := range resp.Notices {
+			s.endByLocked(resp.sentAt+usable(time.Duration(n.EndsInMs)*time.Millisecond), ReasonFreed)
+			if s.notice == nil {
+				s.notice = &Notice{By: n.By, Reason: n.Reason, Deadline: time.Now().Add(s.endsAt - s.now())}
+				close(s.noticed)
+			}
+		}
+	})
 }
 
-// waitForGrant waits for the lock and returns its fencing token. The wait is interrupted when the session stops.
-func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Duration) (int64, error) {
+// waitForGrant waits for the lock and returns the grant. The wait is interrupted when the session stops.
+func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Duration) (*response, error) {
 	ctx, cancel := until(ctx, s.ctx.Done())
 	defer cancel()
 	if s.claim.atLeast > 0 {
@@ -154,20 +217,40 @@ func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Dur
 		// does not apply it, because the sequence number is marked as done.
 		probe := fields{"ttlMs": millis(latest(s.claim.atLeast, s.claim.ttl)), "seq": 1, "seqDone": 1}
 		if _, err := s.sendRenewal(ctx, probe, deadline); err != nil {
-			return 0, err
+			return nil, err
 		}
 	}
-	next := func() request { return s.claim.request(s.id, waitUntil-s.now()) }
-	for {
-		poll := call{cluster: s.cluster, request: next, hedgeDelay: hedgeDelay(s.claim.ttl), deadline: deadline}
+	startedAt := s.now()
+	next := func() request { return s.claim.request(s.id, s.now()-startedAt, waitUntil-s.now(), s.holding()) }
+	for wasGranted := false; ; {
+		poll := call{
+			cluster: s.cluster, request: next, timeout: attemptTimeout(s.claim.ttl), deadline: deadline, probe: s.renewEarly,
+		}
 		resp, err := poll.do(ctx)
-		if err != nil {
-			return 0, err
+		if errors.Is(err, ErrDeadlock) && s.claim.wait < forever/2 {
+			// A caller with a wait limit already handles a timeout, which is how this wait would end.
+			err = alsoMatching(&RejectedError{Type: "wait-timeout", Detail: resp.rejection().Detail}, ErrDeadlock)
 		}
-		if resp.status != http.StatusAccepted {
-			return resp.Token, nil
+		if err != nil {
+			return nil, err
+		}
+		isGranted := resp.status != http.StatusAccepted
+		// The maximum hold counts from the request. After a long wait, repeating the request gives a tighter bound.
+		if isGranted && (wasGranted || resp.HoldEndsInMs == nil || s.now()-resp.sentAt <= s.claim.holdMargin()/2) {
+			return resp, nil
+		}
+		wasGranted = isGranted
+	}
+}
+
+// holding lists the locks that the caller still holds on this client's cluster.
+func (s *session) holding() (held []fields) {
+	for _, lock := range s.claim.holding {
+		if lock.session.cluster == s.cluster && lock.Err() == nil && len(held) < maxHolding {
+			held = append(held, fields{"name": lock.Name(), "token": lock.token})
 		}
 	}
+	return held
 }
 
 // end releases the lock or leaves the queue, in the background. Unless the lock was lost or is being revoked, the
@@ -184,7 +267,7 @@ func (s *session) end(keep time.Duration) {
 		close(s.ending)
 		go func() {
 			s.endErr = s.sendEnd(keep, deadline)
-			s.onEnded(s)
+			s.renewer.remove(s)
 			close(s.ended)
 		}()
 	})
@@ -204,7 +287,9 @@ func (s *session) sendEnd(keep, deadline time.Duration) error {
 		// The lock is being revoked, so release it instead of keeping it.
 	}
 	req := request{path: "/v1/sessions/end", body: fields{"session": s.id}, succeeded: hasNoContent}
-	_, err := s.send(ctx, req, hedgeDelay(s.claim.ttl), deadline)
+	end := s.newCall(req, attemptTimeout(s.claim.ttl), deadline)
+	end.limiter = s.ends
+	_, err := end.do(ctx)
 	return err
 }
 
@@ -242,5 +327,7 @@ func (s *session) drain(ctx context.Context) error {
 func (s *session) sendRenewal(ctx context.Context, body fields, deadline time.Duration) (*response, error) {
 	body["session"] = s.id
 	req := request{path: "/v1/sessions/renew", body: body, succeeded: hasLease}
-	return s.send(ctx, req, hedgeDelay(s.claim.ttl), deadline)
+	renewal := s.newCall(req, attemptTimeout(s.claim.ttl), deadline)
+	renewal.limiter, renewal.isUrgent = s.renewals, true
+	return renewal.do(ctx)
 }

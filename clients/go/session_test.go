@@ -62,11 +62,14 @@ func TestInconclusiveResponseNeitherRenewsNorEndsTheLease(t *testing.T) {
 		inject := inject
 		t.Run(name, func(t *testing.T) {
 			h := newHarness(t)
-			lock := h.acquire("x")
+			lock := h.acquire("x", WithTTL(time.Hour), WithWait(0))
 			h.inject("abc", inject)
-			h.setClock(ttl / 2)
-			h.eventually("the renewal is retried", func() bool { return h.count("/renew") > 1 })
-			if got, want := lock.Remaining(), ttl*4/10; got != want {
+			h.setClock(30 * time.Minute)
+			h.eventually("the renewal is retried", func() bool {
+				h.clock.Add(int64(10 * time.Millisecond))
+				return h.count("/renew") > 1
+			})
+			if got, want := lock.Remaining(), 54*time.Minute-h.cluster.now(); got != want {
 				t.Fatalf("Remaining() = %v, want %v", got, want)
 			}
 		})
@@ -109,4 +112,57 @@ func TestAtLeastAppliesToReleaseButNotToReleaseNowOrALostLock(t *testing.T) {
 	if !h.isHeld("kept") || h.isHeld("now") || h.isHeld("lost") {
 		t.Fatalf("held: kept %v, now %v, lost %v", h.isHeld("kept"), h.isHeld("now"), h.isHeld("lost"))
 	}
+}
+
+func TestMaxHoldEndsTheLockAt90PercentDespiteRenewals(t *testing.T) {
+	h := newHarness(t)
+	h.inject("abc", on("/acquire", responding(200, `{"token": 1, "expiresInMs": 1, "holdEndsInMs": 3600000}`)))
+	lock := h.acquire("x", WithTTL(time.Hour), WithMaxHold(time.Hour))
+	h.setClock(54*time.Minute - 1)
+	wantError(t, lock.Renew(background), nil)
+	h.setClock(54 * time.Minute)
+	wantLoss(t, lock.Err(), ReasonMaxHold)
+}
+
+func TestMaxHoldDoesNotIncludeTheWait(t *testing.T) {
+	h := newHarness(t)
+	h.inject("abc", on("/acquire", func(_ *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		h.setClock(10 * time.Hour)
+		return serve()
+	}))
+	if left := h.acquire("x", WithTTL(24*time.Hour), WithMaxHold(time.Hour)).Remaining(); left < 50*time.Minute {
+		t.Fatalf("Remaining() = %v", left)
+	}
+}
+
+func TestProgressSuspendsRenewalsUntilTheNextBeat(t *testing.T) {
+	h := newHarness(t)
+	lock := h.acquire("x", WithTTL(time.Hour), WithProgress(time.Minute))
+	h.setClock(time.Minute - 1)
+	if dueAt, _ := lock.session.schedule(); dueAt == forever {
+		t.Fatal("renewals stopped before the progress timeout")
+	}
+	h.setClock(time.Minute)
+	if dueAt, _ := lock.session.schedule(); dueAt != forever {
+		t.Fatal("renewals continued after the progress timeout")
+	}
+	h.setClock(30 * time.Minute)
+	lock.Beat()
+	h.eventually("the beat resumes the renewals", func() bool { return lock.Remaining() == 54*time.Minute })
+	h.setClock(84*time.Minute - 1)
+	wantError(t, lock.Renew(background), nil)
+	h.setClock(84 * time.Minute)
+	wantLoss(t, lock.Err(), ReasonNoProgress)
+}
+
+func TestRenewFailsUnlessTheClusterConfirmsIt(t *testing.T) {
+	h := newHarness(t)
+	lock := h.acquire("x")
+	h.inject("abc", frozen)
+	ctx, cancel := context.WithTimeout(background, time.Millisecond)
+	defer cancel()
+	wantError(t, lock.Renew(ctx), context.DeadlineExceeded)
+	h.inject("abc", nil)
+	h.server.Expire("x")
+	wantLoss(t, lock.Renew(background), ReasonSessionEnded)
 }

@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
+	"strconv"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,41 +23,94 @@ type request struct {
 	body      fields               // Nil for a GET.
 	succeeded func(*response) bool // Distinguishes a node's success from, say, a proxy's login page.
 	blocks    time.Duration        // The length of the long poll: how long the node may wait before it responds.
+	isBatch   bool                 // Whether the request is a batch renewal, which the caller splits if it is unsupported or too large.
+	isStream  bool                 // Whether a successful response has server-sent events.
+}
+
+// isDefinite reports whether a node accepted or rejected the request. A page from a proxy counts as neither.
+func (req request) isDefinite(resp *response) bool {
+	switch {
+	case resp.status/100 == 2:
+		return req.succeeded(resp)
+	case req.isBatch && (resp.lacksBatches() || resp.status == http.StatusRequestEntityTooLarge):
+		return true
+	}
+	return resp.isProblem() && resp.status/100 == 4 && resp.status != http.StatusTooManyRequests
 }
 
 // A response has the fields of all responses that this package reads.
 type response struct {
-	Session     string
-	Token       int64
-	ExpiresInMs *int64
-	Holders     []Holder
-	Notices     []struct {
+	Session      string
+	Token        int64
+	ExpiresInMs  *int64
+	HoldEndsInMs *int64
+	Valid        *bool
+	Results      []response
+	Circle       []struct{ Name, Label *string }
+	Holders      []Holder
+	Notices      []struct {
 		By, Reason string
 		EndsInMs   int64
 	}
 	Type, Detail string
 
-	status int
-	sentAt time.Duration // When the successful attempt was sent. A renewed lease starts at this time.
+	status     int
+	api        int32
+	retryAfter time.Duration
+	events     *eventStream
+	sentAt     time.Duration // When the successful attempt was sent. A renewed lease starts at this time.
 }
 
 func hasLease(r *response) bool     { return r.ExpiresInMs != nil }
 func hasHolders(r *response) bool   { return r.Holders != nil }
+func hasValidity(r *response) bool  { return r.Valid != nil }
+func hasEvents(r *response) bool    { return r.events != nil }
 func hasNoContent(r *response) bool { return r.status == http.StatusNoContent }
+
+func (r *response) isProblem() bool { return strings.HasPrefix(r.Type, "/problems/") }
+
+func (r *response) rejection() *RejectedError {
+	detail := r.Detail
+	for _, link := range r.Circle {
+		if link.Name != nil && link.Label != nil {
+			detail += fmt.Sprintf(" Lock %q is taken by %q.", *link.Name, *link.Label)
+		}
+	}
+	return &RejectedError{Type: strings.TrimPrefix(r.Type, "/problems/"), Detail: detail, Holders: r.Holders}
+}
 
 // A transport sends one request to one node, with the current credentials.
 type transport struct {
 	credentials *credentialCache
 	custom      http.RoundTripper // Config.Transport.
-
-	mu        sync.Mutex
-	pool      *http.Transport
-	poolTrust trust // How the connections of the pool were verified.
+	expectsTLS  bool              // Whether a CA file is configured.
+	hasWarned   atomic.Bool
 }
 
-func (t *transport) send(ctx context.Context, node string, req request) (*response, error) {
-	if !isEncrypted(node) {
-		return t.exchange(ctx, node, req, credentials{trust: t.credentials.cached().trust})
+func newTransport(config Config) (*transport, error) {
+	cache := &credentialCache{
+		load: config.loadCredentials, now: leaseClock, logf: config.Logf, maxDelay: maxReloadDelay, startedAt: -forever,
+	}
+	_, isInProcess := config.Transport.(interface{ InProcess() }) // Package holdfasttest has no network to secure.
+	t := &transport{credentials: cache, custom: config.Transport, expectsTLS: config.caPath() != "" && !isInProcess}
+	var err error
+	if config.usesTLS() {
+		cache.current, err = cache.load()
+	} else if t.expectsTLS {
+		cache.load, cache.alwaysReloads = config.loadForPlaintext, true
+		if cache.current, _ = cache.load(); cache.current.isToken {
+			err = fmt.Errorf("holdfast: %w: node URLs must start with https://", errUnverified)
+		}
+	}
+	return t, err
+}
+
+func (t *transport) send(ctx context.Context, node *node, req request) (*response, error) {
+	if !isEncrypted(node.url) {
+		if err := t.admitPlaintext(ctx, node); err != nil {
+			return nil, err
+		}
+		return t.exchange(ctx, node, req, credentials{})
 	}
 	used := t.credentials.get(ctx)
 	resp, err := t.exchange(ctx, node, req, used)
@@ -79,55 +132,105 @@ func (t *transport) send(ctx context.Context, node string, req request) (*respon
 	return t.exchange(ctx, node, req, current)
 }
 
-// roundTripper returns connections that were verified with this trust, so that a key never reaches another cluster.
-func (t *transport) roundTripper(required trust) http.RoundTripper {
-	if t.custom != nil {
-		return t.custom
+// admitPlaintext decides whether to use a node that cannot be verified. With an identity token, the CA file identifies
+// the cluster, and a lock from any other would exclude nobody. Without a token, the file may be meant for a proxy.
+func (t *transport) admitPlaintext(ctx context.Context, node *node) error {
+	switch {
+	case !t.expectsTLS:
+	case t.credentials.get(ctx).isToken:
+		return errUnverified
+	case !t.hasWarned.Swap(true):
+		t.credentials.logf("holdfast: %s is not verified: the CA file applies only to https:// URLs", node.url)
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.pool != nil && t.poolTrust == required {
-		return t.pool
-	}
-	if t.pool != nil {
-		go t.pool.CloseIdleConnections() // Closing a TLS connection can block.
-	}
-	t.poolTrust, t.pool = required, &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
-		DialTLSContext:      required.dialTLS,
-		MaxIdleConnsPerHost: 32,
-		IdleConnTimeout:     time.Minute,
-	}
-	return t.pool
+	return nil
 }
 
-func (t *transport) closeIdleConnections() {
-	t.mu.Lock()
-	pool := t.pool
-	t.mu.Unlock()
-	if pool != nil {
-		pool.CloseIdleConnections()
+// discardConnections is called when a request that was sent at this time has had no response.
+func (t *transport) discardConnections(node *node, sentAt time.Time) {
+	node.discardConnections(sentAt)
+	if pool, ok := t.custom.(interface{ CloseIdleConnections() }); ok {
+		go pool.CloseIdleConnections()
 	}
 }
 
-func (t *transport) exchange(ctx context.Context, node string, req request, c credentials) (*response, error) {
-	message, err := req.encode(ctx, node, c.key)
+func (t *transport) exchange(ctx context.Context, node *node, req request, c credentials) (*response, error) {
+	if req.isStream {
+		return t.openStream(ctx, node, req, c)
+	}
+	raw, err := t.roundTrip(ctx, node, req, c)
 	if err != nil {
 		return nil, err
 	}
-	raw, err := t.roundTripper(c.trust).RoundTrip(message)
+	return decode(raw)
+}
+
+// openStream returns a response whose events outlive ctx.
+func (t *transport) openStream(ctx context.Context, node *node, req request, c credentials) (resp *response, err error) {
+	streamCtx, cancel := context.WithCancel(detached{ctx})
+	opened := make(chan struct{})
+	go func() {
+		select {
+		case <-opened:
+		case <-ctx.Done():
+			if !isClosed(opened) {
+				cancel()
+			}
+		}
+	}()
+	defer func() {
+		if close(opened); err != nil || resp.events == nil {
+			cancel()
+		}
+	}()
+	raw, err := t.roundTrip(streamCtx, node, req, c)
 	if err != nil {
 		return nil, err
 	}
+	if raw.StatusCode != http.StatusOK || !strings.HasPrefix(raw.Header.Get("Content-Type"), "text/event-stream") {
+		return decode(raw)
+	}
+	events, err := openEventStream(streamCtx, cancel, raw.Body)
+	if err != nil {
+		return nil, err
+	}
+	return &response{status: raw.StatusCode, events: events}, nil
+}
+
+func (t *transport) roundTrip(ctx context.Context, node *node, req request, c credentials) (*http.Response, error) {
+	message, err := req.encode(ctx, node.url, c.key)
+	if err != nil {
+		return nil, err
+	}
+	pool := t.custom
+	if pool == nil {
+		pool = node.connections(c.trust)
+	}
+	raw, err := pool.RoundTrip(message)
+	// A proxy's error page has no version, and says nothing about the node.
+	if err == nil && apiVersion(raw) > 0 {
+		node.api.Store(apiVersion(raw))
+	}
+	return raw, err
+}
+
+func apiVersion(raw *http.Response) int32 {
+	version, _ := strconv.ParseInt(raw.Header.Get("Holdfast-Api"), 10, 32)
+	return int32(version)
+}
+
+func decode(raw *http.Response) (*response, error) {
 	defer raw.Body.Close()
 	content, err := io.ReadAll(io.LimitReader(raw.Body, maxResponseBytes))
 	if err != nil {
 		return nil, err
 	}
-	resp := &response{status: raw.StatusCode}
+	resp := &response{}
 	if json.Unmarshal(content, resp) != nil {
-		return &response{status: raw.StatusCode}, nil
+		resp = &response{}
 	}
+	seconds, _ := strconv.ParseUint(raw.Header.Get("Retry-After"), 10, 16)
+	resp.retryAfter = earliest(time.Duration(seconds)*time.Second, maxRetryAfter)
+	resp.status, resp.api = raw.StatusCode, apiVersion(raw)
 	return resp, nil
 }
 

@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"holdfast/internal/memory"
 )
 
 // A stubTransport is a transport with a manual clock. Its node records the keys that it receives.
@@ -18,7 +22,7 @@ type stubTransport struct {
 	clock    atomic.Int64
 	source   func() (string, error)
 	loads    atomic.Int32
-	warnings int
+	warnings atomic.Int32
 	status   func(key string) int // 0 means that the node is down.
 	received []string
 }
@@ -27,7 +31,7 @@ func newStubTransport(t *testing.T, key string) *stubTransport {
 	clearEnvironment(t)
 	s := &stubTransport{t: t, source: constant(key), status: func(string) int { return http.StatusOK }}
 	client, err := New(Config{
-		Nodes: []string{"https://node"}, Transport: s, Logf: func(string, ...any) { s.warnings++ },
+		Nodes: []string{"https://node"}, Transport: s,
 		KeyFunc: func() (string, error) { s.loads.Add(1); return s.source() },
 	})
 	wantError(t, err, nil)
@@ -35,6 +39,7 @@ func newStubTransport(t *testing.T, key string) *stubTransport {
 	s.transport = client.cluster.transport
 	s.credentials.now = func() time.Duration { return time.Duration(s.clock.Load()) }
 	s.credentials.maxDelay = timeout
+	s.credentials.logf = func(string, ...any) { s.warnings.Add(1) }
 	return s
 }
 
@@ -53,7 +58,7 @@ func (s *stubTransport) sendAt(now time.Duration) (status int, err error) {
 	s.clock.Store(int64(now))
 	ctx, cancel := context.WithTimeout(background, timeout)
 	defer cancel()
-	resp, err := s.send(ctx, "https://node", request{})
+	resp, err := s.send(ctx, &node{url: "https://node"}, request{})
 	if err != nil {
 		return 0, err
 	}
@@ -75,10 +80,10 @@ func (s *stubTransport) wantReceived(want ...string) {
 }
 
 func TestIdentityTokenIsReloadedAfter5SecondsAndAnAccessKeyIsNot(t *testing.T) {
-	for old, want := range map[string]string{token: "eyJ.new.token", otherKey: otherKey} {
+	for old, want := range map[string]string{token: "e30.new.token", otherKey: otherKey} {
 		s := newStubTransport(t, old)
 		s.wantStatusAt(0, http.StatusOK)
-		s.source = constant("eyJ.new.token")
+		s.source = constant("e30.new.token")
 		s.wantStatusAt(5*time.Second-1, http.StatusOK)
 		s.wantStatusAt(5*time.Second, http.StatusOK)
 		s.wantReceived(old, old, want)
@@ -96,10 +101,10 @@ func TestRejectedRequestIsResentOnlyIfTheKeyHasChanged(t *testing.T) {
 
 func TestRejectedRequestIsResentOnceIfEveryReloadReturnsAnotherToken(t *testing.T) {
 	s := newStubTransport(t, token)
-	s.source = func() (string, error) { return fmt.Sprint("eyJ.token.", s.loads.Load()), nil }
+	s.source = func() (string, error) { return fmt.Sprint("e30.token.", s.loads.Load()), nil }
 	s.status = func(string) int { return http.StatusUnauthorized }
 	s.wantStatusAt(0, http.StatusUnauthorized)
-	s.wantReceived("eyJ.token.1", "eyJ.token.2")
+	s.wantReceived("e30.token.1", "e30.token.2")
 }
 
 func TestRejectionIsRetryableWhileTheKeyCannotBeReloaded(t *testing.T) {
@@ -111,8 +116,8 @@ func TestRejectionIsRetryableWhileTheKeyCannotBeReloaded(t *testing.T) {
 		_, err := s.sendAt(0)
 		wantError(t, err, missing)
 	}
-	if s.warnings != 1 {
-		t.Fatalf("got %d warnings, want 1", s.warnings)
+	if got := s.warnings.Load(); got != 1 {
+		t.Fatalf("got %d warnings, want 1", got)
 	}
 }
 
@@ -127,7 +132,7 @@ func TestBlockedKeyFuncIsCalledOnceAndDoesNotBlockRequests(t *testing.T) {
 	s.status = func(string) int { return http.StatusUnauthorized }
 	ctx, cancel := context.WithTimeout(background, time.Millisecond)
 	defer cancel()
-	_, err := s.send(ctx, "https://node", request{})
+	_, err := s.send(ctx, &node{url: "https://node"}, request{})
 	wantError(t, err, context.DeadlineExceeded)
 
 	close(unblock)
@@ -151,15 +156,49 @@ func TestConnectionFailuresReloadTheCredentialsAtMostOncePerSecond(t *testing.T)
 
 func TestIdentityTokenIsNotSentOverPlainHTTP(t *testing.T) {
 	s := newStubTransport(t, token)
-	_, err := s.send(background, "http://node", request{})
+	_, err := s.send(background, &node{url: "http://node"}, request{})
 	wantError(t, err, nil)
 	s.wantReceived("")
 }
 
 func TestConnectionsAreReplacedForANewPinButNotForANewToken(t *testing.T) {
-	transport := &transport{}
-	first := transport.roundTripper(trust{isToken: true})
-	if transport.roundTripper(trust{isToken: true}) != first || transport.roundTripper(trust{keyPin: "ab"}) == first {
+	n := &node{}
+	first := n.connections(trust{isToken: true})
+	if n.connections(trust{isToken: true}) != first || n.connections(trust{keyPin: "ab"}) == first {
 		t.Fatal("connections must be shared exactly when they are verified in the same way")
+	}
+}
+
+func TestPlaintextNodeIsRejectedWithATokenAndACAFile(t *testing.T) {
+	clearEnvironment(t)
+	t.Setenv("HOLDFAST_KEY", token)
+	_, err := New(Config{Nodes: []string{"http://a"}, CAFile: systemCA})
+	wantError(t, err, errUnverified)
+
+	mixed := must(newTransport(Config{Nodes: []string{"http://a", "https://b"}, CAFile: systemCA}))
+	mixed.custom = &memory.Server{}
+	_, err = mixed.send(background, &node{url: "http://a"}, request{path: "/v1/lock"})
+	wantError(t, err, errUnverified)
+}
+
+func TestPlaintextNodeIsUsedWithAWarningUntilTheKeyFileHasAToken(t *testing.T) {
+	clearEnvironment(t)
+	file := filepath.Join(t.TempDir(), "key")
+	t.Setenv("HOLDFAST_KEY_FILE", file)
+	transport := must(newTransport(Config{Nodes: []string{"http://a"}, CAFile: systemCA}))
+	var now time.Duration
+	var warnings []string
+	transport.credentials.now, transport.credentials.maxDelay = func() time.Duration { return now }, timeout
+	transport.credentials.logf = func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }
+	for _, step := range []struct {
+		key  string
+		want error
+	}{{"", nil}, {otherKey, nil}, {token, errUnverified}} {
+		wantError(t, os.WriteFile(file, []byte(step.key), 0o600), nil)
+		now += tokenMaxAge
+		wantError(t, transport.admitPlaintext(background, &node{url: "http://a"}), step.want)
+	}
+	if len(warnings) != 1 || !strings.Contains(warnings[0], "http://a is not verified") {
+		t.Fatalf("got warnings %q", warnings)
 	}
 }

@@ -12,8 +12,9 @@ import (
 	"holdfast/internal/memory"
 )
 
-// A Cluster serves real clients without a network. It has queues, tokens, shared locks, semaphores and
-// [holdfast.WithAtLeast]. It does not validate requests, and it ignores [holdfast.WithLockDelay].
+// A Cluster serves real clients without a network. It has queues, tokens, shared locks, semaphores, minimum and
+// maximum holds, deadlock detection and events. It does not validate requests, and it ignores [holdfast.WithLockDelay].
+// A lock that was lost by [holdfast.WithProgress] stays taken until it is released.
 //
 // The zero value is ready to use.
 type Cluster struct {

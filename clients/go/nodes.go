@@ -1,0 +1,230 @@
+package holdfast
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	addressesMaxAge = 30 * time.Second
+	lookupTimeout   = 10 * time.Second
+)
+
+// A node is one address of one URL, with its own connections.
+type node struct {
+	url     string
+	address string       // The IP address to dial. Empty unless the URL's host name has several.
+	api     atomic.Int32 // The API version in the latest response, or 0 before the first.
+
+	mu          sync.Mutex
+	pool        *http.Transport
+	poolTrust   trust // How the connections of the pool were verified.
+	discardedAt time.Time
+}
+
+func (n *node) String() string {
+	if n.address == "" {
+		return n.url
+	}
+	return n.url + " at " + n.address
+}
+
+// connections returns a pool that was verified with this trust, so that a key never reaches another cluster.
+func (n *node) connections(required trust) *http.Transport {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.pool != nil && n.poolTrust == required {
+		return n.pool
+	}
+	if n.pool != nil {
+		go n.pool.CloseIdleConnections() // Closing a TLS connection can block.
+	}
+	n.poolTrust, n.pool = required, &http.Transport{
+		DialContext: n.dial,
+		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			host, _, _ := net.SplitHostPort(address)
+			return required.dialTLS(ctx, network, n.target(address), host)
+		},
+		MaxIdleConnsPerHost: maxConcurrentCalls,
+		IdleConnTimeout:     time.Minute,
+	}
+	return n.pool
+}
+
+func (n *node) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, n.target(address))
+}
+
+func (n *node) target(address string) string {
+	if n.address == "" {
+		return address
+	}
+	_, port, _ := net.SplitHostPort(address)
+	return net.JoinHostPort(n.address, port)
+}
+
+// discardConnections makes later requests open new connections, because a firewall or load balancer that has dropped
+// one connection has probably dropped the idle ones too. Connections that were opened after an earlier call, and after
+// the unanswered request was sent, are not suspect.
+func (n *node) discardConnections(sentAt time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.pool != nil && !sentAt.Before(n.discardedAt) {
+		go n.pool.CloseIdleConnections()
+		n.pool, n.discardedAt = nil, time.Now()
+	}
+}
+
+func (n *node) closeIdleConnections() {
+	n.mu.Lock()
+	pool := n.pool
+	n.mu.Unlock()
+	if pool != nil {
+		pool.CloseIdleConnections()
+	}
+}
+
+// A nodeList holds the nodes of the cluster, and the one that receives each request first.
+//
+// Host names are resolved in the background, so that no request waits for DNS on behalf of another node.
+type nodeList struct {
+	lookup func(ctx context.Context, host string) ([]string, error) // Nil if Config.Transport selects the addresses.
+	now    clock
+
+	mu        sync.Mutex
+	groups    []*nodeGroup
+	preferred *node
+	changed   chan struct{} // Closed when preferred changes.
+}
+
+// A nodeGroup is the nodes of one URL.
+type nodeGroup struct {
+	url, host   string
+	nodes       []*node
+	resolvedAt  time.Duration
+	isResolving bool
+}
+
+func newNodeList(urls []string, now clock) *nodeList {
+	list := &nodeList{now: now, changed: make(chan struct{})}
+	for _, base := range urls {
+		parsed, _ := url.Parse(base) // Config.normalize has validated it.
+		group := &nodeGroup{url: base, host: parsed.Hostname(), nodes: []*node{{url: base}}, resolvedAt: -forever}
+		list.groups = append(list.groups, group)
+	}
+	list.preferred = list.groups[0].nodes[0]
+	return list
+}
+
+func (l *nodeList) all() (nodes []*node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, group := range l.groups {
+		nodes = append(nodes, group.nodes...)
+	}
+	return nodes
+}
+
+// after returns the node to try after n, and the number of nodes.
+func (l *nodeList) after(n *node) (next *node, count int) {
+	nodes := l.all()
+	for i := range nodes {
+		if nodes[i] == n {
+			return nodes[(i+1)%len(nodes)], len(nodes)
+		}
+	}
+	return nodes[0], len(nodes)
+}
+
+func (l *nodeList) preference() (preferred *node, changed <-chan struct{}) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.preferred, l.changed
+}
+
+// failOver prefers the node that has responded, unless another call has already left the failed node.
+func (l *nodeList) failOver(from, to *node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, group := range l.groups {
+		if l.preferred == from && from != to && group.find(to.address) == to {
+			l.preferLocked(to)
+		}
+	}
+}
+
+func (l *nodeList) preferLocked(n *node) {
+	close(l.changed)
+	l.preferred, l.changed = n, make(chan struct{})
+}
+
+// refresh starts to resolve the host names whose addresses are older than maxAge.
+func (l *nodeList) refresh(maxAge time.Duration) {
+	if l.lookup == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.now()
+	for _, group := range l.groups {
+		if !group.isResolving && now-group.resolvedAt >= maxAge {
+			group.isResolving = true
+			go l.resolve(group)
+		}
+	}
+}
+
+func (l *nodeList) resolve(group *nodeGroup) {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	addresses, err := l.lookup(ctx, group.host)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	group.resolvedAt, group.isResolving = l.now(), false
+	if err != nil || len(addresses) == 0 {
+		return // The known addresses may still work.
+	}
+	if isOneHost(addresses) && group.find("") != nil {
+		return
+	}
+	previous := *group
+	group.nodes = nil
+	for _, address := range addresses {
+		n := previous.find(address)
+		if n == nil {
+			n = &node{url: group.url, address: address}
+		}
+		if group.find(address) == nil {
+			group.nodes = append(group.nodes, n)
+		}
+	}
+	for _, n := range previous.nodes {
+		if group.find(n.address) == nil {
+			go n.closeIdleConnections()
+			if n == l.preferred {
+				l.preferLocked(group.nodes[0])
+			}
+		}
+	}
+}
+
+// isOneHost reports whether there is at most one address per IP version, as for localhost. Dialing the name tries both.
+func isOneHost(addresses []string) bool {
+	return len(addresses) == 1 ||
+		(len(addresses) == 2 && strings.Contains(addresses[0], ":") != strings.Contains(addresses[1], ":"))
+}
+
+func (g *nodeGroup) find(address string) *node {
+	for _, n := range g.nodes {
+		if n.address == address {
+			return n
+		}
+	}
+	return nil
+}

@@ -1,0 +1,104 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+type connectionKey struct{}
+
+// serveHolders starts a node that responds unless isSilent, given the number of the connection, returns true.
+func serveHolders(t *testing.T, isSilent func(connection int32) bool) *httptest.Server {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isSilent(r.Context().Value(connectionKey{}).(int32)) {
+			<-r.Context().Done()
+		}
+		fmt.Fprint(w, `{"holders": []}`)
+	}))
+	var connections atomic.Int32
+	server.Config.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
+		return context.WithValue(ctx, connectionKey{}, connections.Add(1))
+	}
+	server.Start()
+	t.Cleanup(server.Close)
+	return server
+}
+
+func TestRequestAfterSilenceUsesANewConnection(t *testing.T) {
+	clearEnvironment(t)
+	const idle = 16
+	var arrived sync.WaitGroup
+	arrived.Add(idle)
+	var isDead atomic.Bool
+	var wasted atomic.Int32
+	server := serveHolders(t, func(connection int32) bool {
+		if !isDead.Load() {
+			arrived.Done()
+			arrived.Wait()
+			return false
+		}
+		return connection <= idle && wasted.Add(1) > 0
+	})
+	client := must(New(Config{Nodes: []string{server.URL}, Logf: func(string, ...any) {}}))
+	read := func(timeout time.Duration) {
+		must(client.cluster.newCall(request{path: "/v1/lock", succeeded: hasHolders}, timeout, forever).do(background))
+	}
+	var readers sync.WaitGroup
+	for i := 0; i < idle; i++ {
+		readers.Add(1)
+		go func() { defer readers.Done(); read(time.Hour) }()
+	}
+	readers.Wait()
+	isDead.Store(true)
+	read(minHedgeDelay)
+	if got := wasted.Load(); got > 1 {
+		t.Fatalf("the client tried %d dead connections", got)
+	}
+}
+
+func TestAddressOfAHostNameIsDialedAsItsOwnNode(t *testing.T) {
+	clearEnvironment(t)
+	_, port, _ := net.SplitHostPort(serveHolders(t, func(int32) bool { return false }).Listener.Addr().String())
+	client := must(New(Config{Nodes: []string{"http://locks.invalid:" + port}}))
+	client.cluster.nodes.lookup = func(context.Context, string) ([]string, error) {
+		return []string{"127.0.0.1", "127.0.0.1"}, nil
+	}
+	client.cluster.nodes.resolve(client.cluster.nodes.groups[0])
+	_, err := client.Holders(background, "x")
+	wantError(t, err, nil)
+}
+
+func TestNodesFollowDNSAndSurviveAFailedLookup(t *testing.T) {
+	list := newNodeList([]string{"http://locks"}, leaseClock)
+	resolve := func(want string, addresses ...string) {
+		t.Helper()
+		list.lookup = func(context.Context, string) ([]string, error) {
+			if addresses == nil {
+				return nil, errors.New("no such host")
+			}
+			return addresses, nil
+		}
+		list.resolve(list.groups[0])
+		preferred, _ := list.preference()
+		var got []string
+		for _, n := range append(list.all(), preferred) {
+			got = append(got, n.address)
+		}
+		if fmt.Sprint(got) != want {
+			t.Fatalf("the addresses and the preferred one are %v, want %s", got, want)
+		}
+	}
+	resolve("[ ]", "::1", "127.0.0.1")
+	resolve("[a b a]", "a", "b")
+	resolve("[c b a a]", "c", "b", "a")
+	resolve("[c b a a]")
+	resolve("[b c b]", "b", "c")
+}

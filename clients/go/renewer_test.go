@@ -1,0 +1,155 @@
+package holdfast
+
+import (
+	"fmt"
+	"net/http"
+	"sync"
+	"testing"
+	"time"
+)
+
+// hold acquires locks whose renewal is due after 20 minutes.
+func (h *harness) hold(count int) []*Lock {
+	locks := make([]*Lock, count)
+	for i := range locks {
+		locks[i] = h.acquire(fmt.Sprint("lock-", i), WithTTL(time.Hour), WithWait(0))
+	}
+	return locks
+}
+
+func (h *harness) awaitRenewals(locks []*Lock) {
+	h.t.Helper()
+	for _, lock := range locks {
+		h.eventually("the lock is renewed", func() bool { return lock.Remaining() == 54*time.Minute })
+	}
+}
+
+func TestThousandLocksAreRenewedInAFewRequests(t *testing.T) {
+	h := newHarness(t)
+	locks := h.hold(2*maxBatchSize + 2)
+	for round := time.Duration(1); round <= 2; round++ {
+		h.setClock(round * 20 * time.Minute)
+		h.awaitRenewals(locks)
+	}
+	if requests := h.count("/renew"); requests > len(locks)/10 {
+		t.Fatalf("%d locks needed %d requests", len(locks), requests)
+	}
+}
+
+func TestSessionThatIsHalfwayToItsRenewalJoinsTheBatch(t *testing.T) {
+	h := newHarness(t)
+	locks := h.hold(1)
+	h.setClock(10 * time.Minute)
+	locks = append(locks, h.acquire("later", WithTTL(time.Hour), WithWait(0)))
+	h.setClock(20 * time.Minute)
+	h.awaitRenewals(locks)
+}
+
+func TestExpiredSessionInABatchEndsOnlyItsOwnLock(t *testing.T) {
+	h := newHarness(t)
+	locks := h.hold(3)
+	h.server.Expire("lock-0")
+	h.server.Revoke("lock-1", 24*time.Hour, "ann", "")
+	h.setClock(20 * time.Minute)
+	receive(t, locks[0].Context().Done())
+	wantLoss(t, locks[0].Err(), ReasonSessionEnded)
+	receive(t, locks[1].Revoked())
+	h.awaitRenewals(locks[1:])
+}
+
+func TestBatchIsRenewedAlthoughTheFirstNodeFails(t *testing.T) {
+	noLeader := `{"type": "/problems/no-leader", "status": 503}`
+	for name, inject := range map[string]fault{
+		"frozen":          frozen,
+		"missing results": responding(200, `{"results": []}`),
+		"no leader":       responding(200, `{"results": [`+noLeader+`,`+noLeader+`]}`),
+	} {
+		inject := inject
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			locks := h.hold(2)
+			h.prefer(0)
+			h.inject("a", inject)
+			h.setClock(20 * time.Minute)
+			h.awaitRenewals(locks)
+			if singles := h.count("/renew") - h.count("/renew-many"); singles > 0 {
+				t.Fatalf("the failure caused %d single renewals", singles)
+			}
+		})
+	}
+}
+
+func TestBatchIsSplitIfTheNodeRejectsItsRouteOrSize(t *testing.T) {
+	for name, inject := range map[string]fault{
+		"0.2.0":     withHeader("Holdfast-Api", "3", responding(404, `{"type": "/problems/not-found"}`)),
+		"too large": responding(413, "<html>"),
+	} {
+		inject := inject
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			locks := h.hold(2 * maxConcurrentCalls)
+			h.inject("abc", on("/renew-many", inject))
+			h.setClock(20 * time.Minute)
+			h.awaitRenewals(locks)
+		})
+	}
+}
+
+func TestNodeThatReportsAnOlderAPIGetsNoBatch(t *testing.T) {
+	h := newHarness(t)
+	serve := func(_ *http.Request, serve func() (*http.Response, error)) (*http.Response, error) { return serve() }
+	h.inject("abc", withHeader("Holdfast-Api", "3", serve))
+	locks := h.hold(3)
+	h.setClock(20 * time.Minute)
+	h.awaitRenewals(locks)
+	if h.count("/renew-many") > 0 {
+		t.Fatal("the client sent a batch")
+	}
+}
+
+func TestRejectedKeyEndsEveryLockOfABatch(t *testing.T) {
+	h := newHarness(t)
+	locks := h.hold(2)
+	h.inject("abc", responding(401, `{"type": "/problems/unauthenticated"}`))
+	h.setClock(20 * time.Minute)
+	for _, lock := range locks {
+		receive(t, lock.Context().Done())
+		wantLoss(t, lock.Err(), ReasonSessionEnded)
+	}
+}
+
+func TestBurstOfAcquiresIsLimitedAndDelaysNoRenewal(t *testing.T) {
+	h := newHarness(t)
+	locks := h.hold(1)
+	unblock := make(chan struct{})
+	h.inject("abc", on("/v1/sessions", func(_ *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		<-unblock
+		return serve()
+	}))
+	var waiters sync.WaitGroup
+	for i := 0; i < 1000; i++ {
+		waiters.Add(1)
+		go func() {
+			defer waiters.Done()
+			_, _ = h.Acquire(locks[0].Context(), "lock-0", WithTTL(time.Hour))
+		}()
+	}
+	h.eventually("the limit is reached", func() bool { return len(h.cluster.opens) == maxConcurrentCalls })
+	h.setClock(20 * time.Minute)
+	h.awaitRenewals(locks)
+	locks[0].session.stop(ReasonClosed)
+	waiters.Wait()
+	close(unblock)
+}
+
+func TestClientForgetsReleasedAndAbandonedSessionsAndStopsItsGoroutine(t *testing.T) {
+	h := newHarness(t)
+	h.acquire("lost and never released")
+	wantError(t, h.acquire("released").Release(background), nil)
+	h.setClock(ttl)
+	h.eventually("the renewer stops", func() bool {
+		h.renewer.mu.Lock()
+		defer h.renewer.mu.Unlock()
+		return !h.renewer.isRunning
+	})
+}

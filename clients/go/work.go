@@ -1,0 +1,187 @@
+package holdfast
+
+import (
+	"context"
+	"sort"
+	"sync"
+	"time"
+	"unicode/utf16"
+)
+
+// Work is a function that runs while a lock is held. Its context is canceled when the lock is lost, or when the
+// caller's context ends. Pass that context to nested acquires, so that the cluster can detect a deadlock.
+type Work func(ctx context.Context, lock *Lock) error
+
+// Do acquires the lock, calls work, and releases the lock. If the lock was lost in the meantime, it returns a
+// [*LostError], and otherwise the error of work.
+func (c *Client) Do(ctx context.Context, name string, work Work, options ...Option) error {
+	lock, err := c.Acquire(ctx, name, options...)
+	if err != nil {
+		return err
+	}
+	_, err = lock.run(ctx, work)
+	return err
+}
+
+// DoAll is like [Client.Do] for several locks, which work receives in the order of names. Its context is canceled when
+// any of them is lost.
+//
+// Clients in all languages acquire a set of locks in the same order, so they cannot deadlock. [WithWait] limits the
+// total wait. If one lock cannot be acquired, or is lost during the wait for another, all are released.
+func (c *Client) DoAll(
+	ctx context.Context, names []string, work func(ctx context.Context, locks []*Lock) error, options ...Option,
+) error {
+	held, err := c.acquireAll(ctx, names, options)
+	if err != nil {
+		return err
+	}
+	locks := make([]*Lock, len(names))
+	for i, name := range names {
+		locks[i] = held.find(name)
+	}
+	_, err = held.run(ctx, func(ctx context.Context) error { return work(ctx, locks) })
+	return err
+}
+
+// Lead campaigns for leadership, and calls work when elected. After a loss, it waits for work to return and campaigns
+// again. It returns the result of the first term that ends without a loss.
+func (c *Client) Lead(ctx context.Context, name string, work Work, options ...Option) error {
+	for {
+		lock, err := c.Acquire(ctx, name, options...)
+		if err != nil {
+			return err
+		}
+		if lost, err := lock.run(ctx, work); !lost {
+			return err
+		}
+	}
+}
+
+func (c *Client) acquireAll(ctx context.Context, names []string, options []Option) (held lockSet, err error) {
+	if len(names) == 0 {
+		return nil, invalidRequest("at least one lock name is required")
+	}
+	startedAt := c.cluster.now()
+	for _, name := range inLockOrder(names) {
+		if held.find(name) != nil {
+			continue
+		}
+		claim := c.newClaim(name, options)
+		if claim.wait > 0 {
+			claim.wait = latest(claim.wait-(c.cluster.now()-startedAt), time.Millisecond)
+		}
+		if claim.hasHolding {
+			claim.holding = append(held[:len(held):len(held)], claim.holding...)
+		}
+		waiting, cancel := held.context(ctx)
+		lock, err := c.acquire(waiting, claim)
+		cancel(nil)
+		if err == nil {
+			held = append(held, lock)
+			continue
+		}
+		if lost := held.err(); lost != nil && !isClosed(c.closed) {
+			err = lost
+		}
+		held.release((*Lock).ReleaseNow)
+		return nil, err
+	}
+	return held, nil
+}
+
+// inLockOrder sorts by UTF-16 code units, as the TypeScript client does.
+func inLockOrder(names []string) []string {
+	sorted := append([]string(nil), names...)
+	sort.Slice(sorted, func(i, j int) bool {
+		a, b := utf16.Encode([]rune(sorted[i])), utf16.Encode([]rune(sorted[j]))
+		for k := 0; k < len(a) && k < len(b); k++ {
+			if a[k] != b[k] {
+				return a[k] < b[k]
+			}
+		}
+		return len(a) < len(b)
+	})
+	return sorted
+}
+
+func (l *Lock) run(ctx context.Context, work Work) (lost bool, err error) {
+	return lockSet{l}.run(ctx, func(ctx context.Context) error { return work(ctx, l) })
+}
+
+// A lockSet is the locks under which one function runs.
+type lockSet []*Lock
+
+// enclosingLocks is the context key for the locks of all enclosing calls of Do, DoAll and Lead.
+type enclosingLocks struct{}
+
+// run calls work and releases the locks. It returns the loss, if there was one, and otherwise the error of work.
+func (set lockSet) run(ctx context.Context, work func(context.Context) error) (lost bool, err error) {
+	defer func() {
+		set.release((*Lock).Release)
+		for _, lock := range set {
+			if _, reason := lock.session.status(); reason != ReasonReleased && !lost {
+				lost, err = true, lock.Err()
+			}
+		}
+	}()
+	ctx, cancel := set.context(ctx)
+	defer cancel(nil)
+	if err := set.err(); err != nil {
+		return true, err
+	}
+	return false, work(ctx)
+}
+
+// context returns a copy of ctx that is also canceled when a lock is lost.
+func (set lockSet) context(ctx context.Context) (context.Context, func(error)) {
+	outer, _ := ctx.Value(enclosingLocks{}).(lockSet)
+	all := append(lockSet(nil), set...)
+	for _, lock := range outer {
+		if lock.Err() == nil {
+			all = append(all, lock)
+		}
+	}
+	ctx, cancel := withCancelCause(context.WithValue(ctx, enclosingLocks{}, all))
+	for _, lock := range set {
+		go func(lock *Lock) {
+			select {
+			case <-lock.session.ctx.Done():
+				cancel(lock.Err())
+			case <-ctx.Done():
+			}
+		}(lock)
+	}
+	return &leaseContext{Context: ctx, cancel: cancel, locks: set}, cancel
+}
+
+func (set lockSet) err() error {
+	for _, lock := range set {
+		if err := lock.Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (set lockSet) find(name string) *Lock {
+	for _, lock := range set {
+		if lock.Name() == name {
+			return lock
+		}
+	}
+	return nil
+}
+
+func (set lockSet) release(how func(*Lock, context.Context) error) {
+	var wg sync.WaitGroup
+	for _, lock := range set {
+		wg.Add(1)
+		go func(lock *Lock) {
+			defer wg.Done()
+			if err := how(lock, context.Background()); err != nil {
+				lock.session.logf("holdfast: lock %q is left to expire after its TTL: %v", lock.Name(), err)
+			}
+		}(lock)
+	}
+	wg.Wait()
+}
