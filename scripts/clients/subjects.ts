@@ -34,7 +34,7 @@ export const subjects: ReadonlyArray<Subject> = [
   },
   {
     name: "Go that forgets the working node",
-    program: goAdapter({ file: "failover.go", from: "c.prefer(r.node)", to: "" }),
+    program: goAdapter({ file: "failover.go", from: "c.nodes.failOver(c.origin, r.node)", to: "" }),
     mustFail: { scenario: Faults.frozenNode, message: /kept trying the frozen node/ }
   }
 ]

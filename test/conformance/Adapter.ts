@@ -1,9 +1,12 @@
 /**
  * Drives a lock client in another process. An adapter is a small program that reads commands from standard input,
  * calls its client library, and writes events to standard output, one JSON object per line. It exits when its input
- * closes. The conformance suite and `npm run chaos` use the same adapters.
+ * closes, and ignores commands for a run that is done. The conformance suite and `npm run chaos` use the same adapters.
+ *
+ * If the variable `ADAPTER_BLOCK_LOGS` is set, the library's log handler blocks forever after reporting a `warning`,
+ * unless the language has only one thread.
  */
-import { Effect, Latch } from "effect"
+import { Effect, Latch, type Scope } from "effect"
 import { spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 
@@ -15,12 +18,16 @@ export interface Program {
 
 export interface RunOptions {
   readonly name: string
+  /** Further locks to hold at once. The `granted` event has the token of `name`. */
+  readonly also?: ReadonlyArray<string>
   readonly ttlMs: number
   /** The wait limit. 0 tries the lock once, and an absent value waits indefinitely. */
   readonly waitMs?: number
   readonly shared?: boolean
   readonly permits?: number
   readonly atLeastMs?: number
+  readonly maxHoldMs?: number
+  readonly progressMs?: number
   readonly value?: string
   /** Campaigns again after each loss. The work of such a run ends as soon as the lock is lost. */
   readonly lead?: boolean
@@ -28,22 +35,38 @@ export interface RunOptions {
 
 /** `id` identifies a client or a run. Each event carries the `id` of the command that caused it. */
 export type Command =
-  /** Creates a client, and reports `opened`. */
+  /** Creates a client, and reports `opened`, or `failed` if the library rejects the configuration. */
   | { readonly op: "open"; readonly id: number; readonly nodes: ReadonlyArray<string> }
   /** Closes the client, and reports `closed`. */
   | { readonly op: "close"; readonly id: number }
   /** Reports the `leader` of an election. */
   | { readonly op: "leader"; readonly id: number; readonly name: string }
+  /** Checks a fencing token, and reports `verified`. */
+  | { readonly op: "verify"; readonly id: number; readonly name: string; readonly token: number }
+  /** Reports the `memory` of the process. */
+  | { readonly op: "memory"; readonly id: number }
+  /** Reports the `leader` of an election and each change, until `cancel`. Then reports `done`. */
+  | { readonly op: "observe"; readonly id: number; readonly client: number; readonly name: string }
+  /** Reports each `change` of a lock, until `cancel`. Then reports `done`. */
+  | { readonly op: "watch"; readonly id: number; readonly client: number; readonly prefix: string }
   /** Acquires a lock, reports `granted`, works until `finish` (even after a loss), releases, and reports `done`. */
   | { readonly op: "run"; readonly id: number; readonly client: number } & RunOptions
-  /** `check` reports `checked`; `finish` ends the work; `cancel` ends the wait. */
-  | { readonly op: "check" | "finish" | "cancel"; readonly id: number }
+  /** Acquires and releases another lock inside the work of a run, without a wait limit, and reports `nested`. */
+  | { readonly op: "nest"; readonly id: number; readonly name: string }
+  /** `check` reports `checked`; `beat` reports progress; `finish` ends the work; `cancel` ends the wait. */
+  | { readonly op: "check" | "beat" | "finish" | "cancel"; readonly id: number }
 
 export type Event =
   | { readonly event: "opened" }
   | { readonly event: "closed" }
   | { readonly event: "leader"; readonly value: string | null }
-  /** Replaces the `leader` event if the request failed. */
+  | { readonly event: "verified"; readonly valid: boolean }
+  /** The size of the live heap after a full collection. Only differences are meaningful. */
+  | { readonly event: "memory"; readonly bytes: number }
+  | { readonly event: "change"; readonly type: string; readonly name: string | null }
+  /** A warning of the library. Its `id` is 0. */
+  | { readonly event: "warning"; readonly message: string }
+  /** Replaces the `opened`, `leader` or `verified` event if the command failed. */
   | { readonly event: "failed" }
   /** Optional, before `granted`: the session of the run, for clients whose lock owner is derived from it. */
   | { readonly event: "session"; readonly session: string }
@@ -51,6 +74,7 @@ export type Event =
   | { readonly event: "checked"; readonly held: boolean }
   | { readonly event: "notice"; readonly by: string }
   | { readonly event: "lost"; readonly reason: string }
+  | { readonly event: "nested"; readonly error: string | null }
   /** `error` is a problem type such as `lock-held`, or `lock-lost`, `cancelled`, `closed` or `unavailable`. */
   | { readonly event: "done"; readonly error: string | null }
 
@@ -110,11 +134,21 @@ export interface Run {
   readonly finish: Effect.Effect<string | null>
   /** Ends the wait, and returns the error of the run. */
   readonly cancel: Effect.Effect<string | null>
+  /** Ends the wait or the work, whichever is in progress, and returns the error of the run. */
+  readonly abort: Effect.Effect<string | null>
+  readonly beat: Effect.Effect<void>
+  /** Starts a nested acquire. `events` receives `nested` when that has ended. */
+  readonly nest: (name: string) => Effect.Effect<void>
 }
 
 export interface Client {
   readonly run: (options: RunOptions) => Effect.Effect<Run>
   readonly leader: (name: string) => Effect.Effect<string | null>
+  readonly verify: (name: string, token: number) => Effect.Effect<boolean>
+  readonly memory: Effect.Effect<number>
+  /** The stream ends when the scope closes. */
+  readonly observe: (name: string) => Effect.Effect<Inbox, never, Scope.Scope>
+  readonly watch: (prefix: string) => Effect.Effect<Inbox, never, Scope.Scope>
   /** Starts to close the client. `events` receives `closed` when the call returns. */
   readonly close: Effect.Effect<void>
   readonly events: Inbox
@@ -122,7 +156,11 @@ export interface Client {
 
 export interface Adapter {
   readonly open: (nodes: ReadonlyArray<string>) => Effect.Effect<Client>
+  /** Returns null if the library rejects the configuration. */
+  readonly tryOpen: (nodes: ReadonlyArray<string>) => Effect.Effect<Client | null>
   readonly signal: (signal: NodeJS.Signals) => Effect.Effect<void>
+  /** Receives the warnings of all clients. */
+  readonly events: Inbox
 }
 
 /** Starts an adapter, which is killed when the scope closes. Its standard error is passed through. */
@@ -137,7 +175,8 @@ export const start = Effect.fnUntraced(function*({ args, command, env }: Program
   const exited = Latch.makeUnsafe(false)
   child.on("close", () => exited.openUnsafe())
   child.stdin.on("error", () => {})
-  const inboxes = new Map<number, Inbox>()
+  const events = new Inbox(exited.await)
+  const inboxes = new Map<number, Inbox>([[0, events]])
   createInterface(child.stdout).on("line", (line) => {
     const { id, ...event }: Event & { readonly id: number } = JSON.parse(line)
     inboxes.get(id)?.add(event)
@@ -147,13 +186,18 @@ export const start = Effect.fnUntraced(function*({ args, command, env }: Program
   const channel: Channel = {
     send: (command) => Effect.sync(() => void child.stdin.write(`${JSON.stringify(command)}\n`)),
     register: () => {
-      const events = new Inbox(exited.await)
-      inboxes.set(++lastId, events)
-      return { id: lastId, events }
+      inboxes.set(++lastId, new Inbox(exited.await))
+      return { id: lastId, events: inboxes.get(lastId)! }
     }
   }
   const adapter: Adapter = {
-    open: (nodes) => open(channel, nodes),
+    events,
+    open: (nodes) =>
+      Effect.flatMap(
+        open(channel, nodes),
+        (client) => client === null ? Effect.die(new Error(`cannot open ${nodes.join()}`)) : Effect.succeed(client)
+      ),
+    tryOpen: (nodes) => open(channel, nodes),
     signal: (signal) => Effect.sync(() => void child.kill(signal))
   }
   return adapter
@@ -164,32 +208,47 @@ interface Channel {
   readonly register: () => { readonly id: number; readonly events: Inbox }
 }
 
-const open = Effect.fnUntraced(function*(channel: Channel, nodes: ReadonlyArray<string>): Effect.fn.Return<Client> {
+const open = Effect.fnUntraced(function*(channel: Channel, nodes: ReadonlyArray<string>) {
   const { events, id } = channel.register()
   yield* channel.send({ op: "open", id, nodes })
-  yield* events.next("opened")
-  return {
+  if ((yield* events.next("opened", "failed")).event === "failed") return null
+  const query = <K extends Kind>(command: Command, kind: K) =>
+    Effect.andThen(channel.send(command), events.next<Kind>(kind, "failed")).pipe(
+      Effect.repeat({ while: ({ event }) => event === "failed", times: 5 }),
+      Effect.flatMap((result) =>
+        result.event === kind ? Effect.succeed(result as EventOf<K>) : Effect.die(new Error(`${command.op} failed`))
+      )
+    )
+  const stream = Effect.fnUntraced(function*(command: (id: number) => Command) {
+    const opened = channel.register()
+    yield* Effect.acquireRelease(channel.send(command(opened.id)), () => channel.send({ op: "cancel", id: opened.id }))
+    return opened.events
+  })
+  const client: Client = {
     events,
     run: (options) => run(channel, id, options),
-    leader: (name) =>
-      Effect.andThen(channel.send({ op: "leader", id, name }), events.next("leader", "failed")).pipe(
-        Effect.repeat({ while: ({ event }) => event === "failed", times: 5 }),
-        Effect.flatMap((result) =>
-          result.event === "leader" ? Effect.succeed(result.value) : Effect.die(new Error("cannot read the leader"))
-        )
-      ),
+    leader: (name) => Effect.map(query({ op: "leader", id, name }, "leader"), ({ value }) => value),
+    verify: (name, token) => Effect.map(query({ op: "verify", id, name, token }, "verified"), ({ valid }) => valid),
+    memory: Effect.map(query({ op: "memory", id }, "memory"), ({ bytes }) => bytes),
+    observe: (name) => stream((streamId) => ({ op: "observe", id: streamId, client: id, name })),
+    watch: (prefix) => stream((streamId) => ({ op: "watch", id: streamId, client: id, prefix })),
     close: channel.send({ op: "close", id })
   }
+  return client
 })
 
 const run = Effect.fnUntraced(function*(channel: Channel, client: number, options: RunOptions): Effect.fn.Return<Run> {
   const { events, id } = channel.register()
   yield* channel.send({ op: "run", id, client, ...options })
   const outcome = Effect.map(events.next("done"), ({ error }) => error)
+  const finish = Effect.andThen(channel.send({ op: "finish", id }), outcome)
   return {
     events,
     isHeld: Effect.andThen(channel.send({ op: "check", id }), Effect.map(events.next("checked"), ({ held }) => held)),
-    finish: Effect.andThen(channel.send({ op: "finish", id }), outcome),
-    cancel: Effect.andThen(channel.send({ op: "cancel", id }), outcome)
+    finish,
+    cancel: Effect.andThen(channel.send({ op: "cancel", id }), outcome),
+    abort: Effect.andThen(channel.send({ op: "cancel", id }), finish),
+    beat: channel.send({ op: "beat", id }),
+    nest: (name) => channel.send({ op: "nest", id, name })
   }
 })

@@ -29,7 +29,7 @@ export type Cluster = Effect.Success<typeof make>
 
 export const urlOf = (port: number): string => `https://127.0.0.1:${port}`
 
-const may = ["acquire:app/*", "acquire:invoices"]
+const may = ["acquire:app/*", "acquire:invoices", "acquire:elections/*"]
 
 const startNodes = Effect.gen(function*() {
   const directory = yield* tempDir
@@ -80,6 +80,8 @@ export const make = Effect.gen(function*() {
     nodes: byRole,
     urls: () => byRole().map(({ httpPort }) => urlOf(httpPort)),
     refreshRoles: Effect.map(settled(nodes), (current) => void (roles = current)),
+    /** Starts the nodes that were killed. */
+    restart: Effect.suspend(() => Effect.forEach(nodes.filter((node) => !node.isRunning()), ({ start }) => start)),
     send,
     inspect,
     waitFor,
@@ -92,7 +94,8 @@ export const make = Effect.gen(function*() {
       ),
     free: (name: string, withinMs: number) => send("POST", "/v1/locks/free", { name, withinMs }),
     /** Creates a key, and its account if necessary. */
-    createKey: (account: string) => send<{ id: string; key: string }>("POST", "/access/keys", { account, may }),
+    createKey: (account: string, limits?: { readonly locks: number }) =>
+      send<{ id: string; key: string }>("POST", "/access/keys", { account, may, limits }),
     /** Maps identity tokens whose subject is the account's name to the account. */
     mapIdentity: (account: string) =>
       send("PUT", "/access/accounts", {

@@ -7,14 +7,17 @@ import { writeFileSync } from "node:fs"
 import * as Proxy from "./Proxy.ts"
 import {
   attempt,
+  avoidsNode,
   enqueue,
   failure,
   finish,
   granted,
   handOver,
   hold,
+  isRenewed,
   lossReason,
   rejectsImpostor,
+  renewedTtlMs,
   type Scenario,
   shortTtlMs
 } from "./Scenario.ts"
@@ -32,6 +35,23 @@ export const partition: Scenario = {
     assert.equal(yield* lossReason(unchecked), "expired")
     const { outcome } = yield* attempt(client, { name: `${name}/free`, waitMs: 100 })
     assert.deepEqual(outcome, { event: "done", error: "unavailable" })
+  })
+}
+
+export const blockedLog: Scenario = {
+  title: "blocked log handler: the client still renews its locks and reports a loss",
+  run: Effect.fnUntraced(function*({ account, cluster, name, spawn }) {
+    const adapter = yield* spawn({ HOLDFAST_KEY_FILE: account.keyFile, ADAPTER_BLOCK_LOGS: "1" })
+    const healthy = yield* hold(yield* adapter.open(cluster.urls()), { name, ttlMs: renewedTtlMs })
+    const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
+    const client = yield* adapter.open([proxy.url])
+    const partitioned = yield* hold(client, { name: `${name}/partitioned`, ttlMs: 9_000 })
+    yield* proxy.partition
+    yield* client.run({ name: `${name}/waiter`, ttlMs: renewedTtlMs })
+    yield* adapter.events.next("warning")
+    assert.equal(yield* lossReason(partitioned), "expired")
+    yield* isRenewed(cluster, name, healthy)
+    yield* finish(healthy)
   })
 }
 
@@ -94,8 +114,6 @@ export const revokedKey: Scenario = {
   })
 }
 
-const laterLocks = 3
-
 export const frozenNode: Scenario = {
   title: "frozen node: holders and waiters move to another node, and later locks avoid the frozen one",
   fault: (cluster) => {
@@ -115,17 +133,7 @@ export const frozenNode: Scenario = {
     const waiters = [yield* enqueue(cluster, affected, { name }), yield* enqueue(cluster, unaffected, { name })]
     return Effect.gen(function*() {
       yield* Effect.forEach(healthy, ({ refuse }) => refuse(false))
-      const lockOnce = attempt(affected, { name: `${name}/other`, waitMs: 0 }).pipe(
-        Effect.repeat({ until: ({ outcome }) => outcome.event === "granted", times: 5 }),
-        Effect.flatMap(({ run }) => finish(run))
-      )
-      yield* lockOnce
-      const before = frozen.connections()
-      for (let count = 0; count < laterLocks; count += 1) {
-        yield* lockOnce
-        // If both healthy nodes are slow, a correct client may try the frozen one again, but not for every lock.
-        assert.ok(frozen.connections() - before < laterLocks, "the client kept trying the frozen node")
-      }
+      assert.ok(yield* avoidsNode(affected, name, frozen.activeAt), "the client kept trying the frozen node")
       yield* handOver(context, holder, waiters)
     })
   })

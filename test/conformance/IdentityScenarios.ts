@@ -45,15 +45,30 @@ export const rotation: Scenario = {
 }
 
 export const unverifiedNode: Scenario = {
-  title: "identity token: the client does not send it to an unverified node or over http://",
+  title: "unverified node: a client with an identity token and a CA file neither sends the token nor accepts a lock",
   run: Effect.fnUntraced(function*(context) {
-    const { cluster, name } = context
+    const { account, cluster, name } = context
     const { adapter } = context.workload
     yield* rejectsImpostor({ ...context, adapter })
-    const plain = yield* Proxy.recording(cluster.nodes()[0]!.httpPort)
-    const { outcome } = yield* attempt(yield* adapter.open([plain.url]), { name, waitMs: 0 })
-    assert.match(plain.sent(), /HTTP\/1\.1/, "the client did not connect")
+    const plain = yield* Proxy.plaintext(cluster.nodes()[0]!.httpPort, (yield* cluster.createKey(account.name)).key)
+    const client = yield* adapter.tryOpen([plain.url])
+    if (client !== null) {
+      const { outcome } = yield* attempt(client, { name, waitMs: 0 })
+      assert.equal(outcome.event, "done", "the client accepted a lock from an unverified node")
+    }
     assert.doesNotMatch(plain.sent(), /eyJ[\w-]*\./, "the client sent the token in plaintext")
-    assert.equal(outcome.event, "done")
+  })
+}
+
+export const openCluster: Scenario = {
+  title: "unverified node: a client with an access key can use an open cluster, and one with only a CA file warns",
+  run: Effect.fnUntraced(function*({ account, adapter, cluster, name, spawn }) {
+    const plain = yield* Proxy.plaintext(cluster.nodes()[0]!.httpPort, (yield* cluster.createKey(account.name)).key)
+    // Programs get their keys before authentication is enabled on a running cluster.
+    yield* finish(yield* hold(yield* adapter.open([plain.url]), { name }))
+    assert.doesNotMatch(plain.sent(), /hfk_/, "the client sent the key in plaintext")
+    const keyless = yield* spawn({ HOLDFAST_CA_FILE: cluster.certificateFile })
+    yield* finish(yield* hold(yield* keyless.open([plain.url]), { name }))
+    yield* Effect.repeat(keyless.events.next("warning"), { until: ({ message }) => /verif/i.test(message) })
   })
 }

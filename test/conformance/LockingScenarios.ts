@@ -52,6 +52,19 @@ export const endedWaits: Scenario = {
   })
 }
 
+export const interruptedAcquires: Scenario = {
+  title: "waits: a cancellation at any moment of an acquire leaves nothing behind",
+  run: Effect.fnUntraced(function*({ client, cluster, name }) {
+    for (const millis of [0, 1, 2, 3, 5, 8, 12, 18, 27, 40, 60, 90, 140, 200]) {
+      const run = yield* client.run({ name, ttlMs: 600_000 })
+      yield* Effect.sleep(millis)
+      assert.ok(["cancelled", null].includes(yield* run.abort))
+    }
+    yield* finish(yield* hold(client, { name }))
+    yield* becomesFree(cluster, name)
+  })
+}
+
 export const renewal: Scenario = {
   title: "renewal: a holder keeps its lock, and a waiter its place, for longer than the TTL",
   run: Effect.fnUntraced(function*(context) {

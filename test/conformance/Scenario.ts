@@ -18,6 +18,8 @@ export interface Context {
   readonly adapter: Adapter
   /** A second process of the same client library and account, with an identity token instead of an access key. */
   readonly workload: Workload
+  /** Starts another process of the client library, with only these variables, and optionally under a launcher. */
+  readonly spawn: (env: Readonly<Record<string, string>>, launcher?: ReadonlyArray<string>) => Step<Adapter>
   /** A client that is connected to all nodes. The scenarios of one client library share it. */
   readonly client: Client
   /** A lock name that no other scenario or client library uses. */
@@ -29,7 +31,11 @@ export interface Context {
 export type Step<A = unknown> = Effect.Effect<A, never, Scope.Scope>
 
 export type Scenario =
-  & { readonly title: string }
+  & {
+    readonly title: string
+    /** Returns why the scenario cannot run on this machine, or null if it can. */
+    readonly obstacle?: () => string | null
+  }
   & (
     | { readonly run: (context: Context) => Step }
     /** `prepare` runs for every client library, then `fault` runs once, and then the steps that `prepare` returned. */
@@ -38,6 +44,8 @@ export type Scenario =
 
 const longTtlMs = 120_000
 export const shortTtlMs = 5_000
+/** For a lock that must be renewed during a scenario: the renewal is due after 6 seconds, and may take 10. */
+export const renewedTtlMs = 18_000
 
 type Options = Partial<RunOptions> & { readonly name: string }
 
@@ -66,7 +74,7 @@ export const attempt = Effect.fnUntraced(function*(client: Client, options: Opti
   return { run, outcome: yield* run.events.next("granted", "done") }
 })
 
-const unknownOutcomes: ReadonlySet<string | null> = new Set(["unavailable", "outcome-unknown", "no-leader"])
+export const unknownOutcomes: ReadonlySet<string | null> = new Set(["unavailable", "outcome-unknown", "no-leader"])
 
 /** Returns the error of an acquire that must be rejected. It retries unknown outcomes, which a stall can cause. */
 export const failure = Effect.fnUntraced(function*(client: Client, options: Options) {
@@ -84,6 +92,28 @@ const failIfGranted = (run: Run) =>
   Effect.map(run.events.next("granted"), () => assert.fail("a waiter lost its place in the queue"))
 
 export const lossReason = (run: Run) => Effect.map(run.events.next("lost"), ({ reason }) => reason)
+
+/** Waits for the next renewal of a lock, and fails if the holder loses the lock instead. */
+export const isRenewed = Effect.fnUntraced(function*(cluster: Cluster, name: string, holder: Run) {
+  const lost = Effect.map(lossReason(holder), (reason) => assert.fail(`the holder lost its lock: ${reason}`))
+  yield* Effect.raceFirst(cluster.waitForRenewal(name), lost)
+  assert.ok(yield* holder.isHeld, "the holder has lost the lock")
+})
+
+/**
+ * Takes and releases locks, and returns whether the client did so once without changing `usage`. On a busy machine the
+ * healthy nodes are slow at times, so a correct client may also try the faulty one, but not for every lock.
+ */
+export const avoidsNode = Effect.fnUntraced(function*(client: Client, name: string, usage: () => number) {
+  for (let count = 0; count < 8; count += 1) {
+    const before = usage()
+    const { outcome, run } = yield* attempt(client, { name: `${name}/${count}`, waitMs: 0 })
+    if (outcome.event === "done") continue
+    yield* finish(run)
+    if (usage() === before) return true
+  }
+  return false
+})
 
 export const becomesFree = (cluster: Cluster, name: string) =>
   cluster.waitFor(name, "no holder or waiter is left", (state) => state.holders.length + state.queueLength === 0)

@@ -7,8 +7,12 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as Adapter from "./Adapter.ts"
 import type { Cluster } from "./Cluster.ts"
+import * as Errors from "./ErrorScenarios.ts"
+import * as Failover from "./FailoverScenarios.ts"
 import * as Faults from "./FaultScenarios.ts"
+import * as Features from "./FeatureScenarios.ts"
 import * as Identity from "./IdentityScenarios.ts"
+import * as Load from "./LoadScenarios.ts"
 import * as Locking from "./LockingScenarios.ts"
 import { type Context, finish, hold, type Scenario, type Step } from "./Scenario.ts"
 import * as Workload from "./Workload.ts"
@@ -16,6 +20,8 @@ import * as Workload from "./Workload.ts"
 export interface Subject {
   readonly name: string
   readonly program: Step<Adapter.Program>
+  /** The scenarios that this client does not pass yet. */
+  readonly pending?: ReadonlyArray<Scenario>
   /** For a client with an injected bug: the only scenario that it runs, and the assertion that has to fail. */
   readonly mustFail?: { readonly scenario: Scenario; readonly message: RegExp }
 }
@@ -26,11 +32,32 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
     Locking.contention,
     Locking.modes,
     Locking.endedWaits,
+    Locking.interruptedAcquires,
     Locking.atLeast,
     Locking.shutdown,
     Faults.lostResponse,
     Identity.authentication,
     Identity.unverifiedNode
+  ],
+  [
+    Identity.openCluster,
+    Errors.accountLimit,
+    Errors.timeoutAfterFailover,
+    Errors.ttlWithoutUnit,
+    Features.severalLocks,
+    Features.deadlock,
+    Features.observe,
+    Features.watch,
+    Features.check
+  ],
+  [Load.manyLocks, Load.flatMemory],
+  [
+    Faults.blockedLog,
+    Failover.slowNode,
+    Failover.oneName,
+    Failover.deadConnections,
+    Features.maxHold,
+    Features.progress
   ],
   [
     Locking.renewal,
@@ -48,7 +75,7 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
   [Faults.killedLeader]
 ]
 
-type Running = Subject & Pick<Context, "account" | "adapter" | "client" | "workload">
+type Running = Subject & Pick<Context, "account" | "adapter" | "client" | "spawn" | "workload">
 
 const concurrently = { concurrency: "unbounded" } as const
 
@@ -72,21 +99,27 @@ const start = Effect.fnUntraced(function*(cluster: Cluster, subject: Subject, in
   writeFileSync(keyFile, `${key}\n`)
   const program = yield* subject.program
   const workload = yield* Workload.start(cluster, program, name)
-  const env = { HOLDFAST_KEY_FILE: keyFile, HOLDFAST_CA_FILE: cluster.proxy.caFile }
-  const adapter = yield* Adapter.start({ ...program, env })
+  const spawn: Context["spawn"] = (env, launcher = []) => {
+    const [command = "", ...args] = [...launcher, program.command, ...program.args]
+    return Adapter.start({ command, args, env })
+  }
+  const adapter = yield* spawn({ HOLDFAST_KEY_FILE: keyFile, HOLDFAST_CA_FILE: cluster.proxy.caFile })
   const client = yield* adapter.open(cluster.urls())
   // The first lock loads code and opens connections. That delay must not affect the scenarios.
   yield* finish(yield* hold(client, { name: `app/${name}` }))
-  const running: Running = { ...subject, adapter, client, workload, account: { name, keyId, keyFile } }
+  const running: Running = { ...subject, adapter, client, spawn, workload, account: { name, keyId, keyFile } }
   return running
 })
 
 const play = Effect.fnUntraced(function*(cluster: Cluster, scenario: Scenario, all: ReadonlyArray<Running>) {
+  const obstacle = scenario.obstacle?.() ?? null
+  if (obstacle !== null) return yield* Effect.as(Console.log(`skip   ${scenario.title}\n       ${obstacle}`), true)
   const subjects = all.filter(({ mustFail }) => mustFail === undefined || mustFail.scenario === scenario)
-  const prepare = Effect.fnUntraced(function*({ account, adapter, client, workload }: Running) {
+    .filter(({ pending = [] }) => !pending.includes(scenario))
+  const prepare = Effect.fnUntraced(function*({ account, adapter, client, spawn, workload }: Running) {
     // The name has spaces, slashes and characters that need escaping.
     const name = `app/${account.name}/é+&%/${scenario.title}`
-    const context: Context = { account, adapter, client, cluster, name, workload }
+    const context: Context = { account, adapter, client, cluster, name, spawn, workload }
     return "run" in scenario ? scenario.run(context) : yield* scenario.prepare(context)
   })
   const prepared = yield* Effect.forEach(subjects, (subject) => Effect.exit(prepare(subject)), concurrently)

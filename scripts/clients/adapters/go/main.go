@@ -5,8 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log"
 	"os"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,33 +17,54 @@ import (
 )
 
 type command struct {
-	Op, Name, Value     string
-	ID, Client, Permits int
-	Nodes               []string
-	TTLMs, AtLeastMs    time.Duration
-	WaitMs              *time.Duration
-	Shared, Lead        bool
+	Op, Name, Value, Prefix                 string
+	ID, Client, Permits                     int
+	Token                                   int64
+	Nodes, Also                             []string
+	TTLMs, AtLeastMs, MaxHoldMs, ProgressMs float64
+	WaitMs                                  *float64
+	Shared, Lead                            bool
 }
 
+// A run is a command that lasts: a lock, or a stream.
 type run struct {
 	cancel context.CancelFunc
 	finish chan struct{}
+	nest   chan string
 	lock   atomic.Pointer[holdfast.Lock]
 }
 
-func (c command) emit(event, field string, value any) {
-	line, _ := json.Marshal(map[string]any{"id": c.ID, "event": event, field: value})
-	os.Stdout.Write(append(line, '\n'))
+var runs sync.Map
+
+// emit reports an event. The fields alternate between names and values.
+func (c command) emit(event string, fields ...any) {
+	message := map[string]any{"id": c.ID, "event": event}
+	for i := 0; i < len(fields); i += 2 {
+		message[fields[i].(string)] = fields[i+1]
+	}
+	must(os.Stdout.Write(append(must(json.Marshal(message)), '\n')))
 }
+
+// reply reports an event, or else the failure.
+func (c command) reply(err error, event string, fields ...any) {
+	if err != nil {
+		event, fields = "failed", []any{"error", errorName(err)}
+	}
+	c.emit(event, fields...)
+}
+
+func duration(millis float64) time.Duration { return time.Duration(millis * float64(time.Millisecond)) }
 
 func (c command) options() []holdfast.Option {
 	options := []holdfast.Option{
-		holdfast.WithTTL(c.TTLMs * time.Millisecond),
-		holdfast.WithAtLeast(c.AtLeastMs * time.Millisecond),
+		holdfast.WithTTL(duration(c.TTLMs)),
+		holdfast.WithAtLeast(duration(c.AtLeastMs)),
+		holdfast.WithMaxHold(duration(c.MaxHoldMs)),
+		holdfast.WithProgress(duration(c.ProgressMs)),
 		holdfast.WithValue(c.Value),
 	}
 	if c.WaitMs != nil {
-		options = append(options, holdfast.WithWait(*c.WaitMs*time.Millisecond))
+		options = append(options, holdfast.WithWait(duration(*c.WaitMs)))
 	}
 	if c.Shared {
 		options = append(options, holdfast.WithShared())
@@ -51,9 +75,22 @@ func (c command) options() []holdfast.Option {
 	return options
 }
 
-func (r *run) execute(ctx context.Context, client *holdfast.Client, c command) {
-	defer r.cancel()
-	work := func(ctx context.Context, lock *holdfast.Lock) error {
+// start runs a command in the background, and reports its end.
+func (c command) start(execute func(*run, context.Context, *holdfast.Client, command) error, client *holdfast.Client) {
+	ctx, cancel := context.WithCancel(context.Background())
+	r := &run{cancel: cancel, finish: make(chan struct{}), nest: make(chan string, 1)}
+	runs.Store(c.ID, r)
+	go func() {
+		defer cancel()
+		err := execute(r, ctx, client, c)
+		runs.Delete(c.ID)
+		c.emit("done", "error", errorName(err))
+	}()
+}
+
+func (r *run) hold(ctx context.Context, client *holdfast.Client, c command) error {
+	work := func(ctx context.Context, locks []*holdfast.Lock) error {
+		lock := locks[0]
 		r.lock.Store(lock)
 		c.emit("granted", "token", lock.Token())
 		for revoked, done := lock.Revoked(), ctx.Done(); done != nil || !c.Lead; {
@@ -63,19 +100,79 @@ func (r *run) execute(ctx context.Context, client *holdfast.Client, c command) {
 				c.emit("notice", "by", notice.By)
 				revoked = nil
 			case <-done:
-				c.emit("lost", "reason", lock.Err().(*holdfast.LostError).Reason)
+				c.reportLoss(locks)
 				done = nil
+			case name := <-r.nest:
+				nothing := func(context.Context, *holdfast.Lock) error { return nil }
+				c.emit("nested", "error", errorName(client.Do(ctx, name, nothing, holdfast.WithTTL(duration(c.TTLMs)))))
 			case <-r.finish:
 				return nil
 			}
 		}
 		return nil
 	}
-	call := client.Do
-	if c.Lead {
-		call = client.Lead
+	withOne := func(ctx context.Context, lock *holdfast.Lock) error { return work(ctx, []*holdfast.Lock{lock}) }
+	switch {
+	case c.Lead:
+		return client.Lead(ctx, c.Name, withOne, c.options()...)
+	case c.Also != nil:
+		return client.DoAll(ctx, append([]string{c.Name}, c.Also...), work, c.options()...)
 	}
-	c.emit("done", "error", errorName(call(ctx, c.Name, work, c.options()...)))
+	return client.Do(ctx, c.Name, withOne, c.options()...)
+}
+
+func (c command) reportLoss(locks []*holdfast.Lock) {
+	var lost *holdfast.LostError
+	for _, lock := range locks {
+		if errors.As(lock.Err(), &lost) {
+			c.emit("lost", "reason", lost.Reason)
+			return
+		}
+	}
+}
+
+func (*run) observe(ctx context.Context, client *holdfast.Client, c command) error {
+	leaders, err := client.Observe(ctx, c.Name)
+	for err == nil {
+		var leader *holdfast.Holder
+		if leader, err = leaders.Next(); err == nil {
+			c.emit("leader", "value", valueOf(leader))
+		}
+	}
+	return err
+}
+
+func (*run) watch(ctx context.Context, client *holdfast.Client, c command) error {
+	events, err := client.Watch(ctx, c.Prefix)
+	for err == nil {
+		var event holdfast.Event
+		if event, err = events.Next(); err == nil && event.Name != "" {
+			c.emit("change", "type", event.Type, "name", event.Name)
+		}
+	}
+	return err
+}
+
+func (r *run) control(c command) {
+	switch c.Op {
+	case "check":
+		c.emit("checked", "held", r.lock.Load().Context().Err() == nil)
+	case "beat":
+		r.lock.Load().Beat()
+	case "nest":
+		r.nest <- c.Name
+	case "finish":
+		close(r.finish)
+	case "cancel":
+		r.cancel()
+	}
+}
+
+func valueOf(leader *holdfast.Holder) any {
+	if leader == nil {
+		return nil
+	}
+	return leader.Value
 }
 
 func errorName(err error) any {
@@ -97,6 +194,20 @@ func errorName(err error) any {
 	return err.Error()
 }
 
+func warn(format string, args ...any) {
+	command{}.emit("warning", "message", fmt.Sprintf(format, args...))
+	if os.Getenv("ADAPTER_BLOCK_LOGS") != "" {
+		select {}
+	}
+}
+
+func liveBytes() uint64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return stats.HeapAlloc + stats.StackInuse
+}
+
 func must[T any](value T, err error) T {
 	if err != nil {
 		log.Fatal(err)
@@ -105,38 +216,40 @@ func must[T any](value T, err error) T {
 }
 
 func main() {
-	clients, runs := map[int]*holdfast.Client{}, map[int]*run{}
+	ctx, clients := context.Background(), map[int]*holdfast.Client{}
 	for input := json.NewDecoder(os.Stdin); input.More(); {
 		var c command
 		must(0, input.Decode(&c))
 		client := clients[c.ID]
 		switch c.Op {
 		case "open":
-			clients[c.ID] = must(holdfast.New(holdfast.Config{Nodes: c.Nodes, Logf: func(string, ...any) {}}))
-			c.emit("opened", "error", nil)
+			var err error
+			clients[c.ID], err = holdfast.New(holdfast.Config{Nodes: c.Nodes, Logf: warn})
+			c.reply(err, "opened")
 		case "close":
-			go func() { c.emit("closed", "error", errorName(client.Close(context.Background()))) }()
+			go func() { c.emit("closed", "error", errorName(client.Close(ctx))) }()
 		case "leader":
 			go func() {
-				switch leader, err := client.Leader(context.Background(), c.Name); {
-				case err != nil:
-					c.emit("failed", "error", errorName(err))
-				case leader == nil:
-					c.emit("leader", "value", nil)
-				default:
-					c.emit("leader", "value", leader.Value)
-				}
+				leader, err := client.Leader(ctx, c.Name)
+				c.reply(err, "leader", "value", valueOf(leader))
 			}()
+		case "verify":
+			go func() {
+				isValid, err := client.Check(ctx, c.Name, c.Token)
+				c.reply(err, "verified", "valid", isValid)
+			}()
+		case "memory":
+			c.emit("memory", "bytes", liveBytes())
 		case "run":
-			ctx, cancel := context.WithCancel(context.Background())
-			runs[c.ID] = &run{cancel: cancel, finish: make(chan struct{})}
-			go runs[c.ID].execute(ctx, clients[c.Client], c)
-		case "check":
-			c.emit("checked", "held", runs[c.ID].lock.Load().Context().Err() == nil)
-		case "finish":
-			close(runs[c.ID].finish)
-		case "cancel":
-			runs[c.ID].cancel()
+			c.start((*run).hold, clients[c.Client])
+		case "observe":
+			c.start((*run).observe, clients[c.Client])
+		case "watch":
+			c.start((*run).watch, clients[c.Client])
+		default:
+			if r, ok := runs.Load(c.ID); ok {
+				r.(*run).control(c)
+			}
 		}
 	}
 }

@@ -1,0 +1,66 @@
+/**
+ * Conformance scenarios for errors: each names its real cause, and none is preceded by a flood of requests.
+ */
+import { Duration, Effect } from "effect"
+import assert from "node:assert/strict"
+import * as Proxy from "./Proxy.ts"
+import { failure, finish, hold, type Scenario, unknownOutcomes } from "./Scenario.ts"
+
+/** Allows for requests at the start and the end, and for retries while the machine is stalled. */
+const assertAtMostOnePerSecond = (requests: number, elapsed: Duration.Duration): void => {
+  const seconds = Duration.toSeconds(elapsed)
+  assert.ok(requests <= 5 + 1.2 * seconds, `the client sent ${requests} requests in ${seconds} s`)
+}
+
+export const accountLimit: Scenario = {
+  title: "errors: an account limit is not an outage, and the client honors Retry-After",
+  run: Effect.fnUntraced(function*({ account, cluster, name, spawn }) {
+    const { key } = yield* cluster.createKey(`${account.name}-limited`, { locks: 1 })
+    const proxy = yield* Proxy.terminating(cluster.proxy.key, cluster.nodes()[0]!.httpPort)
+    const adapter = yield* spawn({ HOLDFAST_KEY: key, HOLDFAST_CA_FILE: cluster.proxy.caFile })
+    const client = yield* adapter.open([proxy.url])
+    const holder = yield* hold(client, { name })
+    const before = proxy.posts("/acquire")
+    const [elapsed, error] = yield* Effect.timed(failure(client, { name: `${name}/second`, waitMs: 0 }))
+    assert.equal(error, "overloaded")
+    assertAtMostOnePerSecond(proxy.posts("/acquire") - before, elapsed)
+    yield* finish(holder)
+  })
+}
+
+export const timeoutAfterFailover: Scenario = {
+  title: "errors: a wait that times out after a failover is a timeout",
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    const rival = yield* cluster.acquire(name)
+    const waitThroughFailover = Effect.gen(function*() {
+      const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
+      const client = yield* adapter.open([proxy.url, cluster.urls()[1]!])
+      const run = yield* client.run({ name, ttlMs: 60_000, waitMs: 4_000 })
+      const queued = cluster.waitFor(name, "the waiter is queued", ({ queueLength }) => queueLength > 0)
+      yield* Effect.forkScoped(Effect.all([queued, proxy.refuse(true), proxy.dropResponses, proxy.reset]))
+      return (yield* run.events.next("done")).error
+    })
+    // A stall can make the outcome unknown, but not every time.
+    const error = yield* Effect.repeat(Effect.scoped(waitThroughFailover), {
+      while: (outcome) => unknownOutcomes.has(outcome),
+      times: 8
+    })
+    assert.equal(error, "wait-timeout")
+    yield* rival.release
+  })
+}
+
+export const ttlWithoutUnit: Scenario = {
+  title: "errors: a TTL of 15 nanoseconds or milliseconds is rejected",
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    const proxy = yield* Proxy.terminating(cluster.proxy.key, cluster.nodes()[0]!.httpPort)
+    const client = yield* adapter.open([proxy.url])
+    for (const ttlMs of [0.000015, 15]) {
+      const before = proxy.posts()
+      const [elapsed, error] = yield* Effect.timed(failure(client, { name, ttlMs }))
+      assert.equal(error, "invalid-request")
+      // The shortest delay between attempts is 100 ms.
+      assertAtMostOnePerSecond((proxy.posts() - before) / 10, elapsed)
+    }
+  })
+}

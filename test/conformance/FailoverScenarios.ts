@@ -1,0 +1,88 @@
+/**
+ * Conformance scenarios in which the path in use fails without an error, while another path works.
+ */
+import { Effect } from "effect"
+import assert from "node:assert/strict"
+import { spawnSync } from "node:child_process"
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
+import * as Proxy from "./Proxy.ts"
+import { avoidsNode, finish, granted, hold, isRenewed, renewedTtlMs, type Scenario } from "./Scenario.ts"
+
+export const slowNode: Scenario = {
+  title: "slow node: a holder keeps its lock, and later acquires use another node",
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    const [first, ...others] = cluster.nodes()
+    const slow = yield* Proxy.terminating(cluster.proxy.key, first!.httpPort)
+    const healthy = yield* Effect.forEach(others, ({ httpPort }) => Proxy.faulty(httpPort))
+    // The healthy nodes refuse connections at first, so that the clients select the node that will be slow.
+    yield* Effect.forEach(healthy, ({ refuse }) => refuse(true))
+    const open = adapter.open([slow, ...healthy].map(({ url }) => url))
+    const [holding, acquiring] = [yield* open, yield* open]
+    yield* finish(yield* hold(acquiring, { name }))
+    const holder = yield* hold(holding, { name, ttlMs: renewedTtlMs })
+    yield* Effect.forEach(healthy, ({ refuse }) => refuse(false))
+    yield* slow.delayPosts(renewedTtlMs)
+    yield* isRenewed(cluster, name, holder)
+    yield* finish(holder)
+    assert.ok(yield* avoidsNode(acquiring, name, slow.posts), "the client kept using the slow node")
+  })
+}
+
+const addresses = ["127.0.0.2", "127.0.0.3", "127.0.0.4"]
+
+/** Runs a command in a mount namespace in which this file is `/etc/hosts`. */
+const withHosts = (
+  file: string
+): ReadonlyArray<string> => [
+  "unshare",
+  "--map-root-user",
+  "--mount",
+  "sh",
+  "-c",
+  "mount --bind \"$0\" /etc/hosts && exec \"$@\"",
+  file
+]
+
+export const oneName: Scenario = {
+  title: "DNS: if one address of a name freezes, the holder keeps its lock",
+  obstacle: () => {
+    const [command = "", ...args] = withHosts("/etc/hosts")
+    return spawnSync(command, [...args, "true"]).status === 0 ? null : "This scenario needs mount namespaces."
+  },
+  run: Effect.fnUntraced(function*({ account, cluster, name, spawn }) {
+    const hosts = join(cluster.directory, `${account.name}.hosts`)
+    writeFileSync(hosts, addresses.map((address) => `${address} locks.test\n`).join(""))
+    const proxies: Array<Effect.Success<ReturnType<typeof Proxy.faulty>>> = []
+    for (const [index, host] of addresses.entries()) {
+      proxies.push(yield* Proxy.faulty(cluster.nodes()[index]!.httpPort, { host, port: proxies[0]?.port ?? 0 }))
+    }
+    const adapter = yield* spawn({ HOLDFAST_KEY_FILE: account.keyFile }, withHosts(hosts))
+    const client = yield* adapter.open([`https://locks.test:${proxies[0]!.port}`])
+    const holder = yield* hold(client, { name, ttlMs: renewedTtlMs })
+    yield* proxies.toSorted((one, other) => other.activeAt() - one.activeAt())[0]!.partition
+    yield* isRenewed(cluster, name, holder)
+    yield* finish(holder)
+  })
+}
+
+const idleConnections = 16
+
+export const deadConnections: Scenario = {
+  title: "dead connections: if all idle connections to the only URL go silent, the holder keeps its lock",
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
+    const client = yield* adapter.open([proxy.url])
+    // Waits that end together leave their connections idle.
+    const gate = { name: `${name}/gate`, shared: true, ttlMs: 600_000 }
+    const rival = yield* cluster.acquire(gate.name)
+    const readers = yield* Effect.replicateEffect(client.run(gate), idleConnections)
+    yield* cluster.waitFor(gate.name, "the readers are queued", ({ queueLength }) => queueLength === idleConnections)
+    yield* rival.release
+    yield* Effect.forEach(readers, (reader) => Effect.andThen(granted(reader), finish(reader)))
+    const holder = yield* hold(client, { name, ttlMs: renewedTtlMs })
+    yield* proxy.forget
+    yield* isRenewed(cluster, name, holder)
+    yield* finish(holder)
+  })
+}
