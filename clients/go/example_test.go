@@ -2,6 +2,7 @@ package holdfast_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"log"
@@ -122,4 +123,28 @@ func ExampleClient_Observe() {
 	// Output:
 	// the leader is at 10.0.0.1:3000
 	// no leader
+}
+
+// The PostgreSQL fence rejects the transaction of a holder that has lost the lock to a later one. See docs/fencing.md.
+func ExampleLock_Token() {
+	var db *sql.DB // From sql.Open, with pgx or lib/pq.
+
+	err := newClient().Do(context.Background(), "account-1", func(ctx context.Context, lock *holdfast.Lock) error {
+		tx, err := db.BeginTx(ctx, nil)
+		if err != nil {
+			return err
+		}
+		defer tx.Rollback()
+		if _, err := tx.ExecContext(ctx, "SELECT holdfast_fence($1, $2)", lock.Name(), lock.Token()); err != nil {
+			return err
+		}
+		if _, err := tx.ExecContext(ctx, "UPDATE account SET balance = balance + 10 WHERE id = 1"); err != nil {
+			return err
+		}
+		return tx.Commit()
+	})
+	var rejected interface{ SQLState() string }
+	if errors.As(err, &rejected) && rejected.SQLState() == "HF001" {
+		fmt.Println("a later holder has already written")
+	}
 }

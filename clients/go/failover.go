@@ -13,6 +13,7 @@ import (
 const (
 	maxAttemptsInFlight = 6
 	maxConcurrentCalls  = 64 // For each of: opening, renewing and ending sessions.
+	maxAttemptTimeout   = 4 * time.Second
 	firstBackoff        = 50 * time.Millisecond
 	maxRetryAfter       = time.Minute
 	probeAfter          = 500 * time.Millisecond
@@ -246,6 +247,9 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 			for _, a := range c.inFlight {
 				c.recordFailure(a.node, "no response", nil)
 				c.transport.discardConnections(a.node, sentAt)
+			}
+			if !c.isUrgent && blocks == 0 && c.attempts >= count {
+				c.timeout = earliest(2*c.timeout, maxAttemptTimeout) // All nodes are slow, and retries add to their load.
 			}
 			return nil, next
 		case <-retry:

@@ -10,6 +10,7 @@ import * as Cluster from "../../test/conformance/Cluster.ts"
 import * as Suite from "../../test/conformance/Suite.ts"
 import { optionsOf } from "../CommandLine.ts"
 import { apiListers, checkClientsSurface } from "../surface/clients.ts"
+import * as Controllers from "./controllers.ts"
 import { compete, install } from "./installed.ts"
 import { checkSamples } from "./samples.ts"
 import { subjects } from "./subjects.ts"
@@ -45,8 +46,14 @@ const pythonChecks = Effect.all([
 ])
 
 const goChecks = Effect.all([
-  step("gofmt", Effect.map(inGo("gofmt", "-l", ".", adapters, apiListers), (files) => assert.equal(files, ""))),
-  step("go vet", inGo("go", "vet", "./...")),
+  step(
+    "gofmt",
+    Effect.map(inGo("gofmt", "-l", ".", import.meta.dirname, apiListers), (files) => assert.equal(files, ""))
+  ),
+  step(
+    "go vet",
+    Effect.forEach([goPackage, join(adapters, "go")], (path) => exec(path, ["nice", "go", "vet", "./..."]))
+  ),
   // Most of the time goes into compiling the standard library for the race detector, so skip what tests do not need.
   step("go test -race", inGo("go", "test", "-race", "-vet=off", "-gcflags=all=-dwarf=false", "./...")),
   step("the released Python and Go APIs are unchanged", checkClientsSurface(python)),
@@ -57,10 +64,21 @@ const clusterChecks = Effect.gen(function*() {
   const cluster = yield* Cluster.make
   if (only !== undefined) return [yield* Suite.run(cluster, subjects, only)]
   const installing = yield* Effect.forkScoped(install(python, cluster))
+  const [tooOld] = missingGo(26)
+  const controller = tooOld === undefined ? yield* Effect.forkScoped(Controllers.prepare) : null
   const conforms = yield* Suite.run(cluster, subjects, "")
-  yield* Effect.forEach(cluster.nodes().filter((node) => !node.isRunning()), ({ start }) => start)
+  yield* cluster.restart
   const title = "the installed README programs and holdfast run exclude each other while the leader is killed"
-  return [conforms, yield* step(title, Effect.flatMap(Fiber.join(installing), (path) => compete(path, cluster)))]
+  const competes = yield* step(title, Effect.flatMap(Fiber.join(installing), (path) => compete(path, cluster)))
+  if (controller === null) {
+    yield* Console.log(`skip   the Kubernetes adapter needs ${tooOld}`)
+    return [conforms, competes]
+  }
+  const elects = yield* step(
+    "the Kubernetes adapter passes go vet and its tests, and two managers take turns while the leader is killed",
+    Effect.flatMap(Fiber.join(controller), (path) => Controllers.elect(path, cluster))
+  )
+  return [conforms, competes, elects]
 })
 
 const checks = only === undefined ? [clusterChecks, pythonChecks, goChecks] : [clusterChecks]

@@ -24,9 +24,9 @@ export const findPython = (...modules: ReadonlyArray<string>): string | undefine
 export const missingPython = (...modules: ReadonlyArray<string>): ReadonlyArray<string> =>
   findPython(...modules) === undefined ? [`Python 3.11 or later with ${modules.join(", ")}`] : []
 
-export const missingGo = (): ReadonlyArray<string> => {
+export const missingGo = (oldestMinor = 19): ReadonlyArray<string> => {
   const minor = /go1\.(\d+)/.exec(spawnSync("go", ["version"], { encoding: "utf8" }).stdout ?? "")?.[1]
-  return Number(minor) >= 19 ? [] : ["Go 1.19 or later"]
+  return Number(minor) >= oldestMinor ? [] : [`Go 1.${oldestMinor} or later`]
 }
 
 /** Runs a program and returns its standard output. If it fails, the error has all of its output. */
@@ -36,7 +36,7 @@ export const exec = (
   env: Readonly<Record<string, string>> = {}
 ): Effect.Effect<string> =>
   Effect.callback((resume, signal) => {
-    // The Go modules have no dependencies, so nothing may be downloaded.
+    // The Go client has no dependencies, so nothing may be downloaded.
     const options = { cwd, signal, env: { ...process.env, GOPROXY: "off", GOFLAGS: "-buildvcs=false", ...env } }
     execFile(command, args, options, (error, stdout) => {
       resume(error === null ? Effect.succeed(stdout) : Effect.die(new Error(`${error.message}${stdout}`)))
