@@ -40,6 +40,18 @@ const heldLocksMax = 64
 /** The errors on which a cancellation is retried. After `Forbidden`, the node has already removed the waiter. */
 const withdrawalRetryOn: ReadonlySet<Problem["_tag"]> = new Set(["Unauthenticated"])
 
+type Phase =
+  /** No node has seen the acquire. */
+  | "unsent"
+  /** The cluster may have queued the acquire or granted the lock. */
+  | "sent"
+  /** The cluster has granted the lock, and the client is confirming the remaining `maxHold` time. */
+  | "confirming"
+  /** The attempt has ended after it was sent. */
+  | "over"
+  /** The attempt has ended before it was sent, so it has left nothing in the cluster. */
+  | "dropped"
+
 export class AcquireAttempt implements Waiter {
   seq: number
   readonly #session: ClientSession
@@ -49,12 +61,9 @@ export class AcquireAttempt implements Waiter {
   readonly #claim: PerOwnerSerializer | null
   readonly #callers = new Set<AttemptCaller>()
   #call: Call | null = null
-  #isSent = false
+  #phase: Phase = "unsent"
   /** The time at which the node will stop waiting for the lock on behalf of this attempt. */
   #waitsUntil = 0
-  /** Whether the cluster has granted the lock, and the client is only confirming the remaining `maxHold` time. */
-  #isGranted = false
-  #isOver = false
 
   constructor(session: ClientSession, request: AcquireRequest, claim: PerOwnerSerializer | null) {
     this.#session = session
@@ -81,7 +90,7 @@ export class AcquireAttempt implements Waiter {
       this.#submit()
       this.#claim?.addAttempt(this)
     } else if (caller.deadline < this.#call.deadline) this.#submit()
-    else if (this.#isSent && caller.deadline > this.#waitsUntil) this.resend()
+    else if (this.#phase !== "unsent" && caller.deadline > this.#waitsUntil) this.resend()
   }
 
   /** Removes a caller that no longer wants the lock. */
@@ -99,6 +108,15 @@ export class AcquireAttempt implements Waiter {
     this.resend()
   }
 
+  get #isOver(): boolean {
+    return this.#phase === "over" || this.#phase === "dropped"
+  }
+
+  /** Whether the next request waits for the lock. */
+  get #blocks(): boolean {
+    return this.isWaiting && this.#phase !== "confirming"
+  }
+
   get #isCurrent(): boolean {
     return this.#claim?.isCurrent(this) !== false
   }
@@ -107,7 +125,7 @@ export class AcquireAttempt implements Waiter {
   #submit(): void {
     const session = this.#session
     const { dispatcher } = session
-    const isBlocking = this.isWaiting && !this.#isGranted
+    const isBlocking = this.#blocks
     const [first] = this.#callers
     let deadline = Infinity
     for (const caller of this.#callers) deadline = Math.min(deadline, caller.deadline)
@@ -115,7 +133,7 @@ export class AcquireAttempt implements Waiter {
     this.#call = dispatcher.submit({
       session,
       operation: (id, now) => this.#operation(id, now),
-      deadline: this.#isGranted ? Math.max(deadline, dispatcher.now) + graceMillis : deadline,
+      deadline: this.#phase === "confirming" ? Math.max(deadline, dispatcher.now) + graceMillis : deadline,
       isBlocking,
       hedge: "renew instead",
       ...(isBlocking && first?.request.heldLocks?.().length
@@ -128,10 +146,10 @@ export class AcquireAttempt implements Waiter {
   }
 
   #operation(id: number, now: number): Acquire {
-    this.#isSent = true
+    if (this.#phase === "unsent") this.#phase = "sent"
     const [first] = this.#callers
     for (const { deadline } of this.#callers) this.#waitsUntil = Math.max(this.#waitsUntil, deadline)
-    const waits = first !== undefined && this.isWaiting && !this.#isGranted
+    const waits = first !== undefined && this.#blocks
     const { name: lock, params, traceparent } = this.#request
     return {
       _tag: "Acquire",
@@ -148,8 +166,8 @@ export class AcquireAttempt implements Waiter {
 
   #settle(result: CallResult): void {
     if (result._tag === "TimedOut") return this.#timedOut(result)
-    if (result._tag === "Granted" && !this.#isGranted && this.#needsConfirmation(result)) {
-      this.#isGranted = true
+    if (result._tag === "Granted" && this.#phase === "sent" && this.#needsConfirmation(result)) {
+      this.#phase = "confirming"
       return this.#submit()
     }
     this.#end()
@@ -175,7 +193,7 @@ export class AcquireAttempt implements Waiter {
 
   /** Marks the attempt as finished, so that no more callers can join. */
   #end(): void {
-    this.#isOver = true
+    if (!this.#isOver) this.#phase = this.#phase === "unsent" ? "dropped" : "over"
     this.#session.seqs.removeWaiter(this)
   }
 
@@ -238,7 +256,7 @@ export class AcquireAttempt implements Waiter {
     const claim = this.#claim
     this.#end()
     if (this.#call !== null) session.dispatcher.drop(this.#call)
-    if (!this.#isSent) {
+    if (this.#phase === "dropped") {
       session.seqs.done(this.seq)
       return claim?.removeAttempt(this)
     }
