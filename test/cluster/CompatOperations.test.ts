@@ -6,7 +6,6 @@ import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { SessionHash } from "../../src/lock/Identifiers.ts"
-import type { LockReply } from "../../src/lock/LockReply.ts"
 import type { Locks } from "../../src/server/locks/Locks.ts"
 import { awaitReply } from "../../src/server/locks/Propose.ts"
 import type { SessionOperation } from "../../src/server/locks/SessionOperations.ts"
@@ -15,7 +14,7 @@ import { clusterTest, during, makeCluster } from "./Cluster.ts"
 const session = SessionHash.make("chosen by the port")
 
 const perform = ({ locks }: { readonly locks: Locks["Service"] }, operation: SessionOperation) =>
-  during(awaitReply<LockReply["_tag"]>((settle) => {
+  during(awaitReply<SessionOperation["_tag"]>((settle) => {
     const forget = locks.perform(operation, { session, seqDone: undefined }, settle)
     return () => forget()
   }))

@@ -8,12 +8,12 @@ import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
-import type { LockReply } from "../../lock/LockReply.ts"
 import type { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { type Caller, CurrentCaller } from "../../server/access/Caller.ts"
 import type { LocalNode } from "../../server/LocalNodeState.ts"
 import type { Locks } from "../../server/locks/Locks.ts"
-import type { SessionOperation } from "../../server/locks/SessionOperations.ts"
+import type { ReplyTo } from "../../server/locks/Propose.ts"
+import type { OperationOf, OperationTag } from "../../server/locks/SessionOperations.ts"
 import type { GrpcError } from "./grpc/GrpcError.ts"
 import { sessionOf } from "./LeaseIds.ts"
 
@@ -56,13 +56,13 @@ export const leaseSession = ({ node }: Backend, { caller }: Client, lease: bigin
  * Executes a session operation as the client. Interrupting the effect only stops waiting for the reply. A grant is kept
  * after an interruption or a lost permission, because the client may already have read the grant from another node.
  */
-export const perform = <Tag extends LockReply["_tag"]>(
+export const perform = <Tag extends OperationTag>(
   { locks }: Backend,
   client: Client,
   session: SessionHash,
-  operation: SessionOperation
-): Effect.Effect<Extract<LockReply, { readonly _tag: Tag }>, Problem | NotAllowed> =>
-  asClient(client, locks.execute<Tag>(operation, { session, keepsGrant: true }))
+  operation: OperationOf<Tag>
+): Effect.Effect<ReplyTo<Tag>, Problem | NotAllowed> =>
+  asClient(client, locks.execute(operation, { session, keepsGrant: true }))
 
 /** Runs an operation of the lock service with the client's permissions. */
 export const asClient = <A, E>({ caller }: Client, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>

@@ -154,7 +154,7 @@ const noSession = "" as SessionHash
 
 const submit = (backend: Backend, client: Client, keyTxn: KeyTxn) => {
   const write = (txn: KeyTxn) =>
-    Effect.map(perform<"KeyTxnDone">(backend, client, noSession, { _tag: "KeyTxn", txn }), ({ outcome }) => outcome)
+    Effect.map(perform(backend, client, noSession, { _tag: "KeyTxn", txn }), ({ outcome }) => outcome)
   const branches = [keyTxn.success, keyTxn.failure]
   const canWrite = branches.some((branch) => branch.some(isWrite))
   if (canWrite && !branches.some(readsHistory)) return write(keyTxn)

@@ -28,7 +28,7 @@ export const grantLease = Effect.fnUntraced(function*(backend: Backend, client: 
 
 /** Renews a lease. As in etcd, the response has TTL 0 if the lease does not exist. */
 export const renewLease = (backend: Backend, client: Client, id: bigint) =>
-  perform<"SessionRenewed">(backend, client, leaseSession(backend, client, id), { _tag: "RenewSession" }).pipe(
+  perform(backend, client, leaseSession(backend, client, id), { _tag: "RenewSession" }).pipe(
     Effect.map(({ ttlMs }) => seconds(ttlMs)),
     Effect.catch((problem) =>
       problem instanceof SessionExpired ? Effect.succeed(0) : Effect.fail(fromProblem(problem))

@@ -14,7 +14,6 @@ import { OutcomeUnknown } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { FencingToken, LockName, SessionHash } from "../../lock/Identifiers.ts"
 import type { Expectation, LockChange } from "../../lock/LockCommand.ts"
-import type { LockReply } from "../../lock/LockReply.ts"
 import type { HolderWithSession } from "../../lock/LockView.ts"
 import { commitInSteps, readInSteps } from "../../older/ports/redis/LegacyMultiLockCommands.ts"
 import { CurrentCaller } from "../../server/access/Caller.ts"
@@ -24,7 +23,7 @@ import { isKnownTooOld } from "../../server/locks/ErrorMapping.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { restoreMessage } from "../../server/locks/PostRestoreDelay.ts"
 import { isUsableBy } from "../../server/locks/SessionIds.ts"
-import type { SessionOperation } from "../../server/locks/SessionOperations.ts"
+import type { OperationOf, OperationTag } from "../../server/locks/SessionOperations.ts"
 import { portMessage } from "../../server/RejectedRequestLog.ts"
 import { type Client, labelOf } from "./ClientState.ts"
 import { Rejection } from "./Errors.ts"
@@ -128,7 +127,7 @@ class ClusterBackend implements Backend {
     const logged = steps.slice(0, invalid < 0 ? undefined : invalid).map((step) => step.logged)
     return this.#asClient([], () =>
       Effect.flatMap(
-        this.#perform<"BatchTransacted">({ _tag: "TransactBatch", steps: logged }, ""),
+        this.#perform({ _tag: "TransactBatch", steps: logged }, ""),
         (reply) => Effect.forEach(reply.steps, (tokens, at) => this.#afterStep(steps[at]!, tokens))
       ))
   }
@@ -243,7 +242,7 @@ class ClusterBackend implements Backend {
     options: { readonly waitMs: number; readonly mint?: { readonly ttlMs: number; readonly label: string } }
   ): Effect.Effect<Tokens | null, Failure> {
     const acquire = { _tag: "Acquire", lock: name, owner: "", value: storedValue(value), ...options } as const
-    return this.#perform<"Granted">(acquire, session).pipe(
+    return this.#perform(acquire, session).pipe(
       Effect.map(({ token }): Tokens | null => new Map([[name, token]])),
       Effect.catchTag(["LockHeld", "ModeConflict", "SessionExpired", "WaitTimeout"], () => Effect.succeed(null))
     )
@@ -272,7 +271,7 @@ class ClusterBackend implements Backend {
   /** Extends a lock in two steps, while some member may be unable to read `Transact`. */
   #extend({ grant, name, ttlMs = null }: Update): Effect.Effect<Tokens | null, Failure> {
     const requested = this.#sessionTtl(ttlMs)
-    const renewal = this.#perform<"SessionRenewed">(
+    const renewal = this.#perform(
       { _tag: "RenewSession", ttlMs: requested },
       grant.session
     )
@@ -294,7 +293,7 @@ class ClusterBackend implements Backend {
   }
 
   #release({ grant: { session, token }, name }: Release) {
-    return this.#perform<"Released">({ _tag: "Release", lock: name, token }, session).pipe(
+    return this.#perform({ _tag: "Release", lock: name, token }, session).pipe(
       // Only one of several concurrent releases ends the grant. Leaders on earlier releases do not report which one.
       Effect.flatMap(({ ended }): Effect.Effect<Tokens | null> =>
         ended === false ? Effect.succeed(null) : Effect.as(this.#endSession(session), noTokens)
@@ -321,7 +320,7 @@ class ClusterBackend implements Backend {
 
   #submit(plan: Plan, expect: ReadonlyArray<Expectation>): Effect.Effect<Tokens | null, Failure> {
     return Effect.forEach(plan.changes, (change) => this.#lockChange(change)).pipe(
-      Effect.flatMap((changes) => this.#perform<"Transacted" | "Conflict">({ _tag: "Transact", expect, changes }, "")),
+      Effect.flatMap((changes) => this.#perform({ _tag: "Transact", expect, changes }, "")),
       Effect.map((reply) => reply._tag === "Conflict" ? null : tokensOf(plan, reply.tokens)),
       Effect.catchTag("SessionExpired", () => Effect.fail(beingRevoked))
     )
@@ -389,8 +388,8 @@ class ClusterBackend implements Backend {
     return Effect.void
   }
 
-  #perform<Tag extends LockReply["_tag"]>(operation: SessionOperation, session: string) {
-    return this.#deps.locks.execute<Tag>(operation, {
+  #perform<Tag extends OperationTag>(operation: OperationOf<Tag>, session: string) {
+    return this.#deps.locks.execute(operation, {
       session: SessionHash.make(session),
       keepsGrant: true
     })

@@ -57,7 +57,7 @@ const makeCheckLimits = (limits: Limits): LockPrimitives["checkLimits"] => {
 const makeFree = (node: RaftNode["Service"], draining: Draining): LockPrimitives["free"] => (name, request) =>
   Effect.flatMap(CurrentCaller, (caller) => {
     const command = freeCommand(name, request, accountOf(node.access(), caller) ?? request.label)
-    const reply = awaitReply<"Freed", InvalidRequest | NodeTooOld | NotHolder>((settle, parent) =>
+    const reply = awaitReply<"Free", InvalidRequest | NodeTooOld | NotHolder>((settle, parent) =>
       propose(node, draining, command, 0, settle, parent)
     )
     return Effect.mapBoth(reply, {

@@ -20,13 +20,12 @@ import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { OpenSession, SessionOpened, SessionPage, SessionPageOptions } from "../../api/SessionEndpoints.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { KeyOutcome, KeyTxn } from "../../lock/keys/EtcdTxnSchemas.ts"
-import type { LockReply } from "../../lock/LockReply.ts"
 import type { HolderWithSession, LockKeys, OwnClaim, SessionDetail } from "../../lock/LockView.ts"
 import { CurrentCaller } from "../access/Caller.ts"
-import { awaitReply, type ReplyOf } from "./Propose.ts"
+import { awaitReply, type ReplyTo } from "./Propose.ts"
 import { type AcquireError, type AcquirePrimitives, makeAcquire } from "./RequestScopedAcquire.ts"
 import type { SessionHashes } from "./SessionIds.ts"
-import type { MayEnd, SessionOperation } from "./SessionOperations.ts"
+import type { MayEnd, OperationOf, OperationTag } from "./SessionOperations.ts"
 
 /** The values that a Redis or etcd client supplies for a lock. */
 export interface LockInput {
@@ -112,13 +111,13 @@ export class Locks extends Context.Service<
   Locks,
   LockPrimitives & {
     /**
-     * Runs a session operation for the current caller. The type arguments name its possible replies and errors.
+     * Runs a session operation for the current caller. `E` narrows its possible errors.
      * Interruption stops the wait for the reply, but does not withdraw the operation.
      */
-    readonly execute: <Tag extends LockReply["_tag"] = LockReply["_tag"], E extends Problem = Problem>(
-      operation: SessionOperation,
+    readonly execute: <Tag extends OperationTag, E extends Problem = Problem>(
+      operation: OperationOf<Tag>,
       options: ExecuteOptions
-    ) => Effect.Effect<ReplyOf<Tag>, E | Unavailable>
+    ) => Effect.Effect<ReplyTo<Tag>, E | Unavailable>
     readonly openSession: (request: OpenSession) => Effect.Effect<SessionOpened, Unavailable>
     /**
      * Acquires a lock. Opens an implicit session if the request has none, and supports long polling.
@@ -138,7 +137,7 @@ export const makeLocks = (primitives: LockPrimitives): Locks["Service"] => {
     })
   const openSession = Effect.fnUntraced(function*(request: OpenSession) {
     const { hashes, id } = yield* primitives.newSession(yield* CurrentCaller)
-    const { expiresInMs, ttlMs } = yield* execute<"SessionOpened", never>({ ...request, _tag: "OpenSession" }, hashes)
+    const { expiresInMs, ttlMs } = yield* execute<"OpenSession", never>({ ...request, _tag: "OpenSession" }, hashes)
     return { session: id, ttlMs, expiresInMs }
   })
   return { ...primitives, execute, openSession, acquire: makeAcquire(primitives) }

@@ -18,7 +18,21 @@ type CommandOf = (request: RequestId) => Request
 
 export type Proposer = Pick<RaftNode["Service"], "propose">
 
-export type ReplyOf<Tag extends LockReply["_tag"]> = Extract<LockReply, { readonly _tag: Tag }>
+/** The tags of the replies with which each operation succeeds. */
+interface Successes {
+  readonly OpenSession: "SessionOpened"
+  readonly RenewSession: "SessionRenewed"
+  readonly EndSession: "SessionEnded"
+  readonly Acquire: "Granted"
+  readonly Release: "Released"
+  readonly Free: "Freed"
+  readonly SetValue: "ValueSet"
+  readonly Transact: "Transacted" | "Conflict"
+  readonly TransactBatch: "BatchTransacted"
+  readonly KeyTxn: "KeyTxnDone"
+}
+
+export type ReplyTo<Tag extends keyof Successes> = Extract<LockReply, { readonly _tag: Successes[Tag] }>
 
 /** A callback that is called once with a command's reply or error. */
 export type Settle = (result: LockReply | Problem | NotAllowed) => void
@@ -60,9 +74,9 @@ export const isProblem = <P extends Problem | NotAllowed>(result: LockReply | P)
 
 /**
  * Turns a callback-style operation into an effect. `start` receives the fiber's span and caller, and returns the
- * function to call on interruption. The type arguments name the command's possible replies and errors.
+ * function to call on interruption. The type arguments name the operation and its possible errors.
  */
-export const awaitReply = <Tag extends LockReply["_tag"], E extends Problem = never>(
+export const awaitReply = <Tag extends keyof Successes, E extends Problem = never>(
   start: (settle: Settle, parent: Tracer.AnySpan | undefined, caller: Caller) => () => void
 ) =>
   Effect.withFiber((fiber) =>
@@ -70,4 +84,4 @@ export const awaitReply = <Tag extends LockReply["_tag"], E extends Problem = ne
       const settle: Settle = (result) => resume(isProblem(result) ? Effect.fail(result) : Effect.succeed(result))
       return Effect.sync(start(settle, fiber.cache.span, fiber.getRef(CurrentCaller)))
     })
-  ) as Effect.Effect<ReplyOf<Tag>, E | Unavailable>
+  ) as Effect.Effect<ReplyTo<Tag>, E | Unavailable>

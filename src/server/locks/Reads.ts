@@ -8,6 +8,7 @@ import type { Consistency } from "../../api/FieldSchemas.ts"
 import type { NodeTooOld, Unreadable } from "../../api/Problems.ts"
 import { FencingToken, LockName } from "../../lock/Identifiers.ts"
 import type { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
+import type { LockReply } from "../../lock/LockReply.ts"
 import { first, isSorted, type Ranked, type SearchQuery, type SearchResult } from "../../lock/LockSearch.ts"
 import type { LockExplanation, LockHolds } from "../../lock/QueueAndHistoryViews.ts"
 import type { RaftNode } from "../../node/RaftNode.ts"
@@ -15,7 +16,8 @@ import { wallTime } from "../TimestampFormat.ts"
 import type { Draining } from "./Drain.ts"
 import { nodeTooOld, orUnreadable, withDiagnosis } from "./ErrorMapping.ts"
 import type { LockPrimitives } from "./Locks.ts"
-import type { ReplyOf } from "./Propose.ts"
+
+type TooOld = Extract<LockReply, { readonly _tag: "NodeTooOld" }>
 
 /** A function that runs a lock query. The result has the same `_tag` as the query. */
 type Run<E> = <Query extends LockQuery>(
@@ -31,7 +33,7 @@ export const makeReads = (node: RaftNode["Service"], draining: Draining) => {
   const sendNewer = (query: LockQuery, consistency: Consistency) =>
     Effect.flatMap(
       send(query, consistency),
-      (result) => result._tag === "NodeTooOld" ? nodeTooOld(result as ReplyOf<"NodeTooOld">) : Effect.succeed(result)
+      (result) => result._tag === "NodeTooOld" ? nodeTooOld(result as TooOld) : Effect.succeed(result)
     )
   return { ...basicReads(send as Run<Unreadable>), ...newerReads(sendNewer as Run<NodeTooOld | Unreadable>) }
 }

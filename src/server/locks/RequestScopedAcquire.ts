@@ -62,7 +62,7 @@ export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: A
       : planPoll(waitMs, pollMs, isImplicit ? null : yield* position)
     const operation = toOperation(name, request, poll.waitMs)
     let unsubscribe: Unsubscribe = () => {}
-    const reply = awaitReply<"Granted", AcquireError>((settle, parent) => {
+    const reply = awaitReply<"Acquire", AcquireError>((settle, parent) => {
       unsubscribe = perform(operation, { ...context, parent }, settle)
       return () => unsubscribe("ask again")
     })

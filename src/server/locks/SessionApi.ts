@@ -9,10 +9,9 @@ import type { NodeTooOld, NotHolder, RequestStale, SessionExpired } from "../../
 import { isNotAllowed, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import type { Renewal } from "../../api/SessionEndpoints.ts"
-import type { LockReply } from "../../lock/LockReply.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import type { Locks } from "./Locks.ts"
-import type { SessionOperation } from "./SessionOperations.ts"
+import type { OperationOf, OperationTag } from "./SessionOperations.ts"
 
 type Service = Pick<Locks["Service"], "execute" | "sessionOf">
 
@@ -38,29 +37,28 @@ export const renewMany = (locks: Service, sessions: ReadonlyArray<{ readonly ses
 }
 
 /** Ends a session. Also succeeds if the session has already ended. */
-export const end = (locks: Service, session: SessionId) =>
-  Effect.asVoid(run<"SessionEnded">(locks, { _tag: "EndSession" }, session))
+export const end = (locks: Service, session: SessionId) => Effect.asVoid(run(locks, { _tag: "EndSession" }, session))
 
 export const release = (locks: Service, lock: string, { seqDone, session, ...release }: Release) =>
   Effect.as(
-    run<"Released", NotHolder | RequestStale>(locks, { _tag: "Release", lock, ...release }, session, seqDone),
+    run<"Release", NotHolder | RequestStale>(locks, { _tag: "Release", lock, ...release }, session, seqDone),
     { released: true as const }
   )
 
 const renewWith = <E extends Problem = SessionExpired>(
   locks: Service,
   session: SessionId,
-  operation: SessionOperation,
+  operation: OperationOf<"RenewSession">,
   seqDone?: number
 ) =>
   Effect.map(
-    run<"SessionRenewed", E>(locks, operation, session, seqDone),
+    run<"RenewSession", E>(locks, operation, session, seqDone),
     ({ expiresInMs, notices, ttlMs }) => ({ ttlMs, expiresInMs, ...(notices === undefined ? undefined : { notices }) })
   )
 
-const run = <Tag extends LockReply["_tag"], E extends Problem = never>(
+const run = <Tag extends OperationTag, E extends Problem = never>(
   locks: Service,
-  operation: SessionOperation,
+  operation: OperationOf<Tag>,
   session: SessionId,
   seqDone?: number
 ) =>

@@ -86,6 +86,10 @@ export type SessionOperation =
   | { readonly _tag: "TransactBatch"; readonly steps: ReadonlyArray<TransactStep> }
   | { readonly _tag: "KeyTxn"; readonly txn: KeyTxn }
 
+export type OperationTag = SessionOperation["_tag"]
+
+export type OperationOf<Tag extends OperationTag> = SessionOperation & { readonly _tag: Tag }
+
 export interface SessionContext extends SessionHashes {
   readonly seqDone: number | undefined
   /** The caller of the operation. Defaults to an unauthenticated caller. */

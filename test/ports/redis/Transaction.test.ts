@@ -259,7 +259,7 @@ describe("WATCH", () => {
       Effect.gen(function*() {
         const [client, locks] = [yield* connect(), yield* Locks]
         const inSession = { session: SessionHash.make("native") }
-        const acquire = locks.execute<"Granted">({ _tag: "Acquire", lock: "a", owner: "", waitMs: 0 }, inSession)
+        const acquire = locks.execute({ _tag: "Acquire", lock: "a", owner: "", waitMs: 0 }, inSession)
         yield* locks.execute({ _tag: "OpenSession", ttlMs: 9_000, label: "" }, inSession)
         const { token } = yield* acquire
         const again = Effect.andThen(locks.execute({ _tag: "Release", lock: "a", token }, inSession), acquire)

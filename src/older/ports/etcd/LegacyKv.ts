@@ -224,7 +224,7 @@ const acquire = (backend: Backend, client: Client, { lock, owner, session }: Cla
     waitMs,
     ...(value?.length ? { value: encodeValue(value) } : {})
   } as const
-  return Effect.map(perform<"Granted">(backend, client, session, operation), ({ token }) => BigInt(token))
+  return Effect.map(perform(backend, client, session, operation), ({ token }) => BigInt(token))
 }
 
 /**
@@ -289,7 +289,7 @@ const orNotHolder = (change: Effect.Effect<boolean, Parameters<typeof fromProble
 const remove = Effect.fnUntraced(function*({ backend, client }: View, kv: KeyValue) {
   const key = parseKey(kv.key)
   const release = ({ owner, session }: Omit<Claim, "lock">, token: bigint) =>
-    perform<"Released">(backend, client, session, { _tag: "Release", lock: key.lock, owner, token: Number(token) })
+    perform(backend, client, session, { _tag: "Release", lock: key.lock, owner, token: Number(token) })
       .pipe(
         Effect.map(({ ended }) => ended !== false),
         orNotHolder
