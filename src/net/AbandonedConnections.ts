@@ -4,7 +4,6 @@
  */
 import { Effect } from "effect"
 import type { Socket } from "node:net"
-import { monotonicMillis } from "../time/Timer.ts"
 
 /** Only the connections beyond this number in one second are checked, because the check delays a connection. */
 export const uncheckedPerSecond = 50
@@ -18,7 +17,7 @@ export const makeIsAbandoned = (): (net: Socket) => Effect.Effect<boolean> => {
   let count = 0
   return (net) =>
     Effect.clockWith((clock) => {
-      const now = monotonicMillis(clock)
+      const now = Number(clock.monotonicTimeNanosUnsafe()) / 1e6
       if (now - since >= 1_000) [since, count] = [now, 0]
       return ++count > uncheckedPerSecond ? hasEnded(net) : Effect.succeed(false)
     })
