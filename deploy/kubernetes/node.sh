@@ -8,7 +8,6 @@ number="${HOSTNAME##*-}"
 domain="$service.$POD_NAMESPACE.svc"
 nodes="$domain:7081"
 data="$HOLDFAST_DATA_DIR"
-left="$data/left"
 restored="$data/restored"
 founders=3
 key=/etc/holdfast-key/cluster.pem
@@ -30,18 +29,45 @@ has_cluster() {
   has_leader || holdfast status --json --nodes "$others" 2>/dev/null | grep -q '"lastLogIndex": *[1-9]'
 }
 
+# Removes the additional members whose pods are gone. A pod cannot leave without a quorum, as when all pods stop at
+# once, and three nodes that share five votes tolerate no failure. Only existing pods have DNS records.
+remove_absent_members() {
+  pods=0
+  is_checked=false
+  while sleep 5; do
+    previous=$pods
+    pods=$(getent hosts "$domain" | wc -l)
+    if [ "$pods" -lt "$previous" ]; then is_checked=false; fi
+    # With too few records, either the cluster is stopped or DNS is down.
+    if "$is_checked" || [ "$pods" -lt "$founders" ] || ! look || ! has_leader; then continue; fi
+    names=$(echo "$members" | sed -n "s/.*\"nodeId\": *\"\($service-[0-9][0-9]*\)\".*/\1/p")
+    # A cached record can outlive its pod, so the check is repeated until there is a pod for every member.
+    if [ "$(echo "$names" | wc -l)" -le "$pods" ]; then
+      is_checked=true
+      continue
+    fi
+    for name in $names; do
+      if [ "${name##*-}" -ge "$founders" ] && ! getent hosts "$name.$domain" >/dev/null; then
+        holdfast members remove "$name" --nodes "$nodes"
+      fi
+    done
+  done
+}
+
 start() {
   look
   join=--join
   if [ "$number" -ge "$founders" ]; then
     peers="$peers,$HOSTNAME@$HOSTNAME.$domain:9081"
-    # The node has left, and rejoins with an empty disk. A node that could not leave is still a member and keeps its
-    # data.
-    if [ -e "$left" ] && has_leader && ! is_member; then rm -rf "$data"/*; fi
+    # A node that was removed rejoins without its log. The issuers' keys are kept, because the issuers may be down.
+    if has_leader && ! is_member; then
+      find "$data" -mindepth 1 -maxdepth 1 ! -name issuer-keys.json ! -name lost+found -exec rm -rf {} +
+    fi
   elif ! has_cluster; then
     # There is no cluster to join yet.
     join=
   fi
+  if [ "$number" -eq 0 ]; then remove_absent_members & fi
   if [ -d "$restored" ]; then export HOLDFAST_DATA_DIR="$restored"; fi
   exec holdfast start --node-id "$HOSTNAME" --peers "$peers" $join
 }
@@ -52,7 +78,6 @@ leave() {
   sleep 5
   if [ "$number" -lt "$founders" ]; then return; fi
   # A pod cannot know whether it will return, and the cluster must not count on one that does not.
-  touch "$left"
   timeout 20 sh -c 'until holdfast members remove "$0" --nodes "$1"; do sleep 2; done' "$HOSTNAME" "$nodes"
 }
 

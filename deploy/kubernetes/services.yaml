@@ -13,10 +13,11 @@ spec:
   # Nodes must find each other to elect a leader, and no node is ready without a leader.
   publishNotReadyAddresses: true
   selector: { app: holdfast }
+  # A port named `http` also serves TLS, which a service mesh would reject unless it treats the port as TCP.
   ports:
-    - { name: rpc, port: 7081 }
-    - { name: http, port: 8081 }
-    - { name: raft, port: 9081 }
+    - { name: rpc, port: 7081, appProtocol: tcp }
+    - { name: http, port: 8081, appProtocol: tcp }
+    - { name: raft, port: 9081, appProtocol: tcp }
 ---
 # One address that balances across the ready nodes.
 apiVersion: v1
@@ -29,4 +30,4 @@ metadata:
 spec:
   selector: { app: holdfast }
   ports:
-    - { name: http, port: 8081, targetPort: http }
+    - { name: http, port: 8081, targetPort: http, appProtocol: tcp }

@@ -15,7 +15,7 @@ spec:
   selector:
     matchLabels: { app: holdfast }
   persistentVolumeClaimRetentionPolicy:
-    whenScaled: Delete
+    whenScaled: Retain
     whenDeleted: Retain
   template:
     metadata:
@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: 274eb12a26b930c664192ca37fa58a7657a68a722a1d477d6f07a35cdcb76b6c
+        checksum/script: a14e486fe0affcd2bd8abb9e86009ef6a9d229d0e69c3f6b6546836620aff9f7
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten.
       terminationGracePeriodSeconds: 40

@@ -1,10 +1,11 @@
 /**
- * The generated files in deploy/: the plain manifests, which are rendered from the chart, and the chart's copy of the
- * alert rules, because a chart cannot read files outside its directory.
+ * The generated files in deploy/: the plain manifests, which are rendered from the chart, the chart's README, and its
+ * copy of the alert rules, because a chart cannot read files outside its directory.
  */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { chart, root, run } from "./Commands.ts"
+import { chartReadme } from "./ValuesTable.ts"
 
 export const regenerate = "node scripts/kubernetes/manifests/main.ts"
 
@@ -29,12 +30,16 @@ const values = [
 const render = async (template: string): Promise<string> => {
   const flags = ["--show-only", `templates/${template}`, "--set", values.join()]
   const rendered = await run("helm", ["template", "holdfast", chart, ...flags])
-  const documents = rendered.split(/^---\n# Source: .*\n/m).slice(1).map((document) => document.trim())
+  // The kustomization sets the namespace.
+  const documents = rendered.replace(/^ {2}namespace: .*\n/gm, "").split(/^---\n# Source: .*\n/m).slice(1).map((
+    document
+  ) => document.trim())
   return `# Generated from deploy/helm/holdfast by \`${regenerate}\`.\n${documents.join("\n---\n")}\n`
 }
 
 /** The path and the expected content of each generated file. */
 export const generatedFiles = async (): Promise<ReadonlyArray<readonly [string, string]>> => [
   ...Object.entries(copies).map(([path, source]) => [path, readFileSync(join(root, source), "utf8")] as const),
+  ["deploy/helm/holdfast/README.md", chartReadme(regenerate)],
   ...await Promise.all(templates.map(async (name) => [`deploy/kubernetes/${name}`, await render(name)] as const))
 ]

@@ -8,6 +8,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parse, parseAllDocuments } from "yaml"
 import { copies, regenerate } from "../../scripts/kubernetes/GeneratedFiles.ts"
+import { chartReadme } from "../../scripts/kubernetes/ValuesTable.ts"
 import { keys } from "../../src/config/Settings.ts"
 import { type Manifest, schemaErrors } from "./Schemas.ts"
 
@@ -24,16 +25,18 @@ const manifests = files.flatMap((file) =>
 const run = (
   name: string,
   what: string,
-  answers: { readonly members?: string; readonly status?: string } = {},
+  answers: { readonly members?: string; readonly status?: string; readonly pods?: ReadonlyArray<number> } = {},
   disk: ReadonlyArray<string> = []
 ) => {
   const place = mkdtempSync(join(tmpdir(), "holdfast-pod-"))
   const program = (called: string, script: string) =>
     writeFileSync(join(place, called), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
-  const { members = "", status = "" } = answers
-  program("holdfast", `case $1 in members) echo '${members}';; status) echo '${status}';; *) echo "$@";; esac`)
-  // The stubs return immediately and print how long they would take.
-  program("sleep", "echo $1")
+  const { members = "", pods = [], status = "" } = answers
+  program("holdfast", `case "$1 $2" in *list) echo '${members}';; status*) echo '${status}';; *) echo "$@";; esac`)
+  const records = pods.map((number) => `holdfast-${number}.holdfast.locks.svc`)
+  program("getent", `printf '%s\\n' ${records.join(" ")} | grep -F "$2"`)
+  // The stubs return immediately and print how long they would take. A second sleep fails, which ends a loop.
+  program("sleep", `mkdir "${place}/slept" 2>/dev/null && echo $1`)
   program("timeout", "echo $1")
   const data = join(place, "data")
   mkdirSync(data)
@@ -73,6 +76,22 @@ describe("deploy/kubernetes", () => {
     assert.deepStrictEqual(secret.items, [{ key: "cluster.pem", path: "cluster.pem" }])
   })
 
+  it("scaling down or deleting the StatefulSet keeps the volumes", () => {
+    const { persistentVolumeClaimRetentionPolicy } = parse(read("statefulset.yaml")).spec
+    assert.deepStrictEqual(persistentVolumeClaimRetentionPolicy, { whenScaled: "Retain", whenDeleted: "Retain" })
+  })
+
+  it.each<readonly [string, ReadonlyArray<number>, string, ReadonlyArray<string>]>([
+    ["removes the additional members that have no pod", [0, 1, 2], "\"holdfast-0\"", ["holdfast-3", "holdfast-4"]],
+    ["never removes pods 0 to 2", [0, 3, 4], "\"holdfast-0\"", []],
+    ["removes no member while DNS is down", [], "\"holdfast-0\"", []],
+    ["removes no member without a leader", [0, 1, 2], "null", []]
+  ])("the first pod %s", (_title, pods, leader, removed) => {
+    const members = [`"leaderId": ${leader}`, ...[0, 1, 2, 3, 4].map((number) => `"nodeId": "holdfast-${number}"`)]
+    const { said } = run("holdfast-0", "remove_absent_members", { members: members.join("\n"), pods })
+    assert.deepStrictEqual([...said.matchAll(/^members remove (\S+)/gm)].map(([, name]) => name), removed)
+  })
+
   it.each([
     ["a pod bootstraps a cluster if no node has log entries", "", "\"lastLogIndex\": 0", false],
     ["a pod joins the cluster if it has a leader", "\"leaderId\": \"holdfast-0\"", "", true],
@@ -84,24 +103,13 @@ describe("deploy/kubernetes", () => {
   })
 
   it.each([
-    [
-      "a pod that left the cluster restarts with an empty disk",
-      "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-0\"",
-      []
-    ],
-    ["a pod that failed to leave keeps its data", "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-3\"", [
-      "left",
-      "log"
-    ]],
-    [
-      "a pod that tried to leave keeps its data if there is no leader",
-      "\"leaderId\": null, \"nodeId\": \"holdfast-0\"",
-      ["left", "log"]
-    ],
-    ["a pod that tried to leave keeps its data if no node responds", "", ["left", "log"]]
-  ])("%s", (_title, members, kept) => {
-    const { files, said } = run("holdfast-3", "start", { members }, ["left", "log"])
-    assert.deepStrictEqual(files, kept)
+    ["a removed pod deletes its log", "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-0\"", false],
+    ["a pod that failed to leave keeps its log", "\"leaderId\": \"holdfast-0\", \"nodeId\": \"holdfast-3\"", true],
+    ["a pod keeps its log if there is no leader", "\"leaderId\": null, \"nodeId\": \"holdfast-0\"", true],
+    ["a pod keeps its log if no node responds", "", true]
+  ])("%s, and keeps the issuers' keys", (_title, members, keepsLog) => {
+    const { files, said } = run("holdfast-3", "start", { members }, ["issuer-keys.json", "log"])
+    assert.deepStrictEqual(files, ["issuer-keys.json", ...keepsLog ? ["log"] : []])
     assert.match(said, /,holdfast-3@holdfast-3.holdfast.locks.svc:9081 --join$/)
   })
 
@@ -131,6 +139,10 @@ describe("deploy/helm", () => {
     const setByChart = ["nodeId", "host", "peers", "dataDir", "clusterKeyFile", ...ports]
     const { properties: { settings } } = JSON.parse(project("deploy/helm/holdfast/values.schema.json"))
     assert.sameMembers([...settings.propertyNames.enum, ...setByChart], [...keys])
+  })
+
+  it("the README lists the current values", () => {
+    assert.strictEqual(project("deploy/helm/holdfast/README.md"), chartReadme(regenerate), `run ${regenerate}`)
   })
 
   it("the chart has the version of the package", () => {

@@ -1,13 +1,24 @@
-# The guide is docs/kubernetes.md. values.schema.json rejects unknown keys, wrong types and common format errors.
-# It does not check the values of `settings`, which a node checks when it starts, or the contents of Kubernetes objects
-# such as `tolerations`, `podSecurityContext` and `extraEnv`.
+# The guide is docs/kubernetes.md, and the table in README.md is generated from the comments below. values.schema.json
+# rejects unknown keys, wrong types and common format errors. It does not check the values of `settings`, which a node
+# checks when it starts, or the contents of Kubernetes objects such as `tolerations` and `extraEnv`.
+
+# For the `condition` of a parent chart. This chart does not read it.
+enabled: true
+# The name of the StatefulSet, and the prefix of all other names. Changing it creates a new, empty cluster.
+fullnameOverride: ""
+# Labels for all objects and pods.
+commonLabels: {}
+# Omits the user and group IDs of `podSecurityContext`, so that OpenShift assigns them.
+openshift: false
 
 image:
-  # Required: no image is published. Build one with `npm ci && npm pack && docker build .`, and push it.
-  # The name must not include a tag or digest.
+  # Required, without a tag or digest. No image is published: build one with `npm ci && npm pack && docker build .`
   repository: ""
   # The default is the chart's appVersion.
   tag: ""
+  # Pins the image, as in `sha256:…`.
+  digest: ""
+  # `Always`, `IfNotPresent` or `Never`.
   pullPolicy: ""
   # Names of Secrets with registry credentials.
   pullSecrets: []
@@ -20,20 +31,21 @@ replicas: 3
 #   metricsPrefixes: [billing/, deploy/]
 settings: {}
 
-# The origin at which people open the dashboard. Alerts link to it, and it may make changes. The default suits
-# `kubectl port-forward`. If empty, alerts link to a pod's DNS name.
+# The origin at which people open the dashboard. It may make changes, and alerts link to it unless `ingress` is enabled.
+# The default suits `kubectl port-forward`. If empty, alerts link to a pod's DNS name.
 dashboardUrl: http://localhost:8081
 
 clusterKey:
   # A Secret with the key `cluster.pem`, from `holdfast cluster-key new`. If empty, the first install generates a key.
   # Required with tools that render the chart without access to the cluster, such as Argo CD.
   existingSecret: ""
-  # DNS names for the certificate of a generated key, in addition to those of the Services.
+  # DNS names for the certificate of a generated key, in addition to those of the Services. An upgrade cannot add one.
   extraHosts: []
 
 workloadIdentity:
   # Accepts this Kubernetes cluster's service-account tokens. Nodes then need egress to the API server.
   enabled: true
+  # The audience that tokens must have.
   audience: holdfast
   # Additional OIDC issuers, as in the setting `oidcIssuers`.
   extraIssuers: []
@@ -45,31 +57,65 @@ workloadIdentity:
 #     identities:
 #       - { issuer: kubernetes, subject: "system:serviceaccount:billing:worker" }
 accounts: {}
-# Removes accounts that are not listed above, with their access keys.
+# Removes the accounts that `accounts` does not list, with their access keys.
 pruneAccounts: false
 
 redis:
+  # Serves the Redis protocol, with its own Service.
   enabled: false
+  # The port of the nodes and the Service.
   port: 6379
 etcd:
+  # Serves the etcd protocol, with its own Service.
   enabled: false
+  # The port of the nodes and the Service.
   port: 2379
 
-# A ServiceMonitor for the Prometheus Operator, with its own access key.
-metrics:
+service:
+  # The type of the HTTP, Redis and etcd Services: `ClusterIP` (the default), `NodePort` or `LoadBalancer`.
+  type: ""
+  # Annotations for those Services.
+  annotations: {}
+  # The address ranges that a load balancer admits.
+  loadBalancerSourceRanges: []
+  # `SingleStack`, `PreferDualStack` or `RequireDualStack`, also for the headless Service.
+  ipFamilyPolicy: ""
+  # `IPv4`, `IPv6` or both, also for the headless Service.
+  ipFamilies: []
+
+ingress:
+  # Exposes the dashboard and the HTTP API at `https://` and `host`.
   enabled: false
+  # Required: the DNS name.
+  host: ""
+  # The default is the cluster's default IngressClass.
+  className: ""
+  # Annotations for the controller. Its read timeout must exceed 60 seconds.
+  annotations: {}
+  # The Secret with the certificate for `host`. The default is the controller's certificate.
+  tlsSecret: ""
+  # Set this if your annotations make the controller use HTTPS. Otherwise the nodes get `plainHttp: proxied`, and accept
+  # credentials over plain HTTP from every pod that can reach them.
+  backendTls: false
+  # Required with `networkPolicy.enabled`: the namespace of the controller's pods.
+  controllerNamespace: ""
+
+metrics:
+  # Creates a ServiceMonitor for the Prometheus Operator, with its own access key.
+  enabled: false
+  # The scrape interval.
   interval: 15s
   # Labels that your Prometheus selects ServiceMonitors by.
   labels: {}
 
-# A PrometheusRule with the alerts of docs/runbook.md. Requires `metrics.enabled`.
 alerts:
+  # Creates a PrometheusRule with the alerts of docs/runbook.md. Requires `metrics.enabled`.
   enabled: false
   # Labels that your Prometheus selects PrometheusRules by.
   labels: {}
   # The longest acceptable hold of a lock that has waiters.
   stuckLockSeconds: 600
-  # Prefixes of locks that are meant to be held while others wait, such as leader elections.
+  # The prefixes that `HoldfastLockStuck` ignores: locks that are meant to be held while others wait, such as elections.
   longHeldPrefixes: [elections/]
   # The maximum age of the last backup. The backup alerts exist only with `backup.enabled`.
   backupAgeSeconds: 172800
@@ -82,27 +128,32 @@ alerts:
   overrides: {}
 
 backup:
+  # Creates a CronJob that saves backups.
   enabled: false
   # Required: a PersistentVolumeClaim that you create, so that the backups outlive the release.
   existingClaim: ""
+  # The schedule, in cron format.
   schedule: "0 3 * * *"
+  # The time zone of the schedule.
   timeZone: Etc/UTC
   # The number of backups to keep.
   keep: 14
 
 networkPolicy:
-  # Admits only nodes, Prometheus, and pods with the label `holdfast-client: "true"`.
+  # Admits only nodes, Prometheus, the ingress controller, and pods with the label `holdfast-client: "true"`.
   enabled: true
+  # The namespace of Prometheus.
   monitoringNamespace: monitoring
-  # Additional ingress rules, for example for an ingress controller.
+  # Additional ingress rules, for example for clients outside Kubernetes.
   extraIngress: []
 
-# Kubernetes does not allow changes to these values after the first install.
 persistence:
+  # The size of each node's volume. To enlarge it later, follow docs/kubernetes.md.
   size: 2Gi
-  # The default is the cluster's default class. Prefer local SSDs.
+  # The default is the cluster's default class. Prefer local SSDs. It cannot be changed later.
   storageClass: ""
 
+# For each node.
 resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 1Gi }
@@ -114,11 +165,25 @@ jobResources:
 
 # `preferred` allows several nodes on one machine, as in a test cluster. One machine failure can then cause an outage.
 antiAffinity: required
+# For the nodes. A `podAntiAffinity` in it replaces `antiAffinity`.
+affinity: {}
+# For the nodes, whose labels are the default `labelSelector`. If empty, the nodes prefer different zones.
+topologySpreadConstraints: []
+# For all pods.
 nodeSelector: {}
+# For all pods.
 tolerations: []
+# For all pods.
 priorityClassName: ""
+# For the nodes. An entry that disables the sidecar of Istio or Linkerd applies to all pods.
 podLabels: {}
+# For the nodes, with the same exception.
 podAnnotations: {}
+# For the setup, backup and test pods, which never finish if they have a classic sidecar.
+jobPodLabels: {}
+# For the same pods.
+jobPodAnnotations: {}
+# For all pods.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 1000
@@ -127,7 +192,9 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 
-# Additions to the node's container, for example OTEL_ variables or the files of `tlsCertFile`.
+# Variables for the node's container, such as `HTTPS_PROXY` or those of OpenTelemetry.
 extraEnv: []
+# Volumes for the nodes, for example with the files of `tlsCertFile`.
 extraVolumes: []
+# Mounts for the node's container.
 extraVolumeMounts: []

@@ -15,7 +15,22 @@ export interface Cluster extends Machine {
 /** The release is installed in `locks`, and its clients run in `billing`. */
 const namespaces = ["locks", "billing"]
 
-const controllers = ["statefulset", "job", "endpoint", "disruption", "serviceaccount", "root-ca-cert-publisher"]
+const controllers = [
+  "statefulset",
+  "job",
+  "endpoint",
+  "disruption",
+  "serviceaccount",
+  "root-ca-cert-publisher",
+  "garbagecollector",
+  "pvc-protection"
+]
+
+const storageClass = {
+  metadata: { name: "standard", annotations: { "storageclass.kubernetes.io/is-default-class": "true" } },
+  provisioner: "example.com/directory",
+  allowVolumeExpansion: true
+}
 
 /** Relays a port of 127.0.0.1, as a Service or `kubectl port-forward` does. */
 export const forward = async (port: number, toHost: string, toPort: number): Promise<void> => {
@@ -63,6 +78,6 @@ export const startCluster = async (directory: string): Promise<Cluster> => {
     await api.request("POST", "/api/v1/namespaces", { metadata: { name, labels } })
     await eventually(() => api.request("GET", `/api/v1/namespaces/${name}/serviceaccounts/default`))
   })
-  await Promise.all([...types, ...created])
+  await Promise.all([...types, ...created, api.request("POST", "/apis/storage.k8s.io/v1/storageclasses", storageClass)])
   return { api, directory, kubelet: new Kubelet({ api, directory }, namespaces) }
 }

@@ -2,16 +2,19 @@
  * A substitute for the scheduler, the kubelet and DNS. It runs the pods that the real controllers create, probes their
  * readiness and reports their status, so that Helm's waits, hooks and tests and rolling updates work unchanged.
  *
- * A deleted pod is killed at once: `npm run check -- deploy` tests the graceful shutdown. Resource limits, liveness
- * probes, network policies and updates of mounted volumes are not implemented.
+ * A deleted pod runs its preStop hook and then gets SIGTERM. Resource limits, liveness probes, network policies and
+ * updates of mounted volumes are not implemented.
  */
 import { type ChildProcess, spawn } from "node:child_process"
 import { once } from "node:events"
 import { openSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import type { Readable } from "node:stream"
+import { json } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
-import type { Endpoints, List, Pod } from "./Objects.ts"
-import { type Machine, prepareSandbox } from "./Sandbox.ts"
+import { run } from "../Commands.ts"
+import type { Claim, Endpoints, List, Pod, Probe } from "./Objects.ts"
+import { execScript, type Machine, prepareSandbox } from "./Sandbox.ts"
 
 /** The API server rejects endpoints in 127.0.0.0/8, so the loopback interface gets these addresses too. */
 export const podNetwork = "10.244.0.0/24"
@@ -19,11 +22,16 @@ export const podNetwork = "10.244.0.0/24"
 interface Running {
   readonly pod: Pod
   readonly child: ChildProcess
+  /** The container's main process. */
+  readonly pid: number
+  isTerminating?: boolean
   /** The status that the API server last accepted, as JSON. */
   reported?: string
 }
 
 export class Kubelet {
+  /** If false, a deleted pod is killed at once, as on a machine that has failed. */
+  isGraceful = true
   readonly #machine: Machine
   readonly #namespaces: ReadonlyArray<string>
   /** By pod name. A pod that is replaced keeps its address. */
@@ -67,6 +75,11 @@ export class Kubelet {
     for (const { child } of this.#running.values()) child.kill("SIGKILL")
   }
 
+  /** The script that runs a command in the pod. */
+  execFile(name: string): string {
+    return join(this.#machine.directory, `${name}.exec`)
+  }
+
   #logFile(name: string): string {
     return join(this.#machine.directory, `${name}.log`)
   }
@@ -92,6 +105,38 @@ export class Kubelet {
     const deleted = [...this.#running.values()].filter(({ pod }) => !uids.has(pod.metadata.uid))
     await Promise.all(deleted.map((running) => this.#remove(running)))
     await Promise.all(pods.map((pod) => this.#syncPod(pod).catch((error) => this.#lastError = error)))
+    const claims = await this.#list<Claim>("persistentvolumeclaims")
+    await Promise.all(claims.filter(({ status }) => status.phase !== "Bound").map((claim) => this.#bind(claim)))
+  }
+
+  /** Only a bound claim can be enlarged. */
+  async #bind(claim: Claim): Promise<void> {
+    const { metadata: { name, namespace }, spec } = claim
+    const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}/status`
+    await this.#machine.api.request("PUT", path, {
+      ...claim,
+      status: { phase: "Bound", capacity: spec.resources.requests }
+    })
+  }
+
+  async #start(pod: Pod): Promise<void> {
+    const { name } = pod.metadata
+    const args = await prepareSandbox(this.#machine, pod, this.address(name))
+    if (!this.#isOn) return
+    const log = openSync(this.#logFile(name), "a")
+    const child = spawn("bwrap", ["--info-fd", "3", ...args], { stdio: ["ignore", log, log, "pipe"] })
+    const { "child-pid": pid } = await json(child.stdio[3] as Readable) as { "child-pid": number }
+    writeFileSync(this.execFile(name), execScript(pod, this.address(name), pid))
+    this.#running.set(name, { pod, child, pid })
+  }
+
+  async #terminate({ child, pid, pod: { metadata, spec } }: Running): Promise<void> {
+    const hook = spec.containers[0].lifecycle?.preStop.exec.command
+    if (hook === undefined || !this.isGraceful) return void child.kill("SIGKILL")
+    void setTimeout(spec.terminationGracePeriodSeconds * 1000).then(() => child.kill("SIGKILL"))
+    // The hook ends with the container if the node exits first.
+    await run("sh", [this.execFile(metadata.name), ...hook]).catch((error) => this.#lastError = error)
+    if (isAlive(child)) process.kill(pid, "SIGTERM")
   }
 
   async #remove({ child, pod }: Running): Promise<void> {
@@ -103,18 +148,20 @@ export class Kubelet {
     const { api } = this.#machine
     const { deletionTimestamp, name, namespace, uid } = pod.metadata
     const path = `/api/v1/namespaces/${namespace}/pods/${name}`
+    const running = this.#running.get(name)
     if (deletionTimestamp !== undefined) {
-      return await api.request("DELETE", path, { gracePeriodSeconds: 0, preconditions: { uid } })
+      if (running === undefined || !isAlive(running.child)) {
+        return await api.request("DELETE", path, { gracePeriodSeconds: 0, preconditions: { uid } })
+      }
+      if (!running.isTerminating) this.#terminate(running).catch((error) => this.#lastError = error)
+      running.isTerminating = true
+      return
     }
     if (pod.spec.nodeName === undefined) {
       await api.request("POST", `${path}/binding`, { metadata: { name }, target: { name: "machine" } })
     }
-    const running = this.#running.get(name)
     if (running === undefined || (!isAlive(running.child) && pod.spec.restartPolicy === "Always")) {
-      const args = await prepareSandbox(this.#machine, pod, this.address(name))
-      const log = openSync(this.#logFile(name), "a")
-      if (this.#isOn) this.#running.set(name, { pod, child: spawn("bwrap", args, { stdio: ["ignore", log, log] }) })
-      return
+      return await this.#start(pod)
     }
     const status = await statusOf(running, this.address(name))
     if (JSON.stringify(status) === running.reported || !this.#isOn) return
@@ -135,16 +182,18 @@ const hostsOf = (endpoints: ReadonlyArray<Endpoints>): string => {
   return ["127.0.0.1 localhost kubernetes.default.svc", ...lines, ""].join("\n")
 }
 
-const isReady = async ({ spec: { containers: [{ ports, readinessProbe }] } }: Pod, ip: string): Promise<boolean> => {
-  if (readinessProbe === undefined) return true
-  const { path, port } = readinessProbe.httpGet
+const passes = async (probe: Probe | undefined, pod: Pod, ip: string): Promise<boolean> => {
+  if (probe === undefined) return true
+  const { ports } = pod.spec.containers[0]
+  const { path, port } = probe.httpGet
   const url = `http://${ip}:${ports?.find(({ name }) => name === port)?.containerPort}${path}`
   return await fetch(url, { signal: AbortSignal.timeout(10_000) }).then(({ ok }) => ok, () => false)
 }
 
 const statusOf = async ({ child, pod }: Running, podIP: string): Promise<object> => {
-  const { image, name } = pod.spec.containers[0]
-  const ready = isAlive(child) && await isReady(pod, podIP)
+  const { image, name, readinessProbe, startupProbe } = pod.spec.containers[0]
+  const ready = isAlive(child) && await passes(readinessProbe, pod, podIP)
+  const started = ready || (isAlive(child) && await passes(startupProbe, pod, podIP))
   const exitCode = isAlive(child) || pod.spec.restartPolicy === "Always" ? null : child.exitCode ?? 137
   const state = exitCode === null ? { running: {} } : { terminated: { exitCode } }
   return {
@@ -152,6 +201,6 @@ const statusOf = async ({ child, pod }: Running, podIP: string): Promise<object>
     podIP,
     // The StatefulSet controller counts a pod as available only if its condition has a time.
     conditions: [{ type: "Ready", status: ready ? "True" : "False", lastTransitionTime: "2000-01-01T00:00:00Z" }],
-    containerStatuses: [{ name, image, ready, state }]
+    containerStatuses: [{ name, image, ready, started, state }]
   }
 }

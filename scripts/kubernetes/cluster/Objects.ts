@@ -5,6 +5,7 @@ export interface Metadata {
   readonly namespace: string
   readonly uid: string
   readonly labels?: Readonly<Record<string, string>>
+  readonly annotations?: Readonly<Record<string, string>>
   readonly deletionTimestamp?: string
 }
 
@@ -36,6 +37,16 @@ export interface FieldRef {
   readonly fieldPath: string
 }
 
+export interface Probe {
+  readonly httpGet: { readonly path: string; readonly port: string }
+}
+
+export interface Claim {
+  readonly metadata: Metadata
+  readonly spec: { readonly resources: { readonly requests: { readonly storage: string } } }
+  readonly status: { readonly phase: string }
+}
+
 export interface Container {
   readonly name: string
   readonly image: string
@@ -44,7 +55,9 @@ export interface Container {
     { readonly name: string; readonly value?: string; readonly valueFrom?: { readonly fieldRef: FieldRef } }
   >
   readonly ports?: ReadonlyArray<{ readonly name: string; readonly containerPort: number }>
-  readonly readinessProbe?: { readonly httpGet: { readonly path: string; readonly port: string } }
+  readonly readinessProbe?: Probe
+  readonly startupProbe?: Probe
+  readonly lifecycle?: { readonly preStop: { readonly exec: { readonly command: ReadonlyArray<string> } } }
   readonly volumeMounts?: ReadonlyArray<{ readonly name: string; readonly mountPath: string }>
 }
 
@@ -54,6 +67,7 @@ export interface Pod {
     readonly containers: readonly [Container]
     readonly nodeName?: string
     readonly restartPolicy: "Always" | "Never"
+    readonly terminationGracePeriodSeconds: number
     readonly serviceAccountName: string
     readonly securityContext: { readonly runAsUser: number }
     readonly volumes?: ReadonlyArray<VolumeSource & { readonly name: string }>

@@ -3,20 +3,24 @@ import assert from "node:assert/strict"
 import { once } from "node:events"
 import { request } from "node:https"
 import { text } from "node:stream/consumers"
+import { parse } from "yaml"
+import type { Accounts } from "../../../src/api/AccessEndpoints.ts"
 import { operatorProtocols } from "../../../src/net/TlsClientHelloHints.ts"
 import { chart, eventually, run, timeoutSeconds } from "../Commands.ts"
 import type { Cluster } from "./Cluster.ts"
+import { codeBlock } from "./Guide.ts"
 import { readData } from "./Sandbox.ts"
 
 const billing = {
-  permissions: ["acquire:billing/*"],
-  identities: [{ issuer: "kubernetes", subject: "system:serviceaccount:billing:default" }]
+  permissions: ["acquire:billing/*", "acquire:elections/billing"],
+  identities: [{ issuer: "kubernetes", subject: "system:serviceaccount:billing:worker" }]
 }
 
 /** The defaults, with accounts, and with election timeouts long enough for a busy machine. */
 export const basicValues = {
   image: { repository: "holdfast" },
   settings: { heartbeatMillis: 250, electionMillisMin: 3000, electionMillisMax: 4000 },
+  clusterKey: { extraHosts: ["locks.example.com"] },
   accounts: { billing, retired: { permissions: ["see"] } }
 }
 
@@ -27,6 +31,8 @@ export const fullValues = {
   accounts: { billing, oncall: { permissions: ["see", "free:*"] } },
   redis: { enabled: true },
   etcd: { enabled: true },
+  service: { type: "LoadBalancer" },
+  ingress: { enabled: true, host: "dashboard.example.com", controllerNamespace: "ingress" },
   metrics: { enabled: true, interval: "5s" },
   alerts: { enabled: true, stuckLockSeconds: 2, overrides: { HoldfastLockStuck: { for: "2s" } } },
   backup: { enabled: true, existingClaim: "backups", keep: 2 }
@@ -46,30 +52,36 @@ const retryWhileUnavailable = `holdfast() {
   until command holdfast "$@"; do code=$?; [ $code = 69 ] || return $code; done
 }`
 
-/** Starts an application pod as docs/kubernetes.md shows it: with only its token and the cluster's certificate. */
-export const startClient = async ({ api }: Cluster, name: string, script: string): Promise<void> => {
-  const sources = [{ serviceAccountToken: { audience: "holdfast", path: "token" } }, { configMap: { name } }]
-  const data = await readData(api, "locks", "configmaps", "holdfast-ca")
-  await api.request("POST", "/api/v1/namespaces/billing/configmaps", { metadata: { name }, data })
+interface Template {
+  readonly metadata: object
+  readonly spec: { containers: [{ volumeMounts: Array<object> }]; volumes: Array<object> }
+}
+
+/**
+ * Starts an application pod from the template in docs/kubernetes.md: with only its token and the cluster's certificate.
+ * A claim is mounted at its own name.
+ */
+export const startClient = async ({ api }: Cluster, name: string, script: string, claim?: string): Promise<void> => {
+  const { metadata, spec }: Template = parse(codeBlock("kubernetes.md", "Connect a pod", "yaml"))
+  const [container] = spec.containers
+  if (claim !== undefined) {
+    container.volumeMounts.push({ name: claim, mountPath: `/${claim}` })
+    spec.volumes.push({ name: claim, persistentVolumeClaim: { claimName: claim } })
+  }
   await api.request("POST", "/api/v1/namespaces/billing/pods", {
-    metadata: { name, labels: { "holdfast-client": "true" } },
+    metadata: { ...metadata, name },
     spec: {
+      ...spec,
       restartPolicy: "Never",
       automountServiceAccountToken: false,
       securityContext: { runAsNonRoot: true, runAsUser: 1000, seccompProfile: { type: "RuntimeDefault" } },
       containers: [{
+        ...container,
         name,
         image: "holdfast",
         command: ["sh", "-ec", `${retryWhileUnavailable}\n${script}`],
-        securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
-        env: [
-          { name: "HOLDFAST_NODES", value: "holdfast.locks.svc:7081" },
-          { name: "HOLDFAST_KEY_FILE", value: "/var/run/holdfast/token" },
-          { name: "HOLDFAST_CA_FILE", value: "/var/run/holdfast/ca.crt" }
-        ],
-        volumeMounts: [{ name: "holdfast", mountPath: "/var/run/holdfast" }]
-      }],
-      volumes: [{ name: "holdfast", projected: { sources } }]
+        securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } }
+      }]
     }
   })
 }
@@ -91,4 +103,9 @@ export const asOperator = async <A>(cluster: Cluster, method: string, path: stri
   const content = await text(response)
   assert.ok(response.statusCode < 300, `${method} ${path}: ${content}`)
   return JSON.parse(content)
+}
+
+export const accountNames = async (cluster: Cluster): Promise<ReadonlyArray<string>> => {
+  const { accounts } = await eventually(() => asOperator<Accounts>(cluster, "GET", "/access/accounts"))
+  return accounts.map(({ account }) => account).filter((account) => account !== "anonymous").toSorted()
 }

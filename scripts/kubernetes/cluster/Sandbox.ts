@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { ApiServer } from "../ApiServer.ts"
-import type { Data, FieldRef, Pod, Selection, VolumeSource } from "./Objects.ts"
+import type { Claim, Data, FieldRef, Pod, Selection, VolumeSource } from "./Objects.ts"
 
 export interface Machine {
   readonly api: ApiServer
@@ -24,7 +24,21 @@ export const readData = async (
   return kind === "secrets" ? Object.fromEntries(Object.entries(data).map(([key, value]) => [key, atob(value)])) : data
 }
 
-export const claimDirectory = (directory: string, claim: string): string => join(directory, "claims", claim)
+/** A claim that is deleted and created again gets an empty directory. */
+const claimDirectory = async ({ api, directory }: Machine, namespace: string, name: string): Promise<string> => {
+  const { metadata } = await api.request<Claim>("GET", `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`)
+  return join(directory, "claims", metadata.uid)
+}
+
+/** Creates a claim, and returns its directory. */
+export const createClaim = async (machine: Machine, namespace: string, name: string): Promise<string> => {
+  const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "1Gi" } } }
+  const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims`
+  await machine.api.request("POST", path, { metadata: { name }, spec })
+  const directory = await claimDirectory(machine, namespace, name)
+  mkdirSync(directory, { recursive: true })
+  return directory
+}
 
 const unsupported = (what: unknown): never => {
   throw new Error(`cannot run a pod with ${JSON.stringify(what)}`)
@@ -50,11 +64,14 @@ const filesOf = async (api: ApiServer, pod: Pod, source: VolumeSource): Promise<
   return source.emptyDir || source.persistentVolumeClaim ? [] : unsupported(source)
 }
 
-const mountFlags = async ({ api, directory }: Machine, pod: Pod): Promise<ReadonlyArray<string>> => {
+const mountFlags = async (machine: Machine, pod: Pod): Promise<ReadonlyArray<string>> => {
+  const { api, directory } = machine
   const mounts = (pod.spec.containers[0].volumeMounts ?? []).map(async ({ mountPath, name }) => {
     const volume = pod.spec.volumes?.find((each) => each.name === name) ?? unsupported(name)
     const claim = volume.persistentVolumeClaim?.claimName
-    const path = claim === undefined ? join(directory, pod.metadata.uid, name) : claimDirectory(directory, claim)
+    const path = claim === undefined
+      ? join(directory, pod.metadata.uid, name)
+      : await claimDirectory(machine, pod.metadata.namespace, claim)
     mkdirSync(path, { recursive: true })
     for (const [file, content] of await filesOf(api, pod, volume)) writeFileSync(join(path, file), content)
     return [claim !== undefined || volume.emptyDir ? "--bind" : "--ro-bind", path, mountPath]
@@ -92,10 +109,18 @@ const environmentOf = (pod: Pod, address: string): ReadonlyArray<readonly [strin
   )
 ]
 
+const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`
+
+/** A shell script that runs its arguments in the container whose main process has this ID, as `kubectl exec` does. */
+export const execScript = (pod: Pod, address: string, pid: number): string => {
+  const variables = environmentOf(pod, address).map((variable) => quoted(variable.join("=")))
+  return `exec nsenter --target ${pid} --mount --pid /usr/bin/env -i ${variables.join(" ")} "$@"\n`
+}
+
 /** Creates the pod's volumes, and returns the arguments of `bwrap`. Rejects while a volume's source is missing. */
 export const prepareSandbox = async (machine: Machine, pod: Pod, address: string): Promise<ReadonlyArray<string>> =>
   [
-    ["--unshare-user", "--unshare-pid", "--die-with-parent", "--clearenv", "--cap-drop", "ALL"],
+    ["--unshare-user", "--unshare-pid", "--as-pid-1", "--die-with-parent", "--clearenv", "--cap-drop", "ALL"],
     ["--uid", `${pod.spec.securityContext.runAsUser}`],
     environmentOf(pod, address).flatMap((variable) => ["--setenv", ...variable]),
     imageFlags(machine.directory),

@@ -8,18 +8,21 @@ import { type Alert, firing, query, targetHealth } from "./Prometheus.ts"
 import { asOperator, startClient } from "./Release.ts"
 import { step } from "./Step.ts"
 
-/** Starts a client that never releases its lock, and another that waits for it. */
+/** Starts clients that never release their locks, one of them an election's leader, and others that wait. */
 export const blockLock = (cluster: Cluster): Promise<void> =>
   startClient(
     cluster,
     "stuck",
-    "holdfast acquire billing/report --ttl 1h --label stuck-job; holdfast run billing/report --ttl 2m -- true"
+    `holdfast acquire elections/billing --ttl 1h
+    holdfast run elections/billing --ttl 2m -- true &
+    holdfast acquire billing/report --ttl 1h --label stuck-job
+    holdfast run billing/report --ttl 2m -- true`
   )
 
 const firstFiring = (label: string, value: string): Promise<Alert> =>
   eventually(async () => (await firing(label, value))[0] ?? assert.fail(`no alert fires with ${label}=${value}`))
 
-/** Does what the person on call does: opens the link, logs in, and finds the holder and its button. */
+/** Does what the person on call does: opens the link (forwarded), logs in, and finds the holder and its button. */
 const followLink = async (cluster: Cluster, link: string): Promise<void> => {
   const { key } = await eventually(() => asOperator<KeyMade>(cluster, "POST", "/access/keys", { account: "oncall" }))
   await forward(8081, cluster.kubelet.address("holdfast-0"), 8081)
@@ -27,7 +30,8 @@ const followLink = async (cluster: Cluster, link: string): Promise<void> => {
   await using browser = await chromium.launch({ executablePath, args: ["--no-sandbox", "--disable-gpu"] })
   const page = await browser.newPage()
   page.setDefaultTimeout(timeoutSeconds * 1000)
-  await page.goto(link)
+  assert.equal(new URL(link).origin, "https://dashboard.example.com")
+  await page.goto(link.replace(new URL(link).origin, "http://localhost:8081"))
   await page.getByLabel("Access key").fill(key)
   await page.getByRole("button", { name: "Log in" }).click()
   const row = page.getByRole("row").filter({ hasText: "billing/report" }).filter({ hasText: "stuck-job" })
@@ -44,6 +48,13 @@ export const checkAlerts = async (cluster: Cluster): Promise<void> => {
     const { annotations, labels } = await firstFiring("alertname", "HoldfastLockStuck")
     assert.partialDeepStrictEqual(labels, { account: "billing", prefix: "billing/", namespace: "locks" })
     await followLink(cluster, annotations["dashboard"] ?? "")
+  })
+  await step("an election with a standby fires no alert", async () => {
+    const longHeld = `holdfast_lock_group_longest_contended_hold_seconds{prefix="elections/"} > 15`
+    await eventually(async () => assert.notDeepEqual(await query(longHeld), []))
+    assert.deepEqual((await firing("alertname", "HoldfastLockStuck")).map(({ labels }) => labels["prefix"]), [
+      "billing/"
+    ])
   })
 }
 

@@ -1,13 +1,23 @@
 /** Installs, uses, upgrades and uninstalls the chart. */
 import assert from "node:assert/strict"
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs"
+import { readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import type { Accounts } from "../../../src/api/AccessEndpoints.ts"
 import { eventually, run } from "../Commands.ts"
 import { type Cluster, kubectl } from "./Cluster.ts"
-import type { List, Pod } from "./Objects.ts"
-import { asOperator, basicValues, fullValues, helm, outcome, secret, startClient, timeout } from "./Release.ts"
-import { claimDirectory } from "./Sandbox.ts"
+import { codeBlock, shell } from "./Guide.ts"
+import type { List, Metadata, Pod, ServiceMonitor } from "./Objects.ts"
+import {
+  accountNames,
+  asOperator,
+  basicValues,
+  fullValues,
+  helm,
+  outcome,
+  secret,
+  startClient,
+  timeout
+} from "./Release.ts"
+import { createClaim } from "./Sandbox.ts"
 import { step } from "./Step.ts"
 
 const podUids = async ({ api }: Cluster, selector: string): Promise<ReadonlyArray<string>> => {
@@ -15,9 +25,9 @@ const podUids = async ({ api }: Cluster, selector: string): Promise<ReadonlyArra
   return items.map(({ metadata }) => metadata.uid)
 }
 
-const accountNames = async (cluster: Cluster): Promise<ReadonlyArray<string>> => {
-  const { accounts } = await eventually(() => asOperator<Accounts>(cluster, "GET", "/access/accounts"))
-  return accounts.map(({ account }) => account).filter((account) => account !== "anonymous").toSorted()
+const monitorAnnotations = async ({ api }: Cluster): Promise<Metadata["annotations"]> => {
+  const path = "/apis/monitoring.coreos.com/v1/namespaces/locks/servicemonitors/holdfast"
+  return (await api.request<ServiceMonitor>("GET", path)).metadata.annotations
 }
 
 export const checkInstall = async (cluster: Cluster): Promise<void> => {
@@ -40,6 +50,8 @@ export const checkInstall = async (cluster: Cluster): Promise<void> => {
     assert.match(kubelet.log("holdfast-test"), /Acquired a lock with token \d+/)
   })
   await step("a pod with only its token acquires a lock of its account, and is denied another", async () => {
+    await kubectl("create", "serviceaccount", "worker", "--namespace=billing")
+    await shell(cluster, codeBlock("kubernetes.md", "Connect a pod"))
     const script = "holdfast run billing/a --ttl 2m -- echo granted; holdfast run payroll/a -- true"
     await startClient(cluster, "worker", script)
     const { code, log } = await outcome(cluster, "worker")
@@ -56,8 +68,12 @@ export const checkUpgrade = async (cluster: Cluster): Promise<void> => {
     assert.deepEqual((await podUids(cluster, "app=holdfast")).filter((uid) => pods.includes(uid)), [])
     assert.ok((await accountNames(cluster)).includes("retired"))
   })
+  await step("the hook annotates the ServiceMonitor, so that the operator loads the new key", async () => {
+    assert.match((await monitorAnnotations(cluster))?.["checksum/credentials"] ?? "", /^[0-9a-f]{64}$/)
+  })
   await step("an upgrade prunes accounts on request, replaces a revoked key, and restarts no node", async () => {
-    const kept = () => Promise.all([secret(cluster, "holdfast-metrics"), podUids(cluster, "app=holdfast")])
+    const kept = () =>
+      Promise.all([secret(cluster, "holdfast-metrics"), monitorAnnotations(cluster), podUids(cluster, "app=holdfast")])
     const [before, revoked] = [await kept(), await secret(cluster, "holdfast-backup")]
     await eventually(() => asOperator(cluster, "DELETE", "/access/accounts/holdfast-backup"))
     await helm("upgrade", { ...fullValues, pruneAccounts: true }, timeout)
@@ -83,9 +99,8 @@ export const checkFeatures = async (cluster: Cluster): Promise<void> => {
     assert.match((await outcome(cluster, "compat")).log, /^OK$[^]*^locked$/m)
   })
   await step("the CronJob saves a backup, and deletes only the oldest backups of its release", async () => {
-    const backups = claimDirectory(cluster.directory, "backups")
+    const backups = await createClaim(cluster, "locks", "backups")
     const existing = ["holdfast-20010101T030000Z.backup", "holdfast-20020101T030000Z.backup", "other.backup"]
-    mkdirSync(backups, { recursive: true })
     for (const name of existing) writeFileSync(join(backups, name), "")
     await kubectl("create", "job", "backup", "--from=cronjob/holdfast-backup", "--namespace=locks")
     await kubectl("wait", "job/backup", "--for=condition=complete", "--namespace=locks", timeout)
@@ -109,6 +124,16 @@ export const checkKeyProtection = async (cluster: Cluster): Promise<void> => {
     const rendered = await helm("template", basicValues, "--show-only=templates/cluster-key.yaml")
     await assert.rejects(run("kubectl", ["apply", "--namespace=locks", "--filename=-"], rendered), /immutable/)
   })
+  await step(
+    "an upgrade that adds a host name fails, because the certificate cannot change",
+    () =>
+      Promise.all(["new.example.com", "example.com", "locks.example"].map((host) =>
+        assert.rejects(
+          helm("upgrade", { ...basicValues, clusterKey: { extraHosts: [host] } }),
+          /rotate the cluster key/
+        )
+      ))
+  )
   await step("the cluster key survives an uninstall and a new install", async () => {
     const key = await secret(cluster, name)
     await run("helm", ["uninstall", "holdfast", "--namespace=locks"])

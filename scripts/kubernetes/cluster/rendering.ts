@@ -30,6 +30,10 @@ const invalidValues: ReadonlyArray<readonly [object, RegExp]> = [
   [{ accounts: { "holdfast-test": { permissions: ["admin"] } } }, /the chart manages this account/],
   [{ alerts: { enabled: true } }, /requires metrics\.enabled/],
   [{ ...fullValues, alerts: { enabled: true, disabled: ["Typo"] } }, /no alert named Typo/],
+  [{ commonLabels: { app: "other" } }, /commonLabels|invalid propertyName/],
+  [{ image: { repository: "holdfast", digest: "latest" } }, /\/image\/digest/],
+  [{ ingress: { enabled: true, controllerNamespace: "ingress" } }, /requires ingress\.host/],
+  [{ ingress: { enabled: true, host: "example.com" } }, /requires ingress\.controllerNamespace/],
   [{ backup: { enabled: true } }, /requires backup\.existingClaim/]
 ]
 
@@ -69,7 +73,7 @@ const checkOtherValues = async (): Promise<void> => {
   // The API server admits the test pod only if its service account exists.
   await run("kubectl", ["create", "serviceaccount", "holdfast-test", "--namespace=billing"])
   const dryRun = ["--namespace=billing", "--dry-run=server", "--validate=strict"]
-  await run("kubectl", ["apply", ...dryRun, "--filename=-"], rendered)
+  await run("kubectl", ["apply", ...dryRun, "--filename=-"], rendered.replace(/^ {2}namespace: .*\n/gm, ""))
   const objects = parseAllDocuments(rendered).map((document) => document.toJS())
   const monitoring = objects.filter(({ apiVersion }) => apiVersion.startsWith("monitoring."))
   assert.deepEqual(await Promise.all(monitoring.map(schemaErrors)), [[], []])
@@ -84,7 +88,7 @@ const checkOtherValues = async (): Promise<void> => {
 
 export const checkRendering = async (): Promise<void> => {
   await step("the chart passes helm lint", () => run("helm", ["lint", "--strict", chart, "--set=image.repository=x"]))
-  await step("the plain manifests are what the chart renders", async () => {
+  await step("the plain manifests and the README are generated from the current chart", async () => {
     for (const [path, content] of await generatedFiles()) {
       assert.equal(readFileSync(join(root, path), "utf8"), content, `${path} is outdated: run ${regenerate}`)
     }

@@ -3,12 +3,14 @@
  * ConfigMap, and stores an access key in a Secret for each account in KEY_ACCOUNTS. Every step is idempotent.
  */
 import { spawn } from "node:child_process"
+import { hash } from "node:crypto"
 import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
 
-const { CA_CONFIG_MAP, KEY_ACCOUNTS, KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT, PRUNE } = process.env
+const { CA_CONFIG_MAP, KEY_ACCOUNTS, KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT, PRUNE, SERVICE_MONITOR } =
+  process.env
 
 /** The exit codes for an unavailable cluster, which is expected while its pods start. */
 const retriedCodes = new Set([69, 75])
@@ -31,9 +33,9 @@ const holdfastJson = async (...args) => JSON.parse(await holdfast(...args, "--js
 const credential = (name) => readFileSync(`/var/run/secrets/kubernetes.io/serviceaccount/${name}`, "utf8")
 
 /** Reads an object in this namespace, or merges a patch into it. */
-const kubernetes = async (path, patch) => {
+const kubernetes = async (path, patch, api = "api/v1") => {
   const host = KUBERNETES_SERVICE_HOST.includes(":") ? `[${KUBERNETES_SERVICE_HOST}]` : KUBERNETES_SERVICE_HOST
-  const url = `https://${host}:${KUBERNETES_SERVICE_PORT}/api/v1/namespaces/${credential("namespace")}/${path}`
+  const url = `https://${host}:${KUBERNETES_SERVICE_PORT}/${api}/namespaces/${credential("namespace")}/${path}`
   const headers = { authorization: `Bearer ${credential("token")}`, "content-type": "application/merge-patch+json" }
   const response = await fetch(url, { headers, ...patch && { method: "PATCH", body: JSON.stringify(patch) } })
   if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`)
@@ -66,4 +68,12 @@ if (KEY_ACCOUNTS) {
   const { accounts } = await holdfastJson("key", "list")
   const managed = accounts.filter(({ account }) => KEY_ACCOUNTS.split(",").includes(account))
   await Promise.all(managed.map((account) => ensureKey(account, clusterPin)))
+}
+
+// The Prometheus Operator rejects a monitor whose Secret is empty, and by default does not watch that Secret. A changed
+// annotation makes the operator read the monitor again.
+if (SERVICE_MONITOR) {
+  const { data } = await kubernetes(`secrets/${SERVICE_MONITOR}-metrics`)
+  const annotations = { "checksum/credentials": hash("sha256", data.id + certificates) }
+  await kubernetes(`servicemonitors/${SERVICE_MONITOR}`, { metadata: { annotations } }, "apis/monitoring.coreos.com/v1")
 }

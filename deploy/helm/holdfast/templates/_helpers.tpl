@@ -1,8 +1,8 @@
 {{/* The name of the StatefulSet and its Service, and the prefix of all other names. */}}
 {{- define "holdfast.name" -}}
-{{- $name := ternary .Release.Name (printf "%s-holdfast" .Release.Name) (contains "holdfast" .Release.Name) -}}
+{{- $name := .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-holdfast" .Release.Name) (contains "holdfast" .Release.Name)) -}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,44}$" $name) -}}
-{{- fail (printf "choose another release name: %s must start with a letter, and have at most 45 letters, digits and dashes" $name) -}}
+{{- fail (printf "set fullnameOverride, or choose another release name: %s must start with a letter, and have at most 45 letters, digits and dashes" $name) -}}
 {{- end -}}
 {{- $name -}}
 {{- end -}}
@@ -11,6 +11,9 @@
 {{- define "holdfast.labels" -}}
 app.kubernetes.io/name: holdfast
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- with .Values.commonLabels }}
+{{ toYaml . }}
+{{- end }}
 {{- end -}}
 
 {{- define "holdfast.keySecret" -}}
@@ -48,7 +51,13 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "holdfast.settings" -}}
 {{- $settings := deepCopy .Values.settings -}}
 {{- $lists := dict -}}
-{{- with .Values.dashboardUrl }}{{ $_ := set $lists "ownOrigins" (list (trimSuffix "/" .)) }}{{ end -}}
+{{- $origins := list (trimSuffix "/" .Values.dashboardUrl) -}}
+{{- with .Values.ingress }}{{ if .enabled -}}
+{{- /* Alerts link to the first origin. */ -}}
+{{- $origins = prepend $origins (print "https://" .host) -}}
+{{- if not .backendTls }}{{ $_ := merge $settings (dict "plainHttp" "proxied") }}{{ end -}}
+{{- end }}{{ end -}}
+{{- with compact $origins }}{{ $_ := set $lists "ownOrigins" . }}{{ end -}}
 {{- if .Values.alerts.enabled }}{{ $_ := set $lists "metricsPrefixes" .Values.alerts.longHeldPrefixes }}{{ end -}}
 {{- with .Values.workloadIdentity }}{{ if .enabled -}}
 {{- $_ := set $lists "oidcIssuers" (prepend .extraIssuers "kubernetes") -}}
@@ -70,7 +79,8 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{/* The fields that all containers share. */}}
 {{- define "holdfast.container" -}}
 {{- $repository := required "set image.repository: no image is published, so build and push one (see docs/kubernetes.md)" .Values.image.repository -}}
-image: {{ printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+{{- $image := printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) -}}
+image: {{ list $image .Values.image.digest | compact | join "@" | quote }}
 {{- with .Values.image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}
@@ -84,7 +94,9 @@ securityContext:
 {{- define "holdfast.pod" -}}
 enableServiceLinks: false
 securityContext:
-  {{- toYaml .Values.podSecurityContext | nindent 2 }}
+  {{- $context := .Values.podSecurityContext }}
+  {{- if .Values.openshift }}{{ $context = omit $context "runAsUser" "runAsGroup" "fsGroup" }}{{ end }}
+  {{- toYaml $context | nindent 2 }}
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -98,10 +110,34 @@ imagePullSecrets:
 {{- end }}
 {{- end -}}
 
-{{/* The labels of a pod that connects to the nodes. The network policy requires the last one. */}}
-{{- define "holdfast.clientLabels" -}}
-{{ include "holdfast.labels" . }}
-holdfast-client: "true"
+{{/* The entries of a map of labels or annotations that disable a service mesh's sidecar, as a YAML map. */}}
+{{- define "holdfast.sidecarOptOut" -}}
+{{- range $key, $value := dict "sidecar.istio.io/inject" "false" "linkerd.io/inject" "disabled" }}
+{{- if eq (get ($ | default dict) $key) $value }}
+{{ $key }}: {{ quote $value }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* The labels of the setup, backup and test pods. The network policy requires `holdfast-client`. */}}
+{{- define "holdfast.jobLabels" -}}
+{{- $optOut := include "holdfast.sidecarOptOut" .Values.podLabels | fromYaml -}}
+{{- toYaml (merge (dict "holdfast-client" "true") (include "holdfast.labels" . | fromYaml) (.Values.jobPodLabels | default dict) $optOut) -}}
+{{- end -}}
+
+{{- define "holdfast.jobAnnotations" -}}
+{{- $optOut := include "holdfast.sidecarOptOut" .Values.podAnnotations | fromYaml -}}
+{{- with merge (dict) (.Values.jobPodAnnotations | default dict) $optOut }}{{ toYaml . }}{{ end -}}
+{{- end -}}
+
+{{/* The number of bytes in a Kubernetes quantity. The API server rewrites 2048Mi as 2Gi, so strings cannot be compared. */}}
+{{- define "holdfast.bytes" -}}
+{{- $unit := regexFind "([KMGTPE]i|[kMGTPE])$" (toString .) -}}
+{{- $bytes := trimSuffix $unit (toString .) | float64 -}}
+{{- range until (get (dict "K" 1 "M" 2 "G" 3 "T" 4 "P" 5 "E" 6) (trunc 1 $unit | upper) | int) -}}
+{{- $bytes = mulf $bytes (ternary 1024 1000 (hasSuffix "i" $unit)) -}}
+{{- end -}}
+{{- ceil $bytes | int64 -}}
 {{- end -}}
 
 {{- define "holdfast.nodes" -}}

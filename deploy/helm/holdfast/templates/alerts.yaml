@@ -31,6 +31,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ $name }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- toYaml (merge (dict) $alerts.labels (include "holdfast.labels" . | fromYaml)) | nindent 4 }}
 spec:

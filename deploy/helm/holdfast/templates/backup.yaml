@@ -4,6 +4,7 @@ apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: {{ $name }}-backup
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 spec:
@@ -17,7 +18,11 @@ spec:
       template:
         metadata:
           labels:
-            {{- include "holdfast.clientLabels" . | nindent 12 }}
+            {{- include "holdfast.jobLabels" . | nindent 12 }}
+          {{- with include "holdfast.jobAnnotations" . }}
+          annotations:
+            {{- nindent 12 . }}
+          {{- end }}
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false

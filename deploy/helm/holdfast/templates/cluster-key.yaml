@@ -2,7 +2,18 @@
 {{- $name := include "holdfast.name" . }}
 {{- $secret := include "holdfast.keySecret" . }}
 {{- $pem := dig "data" "cluster.pem" "" (lookup "v1" "Secret" .Release.Namespace $secret) }}
-{{- if not $pem }}
+{{- if $pem }}
+  {{- $certificates := "" }}
+  {{- range regexFindAll "CERTIFICATE-----[^-]+-----END" (b64dec $pem) -1 }}
+    {{- $certificates = print $certificates (trimPrefix "CERTIFICATE-----" . | trimSuffix "-----END" | nospace | b64dec) }}
+  {{- end }}
+  {{- range .Values.clusterKey.extraHosts }}
+    {{- /* Helm cannot parse a certificate. In its encoding, a name follows its length, which has one byte below 128. */}}
+    {{- if not (contains (ternary (printf "%c%s" (len .) .) . (lt (len .) 128)) $certificates) }}
+      {{- fail (printf "clusterKey.extraHosts: the certificate in the Secret %s is not valid for %s, and only the first install generates one. Remove the name, or rotate the cluster key as docs/kubernetes.md describes" $secret .) }}
+    {{- end }}
+  {{- end }}
+{{- else }}
   {{- if lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
     {{- fail (printf "the cluster exists, but its Secret %s does not. A new key would invalidate all access keys: restore the Secret, or set clusterKey.existingSecret" $secret) }}
   {{- end }}
@@ -20,6 +31,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $secret }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:

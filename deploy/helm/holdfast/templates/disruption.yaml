@@ -3,6 +3,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ include "holdfast.name" . }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 spec:

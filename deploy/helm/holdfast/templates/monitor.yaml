@@ -5,6 +5,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ $name }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- toYaml (merge (dict) .Values.metrics.labels (dict "app" $name) (include "holdfast.labels" . | fromYaml)) | nindent 4 }}
 spec:

@@ -5,6 +5,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ $name }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 spec:
@@ -31,6 +32,14 @@ spec:
             matchLabels: { kubernetes.io/metadata.name: {{ .Values.networkPolicy.monitoringNamespace | quote }} }
       ports:
         - { port: http }
+    {{- with .Values.ingress }}{{ if .enabled }}
+    # The ingress controller.
+    - from:
+        - namespaceSelector:
+            matchLabels: { kubernetes.io/metadata.name: {{ required "ingress.enabled requires ingress.controllerNamespace, which the network policy admits" .controllerNamespace | quote }} }
+      ports:
+        - { port: http }
+    {{- end }}{{ end }}
     {{- with .Values.networkPolicy.extraIngress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

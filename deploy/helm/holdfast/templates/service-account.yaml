@@ -4,6 +4,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ include "holdfast.name" . }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 {{- end }}

@@ -19,6 +19,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-setup
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 data:
@@ -31,6 +32,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-ca
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 {{- range $secrets }}
@@ -40,6 +42,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ . }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" $ | nindent 4 }}
 {{- end }}
@@ -48,6 +51,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}-setup
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 ---
@@ -55,6 +59,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $name }}-setup
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 rules:
@@ -62,11 +67,15 @@ rules:
   {{- with $secrets }}
   - { apiGroups: [""], resources: [secrets], resourceNames: {{ toJson . }}, verbs: [get, patch] }
   {{- end }}
+  {{- if .Values.metrics.enabled }}
+  - { apiGroups: [monitoring.coreos.com], resources: [servicemonitors], resourceNames: [{{ $name }}], verbs: [patch] }
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $name }}-setup
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-setup }
@@ -77,6 +86,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}-setup
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
@@ -94,7 +104,11 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "holdfast.clientLabels" . | nindent 8 }}
+        {{- include "holdfast.jobLabels" . | nindent 8 }}
+      {{- with include "holdfast.jobAnnotations" . }}
+      annotations:
+        {{- nindent 8 . }}
+      {{- end }}
     spec:
       restartPolicy: Never
       serviceAccountName: {{ $name }}-setup
@@ -109,6 +123,9 @@ spec:
             - { name: NODE_EXTRA_CA_CERTS, value: /var/run/secrets/kubernetes.io/serviceaccount/ca.crt }
             - { name: CA_CONFIG_MAP, value: {{ $name }}-ca }
             - { name: KEY_ACCOUNTS, value: {{ join "," $secrets | quote }} }
+            {{- if .Values.metrics.enabled }}
+            - { name: SERVICE_MONITOR, value: {{ $name }} }
+            {{- end }}
             - { name: PRUNE, value: {{ quote .Values.pruneAccounts }} }
           resources:
             {{- toYaml .Values.jobResources | nindent 12 }}

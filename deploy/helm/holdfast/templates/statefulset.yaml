@@ -1,8 +1,17 @@
 {{- $name := include "holdfast.name" . -}}
+{{- /* The API server would reject the StatefulSet only after the upgrade has changed other objects. */ -}}
+{{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) -}}
+  {{- $size := .spec.resources.requests.storage -}}
+  {{- if ne (include "holdfast.bytes" $size) (include "holdfast.bytes" $.Values.persistence.size) -}}
+    {{- fail (printf "persistence.size: the StatefulSet has %v, which an upgrade cannot change. docs/kubernetes.md has the steps to enlarge the volumes" $size) -}}
+  {{- end -}}
+{{- end -}}
+{{- $affinity := .Values.affinity | default dict -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     app: {{ $name }}
     {{- include "holdfast.labels" . | nindent 4 }}
@@ -14,7 +23,7 @@ spec:
   selector:
     matchLabels: { app: {{ $name }} }
   persistentVolumeClaimRetentionPolicy:
-    whenScaled: Delete
+    whenScaled: Retain
     whenDeleted: Retain
   template:
     metadata:
@@ -31,6 +40,10 @@ spec:
       automountServiceAccountToken: {{ .Values.workloadIdentity.enabled }}
       {{- include "holdfast.pod" . | nindent 6 }}
       affinity:
+        {{- with $affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if not (hasKey $affinity "podAntiAffinity") }}
         podAntiAffinity:
           {{- if eq .Values.antiAffinity "required" }}
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -45,12 +58,18 @@ spec:
                 labelSelector:
                   matchLabels: { app: {{ $name }} }
           {{- end }}
+        {{- end }}
       topologySpreadConstraints:
+        {{- range .Values.topologySpreadConstraints }}
+        {{- $selector := .labelSelector | default (dict "matchLabels" (dict "app" $name)) }}
+        {{- toYaml (list (merge (dict "labelSelector" $selector) .)) | nindent 8 }}
+        {{- else }}
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: { app: {{ $name }} }
+        {{- end }}
       containers:
         - name: holdfast
           {{- include "holdfast.container" . | nindent 10 }}

@@ -4,6 +4,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}-test
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
 ---
@@ -12,10 +13,14 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ $name }}-test
+  namespace: {{ $.Release.Namespace | quote }}
   labels:
-    {{- include "holdfast.clientLabels" . | nindent 4 }}
+    {{- include "holdfast.jobLabels" . | nindent 4 }}
   annotations:
     helm.sh/hook: test
+    {{- with include "holdfast.jobAnnotations" . }}
+    {{- nindent 4 . }}
+    {{- end }}
 spec:
   restartPolicy: Never
   serviceAccountName: {{ $name }}-test

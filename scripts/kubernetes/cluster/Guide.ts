@@ -1,0 +1,33 @@
+/** Reads and runs the code blocks of the manual, so that the check follows the same steps as a user. */
+import assert from "node:assert/strict"
+import { readFileSync } from "node:fs"
+import { join } from "node:path"
+import { chart, root, run, timeoutSeconds } from "../Commands.ts"
+import type { Cluster } from "./Cluster.ts"
+
+/** The first code block in this language under a heading of a page in docs/. */
+export const codeBlock = (page: string, heading: string, language = "sh"): string => {
+  const sections = readFileSync(join(root, "docs", page), "utf8").split(/^##+ /m)
+  const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? ""
+  const block = new RegExp(`^\`\`\`${language}\n([^]*?)^\`\`\``, "m").exec(section)?.[1]
+  return block ?? assert.fail(`${page} has no ${language} block under "${heading}"`)
+}
+
+/** `kubectl exec` needs a real kubelet, so this function enters the pod's sandbox instead. */
+const prelude = `cd "$0"
+holdfast() { "${process.execPath}" package/bin/holdfast.js "$@"; }
+kubectl() {
+  [ "$3" = exec ] || { command kubectl "$@"; return; }
+  while [ "$2" != -- ]; do shift; done
+  sh "$1.exec" "\${@:3}"
+}`
+
+/** Runs commands in the scenario's directory, and returns their output. */
+export const shell = ({ directory }: Cluster, commands: string): Promise<string> => {
+  const adapted = commands.replaceAll("deploy/helm/holdfast", chart).replaceAll(
+    "--namespace holdfast",
+    "--namespace locks"
+  )
+    .replaceAll("--timeout 5m", `--timeout ${timeoutSeconds}s`)
+  return run("bash", ["-ec", `${prelude}\n${adapted}`, directory])
+}
