@@ -13,8 +13,8 @@ const client = await createClient({ nodes, label: name, ttl: "2 seconds" })
 const stop = new AbortController()
 process.once("SIGTERM", () => stop.abort())
 
-/** Stopping also cancels the campaign of a standby. */
-const election = client.elect("reports", { signal: stop.signal })
+/** Stopping also cancels the campaign of a standby. The stuck-lock alert ignores the prefix `elections/`. */
+const election = client.elect("elections/reports", { signal: stop.signal })
 
 /**
  * The signal aborts when this worker is no longer the leader or is told to stop. All work started here must then end.

@@ -129,6 +129,37 @@ tests:
               description: "The node keeps using the previous files, and will fail at its next start. Its log gives the reason."
               runbook: docs/runbook.md#holdfastfilesrefused
 
+  - name: HoldfastIssuerKeysStale fires while the keys are still usable, and HoldfastIssuerKeysMissing afterward
+    interval: 1m
+    input_series:
+      - series: 'holdfast_issuer_keys_age_seconds{job="holdfast",instance="n1",issuer="kubernetes"}'
+        values: "0+60x70"
+      - series: 'holdfast_issuer_keys_max_age_seconds{job="holdfast",instance="n1",issuer="kubernetes"}'
+        values: "3600x70"
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: HoldfastIssuerKeysStale
+      - eval_time: 16m
+        alertname: HoldfastIssuerKeysStale
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, instance: n1, issuer: kubernetes }
+            exp_annotations:
+              summary: "n1 has not reached the issuer kubernetes for 16m 0s"
+              description: "Identity tokens work until the keys reach their maximum age. The node's log gives the reason."
+              runbook: docs/runbook.md#holdfastissuerkeysstale
+      - eval_time: 60m
+        alertname: HoldfastIssuerKeysMissing
+      - eval_time: 62m
+        alertname: HoldfastIssuerKeysStale
+      - eval_time: 62m
+        alertname: HoldfastIssuerKeysMissing
+        exp_alerts:
+          - exp_labels: { severity: critical, job: holdfast, instance: n1, issuer: kubernetes }
+            exp_annotations:
+              summary: "n1 has no usable keys of the issuer kubernetes"
+              description: "The node rejects that issuer's identity tokens. Its log gives the reason."
+              runbook: docs/runbook.md#holdfastissuerkeysmissing
+
   - name: HoldfastCallersRefused fires for a missing permission, but not for a missing key
     interval: 15s
     input_series:

@@ -4,6 +4,7 @@
  */
 import { NodeFileSystem } from "@effect/platform-node"
 import { Clock, Effect, Exit, Layer, Logger, References, Scope } from "effect"
+import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { flags } from "../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../src/config/NodeConfig.ts"
@@ -18,6 +19,8 @@ export interface Cluster {
   /** The log entries of all nodes. */
   readonly log: ReadonlyArray<Readonly<Record<string, unknown>>>
   readonly advanceWallClock: (millis: number) => void
+  /** Stops a node gracefully and starts it again, optionally without its saved signing keys. */
+  readonly restart: (at: number, options?: { readonly losesKeys: boolean }) => Promise<void>
   readonly stop: () => Promise<void>
 }
 
@@ -48,22 +51,30 @@ export const startCluster = async (directory: string, settings: Readonly<Record<
     ])
     yield* Effect.provideService(Layer.build(Layer.fresh(ProductionNode.layer)), NodeConfig, config)
   })
-  const scope = Scope.makeUnsafe()
-  await Effect.forEach(nodes, startNode, { concurrency: "unbounded" }).pipe(
-    Effect.updateService(
-      Clock.Clock,
-      (clock): Clock.Clock =>
-        Object.assign(Object.create(clock), { currentTimeMillisUnsafe: now, currentTimeMillis: Effect.sync(now) })
-    ),
-    Effect.provide([NodeFileSystem.layer, Logger.layer([logger])]),
-    Scope.provide(scope),
-    Effect.runPromise
+  const withWallClock = Effect.updateService(
+    Clock.Clock,
+    (clock): Clock.Clock =>
+      Object.assign(Object.create(clock), { currentTimeMillisUnsafe: now, currentTimeMillis: Effect.sync(now) })
   )
+  const scopes: Array<Scope.Closeable> = []
+  const start = (at: number) =>
+    withWallClock(startNode(nodes[at]!, at)).pipe(
+      Effect.provide([NodeFileSystem.layer, Logger.layer([logger])]),
+      Scope.provide(scopes[at] = Scope.makeUnsafe()),
+      Effect.runPromise
+    )
+  const stop = (at: number) => Effect.runPromise(Scope.close(scopes[at]!, Exit.void))
+  await Promise.all(nodes.map((_, at) => start(at)))
   return {
     nodes,
     log,
     advanceWallClock: (millis) => void (offsetMillis += millis),
-    stop: () => Effect.runPromise(Scope.close(scope, Exit.void))
+    restart: async (at, options) => {
+      await stop(at)
+      if (options?.losesKeys) rmSync(join(directory, `n${at}`, "issuer-keys.json"))
+      await start(at)
+    },
+    stop: async () => void await Promise.all(nodes.map((_, at) => stop(at)))
   }
 }
 

@@ -1,9 +1,11 @@
 /**
- * Checks workload identity against a real Kubernetes API server: `npm run check -- identity`. The server issues every
- * token, and the nodes download its keys with their own service account under the default RBAC rules.
+ * Checks workload identity against a real Kubernetes API server: `npm run check -- identity`. The nodes download its
+ * keys with their own service account under the default RBAC rules. A mock is the second issuer, for the events that
+ * the API server cannot produce. Holders and waiters of both issuers run through every event.
  *
  * It needs kube-apiserver, etcd, etcdctl and redis-cli, and exits with 77 without them.
  */
+import { Effect, Exit, Scope } from "effect"
 import { execFile } from "node:child_process"
 import { copyFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -11,6 +13,7 @@ import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKeyFile.ts"
+import * as MockIssuer from "../../test/server/identity/MockIssuer.ts"
 import { optionsOf } from "../CommandLine.ts"
 import { missingPrograms, newSigningKey, startApiServer } from "../kubernetes/ApiServer.ts"
 import { startCluster } from "./Cluster.ts"
@@ -69,7 +72,11 @@ const until = async (
     : setTimeout(250).then(() => until(pattern, probe, end))
 }
 
-const apiServer = await startApiServer()
+const [oldKey, rotatedKey] = [newSigningKey(), newSigningKey()]
+const apiServer = await startApiServer({ signingKeys: [oldKey] })
+const mockScope = Scope.makeUnsafe()
+const mock = await Effect.runPromise(Scope.provide(MockIssuer.start, mockScope))
+const mockToken = (sub = "repo:acme/app:main") => Effect.runPromise(mock.sign({ sub }))
 const tokenOf = (account: string, expirationSeconds = 3_600) =>
   apiServer.token("billing", account, { audience: "holdfast", expirationSeconds })
 
@@ -85,7 +92,8 @@ const clusterKeyFile = write("cluster.pem", format([clusterKey]))
 const certificateFile = write("certificate.pem", clusterKey.certificate)
 const cluster = await startCluster(directory, {
   clusterKeyFile,
-  oidcIssuers: "kubernetes",
+  oidcIssuers: `kubernetes,${mock.url}`,
+  oidcCaFile: mock.caFile,
   kubernetesApiUrl: apiServer.url,
   kubernetesCredentialsDir: join(directory, "node")
 })
@@ -119,19 +127,30 @@ const accountsFile = write(
   billing:
     permissions: ["acquire:billing/*"]
     identities:
-      - { issuer: kubernetes, subject: "${subject}" }
+      - { issuer: kubernetes, subjectPrefix: "system:serviceaccount:billing:" }
+      - { issuer: "${mock.url}", subjectPrefix: "repo:acme/app:" }
 `
 )
-await Promise.all(cluster.nodes.map((node) => until(/^200/, () => get(node.httpPort, "/readyz", ""))))
+const readiness = (at: number) => get(cluster.nodes[at]!.httpPort, "/readyz", "").catch(String)
+const awaitReady = async (at: number): Promise<void> => {
+  const response = await until(/^200/, () => readiness(at))
+  if (!response.startsWith("200")) fail(`node ${at} becomes ready`, response)
+}
+await Promise.all([0, 1, 2].map(awaitReady))
 const applied = await holdfast({ HOLDFAST_CLUSTER_KEY_FILE: clusterKeyFile }, "accounts", "apply", accountsFile).done
 expect("the accounts file is applied", applied, /Applied: 1 created, 0 changed, 0 removed\.\nexit 0$/)
 
-const first = await tokenOf("worker")
+const [first, unusedOld] = [await tokenOf("worker"), await tokenOf("worker", 7_200)]
 const pod = { HOLDFAST_KEY_FILE: write("token", first), HOLDFAST_CA_FILE: certificateFile }
 await expectOfAll("every node maps a service-account token to its account", first, accepted)
 const forApiServer = await apiServer.token("billing", "worker")
 await expectOfAll("a token for the API server's audience is rejected", forApiServer, /^401 .*is for another audience/)
-await expectOfAll("another service account is rejected", await tokenOf("other"), /^401 .*is not mapped to an account/)
+const ofOtherNamespace = await apiServer.token("billing-test", "worker", { audience: "holdfast" })
+await expectOfAll(
+  "a service account of another namespace is rejected",
+  ofOtherNamespace,
+  /^401 .*is not mapped to an account/
+)
 
 const program = launch(process.execPath, [join(import.meta.dirname, "program.ts"), rpc, "billing/a", "payroll"], pod)
 expect(
@@ -178,49 +197,111 @@ expect(
   /^locked\n[^]*PermissionDenied/
 )
 
-// This command holds a lock until its input ends, while its token is replaced twice.
-const holder = holdfast(pod, "run", "billing/held", "--ttl", "30s", "--", "cat")
-const holderOf = async (token: string) => {
-  const response = await until(
-    /"holders":\[\{/,
-    () => get(httpPort, `/v1/locks/${encodeURIComponent("billing/held")}`, token)
+const ci = { ...pod, HOLDFAST_KEY_FILE: write("ci-token", await mockToken()) }
+const created = await holdfast(
+  { HOLDFAST_CLUSTER_KEY_FILE: clusterKeyFile },
+  "key",
+  "new",
+  "observer",
+  "--allow",
+  "look:*"
+)
+  .done
+const observerKey = /hfk_\S+/.exec(created)?.[0] ?? fail("an access key is created", created)
+
+interface LockState {
+  readonly holders: ReadonlyArray<{ readonly token: number; readonly heldMs: number; readonly expiresInMs: number }>
+  readonly queue: ReadonlyArray<{ readonly waitedMs: number }>
+}
+
+const stateOf = async (lock: string, waiters: number): Promise<LockState & { readonly at: number }> => {
+  const pattern = new RegExp(`^200 (?=.*"holders":\\[\\{)(.*?"position"){${waiters}}`)
+  const path = `/v1/locks/${encodeURIComponent(lock)}/explain`
+  const response = await until(pattern, () => get(httpPort, path, observerKey).catch(String))
+  if (!pattern.test(response)) fail(`${lock} has a holder and ${waiters} waiters`, response)
+  return { ...JSON.parse(response.slice("200 ".length)), at: performance.now() }
+}
+
+/** Starts a command that holds the lock until its input ends, and a waiter over RPC and over HTTP. */
+const contend = async (lock: string, variables: NodeJS.ProcessEnv) => {
+  const holder = holdfast(variables, "run", lock, "--ttl", "30s", "--", "cat")
+  await stateOf(lock, 0)
+  const urls = cluster.nodes.map((node) => `https://127.0.0.1:${node.httpPort}`).join()
+  const waiters = [rpc, urls].map((nodes) =>
+    launch(process.execPath, [join(import.meta.dirname, "program.ts"), nodes, lock], variables)
   )
-  if (!/"holders":\[\{/.test(response)) fail("the command holds its lock", response)
-  const [grant] = JSON.parse(response.slice("200 ".length)).holders
-  return { fencingToken: grant.token, expiresAt: performance.now() + grant.expiresInMs }
-}
-const { fencingToken } = await holderOf(first)
-
-/** Waits until the holder has renewed the same grant. */
-const expectRenewal = async (what: string, token: string): Promise<void> => {
-  const { expiresAt } = await holderOf(token)
-  const probe = async () => {
-    const now = await holderOf(token)
-    return now.fencingToken === fencingToken && now.expiresAt > expiresAt + 5_000 ? "renewed" : JSON.stringify(now)
-  }
-  expect(what, await until(/^renewed/, probe), /^renewed/)
+  return { lock, holder, waiters, state: await stateOf(lock, 2) }
 }
 
-await apiServer.restart([newSigningKey()])
+const contests = await Promise.all([contend("billing/pod", pod), contend("billing/ci", ci)])
+
+/** Waits until each holder has renewed the same grant, and checks that no waiter has joined the queue again. */
+const expectUndisturbed = async (event: string): Promise<void> => {
+  const results = contests.map(async ({ lock, state: initial }) => {
+    const before = await stateOf(lock, 2)
+    return await until(/^undisturbed/, async () => {
+      const now = await stateOf(lock, 2)
+      const [grant, earlier] = [now.holders[0]!, before.holders[0]!]
+      const isRenewed = now.at + grant.expiresInMs > before.at + earlier.expiresInMs + 5_000
+      // The hold and the waits are measured by the same clock, so they grow by the same amount.
+      const heldMs = grant.heldMs - initial.holders[0]!.heldMs
+      const isQueued = now.queue.every(({ waitedMs }, at) => waitedMs - initial.queue[at]!.waitedMs > heldMs - 100)
+      const isSame = grant.token === initial.holders[0]!.token
+      return isSame && isRenewed && isQueued ? "undisturbed" : JSON.stringify({ initial, now })
+    })
+  })
+  const outcome = (await Promise.all(results)).join()
+  expect(`holders keep their locks and waiters their positions through ${event}`, outcome, /^undisturbed,undisturbed$/)
+}
+
+// A token of a new key makes every node download the keys again.
+mock.publish = (jwk) => Object.fromEntries(Object.entries({ ...jwk, x5c: ["cmVuZXdlZA=="] }).toReversed())
+mock.keys = [MockIssuer.newKeyPair(), ...mock.keys]
+await expectOfAll("a prefix maps another branch to the account", await mockToken("repo:acme/app:fix"), /^200 .*billing/)
+const newIssuer = "https://issuer.example.com"
+await apiServer.restart([rotatedKey, oldKey], [newIssuer, apiServer.issuer])
 await renewNodeToken()
-const [shortLived, longLived, unused] = [
-  await tokenOf("worker", 600),
-  await tokenOf("worker"),
-  await tokenOf("worker", 7_200)
-]
+const [shortLived, longLived] = [await tokenOf("worker", 600), await tokenOf("worker")]
+await expectOfAll("after a change of the issuer URL and the signing key, a new token is accepted", shortLived, accepted)
+await expectOfAll("an unused token of the former URL and key is still accepted", unusedOld, accepted)
+await expectUndisturbed("reordered keys, a renewed certificate, a new issuer URL and a new signing key")
+
+// The clients have not yet read their new token when the former key is withdrawn.
 write("token", shortLived)
-await expectOfAll("after a rotation of the signing key, a new token is accepted", shortLived, accepted)
-await expectOfAll("a token of the former signing key is rejected", first, /^401 .*does not publish/)
-await expectRenewal("the holder keeps its lock through the rotation of the signing key", longLived)
+await apiServer.restart([newSigningKey(), rotatedKey], [newIssuer])
+const [ofThirdKey, unused] = [await tokenOf("worker"), await tokenOf("worker", 7_200)]
+await expectOfAll("after another rotation, a new token is accepted", ofThirdKey, accepted)
+await expectOfAll("a token of the withdrawn signing key is rejected", first, /^401 .*does not publish/)
+await expectUndisturbed("the withdrawal of the former signing key")
 
 await apiServer.stop()
-await expectOfAll("while the API server is down, a token is accepted at its first use", unused, accepted)
+mock.override = (response) => response.writeHead(503).end()
+const restart = (at: number) => cluster.restart(at).then(() => awaitReady(at))
+await restart(0).then(() => restart(1)).then(() => restart(2))
+await expectOfAll("after a rolling restart during an outage, a token is accepted at its first use", unused, accepted)
+expect("the restart does not bring back the withdrawn key", await get(httpPort, "/access/whoami", first), /^429/)
+await expectUndisturbed("a rolling restart during an outage of the issuers")
 
 write("token", longLived)
 cluster.advanceWallClock(601_000)
 await expectOfAll("an expired token is rejected", shortLived, /^401 .*expired at/)
-await expectRenewal("the holder keeps its lock through the expiry of its token", longLived)
+await expectUndisturbed("the expiry of their former token")
 
-holder.child.stdin!.end()
-expect("the holder's command completes without losing its lock", await holder.done, /exit 0$/)
+await cluster.restart(2, { losesKeys: true })
+const paused = /^503 .*lacks the signing keys of an issuer, and n[01] has them/
+expect("a node without keys is unready while a peer has them", await until(paused, () => readiness(2)), paused)
+await expectUndisturbed("the restart of a node that has lost its keys")
+
+for (const { holder } of contests) holder.child.stdin!.end()
+const exits = await Promise.all(contests.flatMap(({ holder, waiters }) => [holder, ...waiters].map(({ done }) => done)))
+expect(
+  "the holders complete, and the waiters get their locks",
+  exits.join(),
+  /^([^,]*exit 0(,acquired\n[^,]*exit 0){2},?){2}$/
+)
+
+await Promise.all([0, 1].map((at) => cluster.restart(at, { losesKeys: true })))
+await Promise.all([0, 1, 2].map(awaitReady))
+console.log("ok     if no node has keys, all nodes are ready")
 await cluster.stop()
+await Effect.runPromise(Scope.close(mockScope, Exit.void))

@@ -39,8 +39,8 @@ export interface ApiServer {
   readonly request: <A>(method: string, path: string, body?: object) => Promise<A>
   /** Issues a token for a service account. Creates the namespace and the account if they do not exist. */
   readonly token: (namespace: string, serviceAccount: string, options?: TokenOptions) => Promise<string>
-  /** Restarts the API server at the same address with these signing keys. Stored objects are kept. */
-  readonly restart: (signingKeys: ReadonlyArray<string>) => Promise<void>
+  /** Restarts the API server at the same address, and keeps its objects. New tokens get the first key and issuer. */
+  readonly restart: (signingKeys: ReadonlyArray<string>, issuers?: ReadonlyArray<string>) => Promise<void>
   /** Stops both processes and deletes their files. */
   readonly stop: () => Promise<void>
 }
@@ -150,7 +150,7 @@ export const startApiServer = async (options: Options = {}): Promise<ApiServer> 
   writeFileSync(join(directory, "tokens.csv"), `${adminToken},admin,admin,system:masters\n`)
   writeFileSync(kubeconfig, kubeconfigOf(url, caFile, adminToken), { mode: 0o600 })
   const request = makeRequest(url, caFile, adminToken)
-  const start = (keys: ReadonlyArray<string>): Promise<ChildProcess> =>
+  const start = (keys: ReadonlyArray<string>, issuers: ReadonlyArray<string> = [issuer]): Promise<ChildProcess> =>
     launch(directory, "kube-apiserver", [
       `--etcd-servers=${etcdUrl}`,
       "--bind-address=127.0.0.1",
@@ -162,14 +162,14 @@ export const startApiServer = async (options: Options = {}): Promise<ApiServer> 
       `--cert-dir=${directory}`,
       `--token-auth-file=${join(directory, "tokens.csv")}`,
       "--authorization-mode=RBAC",
-      `--service-account-issuer=${issuer}`,
+      ...issuers.map((name) => `--service-account-issuer=${name}`),
       ...signingFlags(directory, keys)
     ], () => request("GET", "/readyz"))
   const etcd = await startEtcd(directory, etcdUrl, `http://127.0.0.1:${etcdPeerPort}`)
   let server = await start(signingKeys).catch((error) => kill(etcd).then(() => Promise.reject(error)))
-  const restart = async (keys: ReadonlyArray<string>): Promise<void> => {
+  const restart: ApiServer["restart"] = async (keys, issuers) => {
     await kill(server)
-    server = await start(keys)
+    server = await start(keys, issuers)
   }
   const stop = async (): Promise<void> => {
     await Promise.all([server, etcd].map(kill))

@@ -5,7 +5,7 @@ import { root, run } from "./Commands.ts"
 
 const sources = {
   "program.mjs": `import { createClient } from "/opt/holdfast/dist/promise.js"
-const client = await createClient()
+const client = await createClient({ nodes: [process.env.HOLDFAST_NODES] })
 await client.withLock("billing/typescript", () => console.log("TypeScript"))
 await client.close()
 `,

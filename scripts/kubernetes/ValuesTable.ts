@@ -8,7 +8,9 @@ const code = (text: string): string => `\`${text}\``
 
 /** Omits the file's header, which ends with an empty line, and examples, which are indented. */
 const descriptionOf = (comment: string): string =>
-  comment.split("\n\n").at(-1)!.split("\n").filter((line) => !line.startsWith("   ")).map((line) => line.trim()).join(" ")
+  comment.split("\n\n").at(-1)!.split("\n").filter((line) => !line.startsWith("   ")).map((line) => line.trim()).join(
+    " "
+  )
     .replace(/ ?For example:$/, "").replace(/\.$/, "")
 
 /** A key with a comment is a value. A key without one is a group of values. */

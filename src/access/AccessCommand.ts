@@ -57,7 +57,7 @@ export const AccessCommand = Schema.TaggedUnion({
    * Creates or replaces the accounts in `put`, and revokes the accounts in `remove`. A replaced account keeps its keys.
    *
    * `ifChanges` is the change count of the access table against which the sender validated the command. The command is
-   * rejected if the table has changed since. Requires entry format 8.
+   * rejected if the table has changed since. Requires entry format 8, or 9 with a subject prefix.
    */
   ApplyAccounts: {
     ...sender,
@@ -69,7 +69,11 @@ export const AccessCommand = Schema.TaggedUnion({
 export type AccessCommand = typeof AccessCommand.Type
 
 /** Returns the oldest lock snapshot format that supports every feature used by the command. Accounts need format 3. */
-export const accessFormatFor = ({ _tag }: AccessCommand): 3 | 5 | 6 => _tag === "ApplyAccounts" ? 5 : 3
+export const accessFormatFor = (command: AccessCommand): 3 | 5 | 6 => {
+  if (command._tag !== "ApplyAccounts") return 3
+  const mappings = command.put.flatMap(({ identities = [] }) => identities)
+  return mappings.some(({ subjectPrefix }) => subjectPrefix !== undefined) ? 6 : 5
+}
 
 export const AccessRejectionReason = Schema.Literals([
   "no-such-account",

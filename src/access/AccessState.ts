@@ -34,10 +34,32 @@ export type AccountLimits = typeof AccountLimits.Type
 export const Identity = Schema.Struct({ issuer: Schema.String, subject: Schema.String })
 export type Identity = typeof Identity.Type
 
+/**
+ * Maps one identity to an account or, with `subjectPrefix`, all identities whose subject has that prefix. `subject` is
+ * then the prefix followed by `*`, which no exact subject contains, because clients of release 0.2.0 require the field.
+ * A prefix requires lock snapshot format 6.
+ */
+export const IdentityMapping = Schema.Struct({ ...Identity.fields, subjectPrefix: Schema.optionalKey(Schema.String) })
+export type IdentityMapping = typeof IdentityMapping.Type
+
+/** A mapping as it is written in a request or an accounts file. */
+export type DeclaredIdentity = Identity | { readonly issuer: string; readonly subjectPrefix: string }
+
+export const mappingOf = (declared: DeclaredIdentity): IdentityMapping =>
+  "subject" in declared ? declared : { ...declared, subject: `${declared.subjectPrefix}*` }
+
+export const declaredAs = ({ issuer, subject, subjectPrefix }: IdentityMapping): DeclaredIdentity =>
+  subjectPrefix === undefined ? { issuer, subject } : { issuer, subjectPrefix }
+
+/** A prefix ends with one of these, so that a prefix for the namespace `billing` cannot match `billing-test`. */
+export const subjectSeparators = ":/|"
+
+export const subjectLengthMax = 1_024
+
 /** Returns a unique map key for an identity. A space is a safe separator, because an issuer contains no spaces. */
 export const identityKey = ({ issuer, subject }: Identity): string => `${issuer} ${subject}`
 
-const identities = Schema.optionalKey(Schema.Array(Identity))
+const identities = Schema.optionalKey(Schema.Array(IdentityMapping))
 
 export const Account = Schema.Struct({
   name: Schema.String,

@@ -19,7 +19,10 @@ import {
   identityKey,
   idOf,
   type Key,
-  keysMax
+  keysMax,
+  mappingOf,
+  subjectLengthMax,
+  subjectSeparators
 } from "./AccessState.ts"
 import { Permissions, permissionsMax } from "./Permissions.ts"
 
@@ -86,9 +89,14 @@ export class AccessTable {
     return this.#holders.get(hash)
   }
 
-  /** Returns the account that an identity is mapped to. */
-  accountFor(identity: Identity): Account | undefined {
-    return this.#byIdentity.get(identityKey(identity))
+  /** Returns the account that an identity is mapped to: by its exact subject, or else by its longest prefix. */
+  accountFor({ issuer, subject }: Identity): Account | undefined {
+    let account = this.#byIdentity.get(identityKey({ issuer, subject }))
+    for (let end = Math.min(subject.length, subjectLengthMax); account === undefined && end > 0; end--) {
+      if (!subjectSeparators.includes(subject[end - 1]!)) continue
+      account = this.#byIdentity.get(identityKey(mappingOf({ issuer, subjectPrefix: subject.slice(0, end) })))
+    }
+    return account
   }
 
   /** The access log entry that revoked a key, if the log still contains that entry. */
@@ -253,7 +261,7 @@ export class AccessTable {
     for (const { hash } of account?.keys ?? []) this.#holders.delete(hash)
     for (const identity of account?.identities ?? []) {
       // The same command may already have moved the identity to another account.
-      if (this.accountFor(identity) === account) this.#byIdentity.delete(identityKey(identity))
+      if (this.#byIdentity.get(identityKey(identity)) === account) this.#byIdentity.delete(identityKey(identity))
     }
     if (account !== undefined && !isReplaced) this.#accounts.delete(account.name)
   }

@@ -6,15 +6,16 @@ import { Result } from "effect"
 import { Buffer } from "node:buffer"
 
 /**
- * The maximum size of an identity token. A token of this size fits in the RPC key preamble and in etcd's Authenticate
- * request. A Kubernetes token has about 1,200 bytes.
+ * The maximum size of an identity token, which every port accepts before authentication. A Kubernetes token has about
+ * 1,200 bytes, and a token that lists a user's groups can exceed 10,000.
  */
-export const tokenBytesMax = 4_000
+export const tokenBytesMax = 16_384
 
-/** The shape of a JWT. Its header is a JSON object in base64url, so the token starts with the encoding of `{"`. */
-const shape = /^eyJ[\w-]*\.[\w-]+\.[\w-]+$/
-
-export const isIdentityToken = (text: string): boolean => shape.test(text)
+/** Whether the text has three parts in base64url, the first of which starts a JSON object (RFC 7515 §7.1). */
+export const isIdentityToken = (text: string): boolean => {
+  const header = /^([\w-]+)\.[\w-]+\.[\w-]+$/.exec(text)?.[1]
+  return header !== undefined && /^[ \t\r\n]*\{/.test(Buffer.from(header, "base64url").toString("latin1"))
+}
 
 /** The unverified `exp` claim in Unix milliseconds, or null if there is none. A client uses it to schedule rotation. */
 export const claimedExpiryOf = (token: string): number | null => {

@@ -3,13 +3,13 @@
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
-import { AccountLimits, Act, DeclaredAccount, identitiesMax, Identity } from "../access/AccessState.ts"
+import { AccountLimits, Act, DeclaredAccount, identitiesMax, IdentityMapping } from "../access/AccessState.ts"
 import type { Fields } from "./FieldSchemas.ts"
 import { openEnum } from "./OpenEnum.ts"
 import { bodyErrors, InvalidRequest, NodeTooOld, NotFound, unavailable, writeErrors } from "./Problems.ts"
 import { AccessRefused } from "./ProblemsAfterFirstRelease.ts"
 
-const identities = Schema.optionalKey(Schema.Array(Identity))
+const identities = Schema.optionalKey(Schema.Array(IdentityMapping))
 
 const KeyView = Schema.Struct({
   id: Schema.String,
@@ -67,6 +67,9 @@ export const RightsSet = Schema.Struct({
 }).annotate({ identifier: "RightsSet" })
 export type RightsSet = typeof RightsSet.Type
 
+const makeDeclaredIdentity = ({ issuer, subject, subjectPrefix }: Fields) =>
+  Schema.Union([Schema.Struct({ issuer, subject }), Schema.Struct({ issuer, subjectPrefix })])
+
 const makeApplyAccounts = (fields: Fields) =>
   Schema.Struct({
     accounts: Schema.Array(Schema.Struct({
@@ -74,9 +77,7 @@ const makeApplyAccounts = (fields: Fields) =>
       may: fields.may,
       limits: Schema.optionalKey(fields.limits),
       identities: Schema.optionalKey(
-        Schema.Array(Schema.Struct({ issuer: fields.issuer, subject: fields.subject })).check(
-          Schema.isMaxLength(identitiesMax)
-        )
+        Schema.Array(makeDeclaredIdentity(fields)).check(Schema.isMaxLength(identitiesMax))
       )
     })),
     prune: Schema.optionalKey(Schema.Boolean),
@@ -113,7 +114,9 @@ export const AccessView = Schema.Struct({
   since: Schema.NullOr(Schema.String),
   callers: Schema.Array(Stranger),
   /** The public key hashes of this node's cluster keys, starting with the current key. Absent in earlier releases. */
-  pins: Schema.optionalKey(Schema.Array(Schema.String))
+  pins: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** Absent in earlier releases. */
+  issuers: Schema.optionalKey(Schema.Array(Schema.Struct({ issuer: Schema.String, hasKeys: Schema.Boolean })))
 }).annotate({ identifier: "Access" })
 export type AccessView = typeof AccessView.Type
 

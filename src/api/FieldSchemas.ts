@@ -106,7 +106,9 @@ export const describeConstraints = (limits: Limits) => ({
   limits: `an object with any of "sessions", "locks", "waiters" and "rate": each ${integerText(0, limitMax)}`,
   issuer: "kubernetes or an https:// URL, as in the node's oidcIssuers",
   subject: "a token's `sub` claim: 1 to 1,024 characters, without control characters or the wildcard *",
-  accounts: "a list of accounts, each with a valid `account` and `may`, and optionally `limits` and `identities`",
+  subjectPrefix: "the start of a `subject`, ending with one of the separators : / |",
+  accounts: "a list of accounts, each with a valid `account` and `may`, and optionally `limits` and `identities`, " +
+    "each of which has an `issuer` and either a `subject` or a `subjectPrefix`",
   prune: "true or false",
   now: "true or false",
   raft: `the node's Raft address: host:port, or [host]:port for IPv6`,
@@ -131,6 +133,8 @@ export type Fields = ReturnType<typeof makeFields>
 
 /** An event ID: `<log index>.<n>`. */
 export const EventId = Schema.String.check(Schema.isPattern(/^(0|[1-9]\d{0,14})\.(0|[1-9]\d{0,8})$/))
+
+const Subject = Schema.String.check(Schema.isPattern(/^(?!.*\*)[ -~\u00a1-\u2027\u202a-\ud7ff\ue000-\uffff]{1,1024}$/))
 
 export const makeFields = (limits: Limits) => {
   const constraints = describeConstraints(limits)
@@ -183,10 +187,8 @@ export const makeFields = (limits: Limits) => {
     expiresInMs: described("expiresInMs", integer(1, 3_650 * 86_400_000)),
     limits: described("limits", AccountLimits),
     issuer: described("issuer", Schema.String.check(Schema.isPattern(/^(kubernetes|https:\/\/[!-~]{1,1024})$/))),
-    subject: described(
-      "subject",
-      Schema.String.check(Schema.isPattern(/^(?!.*\*)[ -~\u00a1-\u2027\u202a-\ud7ff\ue000-\uffff]{1,1024}$/))
-    ),
+    subject: described("subject", Subject),
+    subjectPrefix: described("subjectPrefix", Subject.check(Schema.isPattern(/.[:/|]$/))),
     now: described("now", Schema.Literals(["true", "false"])),
     raft: described("raft", Address),
     to: described("to", NodeId)

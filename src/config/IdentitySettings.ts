@@ -11,7 +11,14 @@ const podCredentialsDir = "/var/run/secrets/kubernetes.io/serviceaccount"
 export type Issuer =
   | { readonly _tag: "Kubernetes"; readonly name: string; readonly apiUrl: string; readonly credentialsDir: string }
   /** `name` is the issuer's URL. Without `keysUrl`, the node finds the keys by OIDC discovery. */
-  | { readonly _tag: "Oidc"; readonly name: string; readonly keysUrl: string | null; readonly caFile: string | null }
+  | {
+    readonly _tag: "Oidc"
+    readonly name: string
+    readonly keysUrl: string | null
+    readonly caFile: string | null
+    /** Whether `caFile` adds to the default CAs. With several issuers, the file may be meant for only one of them. */
+    readonly trustsDefaultCas: boolean
+  }
 
 export interface IdentitySettings {
   readonly issuers: ReadonlyArray<Issuer>
@@ -42,7 +49,13 @@ export const identityOf = (issuers: ReadonlyArray<string>, values: Values): Iden
         apiUrl: values.kubernetesApiUrl,
         credentialsDir: values.kubernetesCredentialsDir ?? podCredentialsDir
       }
-      : { _tag: "Oidc", name, keysUrl, caFile: values.oidcCaFile }
+      : {
+        _tag: "Oidc",
+        name,
+        keysUrl,
+        caFile: values.oidcCaFile,
+        trustsDefaultCas: issuers.filter((issuer) => issuer.trim() !== kubernetes).length > 1
+      }
   }),
   audiences: values.oidcAudiences?.map((audience) => audience.trim()) ?? ["holdfast"],
   algorithms: values.oidcAlgorithms?.map((algorithm) => algorithm.trim()) ?? ["RS256", "ES256"],

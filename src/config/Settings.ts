@@ -131,7 +131,7 @@ const identity = {
     Schema.NonEmptyString,
     "a PEM file with CA certificates",
     null,
-    "The CAs that verify the https:// issuers; by default Node's trust store"
+    "The CAs that verify the https:// issuers; Node's trust store is used without this file, or with several issuers"
   ),
   oidcKeysAgeMillisMax: millis(
     "oidcKeysAgeMillisMax",

@@ -19,6 +19,7 @@ import { ClusterStatus } from "../server/cluster/ClusterStatus.ts"
 import { DashboardOverview } from "../server/cluster/DashboardOverview.ts"
 import { PeerHttp } from "../server/cluster/PeerHttp.ts"
 import { Events } from "../server/events/Events.ts"
+import * as IssuerReadiness from "../server/identity/IssuerReadiness.ts"
 import * as JwtVerifier from "../server/identity/JwtVerifier.ts"
 import { LocalNode } from "../server/LocalNodeState.ts"
 import * as ClusterLocks from "../server/locks/ClusterLocks.ts"
@@ -84,6 +85,11 @@ const leadershipTransfer = Layer.effectDiscard(
   Effect.flatMap(RaftNode, ({ handOver }) => Effect.addFinalizer(() => handOver))
 )
 
+const status = Layer.provide(IssuerReadiness.layer, [ClusterStatus.layer, PeerHttp.layer])
+
+/** Built after the node, which creates and locks the data directory. */
+const verifier = fromConfig(({ dataDir, identity }) => JwtVerifier.layer(identity, dataDir))
+
 const services = Layer.mergeAll(
   ClusterLocks.layer,
   Events.layer,
@@ -91,7 +97,7 @@ const services = Layer.mergeAll(
   AccessAdmin.layer,
   Metrics.layer,
   Layer.provide(DashboardOverview.layer, PeerHttp.layer)
-).pipe(Layer.provideMerge(ClusterStatus.layer))
+).pipe(Layer.provideMerge(status))
 
 /** The services that the client ports use, wrapped in permission checks. */
 const guarded = GuardedServices.layer.pipe(Layer.provide(services), Layer.provideMerge(Guard.layer))
@@ -101,14 +107,14 @@ const layer = leadershipTransfer.pipe(
     Layer.mergeAll(http, rpc, redis, etcd, ExpiryWarnings.layer, NoAuthWarning.layer, PostRestoreDelay.layer)
   ),
   Layer.provide([guarded, LocalNode.layer]),
+  Layer.provide(verifier),
   Layer.provideMerge(node),
   Layer.provide(layerTraffic),
   Layer.provide(
-    fromConfig(({ clusterKeyFile, identity, limits, tls: { authority, certificate, plainHttp } }) =>
+    fromConfig(({ clusterKeyFile, limits, tls: { authority, certificate, plainHttp } }) =>
       Layer.mergeAll(
         ClusterKeys.layer(clusterKeyFile, authority),
         OperatorCertificate.layer(certificate),
-        JwtVerifier.layer(identity),
         Layer.succeed(Limits, limits),
         Layer.succeed(PlainHttp, plainHttp)
       )

@@ -67,6 +67,9 @@ it.each<readonly [string, string | Buffer, string]>([
   ["a reserved name", sample.replace("billing", "operator"), "2: \"operator\" must be"],
   ["an issuer without TLS", sample.replace("kubernetes", "http://a"), "8: `issuer` must be kubernetes or an https://"],
   ["a wildcard subject", sample.replace("worker", "*"), "9: `subject` must be"],
+  ["a prefix without a separator", sample.replace("subject", "subjectPrefix"), "9: `subjectPrefix` must be"],
+  ["a prefix that is only a separator", sample.replace(/subject.*/, "subjectPrefix: /"), "9: `subjectPrefix` must be"],
+  ["a subject and a prefix", `${sample}        subjectPrefix: "a:"\n`, "8: an identity has either"],
   ["a subject with a lone surrogate", sample.replace(/system:.*/, String.raw`"a\ud800"`), "9: `subject` must be"],
   ["a numeric subject", sample.replace(/system.*/, "104729384756102938475"), "9: `subject` must be"],
   ["an identity of anonymous", sample.replace("billing", "anonymous"), "8: anonymous stands for"],
@@ -79,4 +82,23 @@ it.each<readonly [string, string | Buffer, string]>([
 it("All errors of a file are reported at once, in line order", () => {
   const text = sample.replace("worker", "*").replace("10", "ten").replace("acquire", "take")
   assert.deepStrictEqual(errorsIn(text).map((error) => Number.parseInt(error)), [4, 6, 9])
+})
+
+const ofGitHub = (field: string) => sample.replace("kubernetes", "https://github.example").replace(/subject.*/, field)
+
+it.each<readonly [string, string, string | undefined]>([
+  ["a service account", sample, undefined],
+  ["a namespace", sample.replace(/subject.*/, `subjectPrefix: "system:serviceaccount:billing:"`), undefined],
+  ["an organization", ofGitHub("subjectPrefix: repo:acme/"), undefined],
+  ["a thousands separator", sample.replace("10", "1.000"), "6: 1.000 is read as 1:"],
+  ["a leading zero", sample.replace("10", "010"), "6: 010 is read as 10:"],
+  ["a short Kubernetes subject", sample.replace("system:serviceaccount:", ""), `8: "billing:worker" can never match`],
+  ["a short Kubernetes prefix", sample.replace(/subject.*/, "subjectPrefix: billing/"), `8: "billing/" can never`],
+  ["typographic quotes", ofGitHub("subject: “a”"), `8: "“a”" will probably never match`],
+  ["a trailing space", ofGitHub(`subject: "a "`), `8: "a " will probably never match`],
+  ["a prefix for all repositories", ofGitHub(`subjectPrefix: "repo:"`), `8: the prefix "repo:" may match every token`]
+])("A file with %s is accepted, with a warning only if that is probably a mistake", (_, text, expected) => {
+  const warnings: Array<string> = []
+  Result.getOrThrow(parse(Buffer.from(text), ({ line, message }) => warnings.push(`${line}: ${message}`)))
+  assert.deepStrictEqual(warnings.map((one) => one.slice(0, expected?.length)), expected ? [expected] : [])
 })

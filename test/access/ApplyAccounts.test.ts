@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { AccessCommand } from "../../src/access/AccessCommand.ts"
-import type { DeclaredAccount } from "../../src/access/AccessState.ts"
+import { type DeclaredAccount, mappingOf } from "../../src/access/AccessState.ts"
 import { AccessTable } from "../../src/access/AccessTable.ts"
 import { conflictsIn, planFor } from "../../src/access/AccountPlan.ts"
 import { LockStore } from "../../src/node/LockStore.ts"
@@ -26,6 +26,54 @@ const withWorker = (): AccessTable => {
   table.applyAll([applying(0, [worker]), makeKey], 7)
   return table
 }
+
+const byPrefix = (account: string, subjectPrefix: string): DeclaredAccount => ({
+  account,
+  may: ["see"],
+  identities: [mappingOf({ issuer: "kubernetes", subjectPrefix })]
+})
+
+describe("Subject prefixes", () => {
+  const exact = { account: "exact", may: [], identities: [{ ...pod, subject: "ns:billing:worker" }] }
+  const withPrefixes = () => {
+    const table = new AccessTable()
+    table.apply(applying(0, [byPrefix("all", "ns:"), exact, byPrefix("billing", "ns:billing:")]), 7)
+    return table
+  }
+
+  it.each([
+    ["ns:billing:worker", "exact"],
+    ["ns:billing:worker2", "billing"],
+    ["ns:billing:a/b:c", "billing"],
+    [`ns:billing:${":".repeat(10_000)}`, "billing"],
+    ["ns:billing-test:worker", "all"],
+    ["ns:billing", "all"],
+    ["ns:*", "all"],
+    ["ns", undefined],
+    ["*", undefined],
+    ["NS:billing:worker", undefined],
+    ["other:ns:billing:worker", undefined]
+  ])("an exact subject wins, then the longest prefix (%#)", (subject, account) => {
+    assert.strictEqual(withPrefixes().accountFor({ ...pod, subject })?.name, account)
+  })
+
+  it("a prefix does not match the subjects of another issuer", () => {
+    assert.isUndefined(withPrefixes().accountFor({ issuer: "https://a", subject: "ns:billing:worker" }))
+  })
+
+  it("removing a mapping falls back to the next shorter prefix, and leaves the other mappings", () => {
+    const table = withPrefixes()
+    const remaining = ["exact", "billing", "all"].map((account) => {
+      table.apply(applying(table.changes, [], account), 7)
+      return table.accountFor(exact.identities[0]!)?.name
+    })
+    assert.deepStrictEqual(remaining, ["billing", "all", undefined])
+  })
+
+  it("the same prefix in two accounts is a conflict, but a longer prefix is not", () => {
+    assert.lengthOf(conflictsIn([byPrefix("a", "ns:"), byPrefix("b", "ns:"), byPrefix("c", "ns:c:")]), 1)
+  })
+})
 
 describe("The plan for applying declared accounts", () => {
   it("the plan is empty if a declaration differs only in order, repetition and limits of 0", () => {
@@ -116,11 +164,13 @@ describe("The ApplyAccounts command", () => {
     }
     assert.deepStrictEqual(commit({ _tag: "Close", ...sender }), [5, 3])
     assert.deepStrictEqual(commit(applying(1, [worker])), [8, 5])
+    assert.deepStrictEqual(commit(applying(2, [byPrefix("team", "team:")])), [9, 6])
     const [restored, snapshot] = [newStore(), store.snapshot()]
     const loader = restored.restoring()
     for (let block = snapshot.next(); block !== null; block = snapshot.next()) loader.add(block)
     loader.install()
-    assert.deepStrictEqual([restored.format(), restored.access().accountFor(pod)?.name], [5, "worker"])
+    assert.deepStrictEqual([restored.format(), restored.access().accountFor(pod)?.name], [6, "worker"])
+    assert.strictEqual(restored.access().accountFor({ ...pod, subject: "team:a" })?.name, "team")
     assert.strictEqual(restored.access().digest(), store.access().digest())
   })
 })

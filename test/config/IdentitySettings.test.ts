@@ -10,6 +10,7 @@ it.effect("oidcIssuers accepts kubernetes, a URL, and a URL with its key set, wi
   Effect.gen(function*() {
     const issuers = "kubernetes, https://a.example/id/1/, https://b.example=https://c.example/keys?v=2"
     const { config } = yield* loadNode1({ HOLDFAST_OIDC_ISSUERS: issuers, HOLDFAST_OIDC_CA_FILE: "ca.pem" })
+    const trust = { caFile: "ca.pem", trustsDefaultCas: true }
     assert.deepStrictEqual(config.identity, {
       issuers: [
         {
@@ -18,14 +19,20 @@ it.effect("oidcIssuers accepts kubernetes, a URL, and a URL with its key set, wi
           apiUrl: "https://kubernetes.default.svc",
           credentialsDir: "/var/run/secrets/kubernetes.io/serviceaccount"
         },
-        { _tag: "Oidc", name: "https://a.example/id/1/", keysUrl: null, caFile: "ca.pem" },
-        { _tag: "Oidc", name: "https://b.example", keysUrl: "https://c.example/keys?v=2", caFile: "ca.pem" }
+        { _tag: "Oidc", name: "https://a.example/id/1/", keysUrl: null, ...trust },
+        { _tag: "Oidc", name: "https://b.example", keysUrl: "https://c.example/keys?v=2", ...trust }
       ],
       audiences: ["holdfast"],
       algorithms: ["RS256", "ES256"],
       keysAgeMillisMax: 3_600_000
     })
   }))
+
+it.effect("With only one https:// issuer, oidcCaFile replaces the default CAs", () =>
+  Effect.map(
+    loadNode1({ HOLDFAST_OIDC_ISSUERS: "kubernetes,https://a.example", HOLDFAST_OIDC_CA_FILE: "ca.pem" }),
+    ({ config }) => assert.propertyVal(config.identity?.issuers[1], "trustsDefaultCas", false)
+  ))
 
 it.effect.each([
   ["HOLDFAST_OIDC_ISSUERS", "http://a.example"],

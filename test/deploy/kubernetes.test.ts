@@ -89,7 +89,7 @@ describe("deploy/kubernetes", () => {
   ])("the first pod %s", (_title, pods, leader, removed) => {
     const members = [`"leaderId": ${leader}`, ...[0, 1, 2, 3, 4].map((number) => `"nodeId": "holdfast-${number}"`)]
     const { said } = run("holdfast-0", "remove_absent_members", { members: members.join("\n"), pods })
-    assert.deepStrictEqual([...said.matchAll(/^members remove (\S+)/gm)].map(([, name]) => name), removed)
+    assert.deepStrictEqual([...said.matchAll(/^members remove (\S+)/gm)].map(([, name]) => name), [...removed])
   })
 
   it.each([

@@ -92,6 +92,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a no
       const elsewhere = [
         /^holdfast_raft_(peer_linked|follower_lag_entries)$/,
         /^holdfast_process_/,
+        /^holdfast_issuer_keys_(max_)?age_seconds$/,
         /^holdfast_state_max_bytes$/,
         /^holdfast_(expiry_timestamp_seconds|tls_files_refused|backup_timestamp_seconds)$/
       ]

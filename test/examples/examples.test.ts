@@ -103,7 +103,9 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
         const standby = workers.find((each) => each !== first)!
         const { http } = yield* RealNode.RealNode
         const isWaitedFor = Effect.promise(async () => {
-          const lock = await (await fetch(`http://${http}/v1/locks/reports`)).json() as { readonly queueLength: number }
+          const lock = await (await fetch(`http://${http}/v1/locks/elections%2Freports`)).json() as {
+            readonly queueLength: number
+          }
           return lock.queueLength === 3 ? true : null
         })
         yield* until("the others stand by", isWaitedFor)

@@ -56,6 +56,7 @@ workloadIdentity:
 #     limits: { locks: 1000 }
 #     identities:
 #       - { issuer: kubernetes, subject: "system:serviceaccount:billing:worker" }
+#       - { issuer: kubernetes, subjectPrefix: "system:serviceaccount:invoices:" }
 accounts: {}
 # Removes the accounts that `accounts` does not list, with their access keys.
 pruneAccounts: false

@@ -16,6 +16,8 @@ const billing = {
   identities: [{ issuer: "kubernetes", subject: "system:serviceaccount:billing:worker" }]
 }
 
+const wholeNamespace = { issuer: "kubernetes", subjectPrefix: "system:serviceaccount:billing:" }
+
 /** The defaults, with accounts, and with election timeouts long enough for a busy machine. */
 export const basicValues = {
   image: { repository: "holdfast" },
@@ -28,7 +30,7 @@ export const basicValues = {
 export const fullValues = {
   ...basicValues,
   settings: { ...basicValues.settings, metricsPrefixes: ["billing/"] },
-  accounts: { billing, oncall: { permissions: ["see", "free:*"] } },
+  accounts: { billing: { ...billing, identities: [wholeNamespace] }, oncall: { permissions: ["see", "free:*"] } },
   redis: { enabled: true },
   etcd: { enabled: true },
   service: { type: "LoadBalancer" },

@@ -9,8 +9,8 @@ import { generatedFiles, regenerate } from "../GeneratedFiles.ts"
 import { basicValues, fullValues, helm } from "./Release.ts"
 import { step } from "./Step.ts"
 
-const withIdentity = (issuer: string, subject: string) => ({
-  accounts: { billing: { permissions: ["see"], identities: [{ issuer, subject }] } }
+const withIdentity = (issuer: string, subject: string, field = "subject") => ({
+  accounts: { billing: { permissions: ["see"], identities: [{ issuer, [field]: subject }] } }
 })
 
 const invalidValues: ReadonlyArray<readonly [object, RegExp]> = [
@@ -19,6 +19,7 @@ const invalidValues: ReadonlyArray<readonly [object, RegExp]> = [
   [{ settings: { metricPrefixes: ["billing/"] } }, /metricPrefixes/],
   [withIdentity("kubernets", "worker"), /\/identities\/0\/issuer/],
   [withIdentity("kubernetes", "system:serviceaccount:billing:*"), /\/identities\/0\/subject/],
+  [withIdentity("kubernetes", "system:serviceaccount:billing", "subjectPrefix"), /\/identities\/0\/subjectPrefix/],
   [{ workloadIdentity: { enabled: false } }, /requires workloadIdentity\.enabled/],
   [{ accounts: { billing: { permissions: ["acquire: x/*"] } } }, /\/accounts\/billing\/permissions\/0/],
   [{ persistence: { size: "2GB" } }, /\/persistence\/size/],

@@ -123,6 +123,27 @@ export const accessMutants: ReadonlyArray<Mutant> = [
     test: "test/server/identity/IssuerKeys.test.ts"
   },
   {
+    name: "a signing key is identified by its JSON text",
+    file: "server/identity/IssuerClient.ts",
+    from: "[{ thumbprint, jwk }]",
+    to: "[{ thumbprint: thumbprint + JSON.stringify(jwk), jwk }]",
+    test: "test/server/identity/JwtVerifier.test.ts"
+  },
+  {
+    name: "saved signing keys replace downloaded ones",
+    file: "server/identity/IssuerKeys.ts",
+    from: " || this.#iss !== null) return",
+    to: ") return",
+    test: "test/server/identity/IssuerKeys.test.ts"
+  },
+  {
+    name: "a restart resets the age of the signing keys",
+    file: "server/identity/IssuerKeys.ts",
+    from: "this.#now() - ageMillis",
+    to: "this.#now()",
+    test: "test/server/identity/IssuerKeys.test.ts"
+  },
+  {
     name: "accounts are applied over a concurrent change",
     file: "access/AccessTable.ts",
     from: "command.ifChanges !== this.#changes",

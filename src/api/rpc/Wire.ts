@@ -15,6 +15,7 @@
 import { Effect, Layer, Result, Schema } from "effect"
 import { RpcSerialization } from "effect/rpc"
 import { Buffer } from "node:buffer"
+import { tokenBytesMax } from "../../access/IdentityTokenFormat.ts"
 import * as Framing from "../../net/Framing.ts"
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
@@ -109,8 +110,8 @@ const keyMagic = Uint8Array.of(...ascii("hold-au"), 1)
 const rejectionMagic = Uint8Array.of(...ascii("hold-no"), 1)
 const textHeaderBytes = keyMagic.length + 2
 
-/** The maximum length of a key or a reason: above any valid key, but small enough to buffer before authentication. */
-const textBytesMax = 4096
+/** The maximum length of a key, an identity token or a reason: small enough to buffer before authentication. */
+const textBytesMax = tokenBytesMax
 
 const encodeText = (magic: Uint8Array, text: string): Uint8Array => {
   const length = Buffer.alloc(2)

@@ -1,16 +1,23 @@
 /**
  * Parses an accounts file: YAML or JSON, in any encoding and with any line endings that editors use. It reports all
- * errors at once, each with its line.
+ * errors at once, each with its line, and warns about valid values that are probably mistakes.
  */
 import { Result, Schema } from "effect"
 import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from "yaml"
-import { AccountLimits, type DeclaredAccount, identitiesMax, type Identity } from "../../access/AccessState.ts"
+import {
+  AccountLimits,
+  type DeclaredAccount,
+  identitiesMax,
+  type IdentityMapping,
+  mappingOf
+} from "../../access/AccessState.ts"
 import { conflictsIn } from "../../access/AccountPlan.ts"
 import { checked, permissionsMax } from "../../access/Permissions.ts"
 import { describeConstraints, makeFields } from "../../api/FieldSchemas.ts"
 import { defaults } from "../../api/Limits.ts"
 import { textOf } from "../../config/ConfigFile.ts"
 import { nearestOf } from "../../config/SpellingSuggestion.ts"
+import { doubtAbout, isAmbiguous } from "./AccountsWarnings.ts"
 
 export interface FileError {
   /** Starts at 1. */
@@ -23,7 +30,11 @@ type Path = ReadonlyArray<string | number>
 /** Records an error at a place in the document. */
 type Report = (path: Path, message: string) => void
 
-export const parse = (bytes: Uint8Array): Result.Result<ReadonlyArray<DeclaredAccount>, ReadonlyArray<FileError>> => {
+/** `warn` is called only for a valid file. */
+export const parse = (
+  bytes: Uint8Array,
+  warn: (warning: FileError) => void = () => {}
+): Result.Result<ReadonlyArray<DeclaredAccount>, ReadonlyArray<FileError>> => {
   const text = textOf(bytes)
   if (Result.isFailure(text)) {
     return Result.fail([{ line: undecodableLine(bytes), message: `the accounts file ${text.failure}` }])
@@ -33,9 +44,8 @@ export const parse = (bytes: Uint8Array): Result.Result<ReadonlyArray<DeclaredAc
   const options = { lineCounter, merge: true, prettyErrors: false, stringKeys: true }
   const document = parseDocument(text.success.replace(/\r\n?/g, "\n"), options)
   const errors: Array<FileError> = []
-  const reportAt = (offset: number, message: string) => {
-    errors.push({ line: Math.max(1, lineCounter.linePos(offset).line), message })
-  }
+  const lineOf = (offset: number) => Math.max(1, lineCounter.linePos(offset).line)
+  const reportAt = (offset: number, message: string) => void errors.push({ line: lineOf(offset), message })
   for (const { code, message, pos: [offset] } of [...document.errors, ...document.warnings]) {
     reportAt(offset, code === "MULTIPLE_DOCS" ? "the file must contain only one YAML document" : message)
   }
@@ -43,7 +53,28 @@ export const parse = (bytes: Uint8Array): Result.Result<ReadonlyArray<DeclaredAc
   const accounts = errors.length > 0
     ? []
     : readFile(content, (path, message) => reportAt(offsetOf(document, path), message))
-  return errors.length === 0 ? Result.succeed(accounts) : Result.fail(errors.toSorted((a, b) => a.line - b.line))
+  if (errors.length > 0) return Result.fail(errors.toSorted((a, b) => a.line - b.line))
+  findWarnings(document, accounts, (offset, message) => warn({ line: lineOf(offset), message }))
+  return Result.succeed(accounts)
+}
+
+const findWarnings = (
+  document: Document,
+  accounts: ReadonlyArray<DeclaredAccount>,
+  warnAt: (offset: number, message: string) => void
+): void => {
+  visit(document, {
+    Scalar: (_, { range, source = "", value }) => {
+      if (typeof value !== "number" || !isAmbiguous(source)) return
+      warnAt(range?.[0] ?? 0, `${source} is read as ${value}: write a limit with digits only, without a leading zero`)
+    }
+  })
+  for (const { account, identities = [] } of accounts) {
+    for (const [at, identity] of identities.entries()) {
+      const doubt = doubtAbout(identity)
+      if (doubt !== null) warnAt(offsetOf(document, ["accounts", account, "identities", at]), doubt)
+    }
+  }
 }
 
 const undecodableLine = (bytes: Uint8Array): number =>
@@ -121,16 +152,21 @@ const readLimits = (value: unknown, path: Path, report: Report): AccountLimits =
   return limits
 }
 
-const readIdentity = (value: unknown, path: Path, report: Report): Identity => {
-  const identity = readMap(value, path, ["issuer", "subject"], report)
-  const read = (name: keyof Identity): string => {
+const readIdentity = (value: unknown, path: Path, report: Report): IdentityMapping => {
+  const identity = readMap(value, path, ["issuer", "subject", "subjectPrefix"], report)
+  const read = (name: keyof IdentityMapping): string => {
     const text = identity[name]
     if (Schema.is(fields[name])(text)) return text
-    report([...path, name], `\`${name}\` must be ${sentences[name]}${typeof text === "number" ? ": quote it" : ""}`)
+    const isWildcard = name === "subject" && String(text).endsWith("*")
+    const hint = typeof text === "number" ? ": quote it" : isWildcard ? ": use `subjectPrefix`" : ""
+    report([...path, name], `\`${name}\` must be ${sentences[name]}${hint}`)
     // Unique, so that it causes no further error.
     return path.join(".")
   }
-  return { issuer: read("issuer"), subject: read("subject") }
+  const issuer = read("issuer")
+  if (!("subjectPrefix" in identity)) return { issuer, subject: read("subject") }
+  if ("subject" in identity) report(path, "an identity has either `subject` or `subjectPrefix`")
+  return mappingOf({ issuer, subjectPrefix: read("subjectPrefix") })
 }
 
 /** An absent value counts as an empty map. */

@@ -8,10 +8,11 @@ import type { Buffer } from "node:buffer"
 import { readFile } from "node:fs/promises"
 import { buffer } from "node:stream/consumers"
 import { stringify } from "yaml"
-import { TooLarge } from "../../api/Problems.ts"
+import { declaredAs } from "../../access/AccessState.ts"
+import { InvalidRequest, TooLarge } from "../../api/Problems.ts"
 import { describeReadError } from "../../config/KeyFileErrors.ts"
 import { diffOf } from "../accounts/AccountsDiff.ts"
-import { parse } from "../accounts/AccountsFile.ts"
+import { type FileError, parse } from "../accounts/AccountsFile.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import { failed } from "../ExitCodes.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
@@ -37,7 +38,12 @@ const apply = Command.make(
   },
   ({ dryRun, file, json, nodes, prune }) =>
     Effect.gen(function*() {
-      const payload = { accounts: yield* readAccounts(file), dryRun, prune }
+      const declared = yield* readAccounts(file)
+      const accounts = declared.map(({ identities = [], ...rest }) => ({
+        ...rest,
+        identities: identities.map(declaredAs)
+      }))
+      const payload = { accounts, dryRun, prune }
       const applied = yield* accessRequest(
         nodes,
         (client) => Effect.mapError(client.access.applyAccounts({ payload }), explained)
@@ -61,7 +67,9 @@ const readAccounts = Effect.fnUntraced(function*(file: string) {
         message: `the accounts file ${name} cannot be read: ${describeReadError(file, thrown)}`
       })
   })
-  const parsed = parse(bytes)
+  const warnings: Array<FileError> = []
+  const parsed = parse(bytes, (warning) => warnings.push(warning))
+  for (const { line, message } of warnings) yield* warn(escapeForTerminal(`${name}:${line}: ${message}`))
   if (Result.isSuccess(parsed)) return parsed.success
   for (const { line, message } of parsed.failure) yield* Console.error(escapeForTerminal(`${name}:${line}: ${message}`))
   return yield* new ExitWith({ code: failed, message: `the accounts file ${name} is invalid. Nothing was changed` })
@@ -70,6 +78,10 @@ const readAccounts = Effect.fnUntraced(function*(file: string) {
 const explained = (error: unknown): unknown => {
   const fail = (cause: string) => new ExitWith({ code: failed, message: `cannot apply the accounts: ${cause}` })
   if (error instanceof TooLarge) return fail("they exceed the node's bodyBytesMax: raise that setting")
+  // The file has been validated, so the node does not know a field.
+  if (error instanceof InvalidRequest) {
+    return fail(`the node may run an older release, and subjectPrefix requires 0.3.0. It responded: ${error.detail}`)
+  }
   const status = HttpClientError.isHttpClientError(error) ? error.response?.status : undefined
   return status === 404 || status === 405
     ? fail("the node runs a release that does not support accounts files: upgrade all nodes first")
@@ -82,7 +94,7 @@ const exportAll = Command.make(
   ({ nodes }) =>
     Effect.flatMap(accessRequest(nodes, (client) => client.access.accounts()), ({ accounts }) => {
       const entries = accounts.map(({ account, identities, limits, may }) =>
-        [account, { permissions: may, limits, identities }] as const
+        [account, { permissions: may, limits, identities: identities?.map(declaredAs) }] as const
       )
       return Console.log(stringify({ accounts: new Map(entries) }, { lineWidth: 0 }).trimEnd())
     })

@@ -5,6 +5,7 @@
 import { Cause, Effect, FiberSet, Semaphore } from "effect"
 import { SecureRandom } from "effect/crypto"
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2"
+import { tokenBytesMax } from "../../access/IdentityTokenFormat.ts"
 import { Limits } from "../../api/Limits.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import type { TlsIdentity } from "../../net/TlsIdentity.ts"
@@ -55,8 +56,8 @@ const makeBudgets = (node?: Budgets): Budgets =>
     ])
   ) as Budgets
 
-/** The maximum request size for methods that require no authentication. */
-const publicMessageBytesMax = 4_096
+/** The maximum request size for methods that require no authentication. A password may be an identity token. */
+const publicMessageBytesMax = tokenBytesMax + 1_024
 
 interface Connection {
   readonly identity: TlsIdentity

@@ -8,6 +8,7 @@ import { HttpServer } from "effect/http"
 import { createServer, type Server } from "node:http"
 import type { Socket } from "node:net"
 import type { Duplex } from "node:stream"
+import { tokenBytesMax } from "../../access/IdentityTokenFormat.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import type { ConnectionLimiter } from "../../net/ConnectionLimiter.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
@@ -76,6 +77,8 @@ const withoutUpgrades = ({ address, serve }: HttpServer.HttpServer["Service"], s
 
 const makeServer = (keepAliveMillis: number): Server => {
   const server = createServer({
+    // The default of Node.js, plus an identity token.
+    maxHeaderSize: 16_384 + tokenBytesMax,
     headersTimeout: 10_000,
     requestTimeout: 30_000,
     connectionsCheckingInterval: 1000,

@@ -26,7 +26,7 @@ import { AccessRefused } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { ClusterKey } from "../../net/ClusterKeyFile.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
-import { TokenVerifier } from "../identity/TokenVerifier.ts"
+import { type IssuerState, TokenVerifier } from "../identity/TokenVerifier.ts"
 import { nodeTooOld, orUnavailable } from "../locks/ErrorMapping.ts"
 import { wallTime } from "../TimestampFormat.ts"
 import { awaitAccessChanges } from "./AccessTableCatchUp.ts"
@@ -98,6 +98,7 @@ const make = Effect.gen(function*() {
   const node = yield* RaftNode
   const clusterKeys = yield* ClusterKeys
   const guard = yield* Guard
+  const { issuers } = yield* TokenVerifier
   const keys = clusterKeys ?? noKeys
 
   const change = Effect.fnUntraced(function*(command: Change) {
@@ -114,7 +115,7 @@ const make = Effect.gen(function*() {
 
   return AccessAdmin.of({
     whoAmI: Effect.map(CurrentCaller, (caller) => whoAmI(node.access(), caller)),
-    applyAccounts: makeApplyAccounts(node, (yield* TokenVerifier).issuers, (step) => withoutNotFound(change(step))),
+    applyAccounts: makeApplyAccounts(node, issuers.map(({ name }) => name), (step) => withoutNotFound(change(step))),
     accounts: Effect.sync(() => ({ accounts: node.access().state.accounts.map(viewWith(guard.lastUseOf)) })),
     makeKey: yield* makeKeyIssuer(node, keys, (command) => withoutNotFound(change(command))),
     // Restricting `anonymous` while authentication is disabled would break programs without a key.
@@ -128,7 +129,7 @@ const make = Effect.gen(function*() {
     strangers: Effect.zipWith(
       node.status,
       keys,
-      ({ nodeId }, keys) => authStatusView(nodeId, node.access().isClosed, guard.strangers(), keys)
+      ({ nodeId }, keys) => authStatusView(nodeId, node.access().isClosed, guard.strangers(), keys, issuers)
     ),
     acts: Effect.sync(() => ({ acts: node.access().state.acts.map(accessLogEntryView) })),
     closeAccess: withoutNotFound(enableAuthentication(node, clusterKeys !== null, change)),
@@ -206,13 +207,15 @@ const authStatusView = (
   nodeId: string,
   closed: boolean,
   seen: UnauthenticatedCallers | null,
-  keys: ReadonlyArray<ClusterKey>
+  keys: ReadonlyArray<ClusterKey>,
+  issuers: ReadonlyArray<IssuerState>
 ): AccessView => ({
   closed,
   nodeId,
   since: wallTime(seen?.sinceMillis ?? 0),
   callers: (seen?.callers ?? []).map(({ from, lastMillis, may }) => ({ from, may, lastAt: wallTime(lastMillis) })),
-  pins: keys.map(({ pin }) => pin)
+  pins: keys.map(({ pin }) => pin),
+  issuers: issuers.map(({ isFresh, name }) => ({ issuer: name, hasKeys: isFresh }))
 })
 
 const accessLogEntryView = ({ at, keys, ...act }: Act): ActView => ({

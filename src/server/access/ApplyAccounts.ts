@@ -4,8 +4,8 @@
  * nothing is written.
  */
 import { Effect } from "effect"
-import { accountsMax, anonymous, type DeclaredAccount, identityKey } from "../../access/AccessState.ts"
-import type { AccessTable } from "../../access/AccessTable.ts"
+import { accountsMax, anonymous, type DeclaredAccount, mappingOf } from "../../access/AccessState.ts"
+import { AccessTable } from "../../access/AccessTable.ts"
 import { type AccountPlan, conflictsIn, planFor } from "../../access/AccountPlan.ts"
 import type { AccountsApplied, ApplyAccounts } from "../../api/AccessEndpoints.ts"
 import { NoLeader, type Unreadable } from "../../api/Problems.ts"
@@ -35,7 +35,11 @@ export const makeApplyAccounts = <E>(
   change: (step: Step) => Effect.Effect<void, E>
 ): (request: ApplyAccounts) => Effect.Effect<AccountsApplied, E | AccessRefused | Unreadable> =>
   Effect.fnUntraced(
-    function*({ accounts, dryRun = false, prune = false }: ApplyAccounts) {
+    function*({ accounts: requested, dryRun = false, prune = false }: ApplyAccounts) {
+      const accounts = requested.map(({ identities = [], ...rest }) => ({
+        ...rest,
+        identities: identities.map(mappingOf)
+      }))
       const table = yield* currentTable(node)
       const caller = yield* CurrentCaller
       const plan = planFor(table.state.accounts, accounts, prune)
@@ -44,17 +48,20 @@ export const makeApplyAccounts = <E>(
         return yield* new AccessRefused({ reason: "invalid-accounts", detail: `${obstacle} Nothing was changed.` })
       }
       const { changes, unlisted } = plan
-      if (!dryRun && changes.length > 0) {
-        const put = changes.flatMap(({ after }) => after ?? [])
-        const remove = changes.flatMap(({ account, after }) => after === null ? [account] : [])
-        yield* change({ _tag: "ApplyAccounts", put, remove, ifChanges: table.changes })
-      }
-      const named = new Set(accounts.flatMap(({ identities = [] }) => identities.map(({ issuer }) => issuer)))
+      if (!dryRun && changes.length > 0) yield* change(stepFor(plan, table))
+      const named = new Set(accounts.flatMap(({ identities }) => identities.map(({ issuer }) => issuer)))
       const unknownIssuers = [...named].filter((issuer) => !issuers.includes(issuer))
       return { dryRun, changes, unlisted: unlisted.map(({ name }) => name), unknownIssuers }
     },
     Effect.retry({ times: retriesMax, while: (error) => error instanceof AccessRefused && error.reason === "conflict" })
   )
+
+const stepFor = ({ changes }: AccountPlan, table: AccessTable): Step => ({
+  _tag: "ApplyAccounts",
+  put: changes.flatMap(({ after }) => after ?? []),
+  remove: changes.flatMap(({ account, after }) => after === null ? [account] : []),
+  ifChanges: table.changes
+})
 
 /**
  * Returns the access table after catching up with the leader. A stale table could wrongly show that there is nothing to
@@ -83,14 +90,15 @@ const obstacleTo = (
  * Returns an error message if the plan would remove the caller's own admin access, which would leave the caller unable
  * to undo the change. A caller that uses the cluster key has no account to lose, and may apply any plan.
  */
-const lockoutBy = ({ changes }: AccountPlan, caller: Caller, table: AccessTable): string | undefined => {
-  const own = accountOf(table, caller)
-  const change = caller.isOperator ? undefined : changes.find(({ account }) => account === own)
-  if (change === undefined) return undefined
+const lockoutBy = (plan: AccountPlan, caller: Caller, table: AccessTable): string | undefined => {
+  const own = caller.isOperator ? undefined : table.account(accountOf(table, caller) ?? "")?.name
+  if (own === undefined) return undefined
+  // A more specific mapping in another account can take over the caller's identity, so the plan is applied to a copy.
+  const after = new AccessTable(table.state)
+  after.apply({ ...stepFor(plan, table), request: "", by: own, from: "" }, 0)
   const identity = caller.token?.identity
-  const { identities = [], may = [] } = change.after ?? {}
-  const isMapped = identity === undefined || identities.map(identityKey).includes(identityKey(identity))
-  return isMapped && may.includes("admin")
+  const account = identity === undefined ? after.account(own) : after.accountFor(identity)
+  return account?.name === own && account.may.includes("admin")
     ? undefined
     : `This would remove your own admin access, as the account ${own}. List the account in the file with ` +
       `admin${identity === undefined ? "" : " and your identity"}, or unset HOLDFAST_KEY and HOLDFAST_KEY_FILE and ` +

@@ -3,30 +3,37 @@
  * never follows a redirect, a URL in a token, or a URL that points to another host.
  */
 import { Effect, Schema } from "effect"
+import { calculateJwkThumbprint } from "jose"
 import { Buffer } from "node:buffer"
 import { readFile } from "node:fs/promises"
 import { get } from "node:https"
 import { isIP, type Socket } from "node:net"
 import { join } from "node:path"
+import { getCACertificates } from "node:tls"
 import { pemOf } from "../../config/ConfigFile.ts"
 import type { Issuer } from "../../config/IdentitySettings.ts"
 import { describeReadError } from "../../config/KeyFileErrors.ts"
 import * as Tls from "../../net/Tls.ts"
+import { hostOf, proxyFor, tunnel } from "./HttpsProxy.ts"
 
 /** A JSON Web Key (RFC 7517). */
-export type Jwk = Readonly<Record<string, unknown>>
+const Jwk = Schema.Record(Schema.String, Schema.Unknown)
 
-export interface PublishedKeys {
-  /** The `iss` claim of the issuer's tokens. */
-  readonly iss: string
-  readonly keys: ReadonlyArray<Jwk>
-}
+/** The thumbprint (RFC 7638) identifies a key regardless of the order of its members, its ID and its certificate. */
+const PublishedKey = Schema.Struct({ thumbprint: Schema.String, jwk: Jwk })
+
+export const PublishedKeys = Schema.Struct({
+  /** The `iss` claim of the tokens that the issuer currently issues. */
+  iss: Schema.String,
+  keys: Schema.Array(PublishedKey)
+})
+export type PublishedKeys = typeof PublishedKeys.Type
 
 const timeoutMillis = 5_000
 const responseBytesMax = 1024 * 1024
 
 const Discovery = Schema.Struct({ issuer: Schema.String, jwks_uri: Schema.String })
-const KeySet = Schema.Struct({ keys: Schema.Array(Schema.Record(Schema.String, Schema.Unknown)) })
+const KeySet = Schema.Struct({ keys: Schema.Array(Jwk) })
 
 const discoveryPath = "/.well-known/openid-configuration"
 
@@ -43,7 +50,7 @@ export const fetchKeys = (issuer: Issuer): Effect.Effect<PublishedKeys, string> 
 /**
  * Downloads the discovery document and the signing keys directly from the Kubernetes API server. The issuer URL and
  * `jwks_uri` in the discovery document are not followed. They often name hosts that a pod cannot reach, and the node's
- * own token must not be sent to those hosts.
+ * own token must not be sent to those hosts. The API server is inside the cluster, so no proxy is used.
  */
 const fromKubernetes = Effect.fnUntraced(
   function*({ apiUrl, credentialsDir }: Extract<Issuer, { _tag: "Kubernetes" }>) {
@@ -54,9 +61,11 @@ const fromKubernetes = Effect.fnUntraced(
   }
 )
 
-const fromOidc = Effect.fnUntraced(function*({ caFile, keysUrl, name }: Extract<Issuer, { _tag: "Oidc" }>) {
+const fromOidc = Effect.fnUntraced(function*(issuer: Extract<Issuer, { _tag: "Oidc" }>) {
+  const { caFile, keysUrl, name, trustsDefaultCas } = issuer
+  const cas = caFile === null ? [] : [yield* readText(caFile), ...trustsDefaultCas ? getCACertificates("default") : []]
   const caHint = "; specify the issuer's CA with --oidc-ca-file"
-  const options = caFile === null ? { caHint } : { caHint, ca: yield* readText(caFile) }
+  const options = { caHint, usesProxy: true, ...cas.length > 0 && { ca: cas.join("\n") } }
   return { iss: name, keys: yield* getKeys(keysUrl ?? (yield* discoverKeysUrl(name, options)), options) }
 })
 
@@ -73,11 +82,17 @@ const discoverKeysUrl = Effect.fnUntraced(function*(name: string, options: Reque
 
 /**
  * Downloads a key set. An empty set is treated as a failed download, so that a faulty response does not invalidate
- * every token.
+ * every token. Keys of an unknown type are ignored (RFC 7517 §5).
  */
-const getKeys = (url: string, options: RequestOptions): Effect.Effect<ReadonlyArray<Jwk>, string> =>
+const getKeys = (url: string, options: RequestOptions): Effect.Effect<PublishedKeys["keys"], string> =>
   getJson(url, KeySet, options).pipe(
     Effect.map(({ keys }) => keys.filter(({ use = "sig" }) => use === "sig")),
+    Effect.flatMap(
+      Effect.forEach((jwk) =>
+        Effect.promise(() => calculateJwkThumbprint(jwk).then((thumbprint) => [{ thumbprint, jwk }], () => []))
+      )
+    ),
+    Effect.map((keys) => keys.flat()),
     Effect.filterOrFail((keys) => keys.length > 0, () => `${url} lists no signing key`)
   )
 
@@ -87,36 +102,41 @@ interface RequestOptions {
   /** Appended to the error if the server's certificate has no trusted CA. */
   readonly caHint?: string
   readonly bearer?: string
+  readonly usesProxy?: boolean
 }
 
 const isUntrusted = (error: Error): boolean =>
   "code" in error && /SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|CERT_SIGNATURE/.test(String(error.code))
 
 const getJson = <A>(url: string, schema: Schema.Codec<A>, options: RequestOptions): Effect.Effect<A, string> =>
-  Effect.acquireRelease(dial(new URL(url), options), (tls) => Effect.sync(() => tls.destroy()), { interruptible: true })
-    .pipe(
-      Effect.flatMap((tls) => getText(url, tls, options)),
-      Effect.scoped,
-      Effect.mapError((error) => `${url}: ${error.message}${isUntrusted(error) ? options.caHint ?? "" : ""}`),
-      Effect.flatMap((text) =>
-        Effect.mapError(
-          Schema.decodeEffect(Schema.fromJsonString(schema))(text),
-          () => `${url} did not return the expected JSON document`
-        )
+  dial(new URL(url), options).pipe(
+    Effect.flatMap((tls) => getText(url, tls, options)),
+    Effect.scoped,
+    Effect.mapError((error) => `${url}: ${error.message}${isUntrusted(error) ? options.caHint ?? "" : ""}`),
+    Effect.flatMap((text) =>
+      Effect.mapError(
+        Schema.decodeEffect(Schema.fromJsonString(schema))(text),
+        () => `${url} did not return the expected JSON document`
       )
     )
+  )
 
-const dial = ({ hostname, port }: URL, { ca }: RequestOptions): Effect.Effect<Socket, Error> => {
-  const host = hostname.replace(/^\[|\]$/g, "")
-  return Tls.dial({
+const closedWithScope = (open: Effect.Effect<Socket, Error>) =>
+  Effect.acquireRelease(open, (socket) => Effect.sync(() => socket.destroy()), { interruptible: true })
+
+const dial = Effect.fnUntraced(function*(url: URL, { ca, usesProxy = false }: RequestOptions) {
+  const host = hostOf(url)
+  const proxy = usesProxy ? yield* proxyFor(url) : null
+  return yield* closedWithScope(Tls.dial({
     host,
-    port: Number(port || 443),
+    port: Number(url.port || 443),
+    ...proxy !== null && { socket: yield* closedWithScope(tunnel(proxy, url)) },
     // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
     rejectUnauthorized: true,
     ...isIP(host) === 0 && { servername: host },
     ...ca !== undefined && { ca, allowPartialTrustChain: true }
-  }, () => null)
-}
+  }, () => null))
+})
 
 const getText = (url: string, tls: Socket, { bearer }: RequestOptions): Effect.Effect<string, Error> =>
   Effect.callback((resume) => {

@@ -1,16 +1,26 @@
 /**
  * Caches one issuer's signing keys. A single fiber downloads the keys periodically. It downloads them early if a token
  * names an unknown key, which happens after a key rotation. Downloads are at least ten seconds apart, regardless of
- * what callers send. If the issuer is down, the cached keys stay usable until they reach their maximum age.
+ * what callers send. If the issuer is down, the cached keys stay usable until they reach their maximum age, also
+ * across a restart of the node.
  */
 import { Clock, Deferred, Effect, Latch, type Scope } from "effect"
+import { createLocalJWKSet, type JWTVerifyGetKey } from "jose"
 import { Overloaded } from "../../api/Problems.ts"
-import type { Jwk, PublishedKeys } from "./IssuerClient.ts"
+import type { PublishedKeys } from "./IssuerClient.ts"
+import type { SavedKeys } from "./IssuerKeysFile.ts"
 
 export interface SigningKey {
-  readonly jwk: Jwk
   /** Set when the issuer no longer publishes this signing key. */
   isWithdrawn: boolean
+}
+
+/** A member of the issuer's key set. Members may share an ID or a signing key. */
+export interface Candidate {
+  readonly kid: unknown
+  /** Rejects unless the member suits a token's key ID and algorithm. */
+  readonly select: JWTVerifyGetKey
+  readonly signingKey: SigningKey
 }
 
 const fetchIntervalMillisMin = 10_000
@@ -19,17 +29,24 @@ const refreshMillisMax = 300_000
 /** The maximum number of unknown key IDs tracked. Callers can send arbitrary IDs, so memory use must be bounded. */
 const requestedMax = 100
 
+/** How far the wall clock may have moved back since keys were saved. Beyond that, their age is unknown. */
+const clockStepMillisMax = 60_000
+
 interface Options {
   readonly name: string
   readonly fetch: Effect.Effect<PublishedKeys, string>
   readonly ageMillisMax: number
+  /** The keys that an earlier process downloaded. */
+  readonly saved: Effect.Effect<SavedKeys | undefined>
+  readonly save: (keys: SavedKeys) => void
 }
 
 export class IssuerKeys {
   readonly #options: Options
   readonly #clock: Clock.Clock
-  /** The cached signing keys, indexed by their JSON text. An unchanged key keeps the same object across downloads. */
+  /** The cached signing keys, by thumbprint. A key keeps the same object across downloads. */
   #keys = new Map<string, SigningKey>()
+  #candidates: ReadonlyArray<Candidate> = []
   #iss: string | null = null
   #fetchedAt = -Infinity
   /** Why the latest download failed; null if it succeeded. */
@@ -51,6 +68,7 @@ export class IssuerKeys {
   /** Starts the first key download in the background. A node must be able to start while the issuer is down. */
   static readonly make = (options: Options): Effect.Effect<IssuerKeys, never, Scope.Scope> =>
     Effect.map(Clock.Clock, (clock) => new IssuerKeys(options, clock)).pipe(
+      Effect.tap((keys) => Effect.forkScoped(Effect.map(options.saved, (saved) => keys.#restore(saved)))),
       Effect.tap((keys) => Effect.forkScoped(Effect.forever(keys.#refresh())))
     )
 
@@ -58,46 +76,59 @@ export class IssuerKeys {
     return this.#options.name
   }
 
-  /** The `iss` claim of the issuer's tokens; null until the first successful download. */
+  /** The `iss` claim of the issuer's new tokens; null until the node has keys. */
   get iss(): string | null {
     return this.#iss
   }
 
+  /** The time since the keys were downloaded; infinite without keys. */
+  get ageMillis(): number {
+    return this.#now() - this.#fetchedAt
+  }
+
   /** Whether the keys are younger than their maximum age. */
   get isFresh(): boolean {
-    return this.#now() - this.#fetchedAt < this.#options.ageMillisMax
+    return this.ageMillis < this.#options.ageMillisMax
+  }
+
+  /** Whether the latest known key set has this ID, even if the set is too old to be used. */
+  has(kid: string | undefined): boolean {
+    return this.#withId(kid).length > 0
   }
 
   /**
-   * Returns the signing key with this ID, or null if the issuer has no such key. Fails if the node cannot currently
-   * tell whether the key exists.
+   * Returns the keys with this ID, or all keys for a token without an ID. The result is empty if the issuer has no such
+   * key. Fails if the node cannot currently tell whether the key exists.
    */
-  find(kid: string | undefined): Effect.Effect<SigningKey | null, Overloaded> {
+  find(kid: string | undefined): Effect.Effect<ReadonlyArray<Candidate>, Overloaded> {
     return Effect.suspend(() => {
-      const next = this.#next
-      if (this.#cached(kid) !== null || next === null) return this.#decide(kid, this.#requested.has(kid))
+      if ((this.isFresh && this.has(kid)) || this.#next === null) return this.#decide(kid, this.#requested.has(kid))
       if (this.#requested.size < requestedMax) this.#requested.add(kid)
-      this.#isWanted.openUnsafe()
-      return Effect.flatMap(Deferred.await(next), () => this.#decide(kid, true))
+      return Effect.flatMap(this.download(), () => this.#decide(kid, true))
     })
   }
 
-  #decide(kid: string | undefined, wasRequested: boolean): Effect.Effect<SigningKey | null, Overloaded> {
-    const key = this.#cached(kid)
-    if (key !== null || (wasRequested && this.#failure === null)) return Effect.succeed(key)
+  /** Waits for an early download. Returns false at once if the rate limit prevents one. */
+  download(): Effect.Effect<boolean> {
+    return Effect.suspend(() => {
+      const next = this.#next
+      if (next === null) return Effect.succeed(false)
+      this.#isWanted.openUnsafe()
+      return Effect.as(Deferred.await(next), true)
+    })
+  }
+
+  #decide(kid: string | undefined, wasRequested: boolean): Effect.Effect<ReadonlyArray<Candidate>, Overloaded> {
+    const keys = this.isFresh ? this.#withId(kid) : []
+    if (keys.length > 0 || (wasRequested && this.#failure === null)) return Effect.succeed(keys)
     const cause = this.#failure === null
       ? `has not yet checked the issuer ${this.name} for the signing key of this identity token`
       : `cannot download the signing keys of the issuer ${this.name}: see its log`
     return Effect.fail(new Overloaded({ detail: `This node ${cause}. Nothing was done.` }))
   }
 
-  /**
-   * Looks up a cached key. A token may omit its key ID only if the issuer has a single key (OpenID Connect Core §10.1).
-   */
-  #cached(kid: string | undefined): SigningKey | null {
-    if (!this.isFresh) return null
-    const keys = [...this.#keys.values()]
-    return keys.find(({ jwk }) => kid === undefined ? keys.length === 1 : jwk["kid"] === kid) ?? null
+  #withId(kid: string | undefined): ReadonlyArray<Candidate> {
+    return this.#candidates.filter((candidate) => kid === undefined || candidate.kid === kid)
   }
 
   /** Downloads the keys once, and then waits until the next download is due. */
@@ -121,17 +152,34 @@ export class IssuerKeys {
     })
   }
 
-  #store({ iss, keys }: PublishedKeys): Effect.Effect<void> {
+  /** Saved keys never replace downloaded ones, which could bring back a withdrawn key. */
+  #restore(saved: SavedKeys | undefined): void {
+    if (saved === undefined || this.#iss !== null) return
+    const ageMillis = this.#clock.currentTimeMillisUnsafe() - saved.downloadedAt
+    if (ageMillis >= -clockStepMillisMax) this.#replace(saved, Math.max(0, ageMillis))
+  }
+
+  /** Returns whether the set of signing keys has changed. */
+  #replace({ iss, keys }: PublishedKeys, ageMillis: number): boolean {
     const previous = this.#keys
-    this.#keys = new Map(keys.map((jwk) => {
-      const text = JSON.stringify(jwk)
-      return [text, previous.get(text) ?? { jwk, isWithdrawn: false }]
+    this.#keys = new Map(keys.map(({ thumbprint }) => [thumbprint, previous.get(thumbprint) ?? { isWithdrawn: false }]))
+    this.#candidates = keys.map(({ jwk, thumbprint }) => ({
+      kid: jwk["kid"],
+      select: createLocalJWKSet({ keys: [jwk] }),
+      signingKey: this.#keys.get(thumbprint)!
     }))
-    const withdrawn = [...previous].filter(([text]) => !this.#keys.has(text))
+    const withdrawn = [...previous].filter(([thumbprint]) => !this.#keys.has(thumbprint))
     for (const [, key] of withdrawn) key.isWithdrawn = true
-    const isUnchanged = this.#failure === null && withdrawn.length === 0 && previous.size === this.#keys.size
     this.#iss = iss
-    this.#fetchedAt = this.#now()
+    this.#fetchedAt = this.#now() - ageMillis
+    return withdrawn.length > 0 || previous.size !== this.#keys.size
+  }
+
+  #store(published: PublishedKeys): Effect.Effect<void> {
+    const { iss } = published
+    const wasCurrent = this.#failure === null && this.#iss === iss
+    const isUnchanged = !this.#replace(published, 0) && wasCurrent
+    this.#options.save({ ...published, downloadedAt: this.#clock.currentTimeMillisUnsafe() })
     this.#failure = null
     return isUnchanged ? Effect.void : Effect.annotateLogs(
       Effect.logInfo("Downloaded the signing keys of an issuer"),

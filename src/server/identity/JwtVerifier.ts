@@ -4,14 +4,15 @@
  * issuer's keys.
  */
 import { Clock, DateTime, Effect, Layer, Result, type Scope } from "effect"
-import { decodeJwt, decodeProtectedHeader, errors, type JWK, type JWTPayload, jwtVerify } from "jose"
+import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, jwtVerify, type JWTVerifyOptions } from "jose"
 import { hash } from "node:crypto"
 import { tokenBytesMax } from "../../access/IdentityTokenFormat.ts"
 import type { Overloaded } from "../../api/Problems.ts"
-import type { IdentitySettings } from "../../config/IdentitySettings.ts"
+import type { IdentitySettings, Issuer } from "../../config/IdentitySettings.ts"
 import { wallTime } from "../TimestampFormat.ts"
 import { fetchKeys, quoted } from "./IssuerClient.ts"
-import { IssuerKeys, type SigningKey } from "./IssuerKeys.ts"
+import { type Candidate, IssuerKeys, type SigningKey } from "./IssuerKeys.ts"
+import * as IssuerKeysFile from "./IssuerKeysFile.ts"
 import { TokenVerifier, type Verification, type Verified } from "./TokenVerifier.ts"
 
 /**
@@ -23,24 +24,45 @@ const clockSkewSeconds = 60
 /** HTTP and etcd clients send their token with every request, so successful verifications are cached. */
 const cachedMax = 10_000
 
-export const layer = (settings: IdentitySettings | null): Layer.Layer<never> =>
-  settings === null ? Layer.empty : Layer.effect(TokenVerifier, make(settings))
+/**
+ * The types of JWT that an issuer signs for other purposes than access (RFC 8725 §3.11). Issuers use many types for
+ * access tokens, so all others are accepted.
+ */
+const otherPurposes =
+  /^(application\/)?(logout|secevent|dpop|oauth-authz-req|token-introspection|client-authentication)\+jwt$/i
+
+export const layer = (settings: IdentitySettings | null, dataDir: string): Layer.Layer<never> =>
+  settings === null ? Layer.empty : Layer.effect(TokenVerifier, make(settings, IssuerKeysFile.inDirectory(dataDir)))
+
+/** Saved keys are used only while the settings name the same source. */
+const sourceOf = (issuer: Issuer): string =>
+  `${issuer.name} ${issuer._tag === "Kubernetes" ? issuer.apiUrl : issuer.keysUrl ?? "discovery"}`
 
 export const make = Effect.fnUntraced(function*(
-  settings: IdentitySettings
+  settings: IdentitySettings,
+  keysFile: IssuerKeysFile.TextFile
 ): Effect.fn.Return<TokenVerifier, never, Scope.Scope> {
-  const issuers = yield* Effect.forEach(
-    settings.issuers,
-    (issuer) =>
-      IssuerKeys.make({ name: issuer.name, fetch: fetchKeys(issuer), ageMillisMax: settings.keysAgeMillisMax })
-  )
+  const file = yield* IssuerKeysFile.open(keysFile, settings.issuers.map(sourceOf))
+  const issuers = yield* Effect.forEach(settings.issuers, (issuer) =>
+    IssuerKeys.make({
+      name: issuer.name,
+      fetch: fetchKeys(issuer),
+      ageMillisMax: settings.keysAgeMillisMax,
+      saved: file.saved(sourceOf(issuer)),
+      save: (keys) => file.save(sourceOf(issuer), keys)
+    }))
+  const kubernetes = issuers.find((_, at) => settings.issuers[at]!._tag === "Kubernetes")
   const cache = new Map<string, { readonly verified: Verified; readonly issuer: IssuerKeys }>()
 
   const verifyAnew = Effect.fnUntraced(function*(token: string, id: string) {
     const claimed = claimsOf(token)
-    const issuer = claimed === null ? undefined : yield* issuerOf(settings, issuers, claimed)
-    if (claimed === null || issuer === undefined) return foreign(claimed)
+    if (claimed === null) return foreign(claimed)
+    const named = issuers.find((issuer) => (issuer === kubernetes ? issuer.iss : issuer.name) === claimed.iss)
+    const issuer = named ?? (kubernetes !== undefined && mayBeFrom(kubernetes, claimed) ? kubernetes : undefined)
+    if (issuer === undefined) return foreign(claimed)
     const verification = yield* verifyWith(settings, issuer, token, claimed)
+    const isUnsigned = verification._tag === "Rejected" && verification.identity === undefined
+    if (named === undefined && isUnsigned) return foreign(claimed)
     if (verification._tag !== "Verified") return verification
     if (cache.size >= cachedMax) cache.clear()
     cache.set(id, { verified: verification, issuer })
@@ -48,7 +70,7 @@ export const make = Effect.fnUntraced(function*(
   })
 
   return {
-    issuers: issuers.map(({ name }) => name),
+    issuers,
     verify: (token) =>
       Effect.suspend(() => {
         const id = hash("sha256", token, "base64url")
@@ -62,34 +84,27 @@ export const make = Effect.fnUntraced(function*(
 /** The unverified claims and header fields of an identity token. */
 interface Claimed {
   readonly iss: string
+  readonly sub: unknown
   readonly alg: string
+  readonly typ: unknown
   readonly kid: string | undefined
 }
 
 const claimsOf = (token: string): Claimed | null =>
   Result.getOrNull(Result.try(() => {
-    const { iss } = decodeJwt(token)
-    const { alg, kid } = decodeProtectedHeader(token)
+    const { iss, sub } = decodeJwt(token)
+    const { alg, kid, typ } = decodeProtectedHeader(token)
     const isWellFormed = typeof iss === "string" && typeof alg === "string" && typeof (kid ?? "") === "string"
-    return isWellFormed ? { iss, alg, kid } : null
+    return isWellFormed ? { iss, sub, alg, typ, kid } : null
   }))
 
 /**
- * Finds the configured issuer of a token. The `iss` value of Kubernetes is unknown until its keys have been downloaded.
- * Until then, a token that matches no other issuer may be a Kubernetes token, and has to wait for that download.
+ * Whether a token with an unknown `iss` may be from the API server. While Kubernetes changes its issuer URL, both URLs
+ * are valid, but discovery names only one. The signature therefore decides.
  */
-const issuerOf = (
-  settings: IdentitySettings,
-  issuers: ReadonlyArray<IssuerKeys>,
-  { iss, kid }: Claimed
-): Effect.Effect<IssuerKeys | undefined, Overloaded> => {
-  const isOidc = (at: number) => settings.issuers[at]!._tag === "Oidc"
-  const match = () => issuers.find((issuer, at) => (isOidc(at) ? issuer.name : issuer.iss) === iss)
-  const undiscovered = issuers.find((issuer, at) => !isOidc(at) && issuer.iss === null)
-  return match() !== undefined || undiscovered === undefined
-    ? Effect.sync(match)
-    : Effect.map(undiscovered.find(kid), match)
-}
+const mayBeFrom = (kubernetes: IssuerKeys, { kid, sub }: Claimed): boolean =>
+  kubernetes.iss === null || kubernetes.has(kid) ||
+  (typeof sub === "string" && sub.startsWith("system:serviceaccount:"))
 
 const foreign = (claimed: Claimed | null): Verification => ({
   _tag: "Foreign",
@@ -104,14 +119,17 @@ const verifyWith = Effect.fnUntraced(function*(
   { algorithms, audiences }: IdentitySettings,
   issuer: IssuerKeys,
   token: string,
-  { alg, iss, kid }: Claimed
+  { alg, iss, kid, typ }: Claimed
 ): Effect.fn.Return<Verification, Overloaded> {
   if (token.length > tokenBytesMax) return rejected(`is longer than ${tokenBytesMax} bytes`)
   if (!algorithms.includes(alg)) {
     return rejected(`is signed with ${quoted(alg)}, but the node's oidcAlgorithms allows ${algorithms.join(", ")}`)
   }
-  const signingKey = yield* issuer.find(kid)
-  if (signingKey === null) return rejected(`is signed with a key that the issuer ${issuer.name} does not publish`)
+  if (typeof typ === "string" && otherPurposes.test(typ)) {
+    return rejected(`has the type ${quoted(typ)}, which grants no access`)
+  }
+  const candidates = yield* issuer.find(kid)
+  if (candidates.length === 0) return rejected(`is signed with a key that the issuer ${issuer.name} does not publish`)
   const options = {
     issuer: iss,
     audience: [...audiences],
@@ -120,14 +138,31 @@ const verifyWith = Effect.fnUntraced(function*(
     clockTolerance: clockSkewSeconds,
     currentDate: DateTime.toDateUtc(DateTime.makeUnsafe(yield* Clock.currentTimeMillis))
   }
-  const verified = Effect.tryPromise({
-    try: () => jwtVerify(token, signingKey.jwk as JWK, options),
-    catch: (error) => rejectionFor(error, issuer.name, audiences)
-  })
-  return yield* Effect.match(verified, {
-    onSuccess: ({ payload }) => verifiedAs(issuer.name, payload, signingKey),
-    onFailure: (rejection) => rejection
-  })
+  const attempt = (keys: ReadonlyArray<Candidate>) => verifyWithAny(keys, token, options, issuer.name)
+  const verification = yield* attempt(candidates)
+  if (verification !== null) return verification
+  // The issuer may have a new key with the same ID, or may not use IDs.
+  const retried = (yield* issuer.download()) ? yield* attempt(yield* issuer.find(kid)) : null
+  return retried ?? rejected("has an invalid signature")
+})
+
+/** Returns null if none of the keys has signed the token. */
+const verifyWithAny = Effect.fnUntraced(function*(
+  candidates: ReadonlyArray<Candidate>,
+  token: string,
+  options: JWTVerifyOptions & { readonly audience: Array<string> },
+  issuer: string
+): Effect.fn.Return<Verification | null> {
+  for (const { select, signingKey } of candidates) {
+    const verification = yield* Effect.promise(() =>
+      jwtVerify(token, select, options).then(
+        ({ payload }) => verifiedAs(issuer, payload, signingKey),
+        (error: unknown) => rejectionFor(error, issuer, options.audience)
+      )
+    )
+    if (verification !== null) return verification
+  }
+  return null
 })
 
 /** Converts a JWT time claim to milliseconds, clamped to the range that `wallTime` can format. */
@@ -140,12 +175,10 @@ const verifiedAs = (issuer: string, { exp, sub }: JWTPayload, signingKey: Signin
 
 /**
  * Converts a `jose` error to a rejection. `jose` verifies the signature before the claims, so the subject reported with
- * a claim error is authentic.
+ * a claim error is authentic. Returns null for any other error.
  */
-const rejectionFor = (error: unknown, issuer: string, audiences: ReadonlyArray<string>): Verification => {
-  if (!(error instanceof errors.JWTClaimValidationFailed || error instanceof errors.JWTExpired)) {
-    return rejected("has an invalid signature")
-  }
+const rejectionFor = (error: unknown, issuer: string, audiences: ReadonlyArray<string>): Verification | null => {
+  if (!(error instanceof errors.JWTClaimValidationFailed || error instanceof errors.JWTExpired)) return null
   const { claim, payload: { exp, nbf, sub }, reason } = error
   const faults: Readonly<Record<string, () => string>> = {
     aud: () => `is for another audience: request it for ${audiences.join(" or ")}`,

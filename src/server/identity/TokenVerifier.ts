@@ -28,9 +28,17 @@ export type Verification =
    */
   | { readonly _tag: "Foreign"; readonly detail: string }
 
+/** The current state of a configured issuer's signing keys. */
+export interface IssuerState {
+  readonly name: string
+  /** The time since the keys were downloaded; infinite without keys. */
+  readonly ageMillis: number
+  /** Whether the node has keys that are younger than their maximum age. */
+  readonly isFresh: boolean
+}
+
 export interface TokenVerifier {
-  /** The names of the configured issuers. */
-  readonly issuers: ReadonlyArray<string>
+  readonly issuers: ReadonlyArray<IssuerState>
   /**
    * Verifies an identity token. Fails if the node cannot verify the token because it lacks the issuer's current keys.
    */

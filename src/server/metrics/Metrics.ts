@@ -8,7 +8,9 @@ import { version } from "../../config/ReleaseVersion.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { FileStates } from "../../transport/keys/WatchedKeyFiles.ts"
 import { expiriesOf } from "../access/ExpiryWarnings.ts"
+import { TokenVerifier } from "../identity/TokenVerifier.ts"
 import { Exposition } from "./Exposition.ts"
+import { collectIssuers } from "./IssuerCollector.ts"
 import { collectLockGroups, groupLocks } from "./LockMetricsByGroup.ts"
 import { collectLocks, collectNode, collectRaft } from "./NodeCollectors.ts"
 import { collectFiles, collectRuntime, collectTraffic } from "./PortCollectors.ts"
@@ -29,6 +31,7 @@ const make = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const traffic = yield* Traffic
   const probe = yield* RuntimeProbe
+  const { issuers } = yield* TokenVerifier
   const url = dashboardUrl(config)
   return Metrics.of({
     scrape: Effect.gen(function*() {
@@ -42,6 +45,7 @@ const make = Effect.gen(function*() {
       collectLockGroups(exposition, groups)
       collectTraffic(exposition, traffic)
       collectFiles(exposition, files, expiriesOf(files, access().state, clock.currentTimeMillisUnsafe()))
+      if (config.identity !== null) collectIssuers(exposition, issuers, config.identity.keysAgeMillisMax)
       const runtime = probe()
       if (runtime !== null) collectRuntime(exposition, runtime)
       return exposition.text

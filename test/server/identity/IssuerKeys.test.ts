@@ -3,20 +3,31 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { TestClock } from "effect/testing"
 import { IssuerKeys } from "../../../src/server/identity/IssuerKeys.ts"
+import type { SavedKeys } from "../../../src/server/identity/IssuerKeysFile.ts"
 
-const start = Effect.gen(function*() {
-  const issuer = { kids: ["a"], isDown: false, downloads: 0, logs: [] as Array<string> }
+const published = (kids: ReadonlyArray<string>) => ({
+  iss: "i",
+  keys: kids.map((kid) => ({ thumbprint: kid, jwk: { kid } }))
+})
+
+const startWith = Effect.fnUntraced(function*(isDown: boolean, saved: Effect.Effect<SavedKeys | undefined>) {
+  const issuer = { kids: ["a"], isDown, downloads: 0, logs: [] as Array<string> }
   const fetch = Effect.suspend(() => {
     issuer.downloads += 1
-    return issuer.isDown ? Effect.fail("down") : Effect.succeed({ iss: "i", keys: issuer.kids.map((kid) => ({ kid })) })
+    return issuer.isDown ? Effect.fail("down") : Effect.succeed(published(issuer.kids))
   })
   const logger = Logger.layer([Logger.make(({ logLevel }) => void issuer.logs.push(logLevel))])
-  const keys = yield* Effect.provide(IssuerKeys.make({ name: "i", fetch, ageMillisMax: 3_600_000 }), logger)
+  const options = { name: "i", fetch, ageMillisMax: 3_600_000, saved, save: () => {} }
+  const keys = yield* Effect.provide(IssuerKeys.make(options), logger)
   const find = (kid?: string) =>
-    Effect.match(keys.find(kid), { onSuccess: (key) => key === null ? "unknown" : "found", onFailure: () => "retry" })
-  assert.strictEqual(yield* find("a"), "found")
+    Effect.match(keys.find(kid), { onSuccess: ([key]) => key ? "found" : "unknown", onFailure: () => "retry" })
   return { issuer, keys, find }
 })
+
+const start = Effect.tap(
+  startWith(false, Effect.undefined),
+  ({ find }) => Effect.map(find("a"), (result) => assert.strictEqual(result, "found"))
+)
 
 it.effect("Known keys are served from the cache, which is refreshed every five minutes", () =>
   Effect.gen(function*() {
@@ -73,17 +84,35 @@ it.effect("A key that a download no longer contains is marked as withdrawn, and 
     const { issuer, keys } = yield* start
     issuer.kids = ["a", "b"]
     yield* TestClock.adjust("5 minutes")
-    const [a, b] = [yield* keys.find("a"), yield* keys.find("b")]
+    const [[a], [b]] = [yield* keys.find("a"), yield* keys.find("b")]
     issuer.kids = ["b"]
     yield* TestClock.adjust("5 minutes")
-    assert.deepStrictEqual([a?.isWithdrawn, b?.isWithdrawn], [true, false])
+    assert.deepStrictEqual([a?.signingKey.isWithdrawn, b?.signingKey.isWithdrawn], [true, false])
   }))
 
-it.effect("A token without a key ID matches only if the issuer has a single key", () =>
+it.effect("Saved keys are usable until the maximum age of their download, not of the restart", () =>
   Effect.gen(function*() {
-    const { find, issuer } = yield* start
-    assert.strictEqual(yield* find(), "found")
-    issuer.kids = ["a", "b"]
-    yield* TestClock.adjust("310 seconds")
-    assert.strictEqual(yield* find(), "unknown")
+    yield* TestClock.setTime(3_000_000)
+    const { find, keys } = yield* startWith(true, Effect.succeed({ ...published(["a"]), downloadedAt: 0 }))
+    yield* TestClock.adjust("599 seconds")
+    assert.deepStrictEqual([yield* find("a"), keys.ageMillis], ["found", 3_599_000])
+    yield* TestClock.adjust("1 second")
+    assert.strictEqual(yield* find("a"), "retry")
+  }))
+
+it.effect.each([[60_000, "found"], [60_001, "retry"]] as const)(
+  "Saved keys with a download time in the future are used only within a minute: %j",
+  ([downloadedAt, expected]) =>
+    Effect.gen(function*() {
+      const { find } = yield* startWith(true, Effect.succeed({ ...published(["a"]), downloadedAt }))
+      assert.strictEqual(yield* find("a"), expected)
+    })
+)
+
+it.effect("Saved keys that are read after the first download do not bring back a withdrawn key", () =>
+  Effect.gen(function*() {
+    const saved = Effect.succeed({ ...published(["withdrawn"]), downloadedAt: 0 })
+    const { find } = yield* startWith(false, Effect.delay(saved, "5 seconds"))
+    yield* TestClock.adjust("10 seconds")
+    assert.deepStrictEqual([yield* find("a"), yield* find("withdrawn")], ["found", "unknown"])
   }))

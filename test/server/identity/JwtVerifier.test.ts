@@ -1,13 +1,16 @@
 /** The verification of identity tokens against an issuer on loopback. TestClock controls all time. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Logger } from "effect"
+import { Deferred, Effect, Fiber, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { createPublicKey, createSecretKey, generateKeyPairSync } from "node:crypto"
-import { writeFileSync } from "node:fs"
+import { createPublicKey, createSecretKey, generateKeyPairSync, sign } from "node:crypto"
+import { readFileSync, writeFileSync } from "node:fs"
 import type { ServerResponse } from "node:http"
 import { dirname, join } from "node:path"
+import { getCACertificates, setDefaultCACertificates } from "node:tls"
+import { isIdentityToken } from "../../../src/access/IdentityTokenFormat.ts"
 import type { Issuer } from "../../../src/config/IdentitySettings.ts"
 import { fetchKeys } from "../../../src/server/identity/IssuerClient.ts"
+import type { TextFile } from "../../../src/server/identity/IssuerKeysFile.ts"
 import * as JwtVerifier from "../../../src/server/identity/JwtVerifier.ts"
 import * as MockIssuer from "./MockIssuer.ts"
 
@@ -16,6 +19,7 @@ const oidc = ({ caFile, url }: MockIssuer.MockIssuer, more: object = {}): Issuer
   name: url,
   keysUrl: null,
   caFile,
+  trustsDefaultCas: false,
   ...more
 })
 
@@ -26,10 +30,17 @@ const kubernetes = ({ caFile, url }: MockIssuer.MockIssuer): Issuer => ({
   credentialsDir: dirname(caFile)
 })
 
+const noFile: TextFile = { read: Effect.succeed(null), replace: () => Effect.void }
+
+const make = (issuers: ReadonlyArray<Issuer>, file = noFile) =>
+  JwtVerifier.make({ issuers, audiences: ["holdfast"], algorithms: ["ES256"], keysAgeMillisMax: 3_600_000 }, file)
+    .pipe(Effect.provide(Logger.layer([])))
+
+const verifierOf = (...issuers: ReadonlyArray<Issuer>) => verifierWith(noFile, issuers)
+
 /** Returns a function that describes the result of a verification. */
-const verifierOf = (...issuers: ReadonlyArray<Issuer>) =>
-  JwtVerifier.make({ issuers, audiences: ["holdfast"], algorithms: ["ES256"], keysAgeMillisMax: 3_600_000 }).pipe(
-    Effect.provide(Logger.layer([])),
+const verifierWith = (file: TextFile, issuers: ReadonlyArray<Issuer>) =>
+  make(issuers, file).pipe(
     Effect.map(({ verify }) => (token: Effect.Effect<string>) =>
       Effect.match(Effect.flatMap(token, verify), {
         onSuccess: (result) =>
@@ -49,7 +60,7 @@ describe("Token verification", () => {
     Effect.gen(function*() {
       const issuer = yield* start
       const verify = yield* verifierOf(oidc(issuer))
-      const valid = [{}, { aud: ["other", "holdfast"] }, { nbf: now + 60 }]
+      const valid = [{}, { aud: ["other", "holdfast"] }, { nbf: now + 60 }, { groups: "x".repeat(12_000) }]
       for (const claims of valid) {
         assert.strictEqual(yield* verify(issuer.sign(claims)), `Verified: ${issuer.url} worker`)
       }
@@ -63,7 +74,7 @@ describe("Token verification", () => {
     ["a future start", { nbf: now + 61 }, "is not valid before 2001-09-09T01:47:41.000Z"],
     ["no subject", { sub: undefined }, "has no valid `sub` claim"],
     ["a numeric subject", { sub: 7 }, "has no valid `sub` claim"],
-    ["more than 4,000 bytes", { padding: "x".repeat(3_000) }, "is longer than 4000 bytes"]
+    ["more than 16,384 bytes", { padding: "x".repeat(12_300) }, "is longer than 16384 bytes"]
   ])("a token with %s is rejected with that cause", ([, claims, cause]) =>
     Effect.gen(function*() {
       const issuer = yield* start
@@ -130,7 +141,7 @@ describe("Token verification", () => {
       server.discovery = { issuer: elsewhere.url, jwks_uri: `${elsewhere.url}/keys` }
       const verify = yield* verifierOf(kubernetes(server))
       assert.strictEqual(yield* verify(server.sign({ iss: elsewhere.url })), "Verified: kubernetes worker")
-      assert.include(yield* verify(server.sign({ iss: "kubernetes" })), "Foreign")
+      assert.include(yield* verify(elsewhere.sign({ iss: "kubernetes" })), "Foreign")
       assert.deepStrictEqual(server.requests, [
         { path: "/.well-known/openid-configuration", authorization: "Bearer node-token" },
         { path: "/openid/v1/jwks", authorization: "Bearer node-token" }
@@ -147,7 +158,121 @@ describe("Token verification", () => {
     }))
 })
 
+describe("Valid variations", () => {
+  it.effect("a key ID that several keys share selects the key that signed the token", () =>
+    Effect.gen(function*() {
+      const issuer = yield* start
+      const rsa = generateKeyPairSync("rsa", { modulusLength: 2048 })
+      issuer.keys = [rsa, MockIssuer.newKeyPair(), MockIssuer.newKeyPair()].map((key) => ({ ...key, kid: "shared" }))
+      const verify = yield* verifierOf(oidc(issuer))
+      assert.include(yield* verify(issuer.sign({}, issuer.keys[2])), "Verified")
+    }))
+
+  it.effect.each([`{ "alg": "ES256" }`, `\n{\r\n\t"alg":"ES256"}`])(
+    "a token with the header %j is accepted",
+    (header) =>
+      Effect.gen(function*() {
+        const issuer = yield* start
+        const signed = `${Buffer.from(header).toString("base64url")}.${(yield* issuer.sign()).split(".")[1]}`
+        const signature = sign("sha256", Buffer.from(signed), {
+          key: issuer.keys[0]!.privateKey,
+          dsaEncoding: "ieee-p1363"
+        })
+        const token = `${signed}.${signature.toString("base64url")}`
+        assert.deepStrictEqual([isIdentityToken(token), isIdentityToken("www.example.com")], [true, false])
+        assert.include(yield* (yield* verifierOf(oidc(issuer)))(Effect.succeed(token)), "Verified")
+      })
+  )
+
+  it.effect("only the types of token that grant no access are rejected", () =>
+    Effect.gen(function*() {
+      const issuer = yield* start
+      const verify = yield* verifierOf(oidc(issuer))
+      const withType = (typ: string) => verify(issuer.sign({}, issuer.keys[0], { typ }))
+      for (const typ of ["JWT", "at+jwt", "JOSE", "Bearer"]) assert.include(yield* withType(typ), "Verified")
+      for (const typ of ["logout+jwt", "application/SecEvent+JWT"]) {
+        assert.include(yield* withType(typ), "which grants no access")
+      }
+    }))
+})
+
+describe("Events at the issuer", () => {
+  it.effect("a key that is published in another order and with a new certificate is not withdrawn", () =>
+    Effect.gen(function*() {
+      const issuer = yield* start
+      const { verify } = yield* make([oidc(issuer)])
+      const before = yield* Effect.flatMap(issuer.sign(), verify)
+      issuer.publish = (jwk) => Object.fromEntries(Object.entries({ ...jwk, x5c: ["renewed"] }).toReversed())
+      issuer.keys = [MockIssuer.newKeyPair(), ...issuer.keys]
+      yield* TestClock.adjust("10 seconds")
+      assert.strictEqual((yield* Effect.flatMap(issuer.sign(), verify))._tag, "Verified")
+      assert.deepNestedInclude(before, { "signingKey.isWithdrawn": false })
+    }))
+
+  it.effect("a new key that has the ID of the previous key is found at its first use", () =>
+    Effect.gen(function*() {
+      const issuer = yield* start
+      const verify = yield* verifierOf(oidc(issuer))
+      const old = Effect.succeed(yield* issuer.sign())
+      assert.include(yield* verify(old), "Verified")
+      issuer.keys = [{ ...MockIssuer.newKeyPair(), kid: issuer.keys[0]!.kid }]
+      yield* TestClock.adjust("10 seconds")
+      assert.include(yield* verify(issuer.sign()), "Verified")
+      assert.include(yield* verify(old), "has an invalid signature")
+    }))
+
+  it.effect("a node that restarts during an outage uses the saved keys, unless their source has changed", () =>
+    Effect.gen(function*() {
+      const issuer = yield* start
+      const text = Deferred.makeUnsafe<string>()
+      const file = { ...noFile, replace: (saved: string) => Effect.asVoid(Deferred.succeed(text, saved)) }
+      yield* Effect.scoped(Effect.andThen(make([oidc(issuer)], file), Deferred.await(text)))
+      issuer.override = (response) => response.writeHead(503).end()
+      const restart = (more: object) => verifierWith({ ...noFile, read: Deferred.await(text) }, [oidc(issuer, more)])
+      assert.include(yield* (yield* restart({}))(issuer.sign()), "Verified")
+      assert.include(yield* (yield* restart({ keysUrl: `${issuer.url}/other` }))(issuer.sign()), "Overloaded")
+    }))
+
+  it.effect("while Kubernetes changes its issuer URL, its signature decides which tokens are accepted", () =>
+    Effect.gen(function*() {
+      const [server, other] = [yield* start, yield* start]
+      const verify = yield* verifierOf(kubernetes(server), oidc(other))
+      const [iss, sub] = ["https://other.example.com", "system:serviceaccount:billing:worker"]
+      assert.strictEqual(yield* verify(server.sign({ iss, sub })), `Verified: kubernetes ${sub}`)
+      assert.include(yield* verify(server.sign({ iss, aud: "vault" })), "is for another audience")
+      assert.include(
+        yield* verify(other.sign({ iss, sub }, { ...other.keys[0]!, kid: server.keys[0]!.kid })),
+        "Foreign"
+      )
+      assert.match(yield* verify(server.sign({ iss: other.url })), /^(Rejected|Overloaded)/)
+      server.keys = [MockIssuer.newKeyPair(), ...server.keys]
+      yield* TestClock.adjust("10 seconds")
+      assert.strictEqual(yield* verify(server.sign({ iss, sub })), `Verified: kubernetes ${sub}`)
+    }))
+})
+
 describe("Key download", () => {
+  it.effect("a CA file that serves one of several issuers does not replace the default CAs for the others", () =>
+    Effect.gen(function*() {
+      const [internal, external] = [yield* start, yield* start]
+      yield* Effect.acquireRelease(
+        Effect.sync(getCACertificates),
+        (cas) => Effect.sync(() => setDefaultCACertificates(cas))
+      )
+      setDefaultCACertificates([readFileSync(external.caFile, "utf8")])
+      const { caFile } = internal
+      for (const issuer of [internal, external]) yield* fetchKeys(oidc(issuer, { caFile, trustsDefaultCas: true }))
+      assert.include(yield* Effect.flip(fetchKeys(oidc(external, { caFile }))), "certificate")
+    }))
+
+  it.effect("a key of an unknown type is ignored", () =>
+    Effect.gen(function*() {
+      const issuer = yield* start
+      issuer.keys = [{ ...MockIssuer.newKeyPair(), kid: "future" }, ...issuer.keys]
+      issuer.publish = (jwk) => jwk["kid"] === "future" ? { kty: "future" } : jwk
+      assert.lengthOf((yield* fetchKeys(oidc(issuer))).keys, 1)
+    }))
+
   it.effect("keys on another host are downloaded only if the settings name that host", () =>
     Effect.gen(function*() {
       const [issuer, host] = [yield* start, yield* start]
@@ -156,7 +281,7 @@ describe("Key download", () => {
       assert.include(yield* Effect.flip(fetchKeys(oidc(issuer))), `as "${issuer.url}=${keysUrl}"`)
       assert.deepStrictEqual(host.requests, [])
       const { iss, keys } = yield* fetchKeys(oidc(issuer, { keysUrl, caFile: host.caFile }))
-      assert.deepStrictEqual([iss, keys[0]!["kid"]], [issuer.url, host.keys[0]!.kid])
+      assert.deepStrictEqual([iss, keys[0]!.jwk["kid"]], [issuer.url, host.keys[0]!.kid])
       assert.deepStrictEqual(host.requests, [{ path: "/keys", authorization: undefined }])
     }))
 

@@ -27,6 +27,8 @@ export interface MockIssuer {
   readonly requests: Array<{ readonly path: string; readonly authorization: string | undefined }>
   /** The published keys. The first one signs tokens. */
   keys: ReadonlyArray<KeyPair>
+  /** Changes how a key is published. */
+  publish: (jwk: Readonly<Record<string, unknown>>) => object
   /** Replaces fields of the discovery document. */
   discovery: Readonly<Record<string, string>>
   /** If set, handles every request instead. */
@@ -42,10 +44,9 @@ export interface MockIssuer {
 const respond = (issuer: MockIssuer, { headers, url: path = "" }: IncomingMessage, response: ServerResponse): void => {
   issuer.requests.push({ path, authorization: headers.authorization })
   if (issuer.override !== null) return issuer.override(response)
-  const keys = issuer.keys.map(({ kid, privateKey }) => ({
-    ...createPublicKey(privateKey).export({ format: "jwk" }),
-    kid
-  }))
+  const keys = issuer.keys.map(({ kid, privateKey }) =>
+    issuer.publish({ ...createPublicKey(privateKey).export({ format: "jwk" }), kid })
+  )
   const discovery = { issuer: issuer.url, jwks_uri: `${issuer.url}/keys`, ...issuer.discovery }
   response.end(JSON.stringify(path === "/.well-known/openid-configuration" ? discovery : { keys }))
 }
@@ -66,6 +67,7 @@ export const start: Effect.Effect<MockIssuer, never, Scope.Scope> = Effect.gen(f
     caFile: join(files, "ca.crt"),
     requests: [],
     keys: [newKeyPair()],
+    publish: (jwk) => jwk,
     discovery: {},
     override: null,
     sign: (claims = {}, key = issuer.keys[0]!, header = {}) =>

@@ -6,6 +6,7 @@ import { assert, it } from "@effect/vitest"
 import { Clock, Context, Effect, Fiber, Layer, Queue, Schedule, Stream } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { tokenBytesMax } from "../../../src/access/IdentityTokenFormat.ts"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { LockClient } from "../../../src/client/LockClient.ts"
 import { CurrentCredentials, type KeySource } from "../../../src/client/transport/Credentials.ts"
@@ -111,6 +112,57 @@ it.live.each(transports)(
       )
     })
 )
+
+it.live("A token of almost the maximum size is accepted on every port", () =>
+  Effect.gen(function*() {
+    const { at, client, redis, token } = yield* start
+    const large = yield* token(3_600, { groups: "x".repeat(12_030) })
+    assert.closeTo(large.length, tokenBytesMax - 50, 50)
+    for (const transport of transports) yield* (yield* client(transport, large)).acquire(`jobs/${transport}`)
+    assert.strictEqual(yield* (yield* redis).ask("AUTH", "any", large), "OK")
+    const { call } = yield* RawEtcd.open(at.etcd)
+    const { AuthenticateRequest, AuthenticateResponse, RangeRequest, RangeResponse } = Messages
+    const logIn = call(
+      "/etcdserverpb.Auth/Authenticate",
+      AuthenticateRequest,
+      { password: large },
+      AuthenticateResponse
+    )
+    const read = call("/etcdserverpb.KV/Range", RangeRequest, { key: Buffer.from("jobs/b") }, RangeResponse, {
+      token: large
+    })
+    assert.deepStrictEqual([(yield* logIn).status, (yield* read).status], [0, 0])
+  }))
+
+it.live("A token that matches a prefix has its own subject, and cannot remove its own admin access", () =>
+  Effect.gen(function*() {
+    const { at, issuer, operator, token, whoAmI } = yield* start
+    const team = { account: "team", may: ["admin"], identities: [{ issuer: issuer.url, subjectPrefix: "team:" }] }
+    yield* operator.access.applyAccounts({ payload: { accounts: [team] } })
+    const headers = { "holdfast-key": yield* token(60, { sub: "team:ann" }), "content-type": "application/json" }
+    assert.deepInclude(yield* whoAmI(headers), { account: "team", subject: "team:ann" })
+    const apply = (identity: object) => {
+      const accounts = [{ account: "guest", may: ["see"], identities: [{ issuer: issuer.url, ...identity }] }]
+      const request = { method: "PUT", headers, body: JSON.stringify({ accounts }) }
+      return Effect.promise(() => fetch(`http://${at.http}/access/accounts`, request).then((got) => got.text()))
+    }
+    assert.include(yield* apply({ subject: "team:ann" }), "would remove your own admin access")
+    assert.include(yield* apply({ subject: "team:bob" }), `"changes":[{"account":"guest"`)
+    const invalid = [{}, { subjectPrefix: "team" }, { subject: "team:*" }, { subject: "a", subjectPrefix: "a:" }]
+    for (const identity of invalid) assert.include(yield* apply(identity), "invalid-request")
+  }))
+
+it.live("The metrics report the age of the issuer's keys and its maximum", () =>
+  Effect.gen(function*() {
+    const { at, issuer, operator, token } = yield* start
+    yield* operator.access.setRights({ params: { account: "jobs" }, payload: { may: ["see"] } })
+    const headers = { authorization: `Bearer ${yield* token()}` }
+    const metrics = yield* Effect.promise(() =>
+      fetch(`http://${at.http}/metrics`, { headers }).then((got) => got.text())
+    )
+    assert.match(metrics, /^holdfast_issuer_keys_age_seconds\{issuer=".+"\} [\d.]+$/m)
+    assert.include(metrics, `holdfast_issuer_keys_max_age_seconds{issuer="${issuer.url}"} 3600\n`)
+  }))
 
 it.live("A client whose key function returns a new but invalid token on every call reports the rejection", () =>
   Effect.gen(function*() {

@@ -173,6 +173,26 @@ groups:
           description: "The node keeps using the previous files, and will fail at its next start. Its log gives the reason."
           runbook: docs/runbook.md#holdfastfilesrefused
 
+      # A node downloads the keys every five minutes, or four times within a shorter maximum age.
+      - alert: HoldfastIssuerKeysStale
+        expr: holdfast_issuer_keys_age_seconds{job="holdfast"} > clamp_max(holdfast_issuer_keys_max_age_seconds{job="holdfast"} / 2, 900) < holdfast_issuer_keys_max_age_seconds{job="holdfast"}
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has not reached the issuer {{ $labels.issuer }} for {{ $value | humanizeDuration }}"
+          description: "Identity tokens work until the keys reach their maximum age. The node's log gives the reason."
+          runbook: docs/runbook.md#holdfastissuerkeysstale
+
+      - alert: HoldfastIssuerKeysMissing
+        expr: holdfast_issuer_keys_age_seconds{job="holdfast"} >= holdfast_issuer_keys_max_age_seconds{job="holdfast"}
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has no usable keys of the issuer {{ $labels.issuer }}"
+          description: "The node rejects that issuer's identity tokens. Its log gives the reason."
+          runbook: docs/runbook.md#holdfastissuerkeysmissing
+
       - alert: HoldfastCallersRefused
         expr: sum by (job, right, reason) (increase(holdfast_access_refusals_total{job="holdfast",reason!="no-key"}[5m])) > 0
         for: 10m

@@ -1,0 +1,78 @@
+/**
+ * Reaches an issuer through the proxy in `HTTPS_PROXY`, unless `NO_PROXY` exempts its host. The proxy only opens a
+ * tunnel, so the node still verifies the issuer's certificate. Node.js 22 has no built-in support for these variables.
+ */
+import { Config, Effect, Result } from "effect"
+import { Buffer } from "node:buffer"
+import { request as httpRequest } from "node:http"
+import { request as httpsRequest } from "node:https"
+import { BlockList, isIP, type Socket } from "node:net"
+import { unescape } from "node:querystring"
+
+/** The lowercase name takes precedence, as in curl. */
+const variable = (name: string): Effect.Effect<string> =>
+  Config.String(name.toLowerCase()).pipe(
+    Config.orElse(() => Config.String(name)),
+    Effect.orElseSucceed(() => "")
+  )
+
+/** The host of a URL, without the brackets of an IPv6 address. */
+export const hostOf = ({ hostname }: URL): string => hostname.replace(/^\[|\]$/g, "")
+
+const isInSubnet = (host: string, entry: string): boolean =>
+  Result.getOrElse(
+    Result.try(() => {
+      const [network = "", bits] = entry.split("/")
+      const family = isIP(host) === 6 ? "ipv6" : "ipv4"
+      const subnet = new BlockList()
+      subnet.addSubnet(network, Number(bits), family)
+      return subnet.check(host, family)
+    }),
+    () => false
+  )
+
+/** An entry is `*`, an address, a subnet, or a domain with its subdomains. An address or domain may have a port. */
+const exempts = (entry: string, target: URL): boolean => {
+  if (entry.includes("/")) return isInSubnet(hostOf(target), entry)
+  const domain = entry.replace(/^\*?\./, "")
+  const names = [hostOf(target), target.hostname, `${target.hostname}:${target.port || 443}`]
+  return entry === "*" || names.some((name) => name === domain || name.endsWith(`.${domain}`))
+}
+
+/** Returns the proxy for this URL, or null for a direct connection. */
+export const proxyFor = Effect.fnUntraced(function*(target: URL): Effect.fn.Return<URL | null, Error> {
+  const text = (yield* variable("HTTPS_PROXY")).trim()
+  const exemptions = (yield* variable("NO_PROXY")).toLowerCase().match(/[^\s,]+/g) ?? []
+  if (text === "" || exemptions.some((entry) => exempts(entry, target))) return null
+  const proxy = URL.parse(text.includes("://") ? text : `http://${text}`)
+  if (proxy?.protocol === "http:" || proxy?.protocol === "https:") return proxy
+  // The value may contain a password, so the error does not quote it.
+  return yield* Effect.fail(new Error("HTTPS_PROXY must be an http:// or https:// URL"))
+})
+
+/** Opens a TCP tunnel to the target with CONNECT (RFC 9110 §9.3.6). */
+export const tunnel = (proxy: URL, target: URL): Effect.Effect<Socket, Error> =>
+  Effect.callback((resume) => {
+    const fail = (cause: string) => resume(Effect.fail(new Error(`the proxy ${proxy.host} (HTTPS_PROXY): ${cause}`)))
+    const path = `${target.hostname}:${target.port || 443}`
+    const credentials = Buffer.from(unescape(`${proxy.username}:${proxy.password}`)).toString("base64")
+    const host = hostOf(proxy)
+    const request = (proxy.protocol === "https:" ? httpsRequest : httpRequest)({
+      method: "CONNECT",
+      host,
+      port: proxy.port,
+      path,
+      headers: { host: path, ...proxy.username !== "" && { "proxy-authorization": `Basic ${credentials}` } },
+      agent: false,
+      servername: isIP(host) === 0 ? host : "",
+      rejectUnauthorized: true
+    })
+    request.on("error", ({ message }) => fail(message)).on("connect", ({ statusCode }, socket: Socket) => {
+      // An error event without a listener would crash the process.
+      socket.on("error", () => {})
+      if (statusCode === 200) return resume(Effect.succeed(socket))
+      socket.destroy()
+      fail(`HTTP status ${statusCode}`)
+    }).end()
+    return Effect.sync(() => request.destroy())
+  })
