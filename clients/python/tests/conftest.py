@@ -21,3 +21,11 @@ def sim() -> Simulation:
 @pytest.fixture
 def cluster() -> FakeCluster:
     return FakeCluster()
+
+
+@pytest.fixture
+def warnings(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """The warnings of the core, recorded without the delay of the logging thread."""
+    messages: list[str] = []
+    monkeypatch.setattr("holdfast._runtime._Loop.log", lambda _, emit: messages.append(emit.args[0] % emit.args[1:]))
+    return messages

@@ -2,16 +2,21 @@
 
 import asyncio
 import functools
+import random
 import selectors
 from collections.abc import Callable, Coroutine
+from dataclasses import replace
 from typing import Any, NamedTuple, Unpack
 
 from holdfast import LockOptions
-from holdfast._engine import Claim, Engine
-from holdfast._failover import Nodes
+from holdfast._acquisition import Caller
+from holdfast._claim import Claim
+from holdfast._engine import Engine
+from holdfast._failover import RENEW_MANY, Nodes
+from holdfast._http import Address
 from holdfast._memory import MemoryServer
 from holdfast._session import Session
-from holdfast._transport import NoResponse, Request, Response
+from holdfast._transport import Node, NoResponse, Request, Response
 
 
 class Sent(NamedTuple):
@@ -23,9 +28,14 @@ class Sent(NamedTuple):
 class Simulation:
     """A client of the simulated nodes a, b and c. Tests inject faults by setting its attributes."""
 
-    def __init__(self) -> None:
+    def __init__(self, *urls: str) -> None:
         self.server = MemoryServer()
-        self.engine = Engine(Nodes(["a", "b", "c"], self, self.now), "test")
+        self.engine = Engine(Nodes([*urls] or ["a", "b", "c"], self), "test")
+        self.dns: dict[str, list[str]] = {}
+        """The nodes by URL. Any other URL is the name of a node."""
+        self.old: set[str] = set()
+        """The nodes that run release 0.2.0."""
+        self.resets: list[str] = []
         self.sent: list[Sent] = []
         self.abandoned: list[Sent] = []
         self.frozen: set[str] = set()
@@ -36,37 +46,59 @@ class Simulation:
         """How many times the client has closed its connections."""
         self.latency = 0.0
         """The delay of each response."""
-        self.suspended = 0.0
-        """The simulated suspend time, which advances the lease clock but not the timers."""
+        self.delays: dict[str, float] = {}
+        """An additional delay, by node."""
 
     def now(self) -> float:
-        return asyncio.get_running_loop().time() + self.suspended
+        return asyncio.get_running_loop().time()
 
-    async def acquire(self, name: str = "lock", **options: Unpack[LockOptions]) -> Session:
-        return await self.engine.acquire(Claim.parse(name, 30, options))
+    def suspend(self, seconds: float) -> None:
+        """Advances the clock without running any timer."""
+        loop = asyncio.get_running_loop()
+        assert isinstance(loop, _VirtualLoop)
+        loop.skipping.now += seconds
+
+    async def acquire(self, name: str = "lock", *held: Session, **options: Unpack[LockOptions]) -> Session:
+        return (await self.engine.acquire(Claim.parse([name], 30, options), Caller(holding=held)))[0]
+
+    async def release(self, session: Session) -> None:
+        session.end()
+        await session.ended.wait_async()
 
     def requests(self, action: str) -> list[Sent]:
         return [sent for sent in self.sent if sent.request.path.endswith(action)]
 
-    async def send(self, node: str, request: Request) -> Response:
-        sent = Sent(self.now(), node, request)
+    async def resolve(self, url: str) -> list[Address]:
+        if not (names := self.dns.get(url, [url])):
+            raise NoResponse("cannot resolve")
+        return [Address(0, (name,)) for name in names]
+
+    async def send(self, node: Node, request: Request) -> Response:
+        assert node.address is not None
+        name = node.address.sockaddr[0]
+        sent = Sent(self.now(), name, request)
         self.sent.append(sent)
-        if node in self.down:
+        if name in self.down:
             raise NoResponse("connection refused")
-        if node in self.responses:
-            return self.responses[node]
+        if name in self.responses:
+            return self.responses[name]
+        if name in self.old and request.path == RENEW_MANY:
+            return Response(404, {"type": "/problems/not-found", "status": 404}, api=3)
         try:
-            if node not in self.frozen:
+            if name not in self.frozen:
                 response = await self.server.send(node, request)
-                await asyncio.sleep(self.latency)
-            if node in self.frozen:
+                await asyncio.sleep(self.latency + self.delays.get(name, 0))
+            if name in self.frozen:
                 await asyncio.Event().wait()
         except asyncio.CancelledError:
             self.abandoned.append(sent._replace(at=self.now()))
             raise
-        return response
+        return replace(response, api=3) if name in self.old else response
 
-    async def close(self) -> None:
+    def reset(self, node: Node) -> None:
+        self.resets.append(node.url)
+
+    def close(self) -> None:
         self.closes += 1
 
 
@@ -82,11 +114,11 @@ class _SkippingSelector(selectors.SelectSelector):
 
 class _VirtualLoop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
-        self._skipping = _SkippingSelector()
-        super().__init__(self._skipping)
+        self.skipping = _SkippingSelector()
+        super().__init__(self.skipping)
 
     def time(self) -> float:
-        return self._skipping.now
+        return self.skipping.now
 
 
 def simulated(test: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., None]:
@@ -94,6 +126,7 @@ def simulated(test: Callable[..., Coroutine[Any, Any, None]]) -> Callable[..., N
 
     @functools.wraps(test)
     def run(**arguments: object) -> None:
+        random.seed(1)
         with asyncio.Runner(loop_factory=_VirtualLoop) as runner:
             runner.run(test(**arguments))
 

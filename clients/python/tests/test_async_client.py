@@ -4,10 +4,10 @@ import asyncio
 
 import pytest
 
-from holdfast import AsyncLock, LockLost, current_lock
+from holdfast import AsyncLock, Deadlock, LockLost, current_lock
 from holdfast.testing import FakeCluster
 
-TIMEOUT = 60
+from support import TIMEOUT
 
 
 def test_loss_cancels_the_block_and_the_lock_is_released_after_its_cleanup(cluster: FakeCluster) -> None:
@@ -91,3 +91,41 @@ def test_concurrent_jobs_run_one_at_a_time_and_each_has_its_own_current_lock(clu
         return await asyncio.gather(*(job() for _ in range(5)))
 
     assert sorted(asyncio.run(main())) == [1, 2, 3, 4, 5]
+
+
+def test_loss_of_any_of_several_locks_cancels_the_block(cluster: FakeCluster) -> None:
+    async def work() -> None:
+        async with cluster.async_client().locks(["a", "b"]):
+            cluster.expire("a")
+            await asyncio.sleep(TIMEOUT)
+            pytest.fail("the block was not cancelled")
+
+    with pytest.raises(LockLost, match="'a'"):
+        asyncio.run(work())
+    assert cluster.holders("b") == []
+
+
+def test_deadlock_is_reported_to_the_holder_but_not_to_a_task_that_it_started(cluster: FakeCluster) -> None:
+    async def main() -> None:
+        client = cluster.async_client()
+        async with client.lock("a"):
+            background = asyncio.create_task(client.acquire("a"))
+            await asyncio.sleep(0.1)
+            with pytest.raises(Deadlock):
+                await client.acquire("a")
+        assert (await background).held
+
+    asyncio.run(main())
+
+
+def test_observe_watch_and_check_report_a_new_leader(cluster: FakeCluster) -> None:
+    async def main() -> None:
+        client = cluster.async_client()
+        leaders, events = client.observe("leader"), client.watch()
+        assert (await anext(leaders), (await anext(events)).type) == (None, "at")
+        async with client.lock("leader") as lock:
+            assert await anext(leaders) == cluster.holders("leader")[0]
+            assert (await anext(events)).data["token"] == lock.token
+            assert await client.check("leader", lock.token)
+
+    asyncio.run(main())

@@ -1,5 +1,6 @@
 """The blocking API and the fake cluster, with real threads and processes."""
 
+import gc
 import multiprocessing
 import os
 import pickle
@@ -8,7 +9,6 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -18,6 +18,7 @@ import pytest
 from holdfast import (
     Cancelled,
     ClientClosed,
+    Deadlock,
     Holder,
     Lock,
     LockHeld,
@@ -27,16 +28,10 @@ from holdfast import (
     Notice,
     current_lock,
 )
+from holdfast._transport import NoResponse
 from holdfast.testing import FakeCluster
 
-TIMEOUT = 60
-
-
-def eventually(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + TIMEOUT
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.005)
+from support import TIMEOUT, eventually
 
 
 def test_block_holds_the_lock_and_releases_it_after_an_exception(cluster: FakeCluster) -> None:
@@ -241,3 +236,83 @@ def test_forked_child_does_not_inherit_locks_but_can_use_the_client(cluster: Fak
         process.start()
         process.join(TIMEOUT)
         assert process.exitcode == 0
+
+
+def test_lock_inside_its_own_block_raises_deadlock(cluster: FakeCluster) -> None:
+    with cluster.client().lock("a") as outer:
+        with pytest.raises(Deadlock) as raised:
+            cluster.client().acquire("a")
+        assert raised.value.circle == [{"name": "a", "label": "test", "token": outer.token}]
+
+
+def test_observe_yields_the_current_leader_and_each_change(cluster: FakeCluster) -> None:
+    client = cluster.client("ann")
+    leaders = client.observe("leader")
+    assert next(leaders) is None
+    client.acquire("leader-of-something-else")
+    with client.lock("leader", value="host") as lock:
+        assert next(leaders) == Holder("ann", lock.token, "host")
+    assert next(leaders) is None
+
+
+def test_watch_yields_the_events_under_its_prefix_until_it_is_cancelled_or_closed(cluster: FakeCluster) -> None:
+    client, cancel = cluster.client(), threading.Event()
+    events = client.watch("jobs/", cancel=cancel)
+    assert next(events).type == "at"
+    with client.locks(["jobs/a", "other"]):
+        pass
+    changes = (event for event in events if event.type != "at")
+    assert [(event.type, event.name) for event in (next(changes), next(changes))] == [
+        ("granted", "jobs/a"),
+        ("released", "jobs/a"),
+    ]
+    cancel.set()
+    with pytest.raises(Cancelled):
+        next(changes)
+    with ThreadPoolExecutor() as pool:
+        watching = pool.submit(list, client.watch())
+        client.close()
+        assert isinstance(watching.exception(TIMEOUT), ClientClosed)
+
+
+def test_check_accepts_only_the_token_of_a_current_holder(cluster: FakeCluster) -> None:
+    client = cluster.client()
+    with client.lock("a") as lock:
+        assert [client.check("a", lock.token), client.check("a", lock.token + 1)] == [True, False]
+    assert not client.check("a", lock.token)
+
+
+def test_hung_work_loses_its_lock_to_a_waiter(cluster: FakeCluster) -> None:
+    hung = cluster.client().acquire("a", ttl=2, progress=0.01)
+    with cluster.client().lock("a"), pytest.raises(LockLost, match="no-progress"):
+        hung.check()
+
+
+def test_release_returns_after_its_timeout_during_an_outage(
+    cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def refuse(*_: object) -> None:
+        raise NoResponse
+
+    lock = cluster.client().acquire("a", ttl=3600)
+    with monkeypatch.context() as outage:
+        outage.setattr("holdfast._sync.RELEASE_TIMEOUT", 0.01)
+        outage.setattr(cluster._server, "send", refuse)
+        lock.release()
+        assert cluster.holders("a") != []
+    eventually(lambda: cluster.holders("a") == [])
+
+
+def test_cycles_with_distinct_options_and_repeated_sleeps_leave_no_objects_behind(cluster: FakeCluster) -> None:
+    def objects_after(cycles: range) -> int:
+        for index in cycles:
+            with client.lock(f"lock-{index}", ttl=60 + index):
+                held.sleep(0)
+        cluster._server._log.events.clear()
+        gc.collect()
+        return len(gc.get_objects())
+
+    client = cluster.client()
+    held = client.acquire("held")
+    before = objects_after(range(100))
+    assert objects_after(range(100, 1100)) - before < 500

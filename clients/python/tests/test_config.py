@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import pickle
 from pathlib import Path
 
 import pytest
@@ -75,7 +76,7 @@ def test_identity_token_without_a_ca_file_uses_the_system_trust_store() -> None:
 
 @pytest.mark.parametrize(
     ("token", "message"),
-    [(TOKEN.ljust(4001, "a"), "more than 4000 bytes"), (f"{TOKEN}.a", "not an"), (f"{TOKEN}é", "not an")],
+    [(TOKEN.ljust(16385, "a"), "more than 16384 bytes"), (f"{TOKEN}.a", "not an"), (f"{TOKEN}é", "not an")],
     ids=["too long", "four parts", "not ASCII"],
 )
 def test_malformed_identity_token_is_rejected_without_being_quoted(token: str, message: str) -> None:
@@ -102,3 +103,45 @@ def test_invalid_nodes_are_rejected(nodes: list[str] | None) -> None:
 def test_nodes_default_to_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOLDFAST_HTTP", "http://a:8081/, http://b:8081")
     assert Client()._urls == ["http://a:8081", "http://b:8081"]
+
+
+def test_identity_token_may_have_whitespace_before_its_header() -> None:
+    token = base64.urlsafe_b64encode(b' {"alg":"ES256"}').decode().rstrip("=") + ".e30.c2ln"
+    assert load_credentials(token, None).is_token
+
+
+@pytest.fixture
+def _ca_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "ca.pem").write_text(certificates.CLUSTER)
+    monkeypatch.setenv("HOLDFAST_CA_FILE", str(tmp_path / "ca.pem"))
+
+
+@pytest.mark.usefixtures("_ca_file")
+def test_client_with_an_identity_token_and_a_ca_file_uses_no_plain_node(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HOLDFAST_KEY", TOKEN)
+    assert Client(["http://a", "https://b"])._urls == ["https://b"]
+    with pytest.raises(ConfigError, match="http://a cannot be verified"):
+        Client(["http://a"])
+
+
+@pytest.mark.usefixtures("_ca_file")
+def test_unreadable_key_file_does_not_allow_a_plain_node(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HOLDFAST_KEY_FILE", str(tmp_path / "missing"))
+    with pytest.raises(ConfigError, match="cannot read"):
+        Client(["http://a"])
+
+
+@pytest.mark.usefixtures("_ca_file")
+@pytest.mark.parametrize("key", ["", KEY], ids=["no key", "access key"])
+def test_client_with_a_ca_file_but_no_identity_token_warns_about_a_plain_node(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture, key: str
+) -> None:
+    monkeypatch.setenv("HOLDFAST_KEY", key)
+    assert Client(["http://a"])._urls == ["http://a"]
+    assert "http://a cannot be verified" in caplog.text
+
+
+def test_client_can_be_pickled_after_it_was_used() -> None:
+    client = Client(["https://a"], key=KEY)
+    client.close()
+    assert pickle.loads(pickle.dumps(client))._urls == ["https://a"]

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from holdfast import Unavailable, WaitTimeout
+from holdfast import Deadlock, InvalidRequest, Overloaded, Unavailable, WaitTimeout
 from holdfast._transport import Response
 
 from simulation import Simulation, simulated
@@ -14,9 +14,9 @@ from simulation import Simulation, simulated
 async def test_frozen_node_delays_only_the_first_acquire(sim: Simulation) -> None:
     sim.frozen = {"a"}
     await sim.acquire("first")
-    assert sim.now() == pytest.approx(1)
+    assert sim.now() == pytest.approx(0.1)
     await sim.acquire("second")
-    assert sim.now() == pytest.approx(1)
+    assert sim.now() == pytest.approx(0.1)
 
 
 @pytest.mark.parametrize(("status", "kind"), [(429, "overloaded"), (503, "no-leader"), (504, "outcome-unknown")])
@@ -37,12 +37,12 @@ async def test_slow_response_is_used_although_other_nodes_are_being_tried(sim: S
 
 
 @simulated
-async def test_outage_raises_unavailable_with_node_errors(sim: Simulation, caplog: pytest.LogCaptureFixture) -> None:
+async def test_outage_raises_unavailable_with_node_errors(sim: Simulation, warnings: list[str]) -> None:
     sim.down, sim.frozen = {"a", "b"}, {"c"}
     with pytest.raises(Unavailable, match=r"a \(connection refused\), b \(connection refused\), c \(no response\)"):
         await sim.acquire(wait=0)
     assert sim.now() == pytest.approx(10)
-    assert len(caplog.records) == 1
+    assert len(warnings) == 1
 
 
 @simulated
@@ -50,7 +50,7 @@ async def test_retries_back_off_and_attempts_in_flight_are_limited(sim: Simulati
     sim.down = {"a", "b", "c"}
     acquiring = asyncio.create_task(sim.acquire())
     await asyncio.sleep(60)
-    assert 150 < len(sim.sent) < 400
+    assert 250 < len(sim.sent) < 500
     sim.down, sim.frozen, sim.sent = set(), sim.down, []
     await asyncio.sleep(60)
     assert len(sim.sent) - len(sim.abandoned) == 6
@@ -87,9 +87,9 @@ async def test_waiter_follows_a_failover_and_keeps_its_old_request_open(sim: Sim
     waiter = asyncio.create_task(sim.acquire())
     await asyncio.sleep(1)
     sim.frozen = {"a"}
-    await asyncio.sleep(11)  # A renewal is due at 10, and fails over at 11.
+    await asyncio.sleep(11)  # A renewal is due at 10, and fails over at 10.1.
     assert [sent.node for sent in sim.requests("/acquire")] == ["a", "a", "b"]
-    assert all(sent.request.path.endswith("/renew") for sent in sim.abandoned)
+    assert all("/renew" in sent.request.path for sent in sim.abandoned)
     waiter.cancel()
 
 
@@ -109,8 +109,135 @@ async def test_waiter_opens_a_new_session_when_its_session_expires(sim: Simulati
     holder = await sim.acquire(ttl=3000)
     waiter = asyncio.create_task(sim.acquire(ttl=30))
     await asyncio.sleep(1)
-    sim.suspended = 60
-    await holder.release(keep=False)
+    sim.suspend(60)
+    await sim.release(holder)
     session = await waiter
     assert session.loss is None
     assert len(sim.requests("/sessions")) == 3
+
+
+@simulated
+async def test_overdue_renewal_moves_the_client_and_the_lease_counts_from_the_answered_copy(sim: Simulation) -> None:
+    session = await sim.acquire(ttl=30)
+    sim.delays = {"a": 2, "b": 0.05}
+    await asyncio.sleep(11)
+    assert [(sent.node, round(sent.at, 2)) for sent in sim.requests("/renew")] == [("a", 10), ("b", 10.1)]
+    assert session.deadline == pytest.approx(10.1 + 27, abs=0.01)
+    await sim.acquire("other")
+    assert [sent.node for sent in sim.sent[-2:]] == ["b", "b"]
+
+
+@simulated
+async def test_client_stays_if_the_original_wins_and_hedges_less_when_all_nodes_are_slow(sim: Simulation) -> None:
+    sim.latency = 0.3
+    for index in range(10):
+        await sim.acquire(f"lock-{index}", wait=0)
+    assert [sent.node for sent in sim.sent if sent.node != "a"] == ["b", "b"]
+
+
+@simulated
+async def test_waiter_leaves_a_node_that_became_slow_after_it_opened_the_session(sim: Simulation) -> None:
+    sim.latency = 0.01
+    acquiring = asyncio.create_task(sim.acquire())
+    await asyncio.sleep(0.005)
+    sim.delays = {"a": 20}
+    await acquiring
+    assert sim.now() < 2
+
+
+@simulated
+async def test_waiters_do_not_all_move_at_the_same_instant(sim: Simulation) -> None:
+    await sim.acquire()
+    waiters = [asyncio.create_task(sim.acquire()) for _ in range(20)]
+    await asyncio.sleep(2)
+    sim.frozen = {"a"}
+    await asyncio.sleep(10)
+    assert len({sent.at for sent in sim.requests("/acquire") if sent.node == "b"}) == len(waiters)
+
+
+@simulated
+async def test_each_address_of_a_name_is_a_node_and_a_failure_refreshes_the_addresses() -> None:
+    sim = Simulation("locks")
+    sim.dns = {"locks": ["a", "b"]}
+    session = await sim.acquire()
+    sim.frozen = {"a"}
+    await asyncio.sleep(11)
+    assert sim.sent[-1].node == "b"
+    sim.down, sim.dns = {"a", "b"}, {"locks": ["c"]}
+    await asyncio.sleep(11)
+    assert sim.sent[-1].node == "c"
+    sim.dns = {"locks": []}
+    await asyncio.sleep(100)
+    assert session.loss is None
+
+
+@simulated
+async def test_silence_of_the_only_node_discards_its_idle_connections_before_the_retry() -> None:
+    sim = Simulation("a")
+    await sim.acquire()
+    sim.frozen = {"a"}
+    await asyncio.sleep(11.5)
+    assert [sent.at for sent in sim.requests("/renew")] == pytest.approx([10, 11], abs=0.01)
+    assert sim.resets == ["a"]
+
+
+@simulated
+async def test_account_limit_raises_overloaded_and_retry_after_is_honored(sim: Simulation) -> None:
+    limit = Response(429, {"type": "/problems/overloaded", "detail": "limit of locks"}, retry_after=2)
+    sim.responses = dict.fromkeys("abc", limit)
+    with pytest.raises(Overloaded, match="limit of locks"):
+        await sim.acquire(wait=0)
+    assert len(sim.sent) == 5
+
+
+@simulated
+async def test_wait_that_ends_after_a_failover_raises_wait_timeout(sim: Simulation) -> None:
+    await sim.acquire()
+    asyncio.get_running_loop().call_later(2, sim.frozen.add, "a")
+    with pytest.raises(WaitTimeout, match="'lock' was not granted"):
+        await sim.acquire(wait=20)
+
+
+@pytest.mark.parametrize(("ttl", "requests"), [(15e-9, 0), (0.015, 1)])
+@simulated
+async def test_tiny_ttl_is_rejected_without_a_flood(sim: Simulation, ttl: float, requests: int) -> None:
+    sim.responses = {"a": Response(400, {"type": "/problems/invalid-request"})}
+    with pytest.raises(InvalidRequest):
+        await sim.acquire(ttl=ttl)
+    assert len(sim.sent) == requests
+
+
+@simulated
+async def test_tiny_ttl_does_not_shorten_the_delay_between_attempts_without_limit(sim: Simulation) -> None:
+    sim.frozen = {"a", "b", "c"}
+    with pytest.raises(Unavailable):
+        await sim.acquire(ttl=0.001, wait=0)
+    assert len(sim.sent) <= 101
+
+
+@pytest.mark.parametrize(("wait", "error"), [(None, Deadlock), (100, WaitTimeout)])
+@simulated
+async def test_wait_for_cycle_fails_one_acquire_after_a_second(
+    sim: Simulation, wait: float | None, error: type[Deadlock | WaitTimeout]
+) -> None:
+    x, y = await sim.acquire("x"), await sim.acquire("y")
+    first = asyncio.create_task(sim.acquire("y", x))
+    await asyncio.sleep(5)
+    with pytest.raises(error, match="waiting for lock 'x' would deadlock: test holds 'x', test holds 'y'"):
+        await sim.acquire("x", y, wait=wait)
+    assert sim.now() == pytest.approx(6, abs=0.01)
+    await sim.release(y)
+    assert (await first).loss is None
+
+
+@simulated
+async def test_watch_resumes_at_another_node_without_losing_an_event(sim: Simulation) -> None:
+    watch = sim.engine.watch("x")
+    assert (await watch.next()).type == "at"
+    sim.down = {"a"}
+    await sim.release(await sim.acquire("x"))
+    await sim.acquire("y")
+    await sim.acquire("x2")
+    events = [await watch.next() for _ in range(4)]
+    changes = [(event.type, event.name) for event in events if event.type != "at"][:3]
+    assert changes == [("granted", "x"), ("released", "x"), ("granted", "x2")]

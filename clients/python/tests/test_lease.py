@@ -4,7 +4,9 @@ import asyncio
 
 import pytest
 
-from holdfast import LossReason
+from holdfast import LockLost, LossReason
+from holdfast._acquisition import Caller
+from holdfast._claim import Claim
 from holdfast._transport import Response
 
 from simulation import Simulation, simulated
@@ -23,10 +25,10 @@ async def test_lease_is_renewed_every_third_of_the_ttl(sim: Simulation) -> None:
 @simulated
 async def test_loss_is_signaled_at_90_percent_of_the_ttl_from_when_the_renewal_was_sent(sim: Simulation) -> None:
     session = await sim.acquire(ttl=30)
-    sim.latency = 0.9
+    sim.latency = 0.09
     await asyncio.sleep(11)
     sim.frozen = ALL
-    await session.keeper
+    await session.stopped.wait_async()
     assert session.loss is LossReason.EXPIRED
     assert sim.now() == pytest.approx(10 + 27, abs=0.01)
 
@@ -34,9 +36,9 @@ async def test_loss_is_signaled_at_90_percent_of_the_ttl_from_when_the_renewal_w
 @simulated
 async def test_first_check_after_a_suspend_reports_the_loss(sim: Simulation) -> None:
     session = await sim.acquire(ttl=30)
-    sim.suspended = 26.99
+    sim.suspend(26.99)
     assert session.remaining == pytest.approx(0.01)
-    sim.suspended = 27
+    sim.suspend(0.011)
     assert session.loss is LossReason.EXPIRED
 
 
@@ -45,7 +47,7 @@ async def test_late_renewal_does_not_revive_a_lost_lock(sim: Simulation) -> None
     session = await sim.acquire(ttl=30)
     sim.latency = 0.01
     await asyncio.sleep(10.005)
-    sim.suspended = 17  # The renewal is in flight, and would extend the lease to 37.
+    sim.suspend(17)  # The renewal is in flight, and would extend the lease to 37.
     await asyncio.sleep(0.1)
     assert session.loss is LossReason.EXPIRED
 
@@ -59,7 +61,7 @@ async def test_late_renewal_does_not_revive_a_lost_lock(sim: Simulation) -> None
 async def test_inconclusive_response_neither_renews_nor_ends_the_lease(sim: Simulation, response: Response) -> None:
     session = await sim.acquire(ttl=30)
     sim.responses = dict.fromkeys(ALL, response)
-    await session.keeper
+    await session.stopped.wait_async()
     assert session.loss is LossReason.EXPIRED
     assert sim.now() == pytest.approx(27, abs=0.01)
 
@@ -68,16 +70,16 @@ async def test_inconclusive_response_neither_renews_nor_ends_the_lease(sim: Simu
 async def test_later_renewals_do_not_postpone_a_revocation(sim: Simulation) -> None:
     session = await sim.acquire(ttl=30)
     sim.server.revoke("lock", 50, "ann", "deploy")
-    await session.keeper
+    await session.stopped.wait_async()
     assert session.loss is LossReason.FREED
     assert sim.now() == pytest.approx(10 + 45, abs=0.01)
 
 
 @simulated
 async def test_revocation_notice_that_arrives_before_the_grant_shortens_the_lease(sim: Simulation) -> None:
-    sim.latency = 0.5
+    sim.latency = 0.05
     acquiring = asyncio.create_task(sim.acquire(ttl=30))
-    await asyncio.sleep(0.6)
+    await asyncio.sleep(0.06)
     sim.latency = 0
     sim.server.revoke("lock", 5, "ann", None)
     await sim.engine.renew_all()
@@ -88,20 +90,20 @@ async def test_revocation_notice_that_arrives_before_the_grant_shortens_the_leas
 @simulated
 async def test_lost_lock_is_not_released_until_the_work_ends(sim: Simulation) -> None:
     session = await sim.acquire()
-    sim.suspended = 27
+    sim.suspend(27)
     await asyncio.sleep(1)
     assert session.loss is LossReason.EXPIRED
     assert sim.server.holders("lock") != []
-    await session.release(keep=False)
+    await sim.release(session)
     assert sim.server.holders("lock") == []
 
 
 @simulated
-async def test_release_returns_after_5_seconds_and_continues_in_the_background(sim: Simulation) -> None:
+async def test_release_is_retried_during_an_outage(sim: Simulation) -> None:
     session = await sim.acquire()
     sim.down = ALL
-    await session.release(keep=False)
-    assert sim.now() == pytest.approx(5)
+    session.end()
+    await asyncio.sleep(10)
     sim.down = set()
     await asyncio.sleep(2)
     assert sim.server.holders("lock") == []
@@ -111,7 +113,8 @@ async def test_release_returns_after_5_seconds_and_continues_in_the_background(s
 async def test_at_least_counts_from_the_grant(sim: Simulation) -> None:
     session = await sim.acquire(at_least=100)
     await asyncio.sleep(40)
-    await session.release(keep=True)
+    session.keeps = True
+    await sim.release(session)
     await asyncio.sleep(59.9)
     assert sim.server.holders("lock") != []
     await asyncio.sleep(0.2)
@@ -132,9 +135,9 @@ async def test_close_closes_the_connections_although_a_lock_is_never_released(si
     session = await sim.acquire(ttl=30)
     await sim.engine.close(timeout=0)
     assert sim.closes == 1
-    await session.release(keep=False)
+    await sim.release(session)
     await asyncio.sleep(1)
-    assert (sim.server.holders("lock"), sim.closes) == ([], 2)
+    assert (sim.server.holders("lock"), sim.closes) == ([], 1)
 
 
 @simulated
@@ -142,3 +145,101 @@ async def test_close_returns_at_its_timeout(sim: Simulation) -> None:
     await sim.acquire(ttl=30)
     await sim.engine.close(timeout=2)
     assert sim.now() == pytest.approx(2)
+
+
+@simulated
+async def test_2500_locks_acquired_at_different_times_are_renewed_in_three_batches(sim: Simulation) -> None:
+    sessions = []
+    for index in range(2500):
+        sessions.append(await sim.acquire(f"lock-{index}"))
+        await asyncio.sleep(0.004)
+    await asyncio.sleep(40)
+    sim.sent.clear()
+    await asyncio.sleep(10)
+    assert sorted(len(sent.request.body["sessions"]) for sent in sim.sent) == [500, 1000, 1000]
+    assert not any(session.loss for session in sessions)
+
+
+@simulated
+async def test_batch_reports_an_expiry_and_a_notice_only_to_the_affected_locks(sim: Simulation) -> None:
+    expired, revoked, healthy = [await sim.acquire(name) for name in "xyz"]
+    sim.server.expire("x")
+    sim.server.revoke("y", 50, "ann", None)
+    await asyncio.sleep(11)
+    assert len(sim.requests("/renew-many")) == 1
+    assert [session.loss for session in (expired, revoked, healthy)] == [LossReason.SESSION_ENDED, None, None]
+    assert (revoked.noticed.value is None, healthy.noticed.value is None) == (False, True)
+
+
+@pytest.mark.parametrize("is_known", [True, False], ids=["known to be old", "replaced by an old node"])
+@simulated
+async def test_locks_are_renewed_singly_at_a_node_without_the_batch_route(sim: Simulation, is_known: bool) -> None:
+    sim.old = ALL if is_known else set()
+    sessions = [await sim.acquire(name) for name in "xyz"]
+    sim.old = ALL
+    await asyncio.sleep(45)
+    assert (len(sim.requests("/renew-many")), len(sim.requests("/renew"))) == (0 if is_known else 1, 12)
+    assert not any(session.loss for session in sessions)
+
+
+@simulated
+async def test_batch_without_any_definite_result_fails_over(sim: Simulation) -> None:
+    sessions = [await sim.acquire(name) for name in "xy"]
+    sim.responses = {"a": Response(200, {"results": [{"type": "/problems/no-leader", "status": 503}] * 2}, api=4)}
+    await asyncio.sleep(45)
+    assert [sent.node for sent in sim.requests("/renew-many")] == ["a", "b", "b", "b", "b"]
+    assert not any(session.loss for session in sessions)
+
+
+@simulated
+async def test_burst_of_acquires_on_a_slow_cluster_does_not_delay_a_renewal(sim: Simulation) -> None:
+    await sim.acquire("busy", ttl=3000)
+    await sim.acquire("leader", ttl=3)
+    sim.latency = 0.09
+    waiters = [asyncio.create_task(sim.acquire("busy", ttl=3000)) for _ in range(1000)]
+    await asyncio.sleep(1.05)
+    assert len(sim.requests("/sessions")) < 250
+    assert [sent.at for sent in sim.requests("/renew")] == pytest.approx([1], abs=0.01)
+    await asyncio.sleep(10)
+    assert sim.server.waiters("busy") == len(waiters)
+
+
+@simulated
+async def test_lock_without_progress_is_renewed_again_after_a_beat_and_otherwise_lost(sim: Simulation) -> None:
+    session = await sim.acquire(ttl=30, progress=5)
+    await asyncio.sleep(20)
+    assert sim.requests("/renew") == []
+    session.beat()
+    await session.stopped.wait_async()
+    assert session.loss is LossReason.NO_PROGRESS
+    assert sim.now() == pytest.approx(20 + 27, abs=0.3)
+
+
+@simulated
+async def test_max_hold_counts_from_the_grant_after_a_long_wait(sim: Simulation) -> None:
+    asyncio.get_running_loop().call_later(25, (await sim.acquire()).end)
+    session = await sim.acquire(max_hold=20)
+    await session.stopped.wait_async()
+    assert session.loss is LossReason.MAX_HOLD
+    assert sim.now() == pytest.approx(25 + 18, abs=0.01)
+
+
+@simulated
+async def test_loss_during_the_wait_for_another_lock_releases_all(sim: Simulation) -> None:
+    await sim.acquire("y")
+    both = asyncio.create_task(sim.engine.acquire(Claim.parse(["y", "x"], 30, {}), Caller()))
+    await asyncio.sleep(1)
+    sim.server.expire("x")
+    with pytest.raises(LockLost, match="'x'"):
+        await both
+    await asyncio.sleep(1)
+    assert sim.server.waiters("y") == 0
+
+
+@simulated
+async def test_client_forgets_released_locks_and_lost_locks_that_are_never_released(sim: Simulation) -> None:
+    await sim.release(await sim.acquire("released"))
+    await sim.acquire("forgotten")
+    sim.server.expire("forgotten")
+    await asyncio.sleep(31)
+    assert not sim.engine._renewer.sessions

@@ -3,17 +3,19 @@
 import asyncio
 import socket
 import threading
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, suppress
 
-import httpx
 import pytest
 
-from holdfast import Client
+from holdfast import Client, LockEvent
 from holdfast._credential_cache import CredentialCache
-from holdfast._credentials import Credentials, Trust
-from holdfast._transport import HttpTransport, NoResponse, Request
+from holdfast._credentials import Credentials
+from holdfast._http_transport import HttpTransport
+from holdfast._transport import Node, NoResponse, Request, Response
 
-TIMEOUT = 60
+from support import TIMEOUT
+
 REQUEST = Request("/v1/sessions", {})
 
 
@@ -31,7 +33,7 @@ class StubTransport(HttpTransport):
 
     async def status(self, node: str = "https://node") -> int:
         async with asyncio.timeout(TIMEOUT):
-            response = await self.send(node, REQUEST)
+            response = await self.send(Node(node), REQUEST)
         return response.status
 
     async def settle(self) -> None:
@@ -43,11 +45,11 @@ class StubTransport(HttpTransport):
         self.loads += 1
         return Credentials(self.source())
 
-    async def _exchange(self, node: str, message: httpx.Request, trust: Trust) -> httpx.Response:
+    async def _send(self, node: Node, request: Request, credentials: Credentials) -> Response:
         if self.is_down:
-            raise ConnectionRefusedError
-        self.received.append(message.headers.get("Authorization", "").removeprefix("Bearer "))
-        return httpx.Response(401 if self.received[-1] in self.rejected else 200)
+            raise NoResponse
+        self.received.append(credentials.key or "")
+        return Response(401 if self.received[-1] in self.rejected else 200, {})
 
 
 @pytest.mark.parametrize(("old", "expected"), [("eyJ.old.token", "new"), ("hfk_old", "hfk_old")])
@@ -86,16 +88,19 @@ def test_rejected_request_is_resent_once_if_every_reload_returns_another_key() -
     assert transport.received == ["hfk_0", "hfk_1"]
 
 
-def test_rejection_is_retryable_while_the_key_cannot_be_reloaded(caplog: pytest.LogCaptureFixture) -> None:
+@pytest.mark.parametrize("error", [OSError, SystemExit, StopIteration])
+def test_rejection_is_retryable_while_the_key_cannot_be_reloaded(
+    error: type[BaseException], warnings: list[str]
+) -> None:
     def fail() -> str:
-        raise OSError("the file is missing")
+        raise error("the file is missing")
 
     transport = StubTransport("hfk_old")
     transport.rejected, transport.source = {"hfk_old"}, fail
     for _ in range(2):
         with pytest.raises(NoResponse, match="the file is missing"):
             asyncio.run(transport.status())
-    assert len(caplog.records) == 1
+    assert len(warnings) == 1
 
 
 def test_blocked_token_function_is_called_once_and_does_not_block_requests() -> None:
@@ -139,14 +144,18 @@ def test_argument_that_cannot_be_encoded_raises_instead_of_being_retried() -> No
             client.acquire("a", wait=0)
 
 
+async def node_of(server: asyncio.Server, transport: HttpTransport, scheme: str = "http") -> Node:
+    url = f"{scheme}://127.0.0.1:{server.sockets[0].getsockname()[1]}/base"
+    return Node(url, (await transport.resolve(url))[0])
+
+
 def test_request_cancelled_during_the_tls_handshake_closes_its_socket() -> None:
     async def main() -> None:
         accepted: asyncio.Queue[tuple[asyncio.StreamReader, asyncio.StreamWriter]] = asyncio.Queue()
         server = await asyncio.start_server(lambda *streams: accepted.put_nowait(streams), "127.0.0.1", 0)
         transport = HttpTransport(CredentialCache(Credentials(), Credentials, lambda: 0))
         async with asyncio.timeout(TIMEOUT):
-            port = server.sockets[0].getsockname()[1]
-            request = asyncio.create_task(transport.send(f"https://127.0.0.1:{port}", REQUEST))
+            request = asyncio.create_task(transport.send(await node_of(server, transport, "https"), REQUEST))
             reader, writer = await accepted.get()
             await reader.readexactly(1)  # The handshake has begun.
             request.cancel()
@@ -154,5 +163,73 @@ def test_request_cancelled_during_the_tls_handshake_closes_its_socket() -> None:
             assert reader.at_eof()
         writer.close()
         server.close()
+
+    asyncio.run(main())
+
+
+@asynccontextmanager
+async def serving(*chunks: bytes) -> AsyncIterator[tuple[HttpTransport, Node, list[asyncio.StreamWriter]]]:
+    """Yields a transport, a node that responds to every request with `chunks`, and the node's connections."""
+
+    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        connections.append(writer)
+        with suppress(asyncio.IncompleteReadError, ConnectionError):
+            while True:
+                assert b" /base/v1/" in await reader.readuntil(b"\r\n\r\n")
+                for chunk in chunks:
+                    writer.write(chunk)
+                    await asyncio.sleep(0.001)
+
+    connections: list[asyncio.StreamWriter] = []
+    server = await asyncio.start_server(serve, "127.0.0.1", 0)
+    transport = HttpTransport(CredentialCache(Credentials(), Credentials, lambda: 0))
+    async with asyncio.timeout(TIMEOUT):
+        yield transport, await node_of(server, transport), connections
+    transport.close()
+    for connection in connections:
+        connection.close()
+    server.close()
+
+
+def test_connection_is_reused_until_it_is_reset_or_the_node_closes_it() -> None:
+    async def main() -> None:
+        head = b"HTTP/1.1 429 \r\nHoldfast-Api: 4\r\nRetry-After: 2\r\nContent-Length: 7\r\n\r\n"
+        async with serving(head, b'{"a"', b":1}") as (transport, node, connections):
+
+            async def connections_after_a_request() -> int:
+                assert await transport.send(node, REQUEST) == Response(429, {"a": 1}, api=4, retry_after=2)
+                return len(connections)
+
+            assert [await connections_after_a_request() for _ in range(2)] == [1, 1]
+            transport.reset(node)
+            assert await connections_after_a_request() == 2
+            connections[-1].close()
+            await connections[-1].wait_closed()
+            assert await connections_after_a_request() == 3
+
+    asyncio.run(main())
+
+
+def test_response_that_is_not_http_is_retryable() -> None:
+    async def main() -> None:
+        async with serving(b"-ERR unknown command\r\n\r\n") as (transport, node, _):
+            with pytest.raises(NoResponse):
+                await transport.send(node, REQUEST)
+
+    asyncio.run(main())
+
+
+def test_events_are_parsed_across_chunks_and_comments_are_skipped() -> None:
+    async def main() -> None:
+        head = b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n"
+        body = ': hello\n\nid: 1.0\nevent: granted\ndata: {"name": "é\u2028"}\r\n\r\n'.encode()
+        async with serving(head, *(bytes([byte]) for byte in body)) as (transport, node, connections):
+            events = (await transport.send(node, Request("/v1/events", {}, "GET"))).events
+            assert events is not None
+            assert await events.read() == LockEvent("1.0", "granted", {"name": "é\u2028"})
+            connections[0].close()
+            with pytest.raises(NoResponse):
+                await events.read()
+            events.close()
 
     asyncio.run(main())

@@ -11,11 +11,12 @@
 """
 
 from ._async import AsyncClient, AsyncLock
-from ._base import current_lock
+from ._block import current_lock
 from ._errors import (
     Cancelled,
     ClientClosed,
     ConfigError,
+    Deadlock,
     Forbidden,
     HoldfastError,
     InvalidRequest,
@@ -23,13 +24,14 @@ from ._errors import (
     LockLost,
     ModeConflict,
     NodeTooOld,
+    Overloaded,
     Rejected,
     Unauthenticated,
     Unavailable,
     WaitTimeout,
 )
 from ._sync import Client, Lock
-from ._types import Holder, LockOptions, LossReason, Notice
+from ._types import Holder, LockEvent, LockOptions, LossReason, Notice
 
 __all__ = [
     "AsyncClient",
@@ -38,11 +40,13 @@ __all__ = [
     "Client",
     "ClientClosed",
     "ConfigError",
+    "Deadlock",
     "Forbidden",
     "Holder",
     "HoldfastError",
     "InvalidRequest",
     "Lock",
+    "LockEvent",
     "LockHeld",
     "LockLost",
     "LockOptions",
@@ -50,6 +54,7 @@ __all__ = [
     "ModeConflict",
     "NodeTooOld",
     "Notice",
+    "Overloaded",
     "Rejected",
     "Unauthenticated",
     "Unavailable",

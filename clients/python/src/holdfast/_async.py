@@ -3,15 +3,20 @@
 import asyncio
 import functools
 import inspect
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager, suppress
-from typing import Any, ParamSpec, Self, TypeVar, Unpack
+from typing import Any, Generic, ParamSpec, Self, TypeVar, Unpack
 
-from ._base import BaseClient, BaseLock, abandon
+from ._base import BaseClient, release_all, several
+from ._block import Block, Scope, Statement, exit_per_statement, require_finished
+from ._engine import Stream
 from ._errors import LockHeld, LockLost
-from ._runtime import Job
-from ._session import Session
-from ._types import Duration, Holder, LockOptions, seconds
+from ._host import lease_clock
+from ._latch import post
+from ._lock import BaseLock
+from ._runtime import Job, is_loop_available
+from ._session import RELEASE_TIMEOUT, Session
+from ._types import Duration, Holder, LockEvent, LockOptions, LossReason, seconds
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -24,38 +29,30 @@ class AsyncLock(BaseLock):
     lock is released after the block has finished its cleanup.
     """
 
-    def __init__(self, session: Session) -> None:
-        super().__init__(session)
-        self._loop = asyncio.get_running_loop()
-        self._block: asyncio.Task[Any] | None = None
-        self._has_cancelled_block = False
-        self._stopped = asyncio.Event()
-        session.stopped.subscribe(lambda _: self._dispatch(self._stopped.set))
+    _block: "_AsyncBlock"
+
+    def __init__(self, session: Session, cluster: object, loop: asyncio.AbstractEventLoop) -> None:
+        super().__init__(session, cluster)
+        self._acquired_on = loop
 
     async def __aenter__(self) -> Self:
-        if not self.held:
-            await self.release()
-            self.check()
-        self._block = asyncio.current_task()
-        assert self._block is not None
-        self._earlier_cancellations = self._block.cancelling()
-        self._enter(self._block)
-        self.on_lost(self._cancel_block)
+        await _AsyncBlock([self]).enter()
         return self
 
     async def __aexit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
-        block, self._block = self._block, None
-        assert block is not None
-        is_ours = self._has_cancelled_block and block.uncancel() <= self._earlier_cancellations
-        await asyncio.wrap_future(self._exit())
-        self._raise_if_lost(None if is_ours and isinstance(error, asyncio.CancelledError) else error)
+        await self._block.exit(error)
 
     async def sleep(self, duration: Duration) -> None:
         """Like `asyncio.sleep`, but raises `LockLost` as soon as the lock is lost."""
         self.check()
-        with suppress(TimeoutError):
-            async with asyncio.timeout(seconds("duration", duration)):
-                await self._stopped.wait()
+        stopped = asyncio.Event()
+        alarm = _Alarm(self, stopped.set)
+        try:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(seconds("duration", duration)):
+                    await stopped.wait()
+        finally:
+            alarm.cancel()
         self.check()
 
     async def release(self) -> None:
@@ -63,16 +60,76 @@ class AsyncLock(BaseLock):
 
         It waits for the cluster for up to 5 seconds, and then keeps trying in the background.
         """
-        await asyncio.wrap_future(self._release(keep=False))
+        self._release_now()
+        await _wait_for_release([self])
 
-    def _cancel_block(self, _: LockLost) -> None:
-        if self._block is not None:
-            self._has_cancelled_block = True
-            self._block.cancel()
+    def _dispatcher(self) -> Callable[[Callable[[], object]], object]:
+        loop = self._acquired_on
+        if loop.is_closed():  # The lock has outlived one `asyncio.run`.
+            with suppress(RuntimeError):
+                loop = asyncio.get_running_loop()
+        return functools.partial(post, loop)
 
-    def _dispatch(self, callback: Callable[[], object]) -> None:
-        with suppress(RuntimeError):  # The loop has closed.
-            self._loop.call_soon_threadsafe(callback)
+    def _when_stopped(self, callback: Callable[[], object]) -> None:
+        self._dispatcher()(lambda: _Alarm(self, callback))
+
+
+class _Alarm:
+    """Calls back on the running loop when a lock is no longer held. Its timer does not depend on the I/O loop."""
+
+    def __init__(self, lock: BaseLock, callback: Callable[[], object]) -> None:
+        self._lock = lock
+        self._callback: Callable[[], object] | None = callback
+        self._loop = asyncio.get_running_loop()
+        self._timer = self._loop.call_later(lock.remaining, self._check)
+        self._unsubscribe = lock._session.stopped.subscribe(functools.partial(post, self._loop, self._check))
+
+    def cancel(self) -> None:
+        self._callback = None
+        self._unsubscribe()
+        self._timer.cancel()
+
+    def _check(self) -> None:
+        if (callback := self._callback) is None:
+            return
+        if self._lock.held:
+            self._timer = self._loop.call_later(self._lock.remaining, self._check)
+        else:
+            self.cancel()
+            callback()
+
+
+class _AsyncBlock(Block):
+    """A block whose task is cancelled when one of its locks is lost."""
+
+    def __init__(self, locks: Sequence[AsyncLock]) -> None:
+        super().__init__(locks)
+        for lock in locks:
+            lock._block = self
+
+    async def enter(self) -> Self:
+        task = asyncio.current_task()
+        assert task is not None
+        self._task, self._earlier_cancellations, self._has_cancelled = task, task.cancelling(), False
+        self._alarms = [_Alarm(lock, functools.partial(self._cancel, lock)) for lock in self.locks if lock.held]
+        try:
+            self.begin(task)
+        except LockLost as error:
+            await self.exit(error)
+            raise
+        return self
+
+    async def exit(self, error: BaseException | None) -> None:
+        for alarm in self._alarms:
+            alarm.cancel()
+        self.end()
+        is_ours = self._has_cancelled and self._task.uncancel() <= self._earlier_cancellations
+        await _wait_for_release(self.locks)
+        self.raise_if_lost(None if is_ours and isinstance(error, asyncio.CancelledError) else error)
+
+    def _cancel(self, lock: BaseLock) -> None:
+        if self.is_open and not self._has_cancelled and lock._loss is not LossReason.RELEASED:
+            self._has_cancelled = self._task.cancel()
 
 
 class AsyncClient(BaseClient):
@@ -85,23 +142,22 @@ class AsyncClient(BaseClient):
         await self.close()
 
     def lock(self, name: str, **options: Unpack[LockOptions]) -> AbstractAsyncContextManager[AsyncLock, None]:
-        """Holds the lock for the duration of an `async with` block. See `acquire` and `AsyncLock`."""
-        return _Scope(lambda: self.acquire(name, **options))
+        """Holds the lock during an `async with` block. Tasks can share the result. See `acquire` and `AsyncLock`."""
+        return _Scope(functools.partial(self._acquire, [name], options), lambda locks: locks[0])
+
+    def locks(
+        self, names: Iterable[str], **options: Unpack[LockOptions]
+    ) -> AbstractAsyncContextManager[dict[str, AsyncLock], None]:
+        """Holds several locks during an `async with` block, which gets them by name. See `Client.locks`."""
+        acquire = functools.partial(self._acquire, several(names), options)
+        return _Scope(acquire, lambda locks: {lock.name: lock for lock in locks})
 
     async def acquire(self, name: str, **options: Unpack[LockOptions]) -> AsyncLock:
         """Waits for the lock in FIFO order. The caller must release it. Cancelling the task leaves the queue.
 
-        Raises:
-            WaitTimeout: The lock was not granted within `wait`.
-            LockHeld: `wait` is 0, and the lock is not available.
-            Unavailable: No node responded within `wait`.
+        It raises the same errors as `Client.acquire`.
         """
-        acquisition = self._acquire(name, options, asyncio.current_task())
-        try:
-            return AsyncLock(await asyncio.wrap_future(acquisition))
-        except BaseException:
-            abandon(acquisition)
-            raise
+        return (await self._acquire([name], options, lambda: False))[0]
 
     async def try_acquire(self, name: str, **options: Unpack[LockOptions]) -> AsyncLock | None:
         """Acquires the lock if it is available now, and returns None otherwise."""
@@ -122,9 +178,9 @@ class AsyncClient(BaseClient):
 
             @functools.wraps(function)
             async def locked(*args: P.args, **kwargs: P.kwargs) -> T:
-                async with self.lock(name, **options):
+                async with self.lock(name, **options) as lock:
                     result: T = await function(*args, **kwargs)
-                    return result
+                    return require_finished(lock, result, allow_awaitable=True)
 
             return locked
 
@@ -136,21 +192,33 @@ class AsyncClient(BaseClient):
         Returns the result of the first term that ends without a loss.
         """
         while True:
-            lock = await self.acquire(name, **options)
+            lock = None
             try:
-                async with lock:
-                    return await work(lock)
+                async with self.lock(name, **options) as lock:
+                    return require_finished(lock, await work(lock), allow_awaitable=True)
             except LockLost as error:
-                if not lock._should_campaign_again(error):
+                if lock is not None and not lock._should_campaign_again(error):
                     raise
 
     async def leader(self, name: str) -> Holder | None:
         """Returns the current leader of an election, or None."""
         return next(iter(await self.holders(name)), None)
 
+    def observe(self, name: str) -> AsyncGenerator[Holder | None, None]:
+        """Yields the current leader of an election or None, and then each change. It may skip a very short term."""
+        return _iterate(self._engine.observe(name))
+
+    def watch(self, prefix: str = "") -> AsyncGenerator[LockEvent, None]:
+        """Yields the events of the locks whose names start with `prefix`. See `Client.watch`."""
+        return _iterate(self._engine.watch(prefix))
+
     async def holders(self, name: str) -> list[Holder]:
         """Returns the current holders of a lock."""
-        return await asyncio.wrap_future(Job(self._engine.holders(name)))
+        return await _run(functools.partial(self._engine.holders, name))
+
+    async def check(self, name: str, token: int) -> bool:
+        """Asks the cluster whether a fencing token belongs to a current holder of the lock."""
+        return await _run(functools.partial(self._engine.check, name, token))
 
     async def close(self, timeout: Duration | None = None) -> None:
         """Shuts down gracefully: ends all waits, marks all locks as lost, and stops renewing them.
@@ -158,16 +226,68 @@ class AsyncClient(BaseClient):
         A lock is released only when its work ends, and is otherwise left to expire. This method waits for either, up to
         `timeout`. It does not wait for the locks of the calling task, so the work can call it.
         """
-        await asyncio.wrap_future(self._close(asyncio.current_task(), timeout))
+        if job := self._close(asyncio.current_task(), timeout):
+            await job.done.wait_async()
+
+    async def _acquire(self, names: list[str], options: LockOptions, is_gone: Callable[[], bool]) -> list[AsyncLock]:
+        wrap = functools.partial(AsyncLock, loop=asyncio.get_running_loop())
+        return await _run(self._acquisition(names, options, asyncio.current_task(), is_gone, wrap), release_all)
 
 
-class _Scope(AbstractAsyncContextManager[AsyncLock, None]):
-    def __init__(self, acquire: Callable[[], Awaitable[AsyncLock]]) -> None:
+class _Scope(Scope[_AsyncBlock], Generic[T]):
+    def __init__(
+        self,
+        acquire: Callable[[Callable[[], bool]], Awaitable[list[AsyncLock]]],
+        present: Callable[[list[AsyncLock]], T],
+    ) -> None:
+        super().__init__()
         self._acquire = acquire
+        self._present = present
 
-    async def __aenter__(self) -> AsyncLock:
-        self._lock = await self._acquire()
-        return await self._lock.__aenter__()
+    async def __aenter__(self) -> T:
+        statement = self._entering()
+        locks = await self._acquire(statement.has_ended)
+        try:
+            self._entered(statement, await _AsyncBlock(locks).enter())
+            return self._present(locks)
+        except BaseException:
+            release_all(locks)
+            raise
 
-    async def __aexit__(self, *exc_info: Any) -> None:
-        await self._lock.__aexit__(*exc_info)
+    @exit_per_statement
+    async def __aexit__(
+        self, _type: object, error: BaseException | None, _traceback: object, statement: Statement | None = None
+    ) -> None:
+        if (block := self._exiting(statement)) is not None:
+            await block.exit(error)
+
+
+async def _wait_for_release(locks: Sequence[BaseLock]) -> None:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:  # The garbage collector is closing a coroutine whose loop has ended.
+        return
+    deadline = lease_clock() + RELEASE_TIMEOUT
+    for lock in locks:
+        if lock._is_releasing and is_loop_available():
+            await lock._session.ended.wait_async(deadline - lease_clock())
+
+
+async def _run(work: Callable[[], Coroutine[Any, Any, T]], discard: Callable[[T], object] | None = None) -> T:
+    """Runs `work` on the I/O loop. If the caller is cancelled, `discard` receives a late result."""
+    job = Job(work)
+    try:
+        job.start()
+        await job.done.wait_async()
+        return job.result()
+    except BaseException:
+        job.cancel(discard)
+        raise
+
+
+async def _iterate(stream: Stream[T]) -> AsyncGenerator[T, None]:
+    try:
+        while True:
+            yield await _run(stream.next)
+    finally:
+        stream.close()

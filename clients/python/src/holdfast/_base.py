@@ -1,124 +1,32 @@
-"""The base classes that the blocking API and the asyncio API share. None of their methods waits for the cluster."""
+"""The configuration of a client, which the blocking API and the asyncio API share."""
 
 import getpass
+import math
 import os
 import socket
-from collections.abc import Callable, Sequence
-from concurrent.futures import Future
-from contextvars import ContextVar, Token
+import sys
+from collections.abc import Callable, Coroutine, Iterable, Sequence
 from functools import partial
+from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
+from ._acquisition import Caller
+from ._block import enclosing_locks
+from ._claim import Claim
 from ._credential_cache import CredentialCache
-from ._credentials import Credentials, KeySource, StrPath, load_credentials
-from ._engine import Claim, Engine
-from ._errors import ConfigError, LockLost
+from ._credentials import Credentials, KeySource, StrPath, has_identity_token, load_credentials
+from ._engine import Engine
+from ._errors import ConfigError
 from ._failover import Nodes
-from ._runtime import Job, lease_clock
+from ._host import lease_clock
+from ._http_transport import HttpTransport
+from ._lock import BaseLock
+from ._runtime import Job, log
 from ._session import Session
-from ._transport import HttpTransport, Transport
-from ._types import Duration, LockOptions, LossReason, Notice, seconds
+from ._transport import Transport
+from ._types import Duration, LockOptions, seconds
 
-_current: ContextVar["BaseLock"] = ContextVar("holdfast.current_lock")
-
-
-def current_lock() -> "BaseLock":
-    """Returns the lock of the innermost enclosing `with` block or job. Raises `LookupError` if there is none."""
-    return _current.get()
-
-
-class BaseLock:
-    """A lock that was granted. It is renewed in the background until it is released or lost."""
-
-    _outer: Token["BaseLock"]
-
-    def __init__(self, session: Session) -> None:
-        self._session = session
-        self._pid = os.getpid()
-
-    def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.name!r} token={self.token} {self._loss or 'held'}>"
-
-    @property
-    def name(self) -> str:
-        return self._session.name
-
-    @property
-    def token(self) -> int:
-        """The fencing token. Send it with every write, so that the resource can reject an earlier holder."""
-        return self._session.token
-
-    @property
-    def held(self) -> bool:
-        return self._loss is None
-
-    @property
-    def remaining(self) -> float:
-        """Seconds until the lock is lost, if no further renewal succeeds."""
-        return self._session.remaining if self.held else 0
-
-    @property
-    def notice(self) -> Notice | None:
-        """The revocation notice, if one has arrived. The holder should finish its step and release the lock."""
-        return self._session.noticed.value
-
-    def check(self) -> None:
-        """Raises `LockLost` unless the lock is held. It only reads the clock, so call it before every step."""
-        if (reason := self._loss) is not None:
-            raise LockLost(self.name, self.token, reason)
-
-    def on_lost(self, callback: Callable[[LockLost], object]) -> None:
-        """Calls `callback` once when the lock is lost, or now if it is lost already. A release is not a loss."""
-
-        def notify(reason: LossReason) -> None:
-            if reason is not LossReason.RELEASED:
-                self._dispatch(partial(callback, LockLost(self.name, self.token, reason)))
-
-        if (loss := self._loss) is None:
-            self._session.stopped.subscribe(notify)
-        else:
-            notify(loss)
-
-    def on_notice(self, callback: Callable[[Notice], object]) -> None:
-        """Calls `callback` once when a revocation notice arrives, or now if one has arrived already."""
-        self._session.noticed.subscribe(lambda notice: self._dispatch(partial(callback, notice)))
-
-    def _dispatch(self, callback: Callable[[], object]) -> None:
-        """Runs an application callback outside the background loop, so that it cannot delay renewals."""
-        raise NotImplementedError
-
-    @property
-    def _loss(self) -> LossReason | None:
-        return self._session.loss if os.getpid() == self._pid else LossReason.FORKED
-
-    def _enter(self, worker: object) -> None:
-        self._session.worker = worker
-        self._outer = _current.set(self)
-
-    def _release(self, keep: bool) -> Future[None]:
-        if os.getpid() != self._pid:
-            nothing: Future[None] = Future()
-            nothing.set_result(None)
-            return nothing
-        self._session.stop(LossReason.RELEASED)
-        return Job(self._session.release(keep))
-
-    def _exit(self) -> Future[None]:
-        _current.reset(self._outer)
-        return self._release(keep=True)
-
-    def _raise_if_lost(self, error: BaseException | None) -> None:
-        """Raises `LockLost` after a `with` block, unless the block has raised it or the program is exiting."""
-        if self._loss in (LossReason.RELEASED, LossReason.FORKED) or self._is_own_loss(error):
-            return
-        if error is None or isinstance(error, Exception):
-            self.check()
-
-    def _is_own_loss(self, error: BaseException | None) -> bool:
-        return isinstance(error, LockLost) and (error.name, error.token) == (self.name, self.token)
-
-    def _should_campaign_again(self, error: LockLost) -> bool:
-        return self._is_own_loss(error) and error.reason is not LossReason.RELEASED
+L = TypeVar("L", bound=BaseLock)
 
 
 class BaseClient:
@@ -152,8 +60,14 @@ class BaseClient:
         encrypted = [url.startswith("https:") for url in self._urls]
         if key is not None and not all(encrypted):
             raise ConfigError("keys and identity tokens are sent only over TLS: node URLs must start with https://")
+        if not all(encrypted) and (ca_file or os.environ.get("HOLDFAST_CA_FILE")):
+            self._urls = _verifiable(self._urls)
         self._reload = partial(load_credentials, key, ca_file)
         self._credentials = self._reload() if any(encrypted) else Credentials()
+
+    def __getstate__(self) -> dict[str, Any]:
+        """A spawned process gets the configuration, but no locks or connections."""
+        return {**self.__dict__, "_engines": {}}
 
     @property
     def _engine(self) -> Engine:
@@ -162,25 +76,62 @@ class BaseClient:
         if pid not in self._engines:
             transport = self._transport or HttpTransport(CredentialCache(self._credentials, self._reload, lease_clock))
             label = _default_label() if self._label is None else self._label
-            self._engines.setdefault(pid, Engine(Nodes(self._urls, transport, lease_clock), label))
+            self._engines.setdefault(pid, Engine(Nodes(self._urls, transport), label))
         return self._engines[pid]
 
-    def _acquire(self, name: str, options: LockOptions, worker: object) -> Job[Session]:
-        return Job(self._engine.acquire(Claim.parse(name, self._ttl, options), worker))
+    def _acquisition(
+        self,
+        names: Iterable[str],
+        options: LockOptions,
+        worker: object,
+        is_gone: Callable[[], bool],
+        wrap: Callable[[Session, object], L],
+    ) -> Callable[[], Coroutine[Any, Any, list[L]]]:
+        """Validates an acquire, and returns its work for the I/O loop."""
+        engine, claim = self._engine, Claim.parse(names, self._ttl, options)
+        cluster = self._transport or frozenset(self._urls)
+        if "holding" in options:
+            holding = [lock._session for lock in options["holding"] if lock.held]
+        else:  # A name and a token mean nothing in another cluster.
+            holding = [lock._session for lock in enclosing_locks() if lock._cluster == cluster]
 
-    def _close(self, worker: object, timeout: Duration | None) -> Job[None]:
-        return Job(self._engine.close(worker, None if timeout is None else seconds("timeout", timeout)))
+        async def acquire() -> list[L]:
+            return [wrap(session, cluster) for session in await engine.acquire(claim, Caller(worker, holding, is_gone))]
+
+        return acquire
+
+    def _close(self, worker: object, timeout: Duration | None) -> Job[None] | None:
+        """Starts to close the client. Returns None if the interpreter is exiting, which has ended the I/O loop."""
+        limit = math.inf if timeout is None else seconds("timeout", timeout)
+        if sys.is_finalizing():
+            return None
+        job = Job(partial(self._engine.close, worker, limit))
+        job.start()
+        return job
 
 
-def abandon(acquisition: Job[Session]) -> None:
-    """Cancels an acquire whose caller was interrupted, and releases the lock if it is granted anyway."""
+def release_all(locks: Iterable[BaseLock]) -> None:
+    for lock in locks:
+        lock._release_now()
 
-    def release(_: object) -> None:
-        if acquisition.exception() is None:
-            Job(acquisition.result().release(keep=False))
 
-    acquisition.interrupt()
-    acquisition.add_done_callback(release)
+def several(names: Iterable[str]) -> list[str]:
+    if isinstance(names, str):
+        raise TypeError("names must be a list of lock names, not a string")
+    return list(names)
+
+
+def _verifiable(urls: list[str]) -> list[str]:
+    """Returns the nodes that a client with a CA file may use. A wrong plain address could be another cluster."""
+    plain = [url for url in urls if url.startswith("http:")]
+    if not has_identity_token():  # The file may be meant for a proxy, or for the time after TLS is enabled.
+        log.warning("a CA file is set, but %s cannot be verified without https://", ", ".join(plain))
+        return urls
+    problem = f"{', '.join(plain)} cannot be verified: with an identity token and a CA file, use https://"
+    if len(plain) == len(urls):
+        raise ConfigError(problem)
+    log.warning("%s; using the other nodes", problem)
+    return [url for url in urls if url not in plain]
 
 
 def _parse_nodes(nodes: Sequence[str] | None) -> list[str]:

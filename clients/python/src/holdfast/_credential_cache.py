@@ -5,14 +5,11 @@ runs at a time, and requests do not wait long for it.
 """
 
 import asyncio
-import logging
 import math
 from collections.abc import Callable
 
 from ._credentials import Credentials
-from ._runtime import spawn
-
-log = logging.getLogger("holdfast")
+from ._runtime import in_thread, spawn, warn
 
 _TOKEN_MAX_AGE = 5.0
 """A waiter keeps its place in the queue only if it sends the new identity token before the old one expires."""
@@ -62,10 +59,10 @@ class CredentialCache:
 
     async def _run(self) -> Exception | None:
         try:
-            self._credentials = await asyncio.to_thread(self._load)
+            self._credentials = await in_thread(self._load)
         except Exception as error:
             if not self._has_warned:
-                log.warning("cannot reload the credentials, keeping the previous ones: %s", error)
+                warn("cannot reload the credentials, keeping the previous ones: %s", error)
             self._has_warned = True
             return error
         finally:

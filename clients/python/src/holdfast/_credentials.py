@@ -24,8 +24,8 @@ StrPath = str | os.PathLike[str]
 
 SYSTEM_CA = "default"
 
-_IDENTITY_TOKEN = re.compile(r"eyJ[\w-]*\.[\w-]+\.[\w-]+", re.ASCII)
-_MAX_TOKEN_BYTES = 4000
+_IDENTITY_TOKEN = re.compile(r"([\w-]+)\.[\w-]+\.[\w-]+", re.ASCII)
+_MAX_TOKEN_BYTES = 16384
 _PEM_CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", re.DOTALL)
 
 
@@ -37,6 +37,7 @@ class Trust:
     ca: str | None = SYSTEM_CA
     """Certificates in PEM, `SYSTEM_CA`, or None if no CA is trusted."""
 
+    @functools.lru_cache(maxsize=4)  # noqa: B019 (Loading the system trust store is slow.)
     def tls_contexts(self) -> list[ssl.SSLContext]:
         contexts = [_pinned_context(pin) for pin in self.pins]
         if self.ca is not None:
@@ -60,16 +61,10 @@ class Credentials:
 def load_credentials(key: KeySource | None, ca_file: StrPath | None) -> Credentials:
     """Reads the current key and CA file, falling back to the environment. May block."""
     ca = _load_ca(ca_file)
-    if key is not None:
-        text, origin = key() if callable(key) else key, "key"
-    elif text := os.environ.get("HOLDFAST_KEY", ""):
-        origin = "HOLDFAST_KEY"
-    elif origin := os.environ.get("HOLDFAST_KEY_FILE", ""):
-        text = _read(origin)
-    else:
+    text, origin = _load_key(key)
+    if text is None:
         return Credentials(trust=Trust(ca=ca or SYSTEM_CA))
-    text = text.strip()
-    if _IDENTITY_TOKEN.fullmatch(text):
+    if _is_identity_token(text):
         if len(text) > _MAX_TOKEN_BYTES:
             raise ConfigError(
                 f"{origin} is an identity token of more than {_MAX_TOKEN_BYTES} bytes, which nodes reject"
@@ -78,6 +73,28 @@ def load_credentials(key: KeySource | None, ca_file: StrPath | None) -> Credenti
     # A key with a pin trusts CAs only if they were configured explicitly.
     pin = _pin_of_key(text, origin)
     return Credentials(text, Trust(ca=ca or SYSTEM_CA) if pin is None else Trust((pin,), ca))
+
+
+def _load_key(key: KeySource | None) -> tuple[str | None, str]:
+    """Returns the key, if there is one, and where it came from."""
+    if key is not None:
+        return (key() if callable(key) else key).strip(), "key"
+    if text := os.environ.get("HOLDFAST_KEY"):
+        return text.strip(), "HOLDFAST_KEY"
+    path = os.environ.get("HOLDFAST_KEY_FILE", "")
+    return _read(path).strip() if path else None, path
+
+
+def has_identity_token() -> bool:
+    """Returns whether the environment provides an identity token. Raises `ConfigError` if its file is unreadable."""
+    return _is_identity_token(_load_key(None)[0] or "")
+
+
+def _is_identity_token(text: str) -> bool:
+    match = _IDENTITY_TOKEN.fullmatch(text)
+    if match is None or len(match[1]) % 4 == 1:
+        return False
+    return base64.urlsafe_b64decode(match[1] + "==").lstrip(b" \t\r\n").startswith(b"{")
 
 
 def _load_ca(ca_file: StrPath | None) -> str | None:

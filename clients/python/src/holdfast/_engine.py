@@ -1,158 +1,126 @@
-"""The core that `Client` and `AsyncClient` share. It runs on the background loop.
-
-Each lock has a session of its own. That makes every request idempotent: a repeated acquire keeps its place in the queue
-or gets the same grant, and a late duplicate finds that the session has ended.
-"""
+"""The core that `Client` and `AsyncClient` share. Its methods run on the I/O loop."""
 
 import asyncio
 import math
-from contextlib import suppress
-from dataclasses import dataclass
-from typing import Any, Self
+import os
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Generic, Protocol, TypeVar
 
-from ._errors import ClientClosed, SessionExpired, Unavailable
-from ._failover import Nodes
-from ._runtime import spawn
-from ._session import Session, hedge_delay
+from ._acquisition import Acquisition, Caller
+from ._claim import Claim
+from ._errors import ClientClosed
+from ._failover import REQUEST_TIMEOUT, Nodes
+from ._latch import Latch
+from ._renewer import Renewer
+from ._runtime import call_soon, now, unless
+from ._session import RELEASE_TIMEOUT, Session
 from ._transport import Request
-from ._types import Holder, Json, LockOptions, LossReason, millis, seconds
+from ._types import Holder, LockEvent, LossReason
+from ._watch import Observation, Watch
 
-_REQUEST_TIMEOUT = 10.0
-"""How long to retry a request that does not wait for a lock."""
-_WAIT_GRACE = 2.0
-"""How long to wait for the response after the `wait` limit has passed."""
-_MIN_POLL, _MAX_POLL = 1.0, 30.0
-_FOREVER_MS = 10**12
-
-
-@dataclass(frozen=True)
-class Claim:
-    """A validated request for a lock."""
-
-    name: str
-    ttl: float
-    wait: float
-    at_least: float
-    fields: Json
-
-    @classmethod
-    def parse(cls, name: str, default_ttl: float, options: LockOptions) -> Self:
-        if unknown := options.keys() - LockOptions.__annotations__.keys():
-            raise TypeError(f"unknown lock option: {', '.join(sorted(unknown))}")
-        ttl, wait = seconds("ttl", options.get("ttl", default_ttl)), options.get("wait")
-        if ttl == 0:
-            raise ValueError("ttl must be positive")
-        for option, count in ("permits", options.get("permits", 1)), ("take", options.get("take", 1)):
-            if count < 1:  # The API would treat 0 as absent.
-                raise ValueError(f"{option} must be at least 1, got {count}")
-        fields = {
-            "name": name,
-            "mode": "shared" if options.get("shared") else "exclusive",
-            "lockDelayMs": millis(seconds("lock_delay", options.get("lock_delay", 0))),
-            **{key: value for key, value in options.items() if key in ("permits", "take", "value")},
-        }
-        at_least = seconds("at_least", options.get("at_least", 0))
-        return cls(name, ttl, math.inf if wait is None else seconds("wait", wait), at_least, fields)
+T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
 
 
 class Engine:
     def __init__(self, nodes: Nodes, label: str) -> None:
+        self.closed: Latch[bool] = Latch()
         self._nodes = nodes
+        self._renewer = Renewer(nodes)
         self._label = label
-        self._sessions: set[Session] = set()
-        self._waiters: set[asyncio.Task[Any]] = set()
-        self._is_closed = False
 
-    async def acquire(self, claim: Claim, worker: object = None) -> Session:
-        """Waits for the lock. On failure or cancellation, it ends the session, which frees any grant or queue entry."""
-        self._check_open()
-        task = asyncio.current_task()
-        assert task is not None
-        wait_until = self._nodes.clock() + claim.wait
-        deadline = wait_until + (_WAIT_GRACE if claim.wait else _REQUEST_TIMEOUT)
-        self._waiters.add(task)
-        try:
-            while (session := await self._acquire_in_new_session(claim, wait_until, deadline)) is None:
-                if self._nodes.clock() >= deadline:
-                    raise Unavailable("the session expired while waiting for the lock")
-        except asyncio.CancelledError:
-            self._check_open()
-            raise
-        finally:
-            self._waiters.discard(task)
-        session.worker = worker
-        return session
+    async def acquire(self, claim: Claim, caller: Caller) -> list[Session]:
+        return await self.while_open(Acquisition(self._nodes, self._renewer, self._label, claim, caller).run)
 
-    async def _acquire_in_new_session(self, claim: Claim, wait_until: float, deadline: float) -> Session | None:
-        """Opens a session and waits for the lock. Returns None if the session is lost before the lock is usable."""
-        request = Request("/v1/sessions", {"ttlMs": millis(claim.ttl), "label": self._label, "notices": True})
-        opened = await self._nodes.call(request, hedge_delay(claim.ttl), deadline)
-        session = Session(self._nodes, claim.name, claim.ttl, opened, self._forget)
-        self._sessions.add(session)
-        grant = asyncio.create_task(self._wait_for_grant(session, claim, wait_until, deadline))
-        try:
-            await asyncio.wait([grant, session.keeper], return_when=asyncio.FIRST_COMPLETED)
-            with suppress(SessionExpired):
-                if grant.done():
-                    token = grant.result()
-                    if session.loss is None:
-                        session.token = token
-                        session.keep_until = self._nodes.clock() + claim.at_least
-                        return session
-            return None
-        finally:
-            if not session.token:
-                grant.cancel()
-                session.end()
-
-    async def _wait_for_grant(self, session: Session, claim: Claim, wait_until: float, deadline: float) -> int:
-        # If a grant's response is lost, the lock is idle until the next poll. A crashed holder costs as much time.
-        poll = min(max(claim.ttl, _MIN_POLL), _MAX_POLL)
-
-        def request() -> Request:
-            left = max(wait_until - self._nodes.clock(), 0.001) if claim.wait else 0
-            wait = {"waitMs": _FOREVER_MS, "pollMs": millis(poll)} if left > poll else {"waitMs": millis(left)}
-            body = {**claim.fields, **wait, "session": session.id}
-            return Request("/v1/locks/acquire", body, blocks=min(left, poll))
-
-        if claim.at_least:
-            await session.check_can_keep(claim.at_least, deadline)
-        while (reply := await self._nodes.call(request, hedge_delay(claim.ttl), deadline)).status == 202:
-            pass
-        return int(reply.body["token"])
-
-    async def holders(self, name: str) -> list[Holder]:
-        self._check_open()
+    async def holders(self, name: str, timeout: float = REQUEST_TIMEOUT) -> list[Holder]:
         request = Request("/v1/lock", {"name": name}, method="GET", expect="holders")
-        reply = await self._nodes.call(request, deadline=self._nodes.clock() + _REQUEST_TIMEOUT)
+        reply = await self.while_open(partial(self._nodes.call, request, deadline=now() + timeout))
         return [Holder._parse(holder) for holder in reply.body["holders"]]
 
+    async def check(self, name: str, token: int) -> bool:
+        request = Request("/v1/locks/check", {"name": name, "token": token}, expect="valid")
+        reply = await self.while_open(partial(self._nodes.call, request, deadline=now() + REQUEST_TIMEOUT))
+        return reply.body["valid"] is True
+
+    def watch(self, prefix: str) -> "Stream[LockEvent]":
+        return Stream(self, lambda: Watch(self._nodes, prefix))
+
+    def observe(self, name: str) -> "Stream[Holder | None]":
+        return Stream(self, lambda: Observation(self._nodes, name, partial(self.holders, name)))
+
     async def renew_all(self) -> None:
-        await asyncio.gather(*(session.renew() for session in self._sessions if session.loss is None))
+        sessions = list(self._renewer.sessions)
+        await self._renewer.renew(sessions)
+        for session in sessions:
+            if session.loss is not None:
+                session.stop(session.loss)
 
-    async def close(self, worker: object = None, timeout: float | None = None) -> None:
+    async def close(self, worker: object = None, timeout: float = math.inf) -> None:
         """Marks all locks as lost, and waits for their work to end, except for the work of the calling `worker`."""
-        self._is_closed = True
-        for session in self._sessions:
+        self.closed.set(True)
+        sessions = list(self._renewer.sessions)
+        for session in sessions:
             session.stop(LossReason.CLOSED)
-        for waiter in self._waiters:
-            waiter.cancel()
-        with suppress(TimeoutError):
-            async with asyncio.timeout(timeout):
-                others = [s for s in self._sessions if s.worker is None or s.worker != worker or s.is_ending]
-                await asyncio.gather(*(session.drain() for session in others))
-        if not self._is_releasing:
-            await self._nodes.transport.close()
+            if session.needs_end:
+                session.end()
+        self._nodes.transport.close()
+        others = [s for s in sessions if s.worker is None or s.worker != worker or s.ending.value]
+        await unless((), asyncio.gather(*map(_drain, others)), now() + timeout)
 
-    @property
-    def _is_releasing(self) -> bool:
-        return any(session.is_ending for session in self._sessions)
+    async def while_open(self, work: Callable[[], Awaitable[T]]) -> T:
+        """Runs `work`, and cancels it if the client is closed."""
 
-    def _forget(self, session: Session) -> None:
-        self._sessions.discard(session)
-        if self._is_closed and not self._is_releasing:
-            spawn(self._nodes.transport.close())
+        async def boxed() -> tuple[T]:
+            return (await work(),)
 
-    def _check_open(self) -> None:
-        if self._is_closed:
-            raise ClientClosed("the client is closed") from None
+        if self.closed.value or (result := await unless([self.closed], boxed())) is None:
+            raise ClientClosed("the client is closed")
+        return result[0]
+
+
+async def _drain(session: Session) -> None:
+    """Waits until the work has ended and the lock is released, or until the lease has expired."""
+    await session.ending.wait_async(session.expires_at - now())
+    if session.ending.value is not None:
+        await session.ended.wait_async(RELEASE_TIMEOUT)
+
+
+class _Source(Protocol[T_co]):
+    async def next(self) -> T_co: ...
+
+    def close(self) -> None: ...
+
+
+class Stream(Generic[T]):
+    """A watch or an observation. Any thread can create it; it connects when the first item is requested."""
+
+    def __init__(self, engine: Engine, start: Callable[[], _Source[T]]) -> None:
+        self._engine = engine
+        self._start = start
+        self._source: _Source[T] | None = None
+        self._is_reading = False
+        self._pid = os.getpid()
+
+    async def next(self) -> T:
+        if os.getpid() != self._pid:
+            raise ClientClosed("the stream belongs to the process from which this one was forked")
+        self._source = self._source or self._start()
+        self._is_reading = True
+        try:
+            return await self._engine.while_open(self._source.next)
+        except BaseException:
+            self._source.close()
+            raise
+        finally:
+            self._is_reading = False
+
+    def close(self) -> None:
+        """Any thread can call this, after it has cancelled a pending `next`."""
+        if os.getpid() == self._pid:
+            call_soon(self._close)
+
+    def _close(self) -> None:
+        # A cancelled `next` closes the connection itself, once the loop has stopped polling it.
+        if self._source is not None and not self._is_reading:
+            self._source.close()

@@ -70,8 +70,29 @@ class LockHeld(Rejected):
 class WaitTimeout(Rejected):
     """The lock was not granted within `wait`. The request has left the queue."""
 
+    @property
+    def circle(self) -> list[Json]:
+        """The wait-for cycle if the wait ended early because of a deadlock, and otherwise empty. See `Deadlock`."""
+        return list(self.problem.get("circle", []))
+
     def __str__(self) -> str:
-        return "the lock was not granted in time"
+        return _deadlock(self.problem) if self.circle else f"{_lock(self.problem)} was not granted in time"
+
+
+class Deadlock(Rejected):
+    """The holders of the lock are waiting for locks that the caller holds. The request has left the queue."""
+
+    @property
+    def circle(self) -> list[Json]:
+        """The `name`, `label` and `token` of each lock in the wait-for cycle."""
+        return list(self.problem["circle"])
+
+    def __str__(self) -> str:
+        return _deadlock(self.problem)
+
+
+class Overloaded(Rejected):
+    """A limit of the account or the cluster was reached, and still applied at the deadline."""
 
 
 class ModeConflict(Rejected):
@@ -101,6 +122,7 @@ class SessionExpired(Rejected):
 _BY_TYPE: dict[str, type[Rejected]] = {
     "/problems/lock-held": LockHeld,
     "/problems/wait-timeout": WaitTimeout,
+    "/problems/deadlock": Deadlock,
     "/problems/mode-conflict": ModeConflict,
     "/problems/invalid-request": InvalidRequest,
     "/problems/node-too-old": NodeTooOld,
@@ -112,3 +134,12 @@ _BY_TYPE: dict[str, type[Rejected]] = {
 
 def rejection(problem: Json) -> Rejected:
     return _BY_TYPE.get(problem["type"], Rejected)(problem)
+
+
+def _lock(problem: Json) -> str:
+    return f"lock {problem['name']!r}" if "name" in problem else "the lock"
+
+
+def _deadlock(problem: Json) -> str:
+    steps = (f"{s['label']} {'holds' if s['token'] else 'waits for'} {s['name']!r}" for s in problem["circle"])
+    return f"waiting for {_lock(problem)} would deadlock: {', '.join(steps)}"

@@ -1,141 +1,296 @@
 """Retries a request across the nodes until one of them accepts or rejects it.
 
-Every request of this client is idempotent, so it can be sent to several nodes. If a node is slow, the request also
-goes to the next one, and the first attempt stays open. That matters for waiters: a node removes a waiter from the queue
-when its connection closes, unless a newer attempt has taken over its place.
+Every request of this client is idempotent, so it can be sent to several nodes. An overdue request also goes to the next
+node, the first definite response wins, and the client stays with the node that sent it. Earlier attempts stay open.
+That matters for waiters: a node removes a waiter from the queue when its connection closes, unless a newer attempt has
+taken over its place.
 """
 
 import asyncio
-import itertools
-import logging
 import math
 import random
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from collections import Counter, defaultdict
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 
-from ._errors import Unavailable, rejection
-from ._transport import NoResponse, Request, Response, Transport
+from ._directory import MAX_AGE_AFTER_FAILURE, Directory
+from ._errors import HoldfastError, Overloaded, Unavailable, rejection
+from ._latch import Latch
+from ._runtime import now, spawn, unless, warn
+from ._transport import Node, NoResponse, Request, Response, Transport
 from ._types import Json
 
-log = logging.getLogger("holdfast")
+REQUEST_TIMEOUT = 10.0
+"""How long to retry a request that does not wait for a lock."""
+RENEW, RENEW_MANY = "/v1/sessions/renew", "/v1/sessions/renew-many"
 
-HEDGE_DELAY = 1.0
-"""The longest time to wait for one node before also trying the next."""
-
+_MIN_HEDGE_DELAY, _MAX_HEDGE_DELAY = 0.1, 10.0
+_HEDGE_HALF_LIFE = 5.0
+_SILENCE = 1.0
+"""How long a connection may be silent before the request is repeated at the same node."""
+_AVOID_SLOW_NODE = 10.0
+_FIRST_BACKOFF, _MAX_BACKOFF = 0.05, 1.0
 _MAX_ATTEMPTS_IN_FLIGHT = 6
-_FIRST_BACKOFF = 0.05
+_MAX_CALLS_PER_ROUTE = 16
 _WARN_AFTER = 3.0
 
 
 @dataclass(frozen=True)
 class Reply:
-    status: int
-    body: Json
-    node: int
+    request: Request
+    response: Response
     sent_at: float
-    """The time at which the successful attempt was sent. A renewed lease starts at this time."""
+    """The time before the successful attempt was sent. A renewed lease starts at this time."""
+
+    @property
+    def body(self) -> Json:
+        return self.response.body
 
 
 class Nodes:
-    def __init__(self, urls: Sequence[str], transport: Transport, clock: Callable[[], float]) -> None:
+    """What all requests of a client know about the nodes."""
+
+    def __init__(self, urls: list[str], transport: Transport) -> None:
         self.transport = transport
-        self.clock = clock
-        self._urls = urls
-        self._preferred = 0
-        self._preference_changed: asyncio.Future[None] | None = None
-        self._has_warned = False
+        self.directory = Directory(urls, transport)
+        self.current = self.directory.nodes[0]
+        self.moved: Latch[Node] = Latch()
+        """Set, and replaced, when another node becomes the current one."""
+        self.api = 0
+        """The API version in the latest response."""
+        self.replied_at = -math.inf
+        self.has_warned = False
+        self._slow_node, self._slow_until = self.current, -math.inf
+        self._hedge_delay, self._hedged_at = _MIN_HEDGE_DELAY, 0.0
+        self._routes: dict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(_MAX_CALLS_PER_ROUTE))
 
     async def call(
-        self, request: Request | Callable[[], Request], hedge_delay: float = HEDGE_DELAY, deadline: float = math.inf
+        self, request: Request | Callable[[], Request], ttl: float = math.inf, deadline: float = math.inf
     ) -> Reply:
-        """Returns a successful reply, or raises `Rejected`. Raises `Unavailable` at the deadline."""
-        attempts: list[asyncio.Task[Reply | None]] = []
-        failures: dict[str, str] = {}
-        node, warn_at = self._preferred, math.inf
-        try:
-            for count in itertools.count(1):
-                current = request() if callable(request) else request
-                if len(attempts) == _MAX_ATTEMPTS_IN_FLIGHT:
-                    attempts.pop(0).cancel()
-                attempts.append(asyncio.create_task(self._attempt(node, current, failures)))
-                preferred = self._preferred
-                hedge_at = min(self.clock() + current.blocks + hedge_delay, deadline)
-                reply = await self._wait(attempts, node, hedge_at, self._backoff(count, hedge_delay))
-                if reply is not None:
-                    return self._accept(reply, failed_over=count > 1)
-                failures.setdefault(self._urls[node], "no response")
-                if self.clock() >= deadline:
-                    break
-                warn_at = min(warn_at, self.clock() + _WARN_AFTER)
-                if self.clock() >= warn_at and not self._has_warned:
-                    self._has_warned = True
-                    log.warning("%s; still trying", _describe(failures))
-                node = (node + 1) % len(self._urls) if self._preferred in (preferred, node) else self._preferred
-            raise Unavailable(_describe(failures))
-        finally:
-            for attempt in attempts:
-                attempt.cancel()
+        """Returns a successful reply, or raises `Rejected`. At the deadline, raises `Unavailable` or `Overloaded`.
 
-    async def _wait(
-        self, attempts: list[asyncio.Task[Reply | None]], node: int, until: float, backoff: float
-    ) -> Reply | None:
-        """Waits for a reply. Returns None when it is time for another attempt.
-
-        The next attempt is due at `until`, `backoff` seconds after the latest attempt has failed, or when another call
-        has failed over. The last rule moves a waiter, whose long poll is expected to be slow, away from a frozen node.
+        A function is called for each attempt. `ttl` is that of the session, and limits the delay between attempts.
         """
-        latest, preferred = attempts[-1], self._preferred
-        while self._preferred in (preferred, node) and (timeout := until - self.clock()) > 0:
-            if self._preference_changed is None:
-                self._preference_changed = asyncio.get_running_loop().create_future()
-            events: list[asyncio.Future[Reply | None] | asyncio.Future[None]] = [*attempts, self._preference_changed]
-            await asyncio.wait(events, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
-            for attempt in [attempt for attempt in attempts if attempt.done()]:
-                attempts.remove(attempt)
-                reply = attempt.result()
-                # A 202 for an older attempt must not cancel the latest attempt, which holds the place in the queue.
-                if reply is not None and (reply.status != 202 or attempt is latest):
-                    return reply
-                if attempt is latest:
-                    until = min(until, self.clock() + backoff)
-        return None
-
-    async def _attempt(self, node: int, request: Request, failures: dict[str, str]) -> Reply | None:
-        url, sent_at = self._urls[node], self.clock()
-        try:
-            response = await self.transport.send(url, request)
-        except NoResponse as error:
-            failures[url] = str(error)
-            return None
-        if _is_definite(request, response):
-            return Reply(response.status, response.body, node, sent_at)
-        failures[url] = f"{response.status} {response.body.get('detail', 'not a Holdfast response')}"
-        return None
-
-    def _accept(self, reply: Reply, failed_over: bool) -> Reply:
-        self._has_warned = False
-        if failed_over and reply.node != self._preferred:
-            self._preferred = reply.node
-            if self._preference_changed is not None:
-                self._preference_changed.set_result(None)
-                self._preference_changed = None
-        if reply.status >= 400:
-            raise rejection(reply.body)
+        build = request if callable(request) else lambda: request
+        max_delay = max(_MIN_HEDGE_DELAY, min(ttl / 4, (deadline - now()) / 3, _MAX_HEDGE_DELAY))
+        call = _Call(self, build, max_delay)
+        if (reply := await unless((), self._admit(call, build()), deadline)) is None:
+            raise call.error()
+        if reply.response.status >= 400:
+            raise rejection({"type": "unknown", "status": reply.response.status, **reply.body})
         return reply
 
-    def _backoff(self, count: int, limit: float) -> float:
-        """Returns 0 within a round over all nodes, and an exponential delay with jitter between rounds."""
-        rounds, rest = divmod(count, len(self._urls))
-        return 0 if rest else min(limit, _FIRST_BACKOFF * 2.0 ** min(rounds - 1, 10)) * random.uniform(0.5, 1)
+    async def _admit(self, call: "_Call", request: Request) -> Reply:
+        """Each route has its own limit, so a burst of acquires or releases does not delay a renewal."""
+        if request.blocks:
+            return await call.run()
+        async with self._routes[request.path]:
+            return await call.run()
+
+    def in_order(self) -> list[Node]:
+        nodes = self.directory.nodes
+        start = nodes.index(self.current) if self.current in nodes else 0
+        slow = self._slow_node if now() < self._slow_until else None
+        return sorted(nodes[start:] + nodes[:start], key=lambda node: node == slow)
+
+    @property
+    def hedge_delay(self) -> float:
+        """Doubles with each hedge and then decays, which limits the extra load when all nodes are slow."""
+        halvings = min(max(0, now() - self._hedged_at) // _HEDGE_HALF_LIFE, 10)
+        return max(_MIN_HEDGE_DELAY, self._hedge_delay / math.pow(2, halvings))
+
+    def hedged(self) -> None:
+        self._hedge_delay, self._hedged_at = min(2 * self.hedge_delay, _MAX_HEDGE_DELAY), now()
+
+    def replied(self, node: Node, response: Response, is_first_attempt: bool) -> None:
+        self.api, self.replied_at, self.has_warned = response.api, now(), False
+        if self.current.address is None and self.current.url == node.url:
+            self.current = node
+        elif not is_first_attempt and node != self.current:
+            self._slow_node, self._slow_until = self.current, now() + _AVOID_SLOW_NODE
+            self.current, moved, self.moved = node, self.moved, Latch()
+            moved.set(node)
+
+
+@dataclass(eq=False)
+class _Attempt:
+    node: Node
+    request: Request
+    sent_at: float
+
+
+class _Call:
+    """The attempts of one request. A single timer decides when the next attempt starts."""
+
+    def __init__(self, nodes: Nodes, build: Callable[[], Request], max_delay: float) -> None:
+        self._nodes = nodes
+        self._build = build
+        self._max_delay = max_delay
+        self._result: asyncio.Future[Reply] = asyncio.get_running_loop().create_future()
+        self._in_flight: dict[_Attempt, asyncio.Task[None]] = {}
+        self._first: _Attempt | None = None
+        self._latest: _Attempt | None = None
+        self._ready_at: dict[Node, float] = {}
+        """When each node that was tried may be tried again."""
+        self._paused_until = -math.inf
+        self._failures: Counter[Node] = Counter()
+        self._errors: dict[Node, str] = {}
+        self._overloaded: Json | None = None
+        self._warn_at = math.inf
+        self._timer: asyncio.TimerHandle | None = None
+        self._unsubscribe: Callable[[], object] = lambda: None
+
+    async def run(self) -> Reply:
+        try:
+            self._follow_current_node()
+            self._send_next()
+            return await self._result
+        except BaseException:
+            if self._result.done() and not self._result.cancelled() and self._result.exception() is None:
+                _discard(self._result.result().response)
+            raise
+        finally:
+            self._unsubscribe()
+            if self._timer is not None:
+                self._timer.cancel()
+            for task in self._in_flight.values():
+                task.cancel()
+
+    def error(self) -> HoldfastError:
+        if self._overloaded is not None:
+            return Overloaded(self._overloaded)
+        if self._latest is None and now() - self._nodes.replied_at < _SILENCE:
+            return Overloaded({"type": "/problems/overloaded", "detail": "this client has too many requests queued"})
+        if self._latest is not None:
+            self._errors.setdefault(self._latest.node, "no response")
+        errors = ", ".join(f"{node} ({error})" for node, error in self._errors.items())
+        return Unavailable(f"no node is available: {errors or 'earlier requests have had no response'}")
+
+    def _follow_current_node(self) -> None:
+        """Moves the request when another request has failed over. Only this takes a long poll off a frozen node."""
+
+        def moved() -> None:
+            self._follow_current_node()
+            if self._latest in self._in_flight and self._latest.node != self._nodes.current:
+                self._ready_at[self._nodes.current] = -math.inf
+                spread = random.uniform(0, self._max_delay / 10) if self._latest.request.blocks else 0
+                self._at(now() + spread, self._send_next)
+
+        self._unsubscribe = self._nodes.moved.subscribe(moved)
+
+    def _at(self, when: float, action: Callable[[], None]) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer = asyncio.get_running_loop().call_at(when, lambda: None if self._result.done() else action())
+
+    def _send_next(self) -> None:
+        node = min(self._nodes.in_order(), key=lambda node: self._ready_at.get(node, -math.inf))
+        if (ready_at := max(self._ready_at.get(node, -math.inf), self._paused_until)) > now() + 0.001:
+            return self._at(ready_at, self._send_next)
+        try:
+            attempt = _Attempt(node, self._build(), now())
+        except Exception as error:
+            return self._result.set_exception(error)
+        if len(self._in_flight) == _MAX_ATTEMPTS_IN_FLIGHT:
+            self._in_flight.pop(next(iter(self._in_flight))).cancel()
+        self._first, self._latest = self._first or attempt, attempt
+        self._ready_at[node] = now() + attempt.request.blocks + min(_SILENCE, self._max_delay)
+        self._in_flight[attempt] = spawn(self._attempt(attempt))
+        return self._hedge_when_overdue()
+
+    def _hedge_when_overdue(self) -> None:
+        """Reads the shared delay again when the timer fires, so that one hedge postpones those of other requests."""
+        assert self._latest is not None
+        node, request = self._latest.node, self._latest.request
+        delay = max(self._nodes.hedge_delay, _SILENCE if request.blocks or len(self._nodes.directory.nodes) == 1 else 0)
+        if (overdue_at := self._latest.sent_at + request.blocks + min(delay, self._max_delay)) > now() + 0.001:
+            return self._at(overdue_at, self._hedge_when_overdue)
+        if not request.blocks:
+            self._nodes.hedged()
+        self._record_error(node, "no response")
+        self._nodes.transport.reset(node)
+        return self._send_next()
+
+    async def _attempt(self, attempt: _Attempt) -> None:
+        try:
+            unresolved, attempt.node = attempt.node, await self._nodes.directory.resolve(attempt.node)
+            self._ready_at.setdefault(attempt.node, self._ready_at[unresolved])
+            response = await self._nodes.transport.send(attempt.node, attempt.request)
+        except NoResponse as error:
+            self._failed(attempt, str(error))
+        except Exception as error:  # For example, an argument cannot be encoded. A retry would not help.
+            if not self._result.done():
+                self._result.set_exception(error)
+        else:
+            self._received(attempt, response)
+        finally:
+            self._in_flight.pop(attempt, None)
+
+    def _received(self, attempt: _Attempt, response: Response) -> None:
+        response = _summarize(response)
+        # A 202 for an older attempt must not cancel the latest attempt, which holds the place in the queue.
+        if self._result.done() or (response.status == 202 and attempt is not self._latest):
+            _discard(response)
+        elif _is_definite(attempt.request, response):
+            self._result.set_result(Reply(attempt.request, response, attempt.sent_at))
+            self._unsubscribe()
+            self._nodes.replied(attempt.node, response, attempt is self._first)
+        else:
+            _discard(response)
+            is_renewal = attempt.request.path in (RENEW, RENEW_MANY)
+            delay = min(response.retry_after, self._max_delay) if is_renewal else response.retry_after
+            delay *= random.uniform(1, 1.2)
+            if response.body.get("type") == "/problems/overloaded":
+                self._overloaded = response.body
+                if not is_renewal:  # The limits of an account apply at every node.
+                    self._paused_until = now() + delay
+            elif response.status == 503:
+                self._overloaded = None
+            self._failed(attempt, f"{response.status} {response.body.get('detail', 'not a Holdfast response')}", delay)
+
+    def _failed(self, attempt: _Attempt, error: str, retry_after: float = 0) -> None:
+        if self._result.done():
+            return
+        self._failures[attempt.node] += 1
+        backoff = min(_FIRST_BACKOFF * 2.0 ** min(self._failures[attempt.node], 10), _MAX_BACKOFF, self._max_delay)
+        self._ready_at[attempt.node] = now() + max(retry_after, random.uniform(0, backoff))
+        self._record_error(attempt.node, error)
+        if attempt is self._latest:
+            self._send_next()
+
+    def _record_error(self, node: Node, error: str) -> None:
+        self._errors[node] = error
+        self._nodes.directory.refresh(node.url, MAX_AGE_AFTER_FAILURE)
+        self._warn_at = min(self._warn_at, now() + _WARN_AFTER)
+        if now() >= self._warn_at and not self._nodes.has_warned:
+            self._nodes.has_warned = True
+            warn("%s; still trying", self.error())
+
+
+def _summarize(response: Response) -> Response:
+    """Treats a batch in which every renewal must be retried like a single renewal with that result."""
+    results = response.body.get("results")
+    if isinstance(results, list) and results and all("type" in r and is_transient(r["status"]) for r in results):
+        first = results[0]
+        return replace(response, status=first["status"], body=first, retry_after=first.get("retryAfterMs", 0) / 1000)
+    return response
+
+
+def is_transient(status: int) -> bool:
+    return status == 429 or not 400 <= status < 500
 
 
 def _is_definite(request: Request, response: Response) -> bool:
     """Returns whether a node accepted or rejected the request. A page from a proxy counts as neither."""
     if 200 <= response.status < 300:
-        return response.status == 204 if request.expect is None else request.expect in response.body
-    is_problem = str(response.body.get("type")).startswith("/problems/")
-    return is_problem and 400 <= response.status < 500 and response.status != 429
+        if request.expect is None:
+            return response.status == 204 if request.method == "POST" else response.events is not None
+        return request.expect in response.body
+    # An older node, or a proxy with a list of allowed paths, rejects the batch route in its own way.
+    is_problem = str(response.body.get("type")).startswith("/problems/") or request.path == RENEW_MANY
+    return is_problem and not is_transient(response.status)
 
 
-def _describe(failures: dict[str, str]) -> str:
-    return "no node is available: " + ", ".join(f"{url} ({reason})" for url, reason in failures.items())
+def _discard(response: Response) -> None:
+    if response.events is not None:
+        response.events.close()

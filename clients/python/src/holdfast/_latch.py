@@ -1,51 +1,68 @@
-"""A value that is set once, and that threads and signal handlers can share without a mutex.
+"""A value that the I/O loop sets once, and that any thread, greenlet, task or signal handler can wait for."""
 
-A signal handler interrupts the main thread at any point, and may call `close` or `release`, which wait for the
-background loop. If the loop needed a mutex that the main thread holds, the process would deadlock. That rules out
-`concurrent.futures.Future`, which locks even to read its state.
-"""
-
-import threading
-from collections import deque
+import asyncio
+import math
 from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
 from typing import Generic, TypeVar
+
+from ._host import current_host
 
 T = TypeVar("T")
 
+_MAX_WAIT = 86400.0
+
 
 class Latch(Generic[T]):
-    """Relies on `dict.setdefault`, `deque.append` and `deque.popleft` being atomic."""
+    """Has no mutex, which a signal handler could find locked. It relies on single `dict` operations being atomic."""
 
     def __init__(self) -> None:
-        self._slot: dict[None, T] = {}
-        self._callbacks: deque[Callable[[T], object]] = deque()
-        self._gate = threading.Lock()  # Locked until the value is set. Setting the value never waits for it.
-        self._gate.acquire()
-        self.subscribe(lambda _: self._gate.release())
-
-    @property
-    def value(self) -> T | None:
-        return self._slot.get(None)
+        self.value: T | None = None
+        self._subscribers: dict[object, Callable[[], object]] = {}
 
     def set(self, value: T) -> None:
         """Sets the value and calls the subscribers. Only the first call has an effect."""
-        self._slot.setdefault(None, value)
-        self._notify()
+        if self.value is None:
+            self.value = value
+            for key in self._subscribers.copy():
+                self._notify(key)
 
-    def subscribe(self, callback: Callable[[T], object]) -> None:
-        """Calls `callback` once, as soon as the value is set. The callback must not block or raise."""
-        self._callbacks.append(callback)
-        self._notify()
+    def subscribe(self, callback: Callable[[], object]) -> Callable[[], object]:
+        """Calls `callback`, which must not block or raise, once the value is set. Returns a function to unsubscribe."""
+        key = object()
+        self._subscribers[key] = callback
+        if self.value is not None:
+            self._notify(key)
+        return partial(self._subscribers.pop, key, None)
 
-    def wait(self, timeout: float) -> None:
-        """Blocks until the value is set, or for at most `timeout` seconds."""
-        if not self._slot and self._gate.acquire(timeout=min(timeout, threading.TIMEOUT_MAX)):
-            self._gate.release()
+    def wait(self, timeout: float = math.inf) -> None:
+        """Blocks until the value is set, or for at most `timeout` seconds or a day."""
+        gate = current_host().gate()
+        unsubscribe = self.subscribe(gate.open)
+        try:
+            gate.wait(max(0, min(timeout, _MAX_WAIT)))
+        finally:
+            unsubscribe()
 
-    def _notify(self) -> None:
-        while self._slot:
-            try:
-                callback = self._callbacks.popleft()
-            except IndexError:
-                return
-            callback(self._slot[None])
+    async def wait_async(self, timeout: float | None = None) -> None:
+        """Like `wait`, on the caller's event loop."""
+        loop, event = asyncio.get_running_loop(), asyncio.Event()
+        unsubscribe = self.subscribe(partial(post, loop, event.set))
+        timer = None if timeout is None else loop.call_later(timeout, event.set)
+        try:
+            await event.wait()
+        finally:
+            unsubscribe()
+            if timer is not None:
+                timer.cancel()
+
+    def _notify(self, key: object) -> None:
+        if (callback := self._subscribers.pop(key, None)) is not None:
+            callback()
+
+
+def post(loop: asyncio.AbstractEventLoop, callback: Callable[[], object]) -> None:
+    """Schedules a callback on an event loop of the application, unless that loop has closed."""
+    with suppress(RuntimeError):
+        loop.call_soon_threadsafe(callback)

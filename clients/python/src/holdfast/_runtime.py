@@ -1,59 +1,92 @@
-"""The background event loop that does all I/O for the clients of this process.
+"""The I/O loop: one asyncio loop on a native thread, which does all I/O for the clients of this process.
 
-Leases are renewed on its thread, so they do not depend on the application's threads or event loop being responsive.
+The loop never calls the application. Log handlers, callbacks and key functions can block, so they run elsewhere.
 """
 
 import asyncio
 import contextvars
+import logging
+import math
 import os
+import select
 import selectors
 import sys
-import threading
-import time
-from collections.abc import Callable, Coroutine
-from concurrent.futures import Future
-from typing import Any, TypeVar
+from collections import deque
+from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from functools import partial
+from typing import Any, Generic, TypeVar
 
 from ._errors import Cancelled
+from ._host import current_host, lease_clock, original, start_native_thread
+from ._latch import Latch, post
 
 T = TypeVar("T")
 
+log = logging.getLogger("holdfast")
 
-def lease_clock() -> float:
-    """Returns monotonic seconds. Unlike `time.monotonic`, this clock advances while the machine is suspended."""
-    if sys.platform == "linux":
-        return time.clock_gettime(time.CLOCK_BOOTTIME)
-    if sys.platform == "darwin":
-        return time.clock_gettime(time.CLOCK_MONOTONIC)
-    return time.monotonic()
+_MAX_QUEUED_WARNINGS = 1000
+_native_thread_id: Callable[[], int] = original("_thread", "get_ident")
+_native_poll: "Callable[[], select.poll] | None" = original("select", "poll")
 
 
-def in_thread(function: Callable[..., T], *args: object) -> Future[T]:
-    """Calls a function that may block on a daemon thread of its own."""
-    future: Future[T] = Future()
-    future.set_running_or_notify_cancel()
+class _PollSelector(selectors.SelectSelector):
+    """Uses the unpatched `poll`. With epoll, a forked child could unregister the sockets of its parent."""
 
-    def call() -> None:
-        try:
-            future.set_result(function(*args))
-        except BaseException as error:
-            future.set_exception(error)
+    def __init__(self, poll: "select.poll") -> None:
+        super().__init__()
+        self._poll = poll
 
-    threading.Thread(target=call, name="holdfast-call", daemon=True).start()
-    return future
+    def register(self, fileobj: Any, events: int, data: Any = None) -> selectors.SelectorKey:
+        key = super().register(fileobj, events, data)
+        reads, writes = events & selectors.EVENT_READ, events & selectors.EVENT_WRITE
+        self._poll.register(key.fd, (select.POLLIN if reads else 0) | (select.POLLOUT if writes else 0))
+        return key
+
+    def unregister(self, fileobj: Any) -> selectors.SelectorKey:
+        key = super().unregister(fileobj)
+        self._poll.unregister(key.fd)
+        return key
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        ready = self._poll.poll(None if timeout is None else math.ceil(timeout * 1000))
+        # No socket is registered for reading and writing at once.
+        return [(key, key.events) for key in (self.get_key(fd) for fd, _ in ready)]
 
 
 class _Loop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
-        # A forked child would share an epoll instance with its parent, and could unregister the parent's sockets.
-        super().__init__(getattr(selectors, "PollSelector", selectors.SelectSelector)())
+        super().__init__(selectors.SelectSelector() if _native_poll is None else _PollSelector(_native_poll()))
+        self.set_debug(False)  # Debug mode logs on this thread.
+        self.thread_id: int | None = None
+        self._host = current_host()
+        self._warnings: deque[Callable[[], None]] = deque(maxlen=_MAX_QUEUED_WARNINGS)
+        self._is_logging = False
 
-    def run_in_executor(self, executor: Any, func: Callable[..., T], *args: Any) -> asyncio.Future[T]:  # type: ignore[override]
-        # The default executor stops when the main thread ends. Other threads may still hold locks and need DNS.
-        return asyncio.wrap_future(in_thread(func, *args), loop=self)
+    def time(self) -> float:
+        return lease_clock()
+
+    def default_exception_handler(self, context: dict[str, Any]) -> None:
+        self.log(partial(log.error, "internal error: %s", context["message"], exc_info=context.get("exception")))
+
+    def log(self, emit: Callable[[], None]) -> None:
+        self._warnings.append(emit)
+        self._log_next()
+
+    def _log_next(self) -> None:
+        if self._warnings and not self._is_logging:
+            self._is_logging = True
+            self._host.spawn(self._emit)
+
+    def _emit(self) -> None:
+        try:
+            while self._warnings:
+                self._warnings.popleft()()
+        finally:
+            self._is_logging = False
+            self.call_soon_threadsafe(self._log_next)
 
 
-# The loops by process ID. A forked child retains its parent's loop, because finalizers would close shared connections.
+# The loops by process ID. A forked child retains its parent's loop and tasks, so that their cleanup never runs there.
 _loops: dict[int, _Loop] = {}
 _tasks: set[asyncio.Task[Any]] = set()
 
@@ -61,47 +94,124 @@ _tasks: set[asyncio.Task[Any]] = set()
 def _loop() -> _Loop:
     pid = os.getpid()
     if pid not in _loops:
-        # `setdefault` is atomic. A mutex would stay locked forever in a child that is forked at the wrong moment.
+        # The thread starts first, so that an interrupt cannot leave a loop without one.
         loop = _Loop()
-        if _loops.setdefault(pid, loop) is loop:
-            threading.Thread(target=loop.run_forever, name="holdfast", daemon=True).start()
-        else:
-            loop.close()
+        start_native_thread(_serve, (pid, loop))
+        _loops.setdefault(pid, loop)
     return _loops[pid]
 
 
+def _serve(pid: int, loop: _Loop) -> None:
+    if _loops.setdefault(pid, loop) is loop:
+        loop.thread_id = _native_thread_id()
+        loop.run_forever()
+    loop.close()
+
+
+def call_soon(callback: Callable[[], object]) -> None:
+    """Schedules a callback on the I/O loop, from any thread."""
+    if not sys.is_finalizing():
+        _loop().call_soon_threadsafe(callback, context=contextvars.Context())
+
+
+def is_loop_available() -> bool:
+    """False in a finalizer that runs on the I/O loop itself, or after the exiting interpreter has stopped that loop."""
+    return not sys.is_finalizing() and _loop().thread_id != _native_thread_id()
+
+
+def can_wait() -> bool:
+    """Whether the caller can block until the I/O loop has done something."""
+    return is_loop_available() and current_host().can_block
+
+
+class Job(Generic[T]):
+    """A coroutine that the application runs on the I/O loop. Its result is kept even if a cancellation comes too late.
+
+    Creating a job has no effect, so the caller can put its cleanup in place before it calls `start`.
+    """
+
+    def __init__(self, work: Callable[[], Coroutine[Any, Any, T]]) -> None:
+        self.done: Latch[asyncio.Task[T]] = Latch()
+        self._work = work
+        self._task: asyncio.Task[T] | None = None
+
+    def start(self) -> None:
+        call_soon(self._start)
+
+    def cancel(self, discard: Callable[[T], object] | None = None) -> None:
+        """Cancels the coroutine. If it returns a result anyway, the loop passes the result to `discard`."""
+
+        def finished(task: asyncio.Task[T]) -> None:
+            if not task.cancelled() and task.exception() is None and discard is not None:
+                discard(task.result())
+
+        def cancel() -> None:
+            if self._task is not None:
+                self._task.cancel()
+                self._task.add_done_callback(finished)
+
+        call_soon(cancel)
+
+    def result(self) -> T:
+        assert self.done.value is not None
+        if self.done.value.cancelled():
+            raise Cancelled("the wait was cancelled")
+        return self.done.value.result()
+
+    def _start(self) -> None:
+        self._task = spawn(self._work())
+        self._task.add_done_callback(self.done.set)
+
+
+# The functions below run on the I/O loop.
+
+
+def now() -> float:
+    return asyncio.get_running_loop().time()
+
+
 def spawn(coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-    """Starts a task on the running loop, and protects it from garbage collection."""
+    """Starts a task, and protects it from garbage collection."""
     task = asyncio.create_task(coroutine)
     _tasks.add(task)
     task.add_done_callback(_tasks.discard)
     return task
 
 
-class Job(Future[T]):
-    """Runs a coroutine on the background loop.
+def warn(message: str, *args: object) -> None:
+    _loop().log(partial(log.warning, message, *args))
 
-    `asyncio.run_coroutine_threadsafe` drops a result that races with cancellation, which would leak a lock. A job
-    always reports its coroutine's result.
-    """
 
-    def __init__(self, coroutine: Coroutine[Any, Any, T]) -> None:
-        super().__init__()
-        self.set_running_or_notify_cancel()
-        _loop().call_soon_threadsafe(self._start, coroutine, context=contextvars.Context())
+async def unless(latches: Iterable[Latch[Any]], work: Awaitable[T], deadline: float = math.inf) -> T | None:
+    """Awaits `work`. If one of the latches is set or the deadline passes first, cancels it and returns None."""
+    scope = asyncio.timeout_at(None if deadline == math.inf else deadline)
+    subscriptions = []
+    try:
+        async with scope:
+            for latch in latches:
+                subscriptions.append(latch.subscribe(lambda: None if scope.expired() else scope.reschedule(0)))
+            return await work
+    except TimeoutError:
+        if not scope.expired():
+            raise
+        return None
+    finally:
+        for unsubscribe in subscriptions:
+            unsubscribe()
 
-    def interrupt(self) -> None:
-        """Cancels the coroutine. The job then fails with `Cancelled`, unless the coroutine finishes first."""
-        _loop().call_soon_threadsafe(lambda: self._task.cancel())
 
-    def _start(self, coroutine: Coroutine[Any, Any, T]) -> None:
-        self._task = spawn(coroutine)
-        self._task.add_done_callback(self._finish)
+async def in_thread(function: Callable[[], T]) -> T:
+    """Calls a function that may block on a native thread of its own."""
+    loop = asyncio.get_running_loop()
+    future: asyncio.Future[T] = loop.create_future()
 
-    def _finish(self, task: asyncio.Task[T]) -> None:
-        if task.cancelled():
-            self.set_exception(Cancelled("the wait was cancelled"))
-        elif (error := task.exception()) is not None:
-            self.set_exception(error)
-        else:
-            self.set_result(task.result())
+    def call() -> None:
+        try:
+            settle = partial(future.set_result, function())
+        except BaseException as error:  # `SystemExit` would stop the loop, and a future rejects `StopIteration`.
+            is_plain = isinstance(error, Exception) and not isinstance(error, StopIteration)
+            settle = partial(future.set_exception, error if is_plain else RuntimeError(repr(error)))
+        post(loop, lambda: future.done() or settle())
+
+    start_native_thread(call, ())
+    return await future

@@ -1,170 +1,155 @@
 """A session: the lease under which one lock is requested and held.
 
 The lease starts when the last successful renewal was sent, and the client treats it as lost after 90% of the TTL. The
-holder is therefore notified before the cluster can grant the lock to another client. Every check reads the clock, so a
-process that was paused detects the loss at once. A loss is permanent.
+holder is therefore notified before the cluster can grant the lock to another client. Every check reads the clock, so
+the holder does not depend on the I/O loop to detect a loss. A loss is permanent.
 """
 
 import asyncio
-import logging
 import math
 from collections.abc import Callable
-from contextlib import suppress
 
-from ._errors import HoldfastError, InvalidRequest, Rejected, SessionExpired, Unauthenticated
-from ._failover import HEDGE_DELAY, Nodes, Reply
+from ._errors import HoldfastError, InvalidRequest
+from ._failover import RENEW, Nodes, Reply
 from ._latch import Latch
-from ._runtime import spawn
+from ._runtime import spawn, warn
 from ._transport import Request
 from ._types import Json, LossReason, Notice, millis
 
-log = logging.getLogger("holdfast")
-
 _RENEW_AFTER = 1 / 3
 _LOST_AFTER = 0.9
-_CLOCK_CHECK_INTERVAL = 0.25  # Timers stop while the machine is suspended.
 _MIN_TTL = 1.0
 RELEASE_TIMEOUT = 5.0
 
 
-def hedge_delay(ttl: float) -> float:
-    """How long to wait for a node before also trying the next. A renewal can try three nodes before the lease ends."""
-    return min(HEDGE_DELAY, ttl / 6)
-
-
 class Session:
-    """Any thread can use `loss`, `remaining`, `stop` and the latches. Other methods run on the background loop."""
+    """Any thread can use the attributes, the properties, `beat` and `lose`. Other methods run on the I/O loop."""
 
-    def __init__(self, nodes: Nodes, name: str, ttl: float, opened: Reply, on_end: Callable[["Session"], None]) -> None:
+    def __init__(self, nodes: Nodes, name: str, ttl: float, opened: Reply) -> None:
         self.id: str = opened.body["session"]
         self.name = name
         self.ttl = ttl
         self.token = 0
+        self.renew_at = opened.sent_at + ttl * _RENEW_AFTER
         self.keep_until = -math.inf
         """The time at which the minimum hold (`at_least`) ends."""
+        self.keeps = False
+        """Whether the minimum hold applies: a block has begun, and has not released the lock explicitly."""
         self.worker: object = None
         """The thread or task that works under the lock."""
-        self.stopped: Latch[LossReason] = Latch()
+        self.is_abandoned: Callable[[], bool] = lambda: False
+        """Whether the `with` statement that requested the lock has ended."""
         self.noticed: Latch[Notice] = Latch()
+        self.stopped: Latch[LossReason] = Latch()
+        """Set when the I/O loop has observed the loss or the release."""
+        self.ending: Latch[asyncio.Task[None]] = Latch()
+        self.ended: Latch[bool] = Latch()
         self._nodes = nodes
-        self._on_end = on_end
+        self._clock = asyncio.get_running_loop().time
+        self._loss: dict[None, LossReason] = {}  # `setdefault` decides a race between threads without a mutex.
         self._renewed_at = opened.sent_at
-        self._revoked_at = math.inf
-        self._work_ended = asyncio.get_running_loop().create_future()
-        self._ending: asyncio.Task[None] | None = None
-        self.keeper = spawn(self._keep_alive())
-        """The task that renews the lease. It ends when the session stops."""
+        self._limit = math.inf, LossReason.FREED
+        """The time and the reason of a loss that renewals cannot prevent."""
+        self._progress = math.inf
+        self._beat_at = opened.sent_at
 
     @property
     def loss(self) -> LossReason | None:
         # A race with a renewal can only report a loss that the renewal would have prevented, which is safe.
-        if self.stopped.value is None and self._nodes.clock() >= (deadline := self._deadline):
-            self.stopped.set(LossReason.FREED if deadline == self._revoked_at else LossReason.EXPIRED)
-        return self.stopped.value
+        if not self._loss and self._clock() >= (deadline := self.deadline):
+            expiry = LossReason.NO_PROGRESS if self.is_stalled else LossReason.EXPIRED
+            self._loss.setdefault(None, self._limit[1] if deadline == self._limit[0] else expiry)
+        return self._loss.get(None)
+
+    @property
+    def deadline(self) -> float:
+        return min(self._renewed_at + self.ttl * _LOST_AFTER, self._limit[0])
 
     @property
     def remaining(self) -> float:
-        return 0 if self.loss else max(0, self._deadline - self._nodes.clock())
+        return 0 if self.loss else max(0, self.deadline - self._clock())
 
     @property
-    def is_ending(self) -> bool:
-        return self._ending is not None
+    def expires_at(self) -> float:
+        """The earliest time at which the cluster may end the session."""
+        return self._renewed_at + self.ttl
 
     @property
-    def _deadline(self) -> float:
-        return min(self._renewed_at + self.ttl * _LOST_AFTER, self._revoked_at)
+    def is_stalled(self) -> bool:
+        return self._clock() - self._beat_at >= self._progress
+
+    @property
+    def needs_end(self) -> bool:
+        """Whether the holder has finished. A signal may have interrupted it before it could schedule `end`."""
+        return self.loss is LossReason.RELEASED or self.is_abandoned()
+
+    def beat(self) -> None:
+        self._beat_at = self._clock()
+
+    def lose(self, reason: LossReason) -> None:
+        """Marks the lock as no longer held, which stops the renewals. The cluster keeps it until `end` or the TTL."""
+        if self.loss is None:
+            self._loss.setdefault(None, reason)
 
     def stop(self, reason: LossReason) -> None:
-        """Marks the lock as no longer held, and stops renewing. The cluster keeps it until `end` or the TTL."""
-        if self.loss is None:
-            self.stopped.set(reason)
+        """Like `lose`, and notifies the subscribers."""
+        self.lose(reason)
+        self.stopped.set(self._loss[None])
 
-    async def _keep_alive(self) -> None:
-        loop = asyncio.get_running_loop()
-        stopped = loop.create_future()
+    def granted(self, reply: Reply, at_least: float, progress: float, max_hold: float) -> None:
+        self.token = int(reply.body["token"])
+        self.keep_until = self._clock() + at_least
+        self._beat_at, self._progress = self._clock(), progress
+        if (left := reply.body.get("holdEndsInMs")) is not None:
+            lost_at = reply.sent_at + left / 1000 - max_hold * (1 - _LOST_AFTER)
+            self._limit = min(self._limit, (lost_at, LossReason.MAX_HOLD))
 
-        def wake(_: LossReason) -> None:
-            with suppress(RuntimeError):  # The loop has closed.
-                loop.call_soon_threadsafe(stopped.set_result, None)
-
-        self.stopped.subscribe(wake)
-        renewal: asyncio.Task[None] | None = None
-        while self.loss is None:
-            due_in = self._renewed_at + self.ttl * _RENEW_AFTER - self._nodes.clock()
-            if due_in <= 0 and (renewal is None or renewal.done()):
-                renewal = spawn(self.renew())
-            timeout = min(_CLOCK_CHECK_INTERVAL, self.remaining, due_in if due_in > 0 else math.inf)
-            await asyncio.wait([stopped], timeout=max(timeout, 0.001))
-        if renewal is not None:
-            renewal.cancel()
-
-    async def renew(self) -> None:
-        try:
-            reply = await self._call("renew", {})
-        except (SessionExpired, Unauthenticated):
-            self.stop(LossReason.SESSION_ENDED)
-        except Rejected as error:
-            # The session may still exist, so the lease stays valid and `_keep_alive` retries.
-            log.warning("cannot renew lock %r: %s", self.name, error)
-        else:
-            self._extend(reply)
-
-    def _extend(self, reply: Reply) -> None:
+    def renewed(self, sent_at: float, result: Json) -> None:
         # The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
-        notice = min(reply.body.get("notices", []), key=lambda notice: notice["endsInMs"], default=None)
+        notice = min(result.get("notices", []), key=lambda notice: notice["endsInMs"], default=None)
         if self.loss is not None:
             return
         # The notice comes first, so that another thread never reads the longer lease without the revocation.
         if notice is not None:
-            self._revoked_at = min(self._revoked_at, reply.sent_at + notice["endsInMs"] / 1000 * _LOST_AFTER)
-        self._renewed_at = max(self._renewed_at, reply.sent_at)
+            self._limit = min(self._limit, (sent_at + notice["endsInMs"] / 1000 * _LOST_AFTER, LossReason.FREED))
+        self._renewed_at = max(self._renewed_at, sent_at)
+        self.renew_at = self._renewed_at + self.ttl * _RENEW_AFTER
         if notice is not None:
-            self.noticed.set(Notice(notice["by"], notice.get("reason"), max(0, self._revoked_at - self._nodes.clock())))
+            self.noticed.set(Notice(notice["by"], notice.get("reason"), max(0, self._limit[0] - self._clock())))
 
     async def check_can_keep(self, duration: float, deadline: float) -> None:
         """Raises before the work starts if the cluster would reject this `at_least` duration."""
         # The node validates the TTL, but does not apply it, because the sequence number is marked as done.
-        await self._call("renew", {"ttlMs": millis(max(duration, self.ttl)), "seq": 1, "seqDone": 1}, deadline)
+        await self._renew_with({"ttlMs": millis(max(duration, self.ttl)), "seq": 1, "seqDone": 1}, deadline)
 
-    def end(self, keep: bool = False) -> asyncio.Task[None]:
-        """Releases the lock or leaves the queue, in the background. With `keep`, honors `at_least`."""
+    def end(self) -> None:
+        """Releases the lock or leaves the queue, in the background. It is safe to call this again."""
         self.stop(LossReason.RELEASED)
-        if self._ending is None:
-            self._work_ended.set_result(None)
-            self._ending = spawn(self._end(keep and self.loss is LossReason.RELEASED and not self.noticed.value))
-        return self._ending
+        if self.ending.value is None:
+            self.ending.set(spawn(self._end()))
 
-    async def release(self, keep: bool) -> None:
-        await asyncio.wait([self.end(keep)], timeout=RELEASE_TIMEOUT)
-
-    async def drain(self) -> None:
-        """Waits until the work has ended and the lock is released, or until the lease has expired."""
-        await asyncio.wait([self._work_ended], timeout=max(0, self._renewed_at + self.ttl - self._nodes.clock()))
-        if self._ending is not None:
-            await asyncio.wait([self._ending], timeout=RELEASE_TIMEOUT)
-
-    async def _end(self, keep: bool) -> None:
-        now = self._nodes.clock()
-        deadline = max(self._renewed_at + self.ttl, now + RELEASE_TIMEOUT)
+    async def _end(self) -> None:
+        deadline = max(self.expires_at, self._clock() + RELEASE_TIMEOUT)
+        keep = self.keep_until - self._clock()
+        is_kept = keep > 0 and self.keeps and self.loss is LossReason.RELEASED and self.noticed.value is None
         try:
-            if not (keep and self.keep_until > now and await self._leave(self.keep_until - now, deadline)):
-                await self._call("end", {}, deadline)
+            if not (is_kept and await self._leave(keep, deadline)):
+                request = Request("/v1/sessions/end", {"session": self.id}, expect=None)
+                await self._nodes.call(request, self.ttl, deadline)
         except HoldfastError as error:
             if self.token:
-                log.warning("lock %r is left to expire after its TTL: %s", self.name, error)
+                warn("lock %r is left to expire after its TTL: %s", self.name, error)
         finally:
-            self._on_end(self)
+            self.ended.set(True)
 
     async def _leave(self, duration: float, deadline: float) -> bool:
         """Asks the cluster to keep the lock without this client. Returns False if the lock is being revoked."""
         try:
-            reply = await self._call("renew", {"ttlMs": millis(max(duration, _MIN_TTL)), "leaves": True}, deadline)
+            reply = await self._renew_with({"ttlMs": millis(max(duration, _MIN_TTL)), "leaves": True}, deadline)
         except InvalidRequest:
             # The cluster has a higher minimum TTL. It has accepted the session's own.
-            reply = await self._call("renew", {"ttlMs": millis(max(duration, self.ttl)), "leaves": True}, deadline)
+            reply = await self._renew_with({"ttlMs": millis(max(duration, self.ttl)), "leaves": True}, deadline)
         return not reply.body.get("notices")
 
-    async def _call(self, action: str, fields: Json, deadline: float = math.inf) -> Reply:
-        expect = None if action == "end" else "expiresInMs"
-        request = Request(f"/v1/sessions/{action}", {"session": self.id, **fields}, expect=expect)
-        return await self._nodes.call(request, hedge_delay(self.ttl), deadline)
+    async def _renew_with(self, fields: Json, deadline: float) -> Reply:
+        return await self._nodes.call(Request(RENEW, {"session": self.id, **fields}), self.ttl, deadline)

@@ -2,16 +2,21 @@
 
 import functools
 import inspect
+import math
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine, Generator, Iterable, Sequence
 from contextlib import AbstractContextManager
-from typing import Any, ParamSpec, Self, TypeVar, Unpack
+from typing import Any, Generic, ParamSpec, Self, TypeVar, Unpack
 
-from ._base import BaseClient, BaseLock, abandon
+from ._base import BaseClient, release_all, several
+from ._block import Block, Scope, Statement, exit_per_statement, require_finished
+from ._engine import Stream
 from ._errors import LockHeld, LockLost
-from ._latch import Latch
-from ._runtime import Job
-from ._types import Duration, Holder, LockOptions, seconds
+from ._host import current_host, lease_clock
+from ._lock import BaseLock
+from ._runtime import Job, can_wait
+from ._session import RELEASE_TIMEOUT
+from ._types import Duration, Holder, LockEvent, LockOptions, seconds
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -20,26 +25,27 @@ _CANCEL_CHECK_INTERVAL = 0.05
 
 
 class Lock(BaseLock):
-    """A lock that was granted. Callbacks run on a thread of their own.
+    """A lock that was granted. Each callback runs on a thread or greenlet of its own.
 
     As a context manager, it is released at the end of the block, which raises `LockLost` if the lock was lost.
     """
 
+    _block: Block
+
     def __enter__(self) -> Self:
-        if not self.held:
-            self.release()
-            self.check()
-        self._enter(threading.current_thread())
+        _begin([self])
         return self
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
-        self._exit().result()
-        self._raise_if_lost(error)
+        _end(self._block, error)
 
     def sleep(self, duration: Duration) -> None:
         """Like `time.sleep`, but raises `LockLost` as soon as the lock is lost."""
-        self.check()
-        self._session.stopped.wait(seconds("duration", duration))
+        until = lease_clock() + seconds("duration", duration)
+        while self.held:
+            self._session.stopped.wait(min(until - lease_clock(), self.remaining))
+            if lease_clock() >= until:
+                break
         self.check()
 
     def release(self) -> None:
@@ -47,14 +53,15 @@ class Lock(BaseLock):
 
         It waits for the cluster for up to 5 seconds, and then keeps trying in the background.
         """
-        self._release(keep=False).result()
+        self._release_now()
+        _wait_for_release([self])
 
-    def _dispatch(self, callback: Callable[[], object]) -> None:
-        threading.Thread(target=callback, name="holdfast-callback", daemon=True).start()
+    def _dispatcher(self) -> Callable[[Callable[[], object]], object]:
+        return current_host().spawn
 
 
 class Client(BaseClient):
-    """A client of one cluster. It is safe to share between threads, and to use after `fork`."""
+    """A client of one cluster. It is safe to share between threads or greenlets, and to use after `fork`."""
 
     def __enter__(self) -> Self:
         return self
@@ -65,8 +72,19 @@ class Client(BaseClient):
     def lock(
         self, name: str, *, cancel: threading.Event | None = None, **options: Unpack[LockOptions]
     ) -> AbstractContextManager[Lock, None]:
-        """Holds the lock for the duration of a `with` block. See `acquire` and `Lock`."""
-        return _Scope(lambda: self.acquire(name, cancel=cancel, **options))
+        """Holds the lock for the duration of a `with` block. Threads can share the result. See `acquire` and `Lock`."""
+        return _Scope(functools.partial(self._acquire, [name], cancel, options), lambda locks: locks[0])
+
+    def locks(
+        self, names: Iterable[str], *, cancel: threading.Event | None = None, **options: Unpack[LockOptions]
+    ) -> AbstractContextManager[dict[str, Lock], None]:
+        """Holds several locks for the duration of a `with` block, which gets them by name.
+
+        All clients acquire them in the same order, which prevents deadlocks. `wait` limits the total time. If a lock is
+        lost during the wait for another, all are released, and the error is `LockLost`.
+        """
+        acquire = functools.partial(self._acquire, several(names), cancel, options)
+        return _Scope(acquire, lambda locks: {lock.name: lock for lock in locks})
 
     def acquire(self, name: str, *, cancel: threading.Event | None = None, **options: Unpack[LockOptions]) -> Lock:
         """Waits for the lock in FIFO order. The caller must release it.
@@ -74,17 +92,12 @@ class Client(BaseClient):
         Raises:
             WaitTimeout: The lock was not granted within `wait`.
             LockHeld: `wait` is 0, and the lock is not available.
+            Deadlock: The holder is waiting for a lock of an enclosing block.
             Cancelled: `cancel` was set.
+            Overloaded: A limit of the account or the cluster still applied at the end of `wait`.
             Unavailable: No node responded within `wait`.
         """
-        acquisition = self._acquire(name, options, threading.current_thread())
-        try:
-            if cancel is not None:
-                _wait_or_cancel(acquisition, cancel)
-            return Lock(acquisition.result())
-        except BaseException:  # For example, KeyboardInterrupt.
-            abandon(acquisition)
-            raise
+        return self._acquire([name], cancel, options, lambda: False)[0]
 
     def try_acquire(self, name: str, **options: Unpack[LockOptions]) -> Lock | None:
         """Acquires the lock if it is available now, and returns None otherwise."""
@@ -102,8 +115,8 @@ class Client(BaseClient):
 
             @functools.wraps(function)
             def locked(*args: P.args, **kwargs: P.kwargs) -> T:
-                with self.lock(name, **options):
-                    return function(*args, **kwargs)
+                with self.lock(name, **options) as lock:
+                    return require_finished(lock, function(*args, **kwargs))
 
             return locked
 
@@ -123,21 +136,36 @@ class Client(BaseClient):
         """
         _require_blocking(work)
         while True:
-            lock = self.acquire(name, cancel=cancel, **options)
+            lock = None
             try:
-                with lock:
-                    return work(lock)
+                with self.lock(name, cancel=cancel, **options) as lock:
+                    return require_finished(lock, work(lock))
             except LockLost as error:
-                if not lock._should_campaign_again(error):
+                if lock is not None and not lock._should_campaign_again(error):
                     raise
 
     def leader(self, name: str) -> Holder | None:
         """Returns the current leader of an election, or None."""
         return next(iter(self.holders(name)), None)
 
+    def observe(self, name: str, *, cancel: threading.Event | None = None) -> Generator[Holder | None, None, None]:
+        """Yields the current leader of an election or None, and then each change. It may skip a very short term."""
+        return _iterate(self._engine.observe(name), cancel)
+
+    def watch(self, prefix: str = "", *, cancel: threading.Event | None = None) -> Generator[LockEvent, None, None]:
+        """Yields the events of the locks whose names start with `prefix`, across failovers.
+
+        The watch starts when the first event is requested. That event has the type `at`. A `gap` reports missed events.
+        """
+        return _iterate(self._engine.watch(prefix), cancel)
+
     def holders(self, name: str) -> list[Holder]:
         """Returns the current holders of a lock."""
-        return Job(self._engine.holders(name)).result()
+        return _run(functools.partial(self._engine.holders, name))
+
+    def check(self, name: str, token: int) -> bool:
+        """Asks the cluster whether a fencing token belongs to a current holder of the lock."""
+        return _run(functools.partial(self._engine.check, name, token))
 
     def close(self, timeout: Duration | None = None) -> None:
         """Shuts down gracefully: ends all waits, marks all locks as lost, and stops renewing them.
@@ -145,30 +173,93 @@ class Client(BaseClient):
         A lock is released only when its work ends, and is otherwise left to expire. This method waits for either, up to
         `timeout`. It does not wait for the locks of the calling thread, so the work or a signal handler can call it.
         """
-        self._close(threading.current_thread(), timeout).result()
+        if (job := self._close(threading.current_thread(), timeout)) and can_wait():
+            job.done.wait()
+
+    def _acquire(
+        self, names: list[str], cancel: threading.Event | None, options: LockOptions, is_gone: Callable[[], bool]
+    ) -> list[Lock]:
+        return _run(self._acquisition(names, options, threading.current_thread(), is_gone, Lock), cancel, release_all)
 
 
-class _Scope(AbstractContextManager[Lock, None]):
+class _Scope(Scope[Block], Generic[T]):
     """The result of `Client.lock`. With `@contextmanager`, it would also be an unsafe decorator for coroutines."""
 
-    def __init__(self, acquire: Callable[[], Lock]) -> None:
+    def __init__(self, acquire: Callable[[Callable[[], bool]], list[Lock]], present: Callable[[list[Lock]], T]) -> None:
+        super().__init__()
         self._acquire = acquire
+        self._present = present
 
-    def __enter__(self) -> Lock:
-        self._lock = self._acquire()
-        return self._lock.__enter__()
+    def __enter__(self) -> T:
+        statement = self._entering()
+        locks = self._acquire(statement.has_ended)
+        try:
+            self._entered(statement, _begin(locks))
+            return self._present(locks)
+        except BaseException:
+            release_all(locks)
+            raise
 
-    def __exit__(self, *exc_info: Any) -> None:
-        self._lock.__exit__(*exc_info)
+    @exit_per_statement
+    def __exit__(
+        self, _type: object, error: BaseException | None, _traceback: object, statement: Statement | None = None
+    ) -> None:
+        if (block := self._exiting(statement)) is not None:
+            _end(block, error)
 
 
-def _wait_or_cancel(job: Job[T], cancel: threading.Event) -> None:
-    finished: Latch[object] = Latch()
-    job.add_done_callback(finished.set)
-    while finished.value is None:
-        if cancel.is_set():
-            job.interrupt()
-        finished.wait(_CANCEL_CHECK_INTERVAL)
+def _begin(locks: Sequence[Lock]) -> Block:
+    block = Block(locks)
+    for lock in locks:
+        lock._block = block
+    try:
+        block.begin(threading.current_thread())
+    except LockLost as error:
+        _end(block, error)
+        raise
+    return block
+
+
+def _end(block: Block, error: BaseException | None) -> None:
+    block.end()
+    _wait_for_release(block.locks)
+    block.raise_if_lost(error)
+
+
+def _wait_for_release(locks: Sequence[BaseLock]) -> None:
+    deadline = lease_clock() + RELEASE_TIMEOUT
+    for lock in locks:
+        if lock._is_releasing and can_wait():
+            lock._session.ended.wait(deadline - lease_clock())
+
+
+def _run(
+    work: Callable[[], Coroutine[Any, Any, T]],
+    cancel: threading.Event | None = None,
+    discard: Callable[[T], object] | None = None,
+) -> T:
+    """Runs `work` on the I/O loop and waits. If the caller is interrupted, `discard` receives a late result."""
+    if not can_wait():
+        raise RuntimeError("the client cannot wait here: in a finalizer, on a greenlet hub or at interpreter exit")
+    job = Job(work)
+    try:
+        job.start()
+        while job.done.value is None:
+            if cancel is not None and cancel.is_set():
+                job.cancel()
+            job.done.wait(math.inf if cancel is None else _CANCEL_CHECK_INTERVAL)
+        return job.result()
+    except BaseException:  # For example, KeyboardInterrupt.
+        job.cancel(discard)
+        raise
+
+
+def _iterate(stream: Stream[T], cancel: threading.Event | None) -> Generator[T, None, None]:
+    try:
+        while True:
+            yield _run(stream.next, cancel)
+    finally:
+        stream.close()
 
 
 def _require_blocking(function: object) -> None:

@@ -1,10 +1,14 @@
 """The option and result types of the public API, and conversions of durations."""
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from enum import StrEnum
-from typing import Any, Self, TypedDict
+from typing import TYPE_CHECKING, Any, Self, TypedDict
+
+if TYPE_CHECKING:
+    from ._lock import BaseLock
 
 Duration = float | timedelta
 """Seconds, or a `timedelta`."""
@@ -42,6 +46,12 @@ class LockOptions(TypedDict, total=False):
     """How long the lock stays unavailable after its lease has expired."""
     at_least: Duration
     """Keep the lock taken for this long after the grant, even if the `with` block and the process end sooner."""
+    max_hold: Duration | None
+    """Lose the lock after this long, even if it is renewed. Default: no limit."""
+    progress: Duration | None
+    """Renew the lock only while the work calls `beat()` at least this often. Default: always renew it."""
+    holding: Sequence["BaseLock"]
+    """The locks held during the wait, for deadlock detection. Default: those of the enclosing blocks."""
 
 
 class LossReason(StrEnum):
@@ -53,6 +63,10 @@ class LossReason(StrEnum):
     """The cluster ended the session, or rejected the access key or identity token."""
     FREED = "freed"
     """An operator or another client revoked the lock."""
+    MAX_HOLD = "max-hold"
+    """The lock was held for `max_hold`."""
+    NO_PROGRESS = "no-progress"
+    """The work did not call `beat()` within `progress`, and the lease then expired."""
     CLOSED = "closed"
     """The client was closed."""
     RELEASED = "released"
@@ -81,3 +95,19 @@ class Holder:
     @classmethod
     def _parse(cls, json: Json) -> Self:
         return cls(json["label"], json["token"], json.get("value"))
+
+
+@dataclass(frozen=True)
+class LockEvent:
+    """An event of `watch`. Ignore unknown types, which later releases may add."""
+
+    id: str
+    type: str
+    """`granted`, `released`, `expired`, `queued`, `left` or `notice` for a lock; otherwise `at`, `gap` or `leader`."""
+    data: Json
+    """The fields of the event, as in the HTTP API."""
+
+    @property
+    def name(self) -> str | None:
+        """The name of the lock, if the event concerns one."""
+        return self.data.get("name")

@@ -14,8 +14,7 @@ from typing import TypeVar
 from ._async import AsyncClient
 from ._base import BaseClient
 from ._memory import MemoryServer
-from ._runtime import Job
-from ._sync import Client
+from ._sync import Client, _run
 from ._types import Duration, Holder, seconds
 
 __all__ = ["FakeCluster"]
@@ -25,9 +24,9 @@ _T = TypeVar("_T")
 
 
 class FakeCluster:
-    """Serves real clients without a network. It has queues, tokens, shared locks, semaphores and `at_least`.
+    """Serves real clients without a network, and supports all their methods.
 
-    It does not validate requests, and it ignores `lock_delay`.
+    It does not validate requests, it ignores `lock_delay`, and its events have no times or durations.
     """
 
     def __init__(self) -> None:
@@ -66,10 +65,10 @@ class FakeCluster:
             raise LookupError(f"lock {name!r} is not held")
         self._run(change)
         for client in self._clients:
-            Job(client._engine.renew_all()).result()
+            _run(client._engine.renew_all)
 
     def _run(self, function: Callable[[], _T]) -> _T:
         async def call() -> _T:
             return function()
 
-        return Job(call()).result()
+        return _run(call)

@@ -1,20 +1,32 @@
 """Helpers for both Python adapters. test/conformance/Adapter.ts defines the protocol."""
 
+import gc
 import json
 import logging
 import os
 import re
+import threading
+import tracemalloc
+from collections.abc import Iterable
 from typing import Any
 
-from holdfast import AsyncLock, Lock, LockOptions
+from holdfast import AsyncLock, Holder, Lock, LockEvent, LockLost, LockOptions
 
 Command = dict[str, Any]
-
-logging.getLogger("holdfast").setLevel(logging.ERROR)  # Outages are expected here.
 
 
 def emit(command: Command, event: str, **fields: object) -> None:
     os.write(1, json.dumps({"id": command["id"], "event": event, **fields}).encode() + b"\n")
+
+
+class Warnings(logging.Handler):
+    def emit(self, record: logging.LogRecord) -> None:
+        emit({"id": 0}, "warning", message=record.getMessage())
+        if os.environ.get("ADAPTER_BLOCK_LOGS"):
+            threading.Event().wait()
+
+
+logging.getLogger("holdfast").addHandler(Warnings())
 
 
 def options(command: Command) -> LockOptions:
@@ -24,18 +36,43 @@ def options(command: Command) -> LockOptions:
         shared=command.get("shared", False),
         permits=command.get("permits", 1),
         at_least=command.get("atLeastMs", 0) / 1000,
+        max_hold=command["maxHoldMs"] / 1000 if "maxHoldMs" in command else None,
+        progress=command["progressMs"] / 1000 if "progressMs" in command else None,
     )
     if "value" in command:
         result["value"] = command["value"]
     return result
 
 
-def report(command: Command, lock: Lock | AsyncLock) -> None:
+def names(command: Command) -> list[str]:
+    return [command["name"], *command.get("also", [])]
+
+
+def report(command: Command, lock: Lock | AsyncLock, locks: Iterable[Lock | AsyncLock]) -> None:
+    def lost(error: LockLost) -> None:
+        if first_loss.acquire(blocking=False):
+            emit(command, "lost", reason=error.reason)
+
+    first_loss = threading.Lock()
     emit(command, "granted", token=lock.token)
     lock.on_notice(lambda notice: emit(command, "notice", by=notice.by))
-    lock.on_lost(lambda error: emit(command, "lost", reason=error.reason))
+    for each in locks:
+        each.on_lost(lost)
+
+
+def report_item(command: Command, item: LockEvent | Holder | None) -> None:
+    if isinstance(item, LockEvent):
+        emit(command, "change", type=item.type, name=item.name)
+    else:
+        emit(command, "leader", value=item and item.value)
+
+
+def report_memory(command: Command) -> None:
+    tracemalloc.start()
+    gc.collect()
+    emit(command, "memory", bytes=tracemalloc.get_traced_memory()[0])
 
 
 def error_name(error: BaseException) -> str:
     name = re.sub(r"\B([A-Z])", r"-\1", type(error).__name__).lower()
-    return {"client-closed": "closed", "cancelled-error": "cancelled"}.get(name, name)
+    return {"client-closed": "closed", "cancelled-error": "cancelled", "value-error": "invalid-request"}.get(name, name)

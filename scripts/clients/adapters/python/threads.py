@@ -1,19 +1,23 @@
 """The conformance adapter for `holdfast.Client`. Each command runs on a thread of its own."""
 
 import json
+import os
+import queue
 import sys
 import threading
+from contextlib import suppress
 from dataclasses import dataclass, field
 
-from holdfast import Client, Lock, Unavailable
+from holdfast import Client, HoldfastError, Lock
 
-from protocol import Command, emit, error_name, options, report
+from protocol import Command, emit, error_name, names, options, report, report_item, report_memory
 
 
 @dataclass
 class Run:
     cancel: threading.Event = field(default_factory=threading.Event)
-    finish: threading.Event = field(default_factory=threading.Event)
+    steps: queue.SimpleQueue[Command] = field(default_factory=queue.SimpleQueue)
+    """The commands that the work executes: `nest` and `finish`."""
     lock: Lock | None = None
 
 
@@ -21,23 +25,47 @@ clients: dict[int, Client] = {}
 runs: dict[int, Run] = {}
 
 
-def run(command: Command) -> None:
-    client, state = clients[command["client"]], runs[command["id"]]
-
-    def work(lock: Lock) -> None:
-        state.lock = lock
-        report(command, lock)
-        while command.get("lead") and not state.finish.is_set():
-            lock.sleep(0.02)
-        state.finish.wait()
-
-    error = None
-    try:
-        if command.get("lead"):
-            client.lead(command["name"], work, cancel=state.cancel, **options(command))
+def hold(command: Command, client: Client, state: Run) -> None:
+    def nest(name: str) -> None:
+        try:
+            with client.lock(name, ttl=command["ttlMs"] / 1000):
+                pass
+        except HoldfastError as error:
+            emit(command, "nested", error=error_name(error))
         else:
-            with client.lock(command["name"], cancel=state.cancel, **options(command)) as lock:
-                work(lock)
+            emit(command, "nested", error=None)
+
+    def work(lock: Lock, *others: Lock) -> None:
+        state.lock = lock
+        report(command, lock, [lock, *others])
+        while True:
+            while command.get("lead") and state.steps.empty():
+                lock.sleep(0.02)
+            if (step := state.steps.get())["op"] == "finish":
+                return
+            nest(step["name"])
+
+    if command.get("lead"):
+        client.lead(command["name"], work, cancel=state.cancel, **options(command))
+    elif "also" in command:
+        with client.locks(names(command), cancel=state.cancel, **options(command)) as locks:
+            work(locks.pop(command["name"]), *locks.values())
+    else:
+        with client.lock(command["name"], cancel=state.cancel, **options(command)) as lock:
+            work(lock)
+
+
+def run(command: Command) -> None:
+    client, state, error = clients[command["client"]], runs[command["id"]], None
+    try:
+        if command["op"] == "observe":
+            for leader in client.observe(command["name"], cancel=state.cancel):
+                report_item(command, leader)
+        elif command["op"] == "watch":
+            for event in client.watch(command["prefix"], cancel=state.cancel):
+                report_item(command, event)
+        else:
+            hold(command, client, state)
     except Exception as raised:
         error = error_name(raised)
     del runs[command["id"]]
@@ -45,32 +73,45 @@ def run(command: Command) -> None:
 
 
 def handle(command: Command) -> None:
+    with suppress(HoldfastError):
+        match command["op"]:
+            case "open":
+                clients[command["id"]] = Client(command["nodes"])
+                emit(command, "opened")
+            case "close":
+                clients[command["id"]].close()
+                emit(command, "closed")
+            case "leader":
+                report_item(command, clients[command["id"]].leader(command["name"]))
+            case "verify":
+                emit(command, "verified", valid=clients[command["id"]].check(command["name"], command["token"]))
+            case "memory":
+                report_memory(command)
+            case _:
+                run(command)
+        return
+    emit(command, "failed")
+
+
+def control(command: Command, state: Run) -> None:
     match command["op"]:
-        case "open":
-            clients[command["id"]] = Client(command["nodes"])
-            emit(command, "opened")
-        case "close":
-            clients[command["id"]].close()
-            emit(command, "closed")
-        case "leader":
-            try:
-                leader = clients[command["id"]].leader(command["name"])
-                emit(command, "leader", value=leader and leader.value)
-            except Unavailable:
-                emit(command, "failed")
-        case "run":
-            run(command)
         case "check":
-            lock = runs[command["id"]].lock
-            emit(command, "checked", held=lock and lock.held)
-        case "finish":
-            runs[command["id"]].finish.set()
+            emit(command, "checked", held=state.lock and state.lock.held)
+        case "beat" if state.lock:
+            state.lock.beat()
+        case "nest" | "finish":
+            state.steps.put(command)
         case "cancel":
-            runs[command["id"]].cancel.set()
+            state.cancel.set()
 
 
 for line in sys.stdin:
     command = json.loads(line)
-    if command["op"] == "run":
+    if command["op"] in ("check", "beat", "nest", "finish", "cancel"):
+        if state := runs.get(command["id"]):
+            control(command, state)
+        continue
+    if "client" in command:
         runs[command["id"]] = Run()
     threading.Thread(target=handle, args=[command], daemon=True).start()
+os._exit(0)  # A normal exit would wait for a blocked log handler.

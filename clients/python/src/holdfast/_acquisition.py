@@ -1,0 +1,144 @@
+"""Acquires the locks of one claim, in order.
+
+Each lock has a session of its own. That makes every request idempotent: a repeated acquire keeps its place in the queue
+or gets the same grant, and a late duplicate finds that the session has ended.
+"""
+
+import asyncio
+import math
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+
+from ._claim import Claim
+from ._errors import Cancelled, Deadlock, LockLost, NodeTooOld, Rejected, SessionExpired, Unavailable, WaitTimeout
+from ._failover import REQUEST_TIMEOUT, Nodes, Reply
+from ._renewer import Renewer
+from ._runtime import now, unless
+from ._session import Session
+from ._transport import Request
+from ._types import millis
+
+_WAIT_GRACE = 2.0
+"""How long to wait for the response after the `wait` limit has passed."""
+_MIN_POLL, _MAX_POLL = 1.0, 30.0
+_FOREVER_MS = 10**12
+_PROBE_AFTER = 0.5
+_MAX_HOLDING = 64
+
+
+@dataclass(frozen=True)
+class Caller:
+    worker: object = None
+    """The thread or task that will work under the locks."""
+    holding: Sequence[Session] = ()
+    """The locks that the caller cannot release while it waits."""
+    is_gone: Callable[[], bool] = lambda: False
+
+
+class Acquisition:
+    def __init__(self, nodes: Nodes, renewer: Renewer, label: str, claim: Claim, caller: Caller) -> None:
+        self._nodes = nodes
+        self._renewer = renewer
+        self._label = label
+        self._claim = claim
+        self._caller = caller
+        self._held: list[Session] = []
+        self._wait_until = now() + claim.wait
+
+    async def run(self) -> list[Session]:
+        """Returns a session for each lock. After a failure or a cancellation, it holds none."""
+        try:
+            for name in self._claim.names:
+                self._held.append(await self._acquire(name))
+        except BaseException:
+            for session in self._held:
+                session.end()
+            raise
+        for session in self._held:
+            session.worker = self._caller.worker
+        return self._held
+
+    async def _acquire(self, name: str) -> Session:
+        deadline = max(now(), self._wait_until) + (_WAIT_GRACE if self._claim.wait else REQUEST_TIMEOUT)
+        while (session := await self._acquire_in_new_session(name, deadline)) is None:
+            for held in self._held:
+                if held.loss is not None:
+                    raise LockLost(held.name, held.token, held.loss)
+            if self._caller.is_gone():
+                raise Cancelled("the caller is no longer waiting")
+            if now() >= deadline:
+                raise Unavailable("the session expired while waiting for the lock")
+        return session
+
+    async def _acquire_in_new_session(self, name: str, deadline: float) -> Session | None:
+        """Returns None if the session, or a lock that was acquired before it, is lost before the lock is usable."""
+        claim, earlier = self._claim, [held.stopped for held in self._held]
+        request = Request("/v1/sessions", {"ttlMs": millis(claim.ttl), "label": self._label, "notices": True})
+        if (opened := await unless(earlier, self._nodes.call(request, claim.ttl, deadline))) is None:
+            return None
+        session = Session(self._nodes, name, claim.ttl, opened)
+        session.is_abandoned = self._caller.is_gone
+        self._renewer.add(session)
+        try:
+            with suppress(SessionExpired):
+                if grant := await unless([session.stopped, *earlier], self._wait_for_grant(session, deadline)):
+                    session.granted(grant, claim.at_least, claim.progress, claim.max_hold)
+                    self._renewer.scan_by(session.deadline)
+                    if not any(held.loss for held in (session, *self._held)):
+                        return session
+        except BaseException as error:
+            session.end()
+            if isinstance(error, Rejected):
+                error.problem.setdefault("name", name)
+            if isinstance(error, Deadlock) and claim.wait != math.inf:  # The caller is prepared for a timeout.
+                raise WaitTimeout({**error.problem, "type": "/problems/wait-timeout"}) from None
+            raise
+        session.end()
+        return None
+
+    async def _wait_for_grant(self, session: Session, deadline: float) -> Reply:
+        if self._claim.at_least:
+            await session.check_can_keep(self._claim.at_least, deadline)
+        probe = asyncio.get_running_loop().call_later(_PROBE_AFTER, self._probe, session, now())
+        try:
+            # Most waits are short, so the first poll omits the held locks, which the cluster would have to store.
+            reply = await self._poll(session, deadline, _MIN_POLL if self._holding else _MAX_POLL, [])
+            token = None
+            while reply.response.status == 202 or (reply.body["token"] != token and self._is_imprecise(reply)):
+                token = reply.body.get("token")
+                try:
+                    reply = await self._poll(session, deadline, _MAX_POLL, self._holding)
+                except NodeTooOld:  # The cluster cannot detect deadlocks until all members are upgraded.
+                    reply = await self._poll(session, deadline, _MAX_POLL, [])
+        finally:
+            probe.cancel()
+        return reply
+
+    async def _poll(self, session: Session, deadline: float, max_poll: float, holding: list[Session]) -> Reply:
+        # If a grant's response is lost, the lock is idle until the next poll. A crashed holder costs as much time.
+        poll = min(max(session.ttl, _MIN_POLL), max_poll)
+        fields = {**self._claim.fields, "name": session.name, "session": session.id}
+        if holding:
+            fields["holding"] = [{"name": held.name, "token": held.token} for held in holding]
+
+        def request() -> Request:
+            left = max(self._wait_until - now(), 0.001) if self._claim.wait else 0
+            wait = {"waitMs": _FOREVER_MS, "pollMs": millis(poll)} if left > poll else {"waitMs": millis(left)}
+            return Request("/v1/locks/acquire", {**fields, **wait}, blocks=min(left, poll))
+
+        return await self._nodes.call(request, session.ttl, deadline)
+
+    @property
+    def _holding(self) -> list[Session]:
+        return [held for held in (*self._caller.holding, *self._held) if held.loss is None][:_MAX_HOLDING]
+
+    def _is_imprecise(self, grant: Reply) -> bool:
+        """`max_hold` counts from before the request. After a long wait, a repeated request gives a later bound."""
+        return now() - grant.sent_at > self._claim.max_hold / 20
+
+    def _probe(self, session: Session, since: float) -> None:
+        """Silence is normal for a long poll. An early renewal shows whether the node is slow, and then fails over."""
+        if self._nodes.replied_at <= since:
+            session.renew_at = now()
+            self._renewer.scan_by(now())

@@ -1,0 +1,177 @@
+"""`with` blocks: which locks the running code holds, and which of them the end of a block releases.
+
+A block can end in another thread, task or context than the one in which it began, and several blocks can use the same
+`client.lock(…)` object at once. So a block is identified by its `with` statement, and not by its thread or context.
+"""
+
+import asyncio
+import contextlib
+import inspect
+import threading
+import weakref
+from collections.abc import Callable, Sequence
+from contextvars import ContextVar
+from functools import partial
+from typing import Any, Generic, TypeVar
+
+from ._lock import BaseLock
+from ._runtime import call_soon
+from ._types import LossReason
+
+T = TypeVar("T")
+
+_blocks: ContextVar[tuple["Block", ...]] = ContextVar("holdfast.blocks", default=())
+_next_statement: ContextVar["Statement | None"] = ContextVar("holdfast.next_statement", default=None)
+
+
+def current_lock() -> BaseLock:
+    """Returns the lock of the innermost enclosing `with` block or job. Raises `LookupError` if there is none."""
+    for block in reversed(_blocks.get()):
+        # A task that outlives the block that started it must see that the lock is gone, and not find an outer lock.
+        if block.locks and (block.is_open or block.owner is not _task_or_thread()):
+            return block.locks[-1]
+    raise LookupError("the caller is not inside a lock's block or job")
+
+
+def enclosing_locks() -> list[BaseLock]:
+    """Returns the locks of the caller's own blocks. The block that started a task does not always wait for it."""
+    return [lock for block in _blocks.get() if block.owner is _task_or_thread() for lock in block.locks if lock.held]
+
+
+def _task_or_thread() -> object:
+    try:
+        return asyncio.current_task() or threading.current_thread()
+    except RuntimeError:  # No event loop is running.
+        return threading.current_thread()
+
+
+class Block:
+    """One execution of a `with` block."""
+
+    def __init__(self, locks: Sequence[BaseLock]) -> None:
+        self.locks = locks
+        self.owner = _task_or_thread()
+        self.is_open = True
+
+    def begin(self, worker: object) -> None:
+        """Raises `LockLost` if a lock is not held. In that case, the caller must still call `end`."""
+        for lock in self.locks:
+            lock.check()
+        for lock in self.locks:
+            lock._session.worker, lock._session.keeps = worker, True
+        _blocks.set((*(block for block in _blocks.get() if block.is_open), self))
+
+    def end(self) -> None:
+        """Starts to release the locks."""
+        for lock in self.locks:
+            lock._release()
+        self.is_open = False
+        if self in (blocks := _blocks.get()):
+            _blocks.set(tuple(block for block in blocks if block is not self))
+
+    def raise_if_lost(self, error: BaseException | None) -> None:
+        """Raises `LockLost` after the block, unless the block has raised it or the program is exiting."""
+        if (error is None or isinstance(error, Exception)) and not any(lock._is_own_loss(error) for lock in self.locks):
+            for lock in self.locks:
+                if lock._loss not in (LossReason.RELEASED, LossReason.FORKED):
+                    lock.check()
+
+
+B = TypeVar("B", bound=Block)
+
+
+class Statement:
+    """One execution of a `with` statement."""
+
+    def __init__(self) -> None:
+        self.block: Any = None
+        self.exit: Callable[[], partial[Any] | None] | None = None
+        """A weak reference to the exit method, which Python holds for exactly as long as the statement runs."""
+
+    def has_ended(self) -> bool:
+        """True even if an interrupt, which can arrive before the first line of `__exit__`, prevented the release."""
+        return self.exit is not None and self.exit() is None
+
+
+class exit_per_statement:
+    """Decorates an exit method, which then receives its `Statement`. Python looks it up just before it enters."""
+
+    def __init__(self, method: Callable[..., Any]) -> None:
+        self._method = method
+
+    def __get__(self, scope: object, _owner: object = None) -> Callable[..., Any]:
+        if scope is None:  # `ExitStack` takes the method from the class.
+            return self._method
+        statement = Statement()
+        method = partial(self._method, scope, statement=statement)
+        statement.exit = weakref.ref(method)
+        _next_statement.set(statement)
+        return method
+
+
+class Scope(Generic[B]):
+    """Pairs the entries and exits of a context manager that many threads or tasks may share."""
+
+    def __init__(self) -> None:
+        self._anonymous: dict[B, None] = {}
+        """The open blocks that were entered without a `with` statement, as by `ExitStack`."""
+        self._unmatched_exits: list[None] = []
+
+    def _entering(self) -> Statement:
+        """Returns the statement that is being entered. Its `exit` is None if there is no `with` statement."""
+        statement = _next_statement.get()
+        _next_statement.set(None)
+        method = statement and statement.exit and statement.exit()
+        return statement if statement and method and method.args[0] is self else Statement()
+
+    def _entered(self, statement: Statement, block: B) -> None:
+        statement.block = block
+        if statement.exit is None:
+            self._anonymous[block] = None
+
+    def _exiting(self, statement: Statement | None) -> B | None:
+        """Returns the block that ends, or None if it cannot be identified."""
+        if statement is not None and statement.block is not None:
+            block: B = statement.block
+            return block
+        blocks = list(self._anonymous)
+        candidates = blocks if len(blocks) == 1 else [block for block in blocks if block.owner is _task_or_thread()]
+        if candidates:
+            self._anonymous.pop(candidates[-1], None)
+        elif blocks:
+            self._unmatched_exits.append(None)
+        if self._unmatched_exits:
+            call_soon(self._end_unmatched)
+        return candidates[-1] if candidates else None
+
+    def _end_unmatched(self) -> None:
+        """A guess could release a lock that is in use, so these blocks end when there is an exit for each of them."""
+        exits, blocks = len(self._unmatched_exits), list(self._anonymous)
+        if exits >= len(blocks):
+            del self._unmatched_exits[:exits]
+            for block in blocks:
+                self._anonymous.pop(block, None)
+                block.end()
+
+
+def require_finished(lock: BaseLock, result: T, *, allow_awaitable: bool = False) -> T:
+    """Returns the result of a job or a term, unless the result is work that would run after the release."""
+    is_deferred = (
+        inspect.iscoroutine(result)
+        or inspect.isgenerator(result)
+        or inspect.isasyncgen(result)
+        or (
+            isinstance(result, contextlib.ContextDecorator | contextlib.AsyncContextDecorator)
+            and hasattr(result, "gen")
+        )
+        or (not result.done() if asyncio.isfuture(result) else inspect.isawaitable(result) and not allow_awaitable)
+    )
+    if not is_deferred:
+        return result
+    if inspect.iscoroutine(result):
+        result.close()
+    lock._session.keeps = False  # The work has not run, so another host may try.
+    raise TypeError(
+        f"the work under lock {lock.name!r} returned a {type(result).__name__}, which would run after the release; "
+        "finish it in the work, or use AsyncClient for coroutines"
+    )

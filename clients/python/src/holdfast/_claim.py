@@ -1,0 +1,61 @@
+"""Validates the arguments of an acquire, in the caller's thread."""
+
+import math
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import Self
+
+from ._errors import InvalidRequest
+from ._types import Duration, Json, LockOptions, millis, seconds
+
+_MIN_TTL = 0.001
+"""No setting of the nodes allows a shorter TTL."""
+
+
+@dataclass(frozen=True)
+class Claim:
+    """A request for one or more locks. Durations are seconds, and infinite if they have no limit."""
+
+    names: list[str]
+    """In the order in which every client acquires them."""
+    ttl: float
+    wait: float
+    at_least: float
+    progress: float
+    max_hold: float
+    fields: Json
+
+    @classmethod
+    def parse(cls, names: Iterable[str], default_ttl: float, options: LockOptions) -> Self:
+        if unknown := options.keys() - LockOptions.__annotations__.keys():
+            raise TypeError(f"unknown lock option: {', '.join(sorted(unknown))}")
+        ttl, wait = _positive("ttl", options.get("ttl", default_ttl)), options.get("wait")
+        if ttl < _MIN_TTL:
+            detail = f"ttl is in seconds, and {ttl} is less than a millisecond"
+            raise InvalidRequest({"type": "/problems/invalid-request", "status": 400, "detail": detail})
+        for option, count in ("permits", options.get("permits", 1)), ("take", options.get("take", 1)):
+            if count < 1:  # The API would treat 0 as absent.
+                raise ValueError(f"{option} must be at least 1, got {count}")
+        progress, max_hold = options.get("progress"), options.get("max_hold")
+        fields = {
+            "mode": "shared" if options.get("shared") else "exclusive",
+            "lockDelayMs": millis(seconds("lock_delay", options.get("lock_delay", 0))),
+            **({} if max_hold is None else {"maxHoldMs": millis(_positive("max_hold", max_hold))}),
+            **{key: value for key, value in options.items() if key in ("permits", "take", "value")},
+        }
+        return cls(
+            # JavaScript compares strings by UTF-16 code units.
+            names=sorted(set(names), key=lambda name: str(name).encode("utf-16-be", "surrogatepass")),
+            ttl=ttl,
+            wait=math.inf if wait is None else seconds("wait", wait),
+            at_least=seconds("at_least", options.get("at_least", 0)),
+            progress=math.inf if progress is None else _positive("progress", progress),
+            max_hold=math.inf if max_hold is None else seconds("max_hold", max_hold),
+            fields=fields,
+        )
+
+
+def _positive(name: str, duration: Duration) -> float:
+    if (value := seconds(name, duration)) == 0:
+        raise ValueError(f"{name} must be positive")
+    return value

@@ -1,0 +1,114 @@
+"""One HTTP/1.1 connection, with or without TLS. h11 implements the protocol."""
+
+import _socket
+import asyncio
+import socket
+import ssl
+from collections.abc import Callable
+from typing import Any, NamedTuple, Self, TypeVar, cast
+
+import h11
+
+T = TypeVar("T")
+
+_READ_SIZE = 65536
+
+ERRORS = (OSError, h11.ProtocolError)
+"""The exceptions that mean that a connection has failed."""
+
+
+class Address(NamedTuple):
+    family: int
+    sockaddr: tuple[Any, ...]
+
+
+class Connection:
+    """After an error or a cancellation, the only valid call is `close`."""
+
+    def __init__(self, family: int) -> None:
+        # gevent and eventlet replace `socket.socket`, but not its base class.
+        self._socket = cast(socket.socket, _socket.socket(family, socket.SOCK_STREAM))
+        self._loop = asyncio.get_running_loop()
+        self._http = h11.Connection(h11.CLIENT)
+        self._tls: ssl.SSLObject | None = None
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+
+    @classmethod
+    async def open(cls, address: Address, host: str, context: ssl.SSLContext | None) -> Self:
+        self = cls(address.family)
+        try:
+            self._socket.setblocking(False)
+            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            await self._loop.sock_connect(self._socket, address.sockaddr)
+            if context is not None:
+                self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
+                await self._complete(self._tls.do_handshake)
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    async def request(self, method: str, target: str, headers: list[tuple[str, str]], body: bytes) -> h11.Response:
+        """Sends a request, and returns the head of the response."""
+        events = h11.Request(method=method, target=target, headers=headers), h11.Data(body), h11.EndOfMessage()
+        data = b"".join(self._http.send(event) or b"" for event in events)
+        if self._tls is not None:
+            self._tls.write(data)
+            data = self._outgoing.read()
+        await self._loop.sock_sendall(self._socket, data)
+        while not isinstance(event := await self._next_event(), h11.Response):
+            pass  # An informational response.
+        return event
+
+    async def read(self) -> bytes:
+        """Returns the next chunk of the response's body, or no bytes at its end."""
+        event = await self._next_event()
+        return bytes(event.data) if isinstance(event, h11.Data) else b""
+
+    def reuse(self) -> bool:
+        """Prepares for another request. Returns False if that is not possible."""
+        if self._http.states != {h11.CLIENT: h11.DONE, h11.SERVER: h11.DONE} or self._http.trailing_data[0]:
+            return False
+        try:
+            self._socket.recv(1)  # Either the server has closed the connection, or it has sent unsolicited data.
+        except BlockingIOError:
+            self._http.start_next_cycle()
+            return True
+        except OSError:
+            pass
+        return False
+
+    def close(self) -> None:
+        self._socket.close()
+
+    async def _next_event(self) -> object:
+        while (event := self._http.next_event()) is h11.NEED_DATA:
+            if self._tls is None:
+                data = await self._loop.sock_recv(self._socket, _READ_SIZE)
+            else:
+                data = await self._complete(self._read_tls)
+            if not data and self._http.their_state is h11.SEND_RESPONSE:
+                raise ConnectionError("the connection was closed")
+            self._http.receive_data(data)
+        return event
+
+    def _read_tls(self) -> bytes:
+        assert self._tls is not None
+        try:
+            return self._tls.read(_READ_SIZE)
+        except ssl.SSLEOFError:  # Many servers omit the TLS close alert. h11 detects a truncated response.
+            return b""
+
+    async def _complete(self, operation: Callable[[], T]) -> T:
+        """Exchanges TLS records until an operation succeeds. A successful one leaves its output for the next write."""
+        while True:
+            try:
+                return operation()
+            except ssl.SSLWantReadError:
+                pass
+            if self._outgoing.pending:
+                await self._loop.sock_sendall(self._socket, self._outgoing.read())
+            if data := await self._loop.sock_recv(self._socket, _READ_SIZE):
+                self._incoming.write(data)
+            else:
+                self._incoming.write_eof()

@@ -1,0 +1,221 @@
+"""Implements `Transport` over HTTP: name resolution, credentials, connection reuse and the encoding of messages."""
+
+import asyncio
+import json
+import re
+import socket
+import ssl
+from collections import deque
+from contextlib import nullcontext, suppress
+from functools import lru_cache, partial
+from typing import NamedTuple
+from urllib.parse import quote, urlencode, urlsplit
+
+from ._credential_cache import CredentialCache
+from ._credentials import Credentials, Trust
+from ._host import original
+from ._http import ERRORS, Address, Connection
+from ._runtime import in_thread
+from ._transport import Node, NoResponse, Request, Response
+from ._types import Json, LockEvent
+
+_MAX_IDLE_CONNECTIONS = 32
+_IDLE_TIMEOUT = 30.0
+_MAX_HANDSHAKES = 16
+"""How many connections to one node long polls may open at once. More handshakes would delay the renewals."""
+_MAX_MESSAGE_BYTES = 64 << 20
+
+
+class _Origin(NamedTuple):
+    is_tls: bool
+    host: str
+    port: int
+    authority: str
+    path: str
+
+
+@lru_cache(maxsize=64)
+def _parse_url(url: str) -> _Origin:
+    parts = urlsplit(url)
+    is_tls, host = parts.scheme == "https", parts.hostname or ""
+    authority = parts.netloc if parts.netloc.isascii() else parts.netloc.encode("idna").decode()
+    return _Origin(is_tls, host, parts.port or (443 if is_tls else 80), authority, quote(parts.path, "/%:@!$&'()*+,;="))
+
+
+class _Pool:
+    """The connections to one node that were verified in the same way."""
+
+    def __init__(self, node: Node, trust: Trust) -> None:
+        self.trust = trust
+        self.idle: list[Connection] = []
+        self._node = node
+        self._origin = _parse_url(node.url)
+        self._contexts: list[ssl.SSLContext | None] = [*trust.tls_contexts()] if self._origin.is_tls else [None]
+        self._handshakes = asyncio.Semaphore(_MAX_HANDSHAKES)
+
+    async def take(self, is_long_poll: bool) -> Connection:
+        while self.idle:
+            if (connection := self.idle.pop()).reuse():
+                return connection
+            connection.close()
+        async with self._handshakes if is_long_poll else nullcontext():
+            return await self._connect()
+
+    def clear(self) -> None:
+        while self.idle:
+            self.idle.pop().close()
+
+    async def _connect(self) -> Connection:
+        """Tries each way of verifying the node, starting with the last one that worked."""
+        assert self._node.address is not None
+        errors = []
+        for context in self._contexts:
+            try:
+                connection = await Connection.open(self._node.address, self._origin.host, context)
+            except OSError as error:
+                errors.append(error)
+            else:
+                self._contexts = [context, *(other for other in self._contexts if other is not context)]
+                return connection
+        raise errors[0]
+
+
+class HttpTransport:
+    def __init__(self, credentials: CredentialCache) -> None:
+        self._credentials = credentials
+        self._pools: dict[Node, _Pool] = {}
+        self._used: set[Node] = set()
+        self._sweep_timer: asyncio.TimerHandle | None = None
+        self._is_closed = False
+
+    async def resolve(self, url: str) -> list[Address]:
+        origin = _parse_url(url)
+        lookup = partial(original("socket", "getaddrinfo"), origin.host, origin.port, type=socket.SOCK_STREAM)
+        try:
+            found = await in_thread(lookup)
+        except (OSError, UnicodeError, RuntimeError) as error:  # `RuntimeError` means that no thread can start.
+            raise NoResponse(f"cannot resolve {origin.host}: {error}") from error
+        return list(dict.fromkeys(Address(family, sockaddr) for family, _, _, _, sockaddr in found))
+
+    async def send(self, node: Node, request: Request) -> Response:
+        if not _parse_url(node.url).is_tls:
+            return await self._send(node, request, Credentials())
+        used = await self._credentials.get()
+        try:
+            response = await self._send(node, request, used)
+        except NoResponse:
+            self._credentials.connection_failed()
+            raise
+        if response.status != 401:
+            return response
+        try:
+            current = await self._credentials.reload()
+        except Exception as error:  # The file may be half written. A rejection would end the lease, so retry instead.
+            raise NoResponse(f"the credentials were rejected, and cannot be reloaded: {error}") from error
+        # Resend only once, because the application's function may return a new identity token on every call.
+        return response if current == used else await self._send(node, request, current)
+
+    def reset(self, node: Node) -> None:
+        if node in self._pools:
+            self._pools[node].clear()
+
+    def close(self) -> None:
+        self._is_closed = True
+        for pool in self._pools.values():
+            pool.clear()
+
+    async def _send(self, node: Node, request: Request, credentials: Credentials) -> Response:
+        origin = _parse_url(node.url)
+        target, body, headers = origin.path + request.path, b"", [("Host", origin.authority)]
+        if request.method == "GET":
+            target += "?" + urlencode(request.body, quote_via=quote)
+        else:
+            body = json.dumps(request.body, ensure_ascii=False, separators=(",", ":")).encode()
+            headers += [("Content-Type", "application/json"), ("Content-Length", str(len(body)))]
+        if credentials.key is not None:
+            headers.append(("Authorization", f"Bearer {credentials.key}"))
+        try:
+            pool = self._pool(node, credentials.trust)
+            connection = await pool.take(is_long_poll=request.blocks > 0)
+            try:
+                head = await connection.request(request.method, target, headers, body)
+                fields = dict(head.headers)
+                response = partial(
+                    Response,
+                    head.status_code,
+                    api=_integer(fields.get(b"holdfast-api")),
+                    retry_after=_integer(fields.get(b"retry-after")),
+                )
+                if request.path == "/v1/events" and fields.get(b"content-type", b"").startswith(b"text/event-stream"):
+                    return response({}, events=_ServerSentEvents(connection))
+                content = await _read_json(connection)
+            except BaseException:
+                connection.close()
+                raise
+        except ERRORS as error:
+            raise NoResponse(str(error) or type(error).__name__) from error
+        if self._is_closed or self._pools.get(node) is not pool or len(pool.idle) >= _MAX_IDLE_CONNECTIONS:
+            connection.close()
+        else:
+            pool.idle.append(connection)
+        return response(content)
+
+    def _pool(self, node: Node, trust: Trust) -> _Pool:
+        if node not in self._pools or self._pools[node].trust != trust:
+            self.reset(node)
+            self._pools[node] = _Pool(node, trust)
+        self._used.add(node)
+        if self._sweep_timer is None:
+            self._sweep_timer = asyncio.get_running_loop().call_later(_IDLE_TIMEOUT, self._sweep)
+        return self._pools[node]
+
+    def _sweep(self) -> None:
+        """Drops the pools that were not used since the last sweep, so that a client that is never closed is freed."""
+        for node in self._pools.keys() - self._used:
+            self._pools.pop(node).clear()
+        self._used.clear()
+        self._sweep_timer = asyncio.get_running_loop().call_later(_IDLE_TIMEOUT, self._sweep) if self._pools else None
+
+
+def _integer(header: bytes | None) -> int:
+    return int(header) if header and header.isdigit() and len(header) < 10 else 0
+
+
+async def _read_json(connection: Connection) -> Json:
+    """Returns an empty object for a body that is not a JSON object, such as the error page of a proxy."""
+    content = bytearray()
+    while chunk := await connection.read():
+        content += chunk
+        if len(content) > _MAX_MESSAGE_BYTES:
+            raise ConnectionError("the response is too large")
+    with suppress(ValueError):
+        if content and isinstance(body := json.loads(content), dict):
+            return body
+    return {}
+
+
+class _ServerSentEvents:
+    """Reads from the socket only on demand, so a slow consumer makes the node buffer, and not the client."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._messages: deque[bytes] = deque()
+        self._rest = b""
+
+    async def read(self) -> LockEvent:
+        try:
+            while True:
+                while self._messages:
+                    lines = (line.decode().partition(":") for line in self._messages.popleft().splitlines())
+                    fields = {name: value.removeprefix(" ") for name, _, value in lines}
+                    if fields.keys() >= {"id", "event", "data"}:
+                        return LockEvent(fields["id"], fields["event"], json.loads(fields["data"]))
+                if len(self._rest) > _MAX_MESSAGE_BYTES or not (chunk := await self._connection.read()):
+                    raise NoResponse("the event stream has ended")
+                *messages, self._rest = re.split(rb"\r?\n\r?\n", self._rest + chunk)
+                self._messages.extend(messages)
+        except (*ERRORS, ValueError) as error:
+            raise NoResponse(str(error)) from error
+
+    def close(self) -> None:
+        self._connection.close()

@@ -1,0 +1,103 @@
+"""The part of a lock that the blocking API and the asyncio API share. None of its methods waits for the cluster."""
+
+import os
+from collections.abc import Callable
+from functools import partial
+
+from ._errors import LockLost
+from ._runtime import call_soon
+from ._session import Session
+from ._types import LossReason, Notice
+
+
+class BaseLock:
+    """A lock that was granted. It is renewed in the background until it is released or lost."""
+
+    def __init__(self, session: Session, cluster: object) -> None:
+        self._session = session
+        self._cluster = cluster
+        self._pid = os.getpid()
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.name!r} token={self.token} {self._loss or 'held'}>"
+
+    @property
+    def name(self) -> str:
+        return self._session.name
+
+    @property
+    def token(self) -> int:
+        """The fencing token. Send it with every write, so that the resource can reject an earlier holder."""
+        return self._session.token
+
+    @property
+    def held(self) -> bool:
+        return self._loss is None
+
+    @property
+    def remaining(self) -> float:
+        """Seconds until the lock is lost, if no further renewal succeeds."""
+        return self._session.remaining if self.held else 0
+
+    @property
+    def notice(self) -> Notice | None:
+        """The revocation notice, if one has arrived. The holder should finish its step and release the lock."""
+        return self._session.noticed.value
+
+    def check(self) -> None:
+        """Raises `LockLost` unless the lock is held. It only reads the clock, so call it before every step."""
+        if (reason := self._loss) is not None:
+            raise LockLost(self.name, self.token, reason)
+
+    def beat(self) -> None:
+        """Reports that the work has made progress. See the `progress` option."""
+        self._session.beat()
+
+    def on_lost(self, callback: Callable[[LockLost], object]) -> None:
+        """Calls `callback` once when the lock is lost, or now if it is lost already. A release is not a loss."""
+        dispatch = self._dispatcher()
+
+        def notify() -> None:
+            if (reason := self._loss) is not None and reason is not LossReason.RELEASED:
+                dispatch(partial(callback, LockLost(self.name, self.token, reason)))
+
+        if self.held:
+            self._when_stopped(notify)
+        else:
+            notify()
+
+    def on_notice(self, callback: Callable[[Notice], object]) -> None:
+        """Calls `callback` once when a revocation notice arrives, or now if one has arrived already."""
+        dispatch = self._dispatcher()
+        self._session.noticed.subscribe(lambda: self.notice and dispatch(partial(callback, self.notice)))
+
+    def _dispatcher(self) -> Callable[[Callable[[], object]], object]:
+        """Returns a function that runs an application callback outside the I/O loop."""
+        raise NotImplementedError
+
+    def _when_stopped(self, callback: Callable[[], object]) -> None:
+        self._session.stopped.subscribe(callback)
+
+    @property
+    def _loss(self) -> LossReason | None:
+        return self._session.loss if os.getpid() == self._pid else LossReason.FORKED
+
+    @property
+    def _is_releasing(self) -> bool:
+        return os.getpid() == self._pid and self._session.ended.value is None
+
+    def _release(self) -> None:
+        """Starts the release. If the caller is interrupted halfway, the renewer completes it."""
+        if os.getpid() == self._pid:
+            self._session.lose(LossReason.RELEASED)
+            call_soon(self._session.end)
+
+    def _release_now(self) -> None:
+        self._session.keeps = False
+        self._release()
+
+    def _is_own_loss(self, error: BaseException | None) -> bool:
+        return isinstance(error, LockLost) and (error.name, error.token) == (self.name, self.token)
+
+    def _should_campaign_again(self, error: LockLost) -> bool:
+        return self._is_own_loss(error) and error.reason is not LossReason.RELEASED

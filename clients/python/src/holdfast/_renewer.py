@@ -1,0 +1,138 @@
+"""Renews all sessions of a client, and notifies their holders of a loss.
+
+When one session is due, the request also takes the sessions that are halfway to being due. Their renewals thereby
+converge, and any number of locks with one TTL costs one request per period and batch.
+"""
+
+import asyncio
+import math
+
+from ._errors import Rejected, SessionExpired, Unauthenticated, rejection
+from ._failover import RENEW, RENEW_MANY, Nodes, is_transient
+from ._runtime import now, spawn, warn
+from ._session import Session
+from ._transport import Request
+from ._types import LossReason
+
+_TICK = 0.25
+"""The longest sleep. The operating system does not count a suspend toward a timeout, but the lease clock does."""
+_MAX_BATCH = 1000
+_FIRST_API_WITH_BATCHES = 4
+
+
+class _NothingToRenew(Exception):
+    pass
+
+
+class Renewer:
+    def __init__(self, nodes: Nodes) -> None:
+        self.sessions: dict[Session, None] = {}
+        """The sessions that the cluster may still have, in order of creation."""
+        self._nodes = nodes
+        self._renewing: set[Session] = set()
+        self._batch_size = _MAX_BATCH
+        self._scan_at = math.inf
+        self._timer: asyncio.TimerHandle | None = None
+
+    def add(self, session: Session) -> None:
+        self.sessions[session] = None
+        session.ended.subscribe(lambda: self.sessions.pop(session, None))
+        self.scan_by(session.renew_at)
+
+    def scan_by(self, when: float) -> None:
+        """Ensures that the sessions are examined at the given time or earlier."""
+        self._scan_at = min(self._scan_at, when)
+        wake_at = min(self._scan_at, now() + _TICK)
+        if self._timer is None or wake_at < self._timer.when():
+            if self._timer is not None:
+                self._timer.cancel()
+            self._timer = asyncio.get_running_loop().call_at(wake_at, self._tick)
+
+    async def renew(self, sessions: list[Session]) -> None:
+        """Renews the sessions. Returns when each has a result or no longer needs one."""
+        size = self._batch_size if self._nodes.api >= _FIRST_API_WITH_BATCHES else 1
+        await asyncio.gather(*(self._renew_batch(sessions[i : i + size]) for i in range(0, len(sessions), size)))
+
+    def _tick(self) -> None:
+        self._timer = None
+        if now() + 0.001 >= self._scan_at:
+            self._scan_at = self._scan()
+        if self.sessions:
+            self.scan_by(self._scan_at)
+
+    def _scan(self) -> float:
+        """Starts the renewals that are due, and reports losses. Returns the time of the next scan."""
+        time = now()
+        scan_at, is_due, candidates = math.inf, False, []
+        for session in list(self.sessions):
+            if session.needs_end:
+                session.end()
+            elif (loss := session.loss) is not None:
+                session.stop(loss)
+                if time < session.expires_at:
+                    scan_at = min(scan_at, session.expires_at)
+                else:
+                    del self.sessions[session]
+            elif session in self._renewing:
+                scan_at = min(scan_at, session.deadline)
+            elif session.is_stalled:
+                scan_at = min(scan_at, session.deadline, time + _TICK)
+            else:
+                scan_at = min(scan_at, session.deadline, session.renew_at)
+                is_due = is_due or session.renew_at <= time + 0.001
+                if session.renew_at - session.ttl / 6 <= time:
+                    candidates.append(session)
+        if is_due:
+            if self._nodes.api < _FIRST_API_WITH_BATCHES:  # Single renewals stay spread out.
+                candidates = [session for session in candidates if session.renew_at <= time + _TICK]
+            self._renewing.update(candidates)
+            spawn(self.renew(candidates))
+        return scan_at
+
+    async def _renew_batch(self, batch: list[Session]) -> None:
+        try:
+            await self._send(batch)
+        except _NothingToRenew:
+            pass
+        except Rejected as error:
+            if len(batch) == 1 or isinstance(error, Unauthenticated):
+                for session in batch:
+                    _rejected(session, error)
+            elif error.problem["status"] == 413:
+                self._batch_size = len(batch) // 2
+                await self.renew(batch)
+            else:  # The node or a proxy does not have the route.
+                await asyncio.gather(*(self._renew_batch([session]) for session in batch))
+        finally:
+            self._renewing.difference_update(batch)
+            self.scan_by(min(min(session.renew_at, session.deadline) for session in batch))
+
+    async def _send(self, batch: list[Session]) -> None:
+        by_id = {session.id: session for session in batch}
+
+        def request() -> Request:
+            items = [{"session": session.id} for session in batch if not (session.loss or session.is_stalled)]
+            if not items:
+                raise _NothingToRenew
+            if len(batch) == 1:
+                return Request(RENEW, items[0])
+            return Request(RENEW_MANY, {"sessions": items}, expect="results")
+
+        reply = await self._nodes.call(request, min(session.ttl for session in batch))
+        if len(batch) == 1:
+            return batch[0].renewed(reply.sent_at, reply.body)
+        for item, result in zip(reply.request.body["sessions"], reply.body["results"], strict=True):
+            session = by_id[item["session"]]
+            if "type" not in result:
+                session.renewed(reply.sent_at, result)
+            elif not is_transient(result["status"]):
+                _rejected(session, rejection(result))
+        return None
+
+
+def _rejected(session: Session, error: Rejected) -> None:
+    if isinstance(error, SessionExpired | Unauthenticated):
+        session.stop(LossReason.SESSION_ENDED)
+    else:  # The session may still exist, so the lease stays valid.
+        session.renew_at = now() + min(1, session.ttl / 10)
+        warn("cannot renew lock %r: %s", session.name, error)
