@@ -18,7 +18,7 @@ import { adapters, exec, findPython, goPackage, missingGo, missingPython, python
 
 const { only } = optionsOf("npm run check -- clients [--only TEXT]", { options: { only: { type: "string" } } }).values
 
-const modules = ["httpx", "pytest", "ruff", "mypy", "flit_core", "pip"]
+const modules = ["h11", "pytest", "ruff", "mypy", "flit_core", "pip"]
 const missing = [...missingPython(...modules), ...missingGo()]
 if (missing.length > 0) {
   console.log(`This check needs ${missing.join(", and ")}. PYTHON selects the interpreter.`)
