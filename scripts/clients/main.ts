@@ -1,7 +1,8 @@
 /**
  * `npm run check -- clients`: checks the Python and Go packages. It runs their linters and unit tests, the
  * conformance suite for all three languages, and the README programs from installed packages. `--only TEXT` runs only
- * the conformance scenarios whose titles contain the text. Without the tools, it exits with 77.
+ * the conformance scenarios whose titles contain the text, and `--only applications` runs only the Python
+ * applications. Without the tools, which requirements.txt lists for Python, it exits with 77.
  */
 import { Cause, Console, Effect, Fiber, type Scope } from "effect"
 import assert from "node:assert/strict"
@@ -10,11 +11,21 @@ import * as Cluster from "../../test/conformance/Cluster.ts"
 import * as Suite from "../../test/conformance/Suite.ts"
 import { optionsOf } from "../CommandLine.ts"
 import { apiListers, checkClientsSurface } from "../surface/clients.ts"
+import { applicationSupport, checkApplications, missingForApplications } from "./applications.ts"
 import * as Controllers from "./controllers.ts"
 import { compete, install } from "./installed.ts"
 import { checkSamples } from "./samples.ts"
 import { subjects } from "./subjects.ts"
-import { adapters, exec, findPython, goPackage, missingGo, missingPython, pythonPackage } from "./tools.ts"
+import {
+  adapters,
+  exec,
+  findPython,
+  goPackage,
+  missingGo,
+  missingPython,
+  oldestPython,
+  pythonPackage
+} from "./tools.ts"
 
 const { only } = optionsOf("npm run check -- clients [--only TEXT]", { options: { only: { type: "string" } } }).values
 
@@ -37,12 +48,15 @@ const step = (title: string, work: Effect.Effect<unknown, never, Scope.Scope>) =
 const inPython = (...args: ReadonlyArray<string>) => exec(pythonPackage, ["nice", python, "-m", ...args])
 const inGo = (...args: ReadonlyArray<string>) => exec(goPackage, ["nice", ...args])
 const pythonSources = ["src", "tests", join(adapters, "python"), apiListers]
-const ruff = ["--config", "pyproject.toml", ...pythonSources]
+const ruff = ["--config", "pyproject.toml", ...pythonSources, applicationSupport]
 
 const pythonChecks = Effect.all([
   step("ruff", Effect.andThen(inPython("ruff", "check", ...ruff), inPython("ruff", "format", "--check", ...ruff))),
   step("mypy --strict", inPython("mypy", ...pythonSources)),
-  step("pytest", inPython("pytest", "--quiet"))
+  step("pytest", inPython("pytest", "--quiet")),
+  ...oldestPython() === undefined
+    ? []
+    : [step("pytest on Python 3.11", exec(pythonPackage, ["nice", oldestPython()!, "-m", "pytest", "--quiet"]))]
 ])
 
 const goChecks = Effect.all([
@@ -60,8 +74,16 @@ const goChecks = Effect.all([
   step("the sample files wait for an unresponsive node only once", checkSamples(python))
 ])
 
+const applications = (cluster: Cluster.Cluster) => {
+  const needs = missingForApplications().join(", and ")
+  return needs === ""
+    ? step("FastAPI, Django and Celery keep their locks while the leader is killed", checkApplications(python, cluster))
+    : Effect.as(Console.log(`skip   the Python applications need ${needs}`), true)
+}
+
 const clusterChecks = Effect.gen(function*() {
   const cluster = yield* Cluster.make
+  if (only === "applications") return [yield* applications(cluster)]
   if (only !== undefined) return [yield* Suite.run(cluster, subjects, only)]
   const installing = yield* Effect.forkScoped(install(python, cluster))
   const [tooOld] = missingGo(26)
@@ -70,15 +92,16 @@ const clusterChecks = Effect.gen(function*() {
   yield* cluster.restart
   const title = "the installed README programs and holdfast run exclude each other while the leader is killed"
   const competes = yield* step(title, Effect.flatMap(Fiber.join(installing), (path) => compete(path, cluster)))
+  const survive = yield* applications(cluster)
   if (controller === null) {
     yield* Console.log(`skip   the Kubernetes adapter needs ${tooOld}`)
-    return [conforms, competes]
+    return [conforms, competes, survive]
   }
   const elects = yield* step(
     "the Kubernetes adapter passes go vet and its tests, and two managers take turns while the leader is killed",
     Effect.flatMap(Fiber.join(controller), (path) => Controllers.elect(path, cluster))
   )
-  return [conforms, competes, elects]
+  return [conforms, competes, survive, elects]
 })
 
 const checks = only === undefined ? [clusterChecks, pythonChecks, goChecks] : [clusterChecks]

@@ -23,8 +23,8 @@ const pending = [
 
 export const subjects: ReadonlyArray<Subject> = [
   { name: "TypeScript", program: Effect.succeed(typescriptAdapter), pending },
-  { name: "Python", program: pythonAdapter("threads"), pending },
-  { name: "asyncio", program: pythonAdapter("tasks"), pending },
+  { name: "Python", program: pythonAdapter("threads") },
+  { name: "asyncio", program: pythonAdapter("tasks") },
   { name: "Go", program: goAdapter() },
   {
     name: "Python that outlives its lease",

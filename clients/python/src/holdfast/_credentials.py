@@ -37,7 +37,6 @@ class Trust:
     ca: str | None = SYSTEM_CA
     """Certificates in PEM, `SYSTEM_CA`, or None if no CA is trusted."""
 
-    @functools.lru_cache(maxsize=4)  # noqa: B019 (Loading the system trust store is slow.)
     def tls_contexts(self) -> list[ssl.SSLContext]:
         contexts = [_pinned_context(pin) for pin in self.pins]
         if self.ca is not None:

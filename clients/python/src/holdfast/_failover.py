@@ -31,7 +31,7 @@ _SILENCE = 1.0
 _AVOID_SLOW_NODE = 10.0
 _FIRST_BACKOFF, _MAX_BACKOFF = 0.05, 1.0
 _MAX_ATTEMPTS_IN_FLIGHT = 6
-_MAX_CALLS_PER_ROUTE = 16
+_MAX_CALLS_PER_ROUTE = 64
 _WARN_AFTER = 3.0
 
 
@@ -135,7 +135,9 @@ class _Call:
         self._paused_until = -math.inf
         self._failures: Counter[Node] = Counter()
         self._errors: dict[Node, str] = {}
-        self._overloaded: Json | None = None
+        self._overloaded: Json = {}
+        self._overloaded_until = -math.inf
+        """Until this time, the last 429 explains a failure better than the silence of another node."""
         self._warn_at = math.inf
         self._timer: asyncio.TimerHandle | None = None
         self._unsubscribe: Callable[[], object] = lambda: None
@@ -157,7 +159,7 @@ class _Call:
                 task.cancel()
 
     def error(self) -> HoldfastError:
-        if self._overloaded is not None:
+        if now() < self._overloaded_until:
             return Overloaded(self._overloaded)
         if self._latest is None and now() - self._nodes.replied_at < _SILENCE:
             return Overloaded({"type": "/problems/overloaded", "detail": "this client has too many requests queued"})
@@ -241,11 +243,9 @@ class _Call:
             delay = min(response.retry_after, self._max_delay) if is_renewal else response.retry_after
             delay *= random.uniform(1, 1.2)
             if response.body.get("type") == "/problems/overloaded":
-                self._overloaded = response.body
+                self._overloaded, self._overloaded_until = response.body, now() + delay + REQUEST_TIMEOUT / 2
                 if not is_renewal:  # The limits of an account apply at every node.
                     self._paused_until = now() + delay
-            elif response.status == 503:
-                self._overloaded = None
             self._failed(attempt, f"{response.status} {response.body.get('detail', 'not a Holdfast response')}", delay)
 
     def _failed(self, attempt: _Attempt, error: str, retry_after: float = 0) -> None:
@@ -262,7 +262,7 @@ class _Call:
         self._errors[node] = error
         self._nodes.directory.refresh(node.url, MAX_AGE_AFTER_FAILURE)
         self._warn_at = min(self._warn_at, now() + _WARN_AFTER)
-        if now() >= self._warn_at and not self._nodes.has_warned:
+        if now() >= max(self._warn_at, self._nodes.replied_at + _WARN_AFTER) and not self._nodes.has_warned:
             self._nodes.has_warned = True
             warn("%s; still trying", self.error())
 

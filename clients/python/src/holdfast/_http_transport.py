@@ -1,6 +1,7 @@
 """Implements `Transport` over HTTP: name resolution, credentials, connection reuse and the encoding of messages."""
 
 import asyncio
+import ipaddress
 import json
 import re
 import socket
@@ -19,7 +20,7 @@ from ._runtime import in_thread
 from ._transport import Node, NoResponse, Request, Response
 from ._types import Json, LockEvent
 
-_MAX_IDLE_CONNECTIONS = 32
+_MAX_IDLE_CONNECTIONS = 64
 _IDLE_TIMEOUT = 30.0
 _MAX_HANDSHAKES = 16
 """How many connections to one node long polls may open at once. More handshakes would delay the renewals."""
@@ -43,14 +44,13 @@ def _parse_url(url: str) -> _Origin:
 
 
 class _Pool:
-    """The connections to one node that were verified in the same way."""
+    """The connections to one node."""
 
-    def __init__(self, node: Node, trust: Trust) -> None:
-        self.trust = trust
+    def __init__(self, node: Node, contexts: list[ssl.SSLContext | None]) -> None:
         self.idle: list[Connection] = []
         self._node = node
         self._origin = _parse_url(node.url)
-        self._contexts: list[ssl.SSLContext | None] = [*trust.tls_contexts()] if self._origin.is_tls else [None]
+        self._contexts = contexts
         self._handshakes = asyncio.Semaphore(_MAX_HANDSHAKES)
 
     async def take(self, is_long_poll: bool) -> Connection:
@@ -85,6 +85,8 @@ class HttpTransport:
         self._credentials = credentials
         self._pools: dict[Node, _Pool] = {}
         self._used: set[Node] = set()
+        self._trust: Trust | None = None
+        self._contexts: list[ssl.SSLContext] = []
         self._sweep_timer: asyncio.TimerHandle | None = None
         self._is_closed = False
 
@@ -92,7 +94,7 @@ class HttpTransport:
         origin = _parse_url(url)
         lookup = partial(original("socket", "getaddrinfo"), origin.host, origin.port, type=socket.SOCK_STREAM)
         try:
-            found = await in_thread(lookup)
+            found = lookup() if _is_ip_address(origin.host) else await in_thread(lookup)
         except (OSError, UnicodeError, RuntimeError) as error:  # `RuntimeError` means that no thread can start.
             raise NoResponse(f"cannot resolve {origin.host}: {error}") from error
         return list(dict.fromkeys(Address(family, sockaddr) for family, _, _, _, sockaddr in found))
@@ -161,9 +163,13 @@ class HttpTransport:
         return response(content)
 
     def _pool(self, node: Node, trust: Trust) -> _Pool:
-        if node not in self._pools or self._pools[node].trust != trust:
-            self.reset(node)
-            self._pools[node] = _Pool(node, trust)
+        is_tls = _parse_url(node.url).is_tls
+        if is_tls and trust != self._trust:  # New credentials must not use a connection that the old ones verified.
+            self._trust, self._contexts = trust, trust.tls_contexts()
+            while self._pools:
+                self._pools.popitem()[1].clear()
+        if node not in self._pools:
+            self._pools[node] = _Pool(node, [*self._contexts] if is_tls else [None])
         self._used.add(node)
         if self._sweep_timer is None:
             self._sweep_timer = asyncio.get_running_loop().call_later(_IDLE_TIMEOUT, self._sweep)
@@ -175,6 +181,14 @@ class HttpTransport:
             self._pools.pop(node).clear()
         self._used.clear()
         self._sweep_timer = asyncio.get_running_loop().call_later(_IDLE_TIMEOUT, self._sweep) if self._pools else None
+
+
+def _is_ip_address(host: str) -> bool:
+    try:
+        ipaddress.ip_address(host)
+    except ValueError:
+        return False
+    return True
 
 
 def _integer(header: bytes | None) -> int:

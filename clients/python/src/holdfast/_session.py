@@ -100,8 +100,8 @@ class Session:
         self.token = int(reply.body["token"])
         self.keep_until = self._clock() + at_least
         self._beat_at, self._progress = self._clock(), progress
-        if (left := reply.body.get("holdEndsInMs")) is not None:
-            lost_at = reply.sent_at + left / 1000 - max_hold * (1 - _LOST_AFTER)
+        if max_hold != math.inf:
+            lost_at = reply.sent_at + reply.body["holdEndsInMs"] / 1000 - max_hold * (1 - _LOST_AFTER)
             self._limit = min(self._limit, (lost_at, LossReason.MAX_HOLD))
 
     def renewed(self, sent_at: float, result: Json) -> None:
