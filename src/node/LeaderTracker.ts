@@ -38,16 +38,11 @@ export class LeaderTracker {
   observe(before: RaftState, after: RaftState): boolean {
     if (after.role === before.role && this.#leaderlessSince === null) return false
     const leader = leaderOf(after)
-    if (leader === null) this.markLeaderless()
+    if (leader === null) this.#leaderlessSince ??= this.#now()
     else this.#leaderlessSince = null
     const hasChanged = leader !== leaderOf(before) || before.term !== after.term
     if (hasChanged) this.#changedAt = this.#now()
     return hasChanged && leader !== null && leader !== after.self
-  }
-
-  /** Records that there is no usable leader. A full disk is treated the same way, so that waiting requests time out. */
-  markLeaderless(): void {
-    this.#leaderlessSince ??= this.#now()
   }
 
   /** Records the commit index that the leader of `term` has announced. */

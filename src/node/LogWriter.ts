@@ -1,27 +1,41 @@
 /**
- * Writes Raft state changes to the log store, and syncs them either immediately or in the background.
+ * The fiber that writes the batches of the write queue to the stores, and sends the messages that waited for them. The
+ * fiber outlives every role, so that a failure is always reported.
  *
- * While the disk is full, the main loop blocks here and the node acknowledges nothing. Any other failure stops the
- * node, because a failed fsync must not be retried.
+ * While the disk is full, the write is retried. Any other failure stops the node, because a failed sync must not be
+ * retried. A slow disk never stops the node.
  */
 import { Effect, Queue } from "effect"
 import type { Event } from "../raft/Event.ts"
-import type { LogStore, LogStoreError, LogWrite } from "../storage/LogStore.ts"
+import { hardStateOf, type RaftState } from "../raft/RaftState.ts"
+import type { LogStore, LogStoreError } from "../storage/LogStore.ts"
+import type { SnapshotStoreError } from "../storage/SnapshotStore.ts"
 import type { Environment } from "./Environment.ts"
-import type { LeaderTracker } from "./LeaderTracker.ts"
+import type { Outbox } from "./peers/Outbox.ts"
+import type { SnapshotFetcher } from "./snapshots/SnapshotFetcher.ts"
+import type { ElectionTimer } from "./time/ElectionTimer.ts"
+import type { Batch, WriteQueue } from "./WriteQueue.ts"
 
 interface Dependencies {
+  readonly electionTimer: Pick<ElectionTimer, "reset">
   readonly env: Environment
-  readonly inbox: Queue.Enqueue<Event, LogStoreError>
-  readonly leaderTracker: Pick<LeaderTracker, "markLeaderless">
-  readonly logStore: LogStore["Service"]
+  readonly inbox: Queue.Enqueue<Event>
+  readonly logStore: Pick<LogStore["Service"], "write">
+  readonly outbox: Pick<Outbox, "flush" | "post">
+  readonly snapshotFetcher: Pick<SnapshotFetcher, "persist" | "release">
+  readonly state: () => RaftState
+  readonly writes: WriteQueue
 }
+
+export type StoreError = LogStoreError | SnapshotStoreError
 
 export class LogWriter {
   readonly #deps: Dependencies
-  #stallReason: string | null = null
-  #syncsInFlight = 0
-  readonly #recentMillis: Array<number> = []
+  /** The durations of the last three writes. Their median ignores a single outlier. */
+  readonly #recentMillis = [0, 0, 0]
+  #count = 0
+  #resume: ((effect: Effect.Effect<void>) => void) | null = null
+  readonly #nextBatch = Effect.callback<void>((resume) => void (this.#resume = resume))
 
   constructor(deps: Dependencies) {
     this.#deps = deps
@@ -29,96 +43,91 @@ export class LogWriter {
 
   /** Why log writes are suspended; null during normal operation. */
   get stallReason(): string | null {
-    return this.#stallReason
+    return this.#deps.writes.fullReason
   }
 
   /** How long a write takes to become durable: the typical recent time, or longer while a write is overdue. */
   get syncMillis(): number {
-    return this.#recentMillis.toSorted((a, b) => a - b)[(this.#recentMillis.length - 1) >> 1] ?? 0
+    return Math.max(this.#recentMillis.toSorted((a, b) => a - b)[1]!, this.#deps.writes.writingMillis)
   }
 
-  get canSyncLater(): boolean {
-    return this.#syncsInFlight < syncsInFlightMax
+  /** Starts the next batch immediately, if the fiber is idle. */
+  wake(): void {
+    const resume = this.#resume
+    if (resume === null || !this.#deps.writes.canStart) return
+    this.#resume = null
+    resume(Effect.void)
   }
 
-  /** Writes to the log store and waits until the write is durable. */
-  write(write: LogWrite): Effect.Effect<void, LogStoreError> {
-    return Effect.suspend(() => {
-      const startedAt = this.#deps.env.now()
-      return Effect.matchEffect(this.#deps.logStore.write(write), {
-        onSuccess: () => {
-          this.#measure(write, startedAt)
-          return this.#stallReason === null ? Effect.void : this.#resume()
-        },
-        onFailure: (error) => error.reason === "full" ? this.#retryWhenFull(write, error) : Effect.fail(error)
-      })
+  /** Writes batches until a store fails. */
+  run(): Effect.Effect<never, StoreError> {
+    const { snapshotFetcher, writes } = this.#deps
+    return Effect.gen({ self: this }, function*() {
+      while (true) {
+        while (!writes.canStart) yield* this.#isSlow() ? this.#nextBatchOrProbe() : this.#nextBatch
+        const batch = writes.start()
+        if (batch.install !== null) yield* snapshotFetcher.persist(batch.install)
+        yield* this.#write(batch)
+        this.#measure(batch)
+        if (batch.install !== null) snapshotFetcher.release()
+        yield* this.#release()
+      }
     })
   }
 
-  /**
-   * Writes to the log store and, if the store supports it, syncs in the background. Returns true if the sync runs in
-   * the background; `Persisted` is then enqueued when the sync completes.
-   */
-  writeAndSyncLater(write: LogWrite): Effect.Effect<boolean, LogStoreError> {
-    return Effect.suspend(() => {
-      const startedAt = this.#deps.env.now()
-      return Effect.matchEffect(this.#deps.logStore.begin(write), {
-        onSuccess: (sync) => {
-          if (sync !== null) return Effect.as(this.#forkSync(write, sync, startedAt), true)
-          this.#measure(write, startedAt)
-          return Effect.succeed(false)
-        },
-        onFailure: (error) =>
-          error.reason === "full" ? Effect.as(this.#retryWhenFull(write, error), false) : Effect.fail(error)
-      })
-    })
+  #isSlow(): boolean {
+    return Math.max(...this.#recentMillis) >= slowMillis
   }
 
-  #forkSync(write: LogWrite, sync: Effect.Effect<void, LogStoreError>, startedAt: number): Effect.Effect<void> {
-    const { env, inbox } = this.#deps
-    const { index, term } = write.entries.at(-1)!
-    this.#syncsInFlight += 1
-    const reported = sync.pipe(
-      Effect.onExit(() => Effect.sync(() => void (this.#syncsInFlight -= 1))),
-      Effect.matchEffect({
-        onSuccess: () => {
-          this.#measure(write, startedAt)
-          return Queue.offer(inbox, { _tag: "Persisted", term, index })
-        },
-        onFailure: (error) => Queue.fail(inbox, error)
-      })
+  /** An idle cluster writes nothing, so without a probe, a disk that has recovered would be reported as slow. */
+  #nextBatchOrProbe(): Effect.Effect<void> {
+    const { state, writes } = this.#deps
+    const probe = Effect.sync(() => {
+      this.#resume = null
+      writes.probe(hardStateOf(state()))
+    })
+    return Effect.timeoutOrElse(this.#nextBatch, { duration: probeMillis, orElse: () => probe })
+  }
+
+  #write(batch: Batch): Effect.Effect<void, LogStoreError> {
+    return this.#deps.logStore.write(batch).pipe(
+      Effect.catch((error) => error.reason === "full" ? this.#retryWhenFull(batch, error) : Effect.fail(error))
     )
-    // The fiber outlives the current role, so a failure is always reported.
-    return env.fibers.run(`sync ${term}/${index}`, reported)
   }
 
-  #measure({ entries }: LogWrite, startedAt: number): void {
-    const { metrics, now, traces } = this.#deps.env
-    const millis = now() - startedAt
-    if (this.#recentMillis.push(millis) > 5) this.#recentMillis.shift()
-    metrics.appendSeconds.observe(millis / 1000)
-    traces?.persisted(entries, millis)
+  #retryWhenFull(batch: Batch, { message: reason }: LogStoreError): Effect.Effect<void, LogStoreError> {
+    const { logStore, writes } = this.#deps
+    return Effect.gen(function*() {
+      writes.fullReason = reason
+      yield* Effect.annotateLogs(Effect.logError("the disk is full; writes are suspended"), { reason })
+      const attempt = Effect.andThen(Effect.sleep(retryMillis), () => logStore.write(batch))
+      yield* Effect.retry(attempt, { while: (error) => error.reason === "full" })
+      writes.fullReason = null
+      yield* Effect.logInfo("disk space is available again; writes have resumed")
+    })
   }
 
-  #retryWhenFull(write: LogWrite, { message }: LogStoreError): Effect.Effect<void, LogStoreError> {
-    return this.#stall(message).pipe(Effect.andThen(Effect.sleep("500 millis")), Effect.andThen(this.write(write)))
+  #measure({ entries }: Batch): void {
+    const { env: { metrics, traces }, writes: { writingMillis } } = this.#deps
+    this.#recentMillis[this.#count++ % this.#recentMillis.length] = writingMillis
+    metrics.appendSeconds.observe(writingMillis / 1000)
+    traces?.persisted(entries, writingMillis)
   }
 
-  #stall(reason: string): Effect.Effect<void> {
-    if (this.#stallReason !== null) return Effect.void
-    this.#stallReason = reason
-    this.#deps.leaderTracker.markLeaderless()
-    return Effect.annotateLogs(Effect.logError("the disk is full; writes are suspended"), { reason })
-  }
-
-  #resume(): Effect.Effect<void> {
-    this.#stallReason = null
-    return Effect.logInfo("disk space is available again; writes have resumed")
+  #release(): Effect.Effect<unknown> {
+    const { electionTimer, inbox, outbox, state, writes } = this.#deps
+    const { messages, persisted, restartsTimer } = writes.finish()
+    if (restartsTimer) {
+      electionTimer.reset(state(), { _tag: "ArmElectionTimer", arming: state().arming, after: "timeout" })
+    }
+    for (const { message, to } of messages) outbox.post(to, { _tag: "Raft", message })
+    const sent = messages.length === 0 ? Effect.void : outbox.flush()
+    if (persisted === null || Queue.offerUnsafe(inbox, persisted)) return sent
+    return Effect.andThen(sent, Queue.offer(inbox, persisted))
   }
 }
 
-/**
- * The limit on unfinished background syncs. If the leader's disk hangs, the leader soon reaches this limit and blocks,
- * and another node takes over.
- */
-const syncsInFlightMax = 8
+const retryMillis = 500
+
+/** After a write of `slowMillis` or more, an idle disk is measured again every `probeMillis`. */
+const [slowMillis, probeMillis] = [50, 1_000]

@@ -30,6 +30,7 @@ import { SnapshotFetcher } from "./snapshots/SnapshotFetcher.ts"
 import { SnapshotSender } from "./snapshots/SnapshotSender.ts"
 import { Snapshotter } from "./snapshots/Snapshotter.ts"
 import { ElectionTimer } from "./time/ElectionTimer.ts"
+import { WriteQueue } from "./WriteQueue.ts"
 
 export interface ReplicaOptions {
   readonly env: Environment
@@ -57,6 +58,7 @@ export interface Replica extends ReplicaOptions {
   readonly electionTimer: ElectionTimer
   readonly leaderTracker: LeaderTracker
   readonly proposer: Proposer
+  readonly writes: WriteQueue
   readonly logWriter: LogWriter
   readonly applier: Applier
 
@@ -91,6 +93,9 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const administration = new Administration({ env, healthExchange, inbox, outbox, peers, proposer })
   const snapshotter = new Snapshotter({ applier, env, inbox, lockStore, snapshotStore, state })
   const snapshotSender = new SnapshotSender({ env, inbox, outbox, snapshotStore, snapshotter })
+  const snapshotFetcher = new SnapshotFetcher({ env, inbox, lockStore, outbox, snapshotStore })
+  const electionTimer = new ElectionTimer(env, initial.arming, health)
+  const writes = new WriteQueue(env, staleStores)
   const maintained = { administration, dialedPeers, outbox, peers, snapshotSender, snapshotter, staleStores }
   const replica: Replica = {
     ...options,
@@ -100,16 +105,17 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     admission,
     healthExchange,
     health,
-    electionTimer: new ElectionTimer(env, initial.arming, health),
+    electionTimer,
     leaderTracker,
     proposer,
-    logWriter: new LogWriter({ env, inbox, leaderTracker, logStore }),
+    writes,
+    logWriter: new LogWriter({ electionTimer, env, inbox, logStore, outbox, snapshotFetcher, state, writes }),
     applier,
     requests,
     router: new Router({ env, inbox, leaderTracker, lockStore, memoryQuota, outbox, peers, requests }),
     reads: new Reads({ applier, env, lockStore, requests }),
     memoryQuota,
-    snapshotFetcher: new SnapshotFetcher({ env, inbox, lockStore, outbox, snapshotStore }),
+    snapshotFetcher,
     housekeeping: new Housekeeping({ env, ...maintained })
   }
   return replica

@@ -24,7 +24,10 @@ interface Role {
 }
 
 /** Runs the role state machine until a store fails or the cluster rejects this node. Interruption stops the node. */
-export const run = Effect.fnUntraced(function*(replica: Replica): Effect.fn.Return<never, TurnError> {
+export const run = (replica: Replica): Effect.Effect<never, TurnError> =>
+  Effect.raceFirst(replica.logWriter.run(), runRoles(replica))
+
+const runRoles = Effect.fnUntraced(function*(replica: Replica): Effect.fn.Return<never, TurnError> {
   let role = roleOf(replica.state)
   while (true) role = yield* Effect.annotateLogs(enter(replica, role), { term: role.term })
 })

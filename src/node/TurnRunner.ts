@@ -1,16 +1,15 @@
 /**
  * Runs a turn (one iteration of the main loop) on the role fiber: dispatches a batch of inbox events, then performs the
- * tasks that `Turn.ts` yields, in order. All waiting for the network or the disk happens in this module.
+ * tasks that `Turn.ts` yields, in order.
  */
 import { Context, Effect } from "effect"
 import type { NodeId } from "../raft/Membership.ts"
 import type { RaftMessage } from "../raft/RaftMessage.ts"
 import { isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
-import type { LogStoreError } from "../storage/LogStore.ts"
-import type { SnapshotStoreError } from "../storage/SnapshotStore.ts"
 import type { Timer } from "../time/Timer.ts"
 import { dispatch } from "./Dispatcher.ts"
 import type { NodeEvent } from "./Inbox.ts"
+import type { StoreError } from "./LogWriter.ts"
 import type { NodeRefused } from "./NodeErrors.ts"
 import type { Outbox } from "./peers/Outbox.ts"
 import type { Replicators } from "./peers/Replicators.ts"
@@ -25,7 +24,7 @@ export interface LeaderFibers {
 }
 
 /** The errors that can occur in the main loop. All of them stop the node. */
-export type TurnError = LogStoreError | SnapshotStoreError | NodeRefused
+export type TurnError = StoreError | NodeRefused
 
 /** A hook called before each I/O task of the main loop. The simulator uses the hook to check Raft's invariants. */
 export const TaskObserver = Context.Reference<(before: RaftState, task: Task) => void>("node/TaskObserver", {
@@ -51,8 +50,10 @@ export function* runTurn(
   let next = tasks.next()
   while (next.done !== true) {
     observe(before, next.value)
-    const result = perform(replica, leader, next.value)
-    next = tasks.next(typeof result === "boolean" ? result : yield* result)
+    const task = next.value
+    const wait = task._tag === "Stepped" ? send(replica, leader, task) : startWrite(replica, task)
+    if (wait !== null) yield* wait
+    next = tasks.next()
   }
 
   const after = next.value
@@ -67,35 +68,21 @@ export function* runTurn(
 const logLeader = (state: RaftState): Effect.Effect<void> =>
   Effect.annotateLogs(Effect.logInfo(`following ${leaderOf(state)} in term ${state.term}`), { term: state.term })
 
-/**
- * The result of an I/O task: true if its disk sync continues in the background. A task that has to wait returns the
- * result as an effect.
- */
-type TaskResult = boolean | Effect.Effect<boolean, LogStoreError | SnapshotStoreError>
+/** What remains of a task, or null if it is complete. */
+type Wait = Effect.Effect<void> | null
 
-const perform = (replica: Replica, leader: LeaderFibers | null, task: Task): TaskResult => {
-  switch (task._tag) {
-    case "Stepped":
-      return sendBeforeWrite(replica, leader, task)
-    case "Write":
-      return write(replica, task)
-    case "Written":
-      return sendAfterWrite(replica, task)
-  }
-}
-
-const sendBeforeWrite = (
+const send = (
   { outbox, snapshotSender }: Replica,
   leader: LeaderFibers | null,
   task: TaskOf<"Stepped">
-): TaskResult => {
+): Wait => {
   const isBacklogged = sendMessages(outbox, leader?.replicators, task)
   const offers = task.actions.filter((action) => action._tag === "SendSnapshot")
-  // Yield once, so that pending socket writes leave before the disk write blocks this thread.
+  // Yield once, so that pending socket writes leave before this turn applies entries.
   const mustYield = isBacklogged || outbox.links.hasUnflushedWrites?.() === true
-  if (offers.length === 0) return mustYield && Effect.as(Effect.yieldNow, false)
+  if (offers.length === 0) return mustYield ? Effect.yieldNow : null
   const offered = Effect.forEach(offers, ({ message, to }) => snapshotSender.offer(to, message), { discard: true })
-  return Effect.as(mustYield ? Effect.andThen(offered, Effect.yieldNow) : offered, false)
+  return mustYield ? Effect.andThen(offered, Effect.yieldNow) : offered
 }
 
 /**
@@ -123,30 +110,13 @@ const sendMessages = (
   return replicated.size > 0 && replicators!.replicate(replicated)
 }
 
-/**
- * Writes to the log. A snapshot is installed in three steps: the file, then the log, then the state machine. After a
- * crash in between, the file is ahead of the log, and startup recovery completes the installation.
- */
-const write = (
-  { logWriter, snapshotFetcher }: Replica,
-  { install, maySyncLater, write }: TaskOf<"Write">
-): TaskResult => {
-  if (write && !install && maySyncLater && logWriter.canSyncLater) return logWriter.writeAndSyncLater(write)
-  const written = write ? logWriter.write(write) : Effect.void
-  if (install === null) return Effect.as(written, false)
-  return snapshotFetcher.persist(install.snapshot).pipe(
-    Effect.andThen(written),
-    Effect.andThen(Effect.sync(() => snapshotFetcher.replaceState())),
-    Effect.as(false)
-  )
-}
-
-const sendAfterWrite = (
-  { electionTimer, outbox }: Replica,
-  { arming, messages, state }: TaskOf<"Written">
-): TaskResult => {
-  for (const { message, to } of messages) outbox.post(to, { _tag: "Raft", message })
-  const flushed = !outbox.isEmpty && Effect.mapEager(outbox.flush(), () => false)
+const startWrite = (
+  { electionTimer, logWriter, outbox, snapshotFetcher }: Replica,
+  { arming, install, messages, state }: TaskOf<"Queued">
+): Wait => {
+  if (install) snapshotFetcher.replaceState()
   if (arming) electionTimer.reset(state, arming)
-  return flushed
+  for (const { message, to } of messages) outbox.post(to, { _tag: "Raft", message })
+  logWriter.wake()
+  return outbox.isEmpty ? null : outbox.flush()
 }

@@ -5,7 +5,7 @@
  * acknowledged only after they are on disk.
  */
 import { Action } from "./Action.ts"
-import { type Entry, type LogIndex, logIndex, type Term } from "./Entry.ts"
+import { type Entry, type LogIndex, logIndex, Term } from "./Entry.ts"
 import type { NodeId } from "./Membership.ts"
 import * as RaftLog from "./RaftLog.ts"
 import { RaftMessage } from "./RaftMessage.ts"
@@ -79,4 +79,21 @@ export const reject = (
     to,
     message: RaftMessage.cases.AppendRejected.make({ term: state.term, prevLogIndex, hintIndex, hintTerm, round })
   })
+}
+
+/**
+ * Returns a substitute for a response that still waits for the disk. The substitute confirms the leader and its
+ * ReadIndex round, and promises nothing about the log: a leader ignores a rejection at index 0 as outdated.
+ */
+export const keepAlive = (response: RaftMessage): RaftMessage | null => {
+  if (response._tag !== "Appended" && response._tag !== "AppendRejected") return null
+  const { round, term } = response
+  return {
+    _tag: "AppendRejected",
+    term,
+    round,
+    prevLogIndex: logIndex(0),
+    hintIndex: logIndex(0),
+    hintTerm: Term.make(0)
+  }
 }

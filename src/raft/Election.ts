@@ -12,7 +12,16 @@ import type { NodeId, StoreId } from "./Membership.ts"
 import { counts } from "./Quorum.ts"
 import * as RaftLog from "./RaftLog.ts"
 import { RaftMessage } from "./RaftMessage.ts"
-import { hardStateOf, memberOf, membersOf, quorumOf, type RaftState, type Votes } from "./RaftState.ts"
+import {
+  type Candidate,
+  hardStateOf,
+  memberOf,
+  membersOf,
+  type PreCandidate,
+  quorumOf,
+  type RaftState,
+  type Votes
+} from "./RaftState.ts"
 import { andThen, nothing, type Step } from "./StepResult.ts"
 import { adoptTerm, arm } from "./TermRule.ts"
 
@@ -33,11 +42,15 @@ export const timedOut = (state: RaftState): Step => {
   return andThen(arm(state, "timeout"), (s) => mayCampaign(s) ? preCampaign(s) : nothing(s))
 }
 
-const preCampaign = (state: RaftState): Step =>
-  andThen(
-    [{ ...state, role: { _tag: "PreCandidate", votes: ownVote(state) } }, requestVotes(state, "pre-vote")],
-    decide
-  )
+const preCampaign = (state: RaftState): Step => {
+  const campaign = campaignOf(state)
+  const role: PreCandidate = { _tag: "PreCandidate", votes: ownVote(state), ...campaign && { campaign } }
+  return andThen([{ ...state, role }, requestVotes(state, "pre-vote")], decide)
+}
+
+/** This node's undecided campaign in the current term. */
+const campaignOf = ({ role }: RaftState): Candidate | undefined =>
+  role._tag === "Candidate" ? role : role._tag === "PreCandidate" ? role.campaign : undefined
 
 /**
  * Starts an election immediately when the leader transfers leadership to this node. The pre-vote is skipped: all nodes
@@ -170,13 +183,11 @@ export const onVote = (state: RaftState, from: NodeId, message: Vote): Step => {
   // Only a rejection carries the voter's own term. A granted pre-vote echoes the requested term, which no node has
   // entered yet.
   if (!message.granted) return andThen(adoptTerm(state, message.term), (s) => recordRejection(s, from, message))
-  const { role } = state
-  if (role._tag !== "PreCandidate" && role._tag !== "Candidate") return nothing(state)
-  const asked = role._tag === "PreCandidate" ? state.term + 1 : state.term
-  const isCurrent = message.preVote === (role._tag === "PreCandidate") && message.term === asked
+  const role = !message.preVote ? campaignOf(state) : state.role._tag === "PreCandidate" ? state.role : undefined
+  if (role === undefined || message.term !== (message.preVote ? state.term + 1 : state.term)) return nothing(state)
   // Without a link the vote's store is unknown. It could come from a disk that has since been replaced.
   const storeId = state.links.get(from)?.storeId
-  if (!isCurrent || storeId === undefined || !countsVote(state, from, storeId)) return nothing(state)
+  if (storeId === undefined || !countsVote(state, from, storeId)) return nothing(state)
   return andThen(
     decide({ ...state, role: { ...role, votes: new Map([...role.votes, [from, storeId]]) } }),
     detectSplitVote

@@ -36,6 +36,8 @@ export type Event = Data.TaggedEnum<{
   ReadRequested: { readonly read: number }
   /** The entries up to `index`, appended in `term`, are durable on this node's disk. */
   Persisted: { readonly term: Term; readonly index: LogIndex }
+  /** This node's disk is full, or has not completed a write for a long time. Precedes each `QuorumCheckDue`. */
+  DiskStalled: { readonly term: Term; readonly isFull: boolean }
   /** This node has written a durable snapshot of its applied state (§7). */
   SnapshotTaken: { readonly snapshot: Snapshot }
   /** The snapshot up to `index` could not be sent to the peer. */

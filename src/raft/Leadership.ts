@@ -175,6 +175,7 @@ const bytesBetween = ({ log, role }: Leading, from: LogIndex, to: LogIndex): num
 /** Appends the next automatic membership change, if the previous change is committed. */
 export const changeMembers = (state: RaftState): Step => {
   if (!isLeading(state)) return nothing(state)
+  // Until its removal is committed, a leader remains but does not count toward the quorum (dissertation §4.2.2).
   if (isRemovalCommitted(state)) return resign(state)
   return MembershipChangeRule.isOpen(state)
     ? appendMembers(state, StoreIdRecords.due(state) ?? JoinRequests.due(state))
@@ -195,12 +196,24 @@ const appendMembers = (state: Leading, membership: Membership | null): Step =>
 const isRemovalCommitted = (state: Leading): boolean =>
   memberOf(state, state.self) === undefined && (state.configs.at(-1)?.index ?? Infinity) <= state.commitIndex
 
-/**
- * Steps down once the leader's own removal is committed, and asks another voter to campaign immediately. Until then,
- * the node remains leader but does not count itself toward the quorum (dissertation §4.2.2).
- */
+/** Steps down, and asks another voter to campaign immediately. */
 const resign = (state: Leading): Step =>
   andThen(andThen(Replication.heartbeat(state), LeadershipTransfer.pickSuccessor), stepDown)
+
+/**
+ * A leader with a stalled disk resigns if the other voters may form a faster quorum: each of them either keeps up with
+ * the log or is unreachable from here. If their disks are stalled too, another leader would not help. A full disk needs
+ * an operator, so the leader resigns in any case, and requests fail instead of waiting.
+ */
+export const diskStalled = (state: RaftState, isFull: boolean): Step => {
+  if (!isLeading(state)) return nothing(state)
+  const { lastChecked, persisted, progress } = state.role
+  const mayBeFaster = (follower: Progress.Progress | undefined): boolean =>
+    follower !== undefined && (!follower.active || follower.matchIndex >= Math.max(persisted + 1, lastChecked ?? 0))
+  return isFull || majorityOf(state, (id) => mayBeFaster(progress.get(id)) ? 1 : 0) === 1
+    ? resign(state)
+    : nothing(state)
+}
 
 /** A leader steps down if no quorum has responded within an election timeout (dissertation §6.2). */
 export const checkQuorum = (state: RaftState): Step => {

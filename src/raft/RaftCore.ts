@@ -44,6 +44,8 @@ export const step = (state: RaftState, event: Event): Step => {
       return ReadIndex.request(state, event.read)
     case "Persisted":
       return event.term === state.term ? Leadership.persisted(state, event.index) : nothing(state)
+    case "DiskStalled":
+      return event.term === state.term ? Leadership.diskStalled(state, event.isFull) : nothing(state)
     case "SnapshotTaken":
       return Leadership.snapshotTaken(state, event.snapshot)
     case "SnapshotFailed":

@@ -51,6 +51,8 @@ export type Votes = ReadonlyMap<NodeId, StoreId>
 export interface PreCandidate {
   readonly _tag: "PreCandidate"
   readonly votes: Votes
+  /** This node's campaign in the current term, if it timed out. A voter with a slow disk may still respond to it. */
+  readonly campaign?: Candidate
 }
 
 export interface Candidate {

@@ -74,12 +74,13 @@ export const heartbeatTo = (state: Leading, peers: ReadonlyArray<NodeId>): Step 
 /**
  * Sends a message to a follower, normally without waiting for the leader's disk (dissertation §10.2.1).
  *
- * That is safe only if the leader's term and vote are durable. A candidate normally persists both before it requests
- * votes. A sole voter, however, wins before that write completes, and could lead the same term again after a crash. Its
- * messages therefore wait for the sync.
+ * There are two exceptions until the first entry of the term is durable. A sole voter wins before its term and vote are
+ * durable, and could lead the same term again after a crash. And the first entry may bootstrap the cluster: if it
+ * survived only on a node whose store ID it does not record, that node could not campaign, and its log would prevent
+ * the other nodes from bootstrapping again.
  */
 const send = (state: Leading, to: NodeId, message: RaftMessage): Action =>
-  state.role.persisted < state.role.opening && quorumOf(state) === 1
+  state.role.persisted < state.role.opening && (quorumOf(state) === 1 || memberOf(state, to)?.storeId === null)
     ? { _tag: "SendAfterSync", to, message }
     : { _tag: "Send", to, message }
 

@@ -5,21 +5,29 @@
 import { assert, describe } from "@effect/vitest"
 import { Cause, Effect, Exit, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
+import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 describe("A full disk", () => {
-  clusterTest("a leader with a full disk acknowledges nothing, and the other nodes elect a new leader", function*() {
+  clusterTest("a leader with a full disk resigns, and keeps serving through the new leader", function*() {
     const cluster = yield* makeCluster(3)
     const first = yield* cluster.elect
     cluster.disk(first).trouble("full")
-    const request = yield* Effect.forkChild(Effect.flip(cluster.at(first).locks.acquire("door", wanted)))
-    yield* TestClock.adjust(2000)
-    const second = yield* cluster.leader
-    assert.notStrictEqual(second, first)
-    yield* TestClock.adjust(500)
-    assert.strictEqual((yield* Fiber.join(request))._tag, "OutcomeUnknown")
+    const { token } = yield* during(cluster.at(first).locks.acquire("door", wanted))
+    yield* pass(700)
+    assert.include(cluster.others(first), yield* cluster.leader)
     assert.isNotNull((yield* cluster.at(first).node.status).stalled)
-    yield* during(cluster.at(second!).locks.acquire("gate", wanted))
+    assert.isAbove((yield* during(cluster.at(first).locks.acquire("gate", wanted))).token, token)
+  })
+
+  clusterTest("a cluster whose disks are all full grants nothing, and resumes once they have space", function*() {
+    const cluster = yield* makeCluster(3)
+    const first = yield* cluster.elect
+    for (const id of cluster.ids) cluster.disk(id).trouble("full")
+    const error = yield* during(Effect.flip(cluster.at(first).locks.acquire("door", wanted)))
+    assert.strictEqual(error._tag, "OutcomeUnknown")
+    assert.isNull(yield* cluster.leader)
+    for (const id of cluster.ids) cluster.disk(id).trouble(null)
+    yield* during(cluster.at(yield* cluster.elect).locks.acquire("gate", wanted))
   })
 
   clusterTest("a follower with a full disk does not block the cluster, and catches up once it has space", function*() {
@@ -55,6 +63,30 @@ describe("A hung disk", () => {
     const later = yield* during(cluster.at(second!).locks.acquire("gate", wanted))
     assert.isAbove(later.token, token)
   })
+
+  clusterTest("a follower with a hung disk keeps serving writes and linearizable reads", function*() {
+    const cluster = yield* makeCluster(3)
+    const [hung] = cluster.others(yield* cluster.elect)
+    const { locks } = cluster.at(hung!)
+    cluster.disk(hung!).trouble("hangs")
+    // More entries than the leader sends without an acknowledgment.
+    for (let count = 0; count < 300; count++) yield* during(locks.acquire(`door ${count}`, wanted))
+    assert.lengthOf((yield* during(locks.get("door 299", "linearizable"))).holders, 1)
+  })
+
+  clusterTest("a cluster keeps its leader while all disks hang, and commits when they recover", function*() {
+    const cluster = yield* makeCluster(3)
+    const leader = yield* cluster.elect
+    const { locks, node } = cluster.at(leader)
+    yield* during(locks.acquire("door", { ...wanted, ttlMs: 60_000 }))
+    const { commitIndex, term } = yield* node.status
+    for (const id of cluster.ids) cluster.disk(id).syncTakes(20_000)
+    yield* TestClock.adjust(19_000)
+    assert.include(yield* node.status, { role: "Leader", term, commitIndex })
+    for (const id of cluster.ids) cluster.disk(id).trouble(null)
+    yield* during(locks.acquire("gate", wanted))
+    assert.strictEqual((yield* node.status).term, term)
+  })
 })
 
 describe("A snapshot that is ahead of its node's log", () => {
@@ -77,6 +109,23 @@ describe("A snapshot that is ahead of its node's log", () => {
 })
 
 describe("A slow disk", () => {
+  for (const slow of ["both survivors", "one survivor"] as const) {
+    clusterTest(`after the leader crashes, a cluster elects another although ${slow} sync in 2 s`, function*() {
+      const cluster = yield* makeCluster(3)
+      const first = yield* cluster.elect
+      const survivors = cluster.others(first)
+      for (const id of survivors.slice(slow === "one survivor" ? 1 : 0)) cluster.disk(id).syncTakes(2_000)
+      yield* cluster.crash(first)
+      yield* TestClock.adjust(10_000)
+      const second = yield* cluster.leader
+      assert.include(survivors, second)
+      const { term } = yield* cluster.at(second!).node.status
+      yield* during(cluster.at(second!).locks.acquire("door", { ...wanted, ttlMs: 60_000 }))
+      yield* TestClock.adjust(10_000)
+      assert.include(yield* cluster.at(second!).node.status, { role: "Leader", term })
+    })
+  }
+
   clusterTest(
     "a new leader with a slow disk commits its first entry even if the quorum needs that disk",
     function*() {

@@ -8,15 +8,14 @@ import { TestClock } from "effect/testing"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
-/** A cluster whose leader is blocked on a full disk with one write in progress, so its inbox fills up. */
+/** A single node that has resigned because its disk is full, so that requests wait for a leader. */
 const stalled = Effect.gen(function*() {
-  const cluster = yield* makeCluster(3)
+  const cluster = yield* makeCluster(1)
   const leader = yield* cluster.elect
   const held = yield* during(cluster.at(leader).locks.acquire("held", { ...wanted, ttlMs: 60_000 }))
   cluster.disk(leader).trouble("full")
-  yield* Effect.forkChild(Effect.ignore(cluster.at(leader).locks.acquire("first", wanted)), { startImmediately: true })
-  yield* TestClock.adjust(1)
-  assert.isNotNull((yield* cluster.at(leader).node.status).stalled)
+  yield* pass(700)
+  assert.isNull(yield* cluster.leader)
   return { cluster, leader, held, locks: cluster.at(leader).locks }
 })
 
@@ -61,8 +60,7 @@ describe("A request that finds the lock held", () => {
     // Long enough for the node to check for requests to retry.
     yield* TestClock.adjust(200)
     cluster.disk(leader).trouble(null)
-    yield* TestClock.adjust(1000)
-    assert.strictEqual((yield* Fiber.join(acquire))._tag, "LockHeld")
+    assert.strictEqual((yield* during(Fiber.join(acquire)))._tag, "LockHeld")
     yield* Fiber.join(release)
     assert.deepStrictEqual(yield* holdersOf(cluster, "held"), [])
   })

@@ -38,23 +38,21 @@ const lead = Effect.gen(function*() {
 })
 
 describe("A leader", () => {
-  it.effect("a leader responds to committed requests before it writes newly arrived requests to the log", () =>
+  it.effect("a leader responds to committed requests while its write of newly arrived requests hangs", () =>
     Effect.gen(function*() {
       const { openSession, wire } = yield* lead
-      const answers: Array<{ readonly to: string; readonly storedTo: number }> = []
-      const settle = (to: string) => () => answers.push({ to, storedTo: wire.storedTo() })
-      openSession("first", settle("first"))
+      const answers: Array<string> = []
+      openSession("first", () => answers.push("first"))
       yield* TestClock.adjust(0)
       const first = wire.storedTo()
-      wire.take()
       assert.deepStrictEqual(answers, [])
+      wire.hang()
       yield* wire.receive(two, appended(first))
-      openSession("second", settle("second"))
+      openSession("second", () => answers.push("second"))
       yield* TestClock.adjust(0)
-      assert.deepStrictEqual(answers, [{ to: "first", storedTo: first }])
-      assert.strictEqual(wire.storedTo(), first + 1)
+      assert.deepStrictEqual(answers, ["first"])
       yield* wire.receive(two, appended(first + 1))
       yield* TestClock.adjust(0)
-      assert.deepStrictEqual(answers.slice(1), [{ to: "second", storedTo: first + 1 }])
+      assert.deepStrictEqual(answers, ["first"], "one follower and an unsynced leader are no quorum")
     }).pipe(Effect.provide(nodeLayer)))
 })

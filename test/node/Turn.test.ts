@@ -1,6 +1,6 @@
 /**
  * Tests one iteration of the node's main loop (a turn) as a plain function, without connections, disks or fibers. A
- * turn must yield its tasks in the order that Raft's safety requires (figure 2 of the paper).
+ * turn must not send a message before the state that it depends on is durable (figure 2 of the paper).
  */
 import { assert, describe, it } from "@effect/vitest"
 import { RequestId } from "../../src/lock/Identifiers.ts"
@@ -14,7 +14,7 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import type { RaftMessage } from "../../src/raft/RaftMessage.ts"
 import type { RaftState } from "../../src/raft/RaftState.ts"
 import { makeReplica } from "../../src/sim/core/SimReplica.ts"
-import { encode, SimStateMachine } from "../../src/sim/core/SimStateMachine.ts"
+import { commandsOf, encode, SimStateMachine } from "../../src/sim/core/SimStateMachine.ts"
 import { draw } from "../../src/sim/Scenario.ts"
 import { open } from "../lock/support/commands.ts"
 import { appended, from, leader, node, play, requestVote, snapshotOf, synced } from "../raft/support/build.ts"
@@ -34,33 +34,19 @@ const nothing: TurnInput = {
   isRetryDue: false
 }
 
-/** Summarizes a task and the messages that it sends. */
-const summaryOf = (task: Task): string => {
-  if (task._tag === "Write") return `write ${task.write?.entries.length} entries`
-  return [task._tag, ...messagesOf(task).map(([to, { _tag }]) => `${_tag} to ${to}`)].join(", ")
-}
-
 const messagesOf = (task: Task): ReadonlyArray<readonly [NodeId, RaftMessage]> => {
-  if (task._tag === "Write") return []
-  if (task._tag === "Written") return task.messages.map(({ message, to }) => [to, message])
+  if (task._tag === "Queued") return task.messages.map(({ message, to }) => [to, message])
   return task.actions.flatMap((action) => action._tag === "Send" ? [[action.to, action.message] as const] : [])
 }
 
-const take = (replica: Replica, events: ReadonlyArray<Event>) => {
-  const tasks = [...turn(replica, replica.state, { ...nothing, events: [...events] })]
-  return { summaries: tasks.map(summaryOf), sent: tasks.flatMap(messagesOf) }
-}
+/** Runs a turn, and returns the messages that it sends. */
+const take = (replica: Replica, events: ReadonlyArray<Event>) =>
+  [...turn(replica, replica.state, { ...nothing, events: [...events] })].flatMap(messagesOf)
 
-/** Runs a turn and defers every disk sync that may be deferred. Returns, for each write, whether it was deferred. */
-const takeWithoutWaiting = (replica: Replica, event: Event) => {
-  const tasks = turn(replica, replica.state, { ...nothing, events: [event] })
-  const allowed: Array<boolean> = []
-  let syncsLater = false
-  for (let next = tasks.next(); next.done !== true; next = tasks.next(syncsLater)) {
-    syncsLater = next.value._tag === "Write" && next.value.maySyncLater
-    if (next.value._tag === "Write") allowed.push(next.value.maySyncLater)
-  }
-  return allowed
+/** Completes the next write. */
+const sync = ({ writes }: Replica) => {
+  writes.start()
+  return writes.finish()
 }
 
 describe("An iteration of the main loop", () => {
@@ -69,42 +55,42 @@ describe("An iteration of the main loop", () => {
     const { term } = leading
     const { state } = play(leading, synced(leading), from("n2", appended({ term, match: 3 })))
     const [one, two] = [replicaOf(state, 3), replicaOf(node({ self: "n2", log: [1, 1, term] }), 3)]
-    const proposed = take(one, [Event.Proposed({ bytes: encode([]), time: 0 })])
-    assert.deepStrictEqual(proposed.summaries.slice(0, 2), [
-      "Stepped, AppendEntries to n2",
-      "write 1 entries"
-    ])
-    const [, message] = proposed.sent.find(([to]) => to === "n2")!
-    const received = take(two, [Event.Received({ from: NodeId.make("n1"), message })])
-    assert.strictEqual(received.summaries.at(-1), "Written, Appended to n1")
-    assert.notInclude(received.summaries.slice(0, -1).join(), "Appended to")
-    assert.strictEqual(two.state.log.lastIndex, one.state.log.lastIndex)
+    const [, message] = take(one, [Event.Proposed({ bytes: encode([]), time: 0 })]).find(([to]) => to === "n2")!
+    assert.deepStrictEqual(take(two, [Event.Received({ from: NodeId.make("n1"), message })]), [])
+    assert.deepStrictEqual(sync(two).messages.map(({ message }) => message), [appended({ term, match: 4 })])
   })
 
-  it("a leader may defer its disk sync, but counts toward the quorum only after the sync", () => {
+  it("a leader counts toward the quorum only after its sync", () => {
     const leading = leader({ log: [1, 1] })
     const { state } = play(leading, synced(leading), from("n2", appended({ term: leading.term, match: 3 })))
     const replica = replicaOf(state, 3)
-    const { lastIndex } = state.log
-    const proposed = Event.Proposed({ bytes: encode([]), time: 0 })
-    assert.deepStrictEqual(takeWithoutWaiting(replica, proposed), [true])
-    take(replica, [from("n2", appended({ term: state.term, match: lastIndex + 1 }))])
-    assert.strictEqual(replica.state.commitIndex, lastIndex)
-    take(replica, [synced(replica.state)])
-    assert.strictEqual(replica.state.commitIndex, lastIndex + 1)
+    take(replica, [Event.Proposed({ bytes: encode([]), time: 0 })])
+    take(replica, [from("n2", appended({ term: state.term, match: 4 }))])
+    assert.strictEqual(replica.state.commitIndex, 3)
+    take(replica, [sync(replica).persisted!])
+    assert.strictEqual(replica.state.commitIndex, 4)
   })
 
-  it("a leader never defers the disk sync of the first entry of its term", () => {
-    const opening = leader({ log: [1, 1] })
-    assert.deepStrictEqual(takeWithoutWaiting(replicaOf(opening, 2), Event.Proposed({ bytes: encode([]), time: 0 })), [
-      false
-    ])
-  })
-
-  it("a follower never defers the disk sync of a vote that it is about to send", () => {
+  it("a follower sends its vote only after the sync", () => {
     const follower = replicaOf(node({ self: "n2", log: [1, 1, 1] }), 3)
-    const vote = requestVote({ term: follower.state.term + 1, last: [3, 1] })
-    assert.deepStrictEqual(takeWithoutWaiting(follower, from("n1", vote)), [false])
+    assert.deepStrictEqual(
+      take(follower, [from("n1", requestVote({ term: follower.state.term + 1, last: [3, 1] }))]),
+      []
+    )
+    assert.deepStrictEqual(sync(follower).messages.map(({ message }) => message._tag), ["Vote"])
+  })
+})
+
+describe("A request that arrives in the same turn as a retry", () => {
+  it("a leader proposes a request once, even if the request is both new and due for a retry", () => {
+    const leading = leader({ log: [1, 1] })
+    const replica = replicaOf(play(leading, synced(leading), from("n2", appended({ term: 2, match: 3 }))).state, 3)
+    const operation = { command: { ...open("ann", 1_000), request: RequestId.make("one") } }
+    const fields = { request: "one", operation, origin: null, trace: undefined, deadlineMillis: 1, settle: () => {} }
+    const pending = makePending(fields, 0)
+    replica.requests.add(pending)
+    Array.from(turn(replica, replica.state, { ...nothing, submitted: [pending], isRetryDue: true }))
+    assert.lengthOf(replica.writes.start().entries.flatMap(commandsOf), 1)
   })
 })
 

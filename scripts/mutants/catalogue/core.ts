@@ -54,15 +54,47 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a leader counts itself before its write completes",
-    file: "node/Turn.ts",
-    from: "    if (syncsLater) break\n",
-    to: ""
+    file: "raft/Leadership.ts",
+    from: "id === state.self ? role.persisted :",
+    to: "id === state.self ? state.log.lastIndex :"
+  },
+  {
+    name: "an acknowledgment waits only for the write in flight, not for its own",
+    file: "node/WriteQueue.ts",
+    from: "(this.#next ?? this.#writing)?.messages",
+    to: "(this.#writing ?? this.#next)?.messages"
+  },
+  {
+    name: "a duplicate is acknowledged while its first copy is being written",
+    file: "node/WriteQueue.ts",
+    from: "(this.#next ?? this.#writing)?.messages",
+    to: "this.#next?.messages"
+  },
+  {
+    name: "a late response is sent before its sync, in place of a keep-alive",
+    file: "node/WriteQueue.ts",
+    from: "keepAlive(held!.message)",
+    to: "held!.message"
+  },
+  {
+    name: "an acknowledgment is sent after a new term has truncated its entries",
+    file: "node/WriteQueue.ts",
+    from: "message.term >= hardState.term",
+    to: "message.term >= 0",
+    test: "test/node/WriteQueue.test.ts"
+  },
+  {
+    name: "a leader counts a sync that it started in an earlier term",
+    file: "raft/RaftCore.ts",
+    from: "event.term === state.term ? Leadership.persisted(state, event.index) : nothing(state)",
+    to: "Leadership.persisted(state, event.index)",
+    test: "test/node/WriteQueue.test.ts"
   },
   {
     name: "a sole voter sends entries before its term is on disk",
     file: "raft/Replication.ts",
-    from: "state.role.persisted < state.role.opening && quorumOf(state) === 1",
-    to: "quorumOf(state) === 0"
+    from: "state.role.persisted < state.role.opening && (quorumOf(state) === 1",
+    to: "state.role.persisted < state.role.opening && (quorumOf(state) === 0"
   },
   {
     name: "a majority is half of the voters",
@@ -115,8 +147,9 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   {
     name: "pre-votes count as votes",
     file: "raft/Election.ts",
-    from: "message.preVote === (role._tag === \"PreCandidate\") && message.term === asked",
-    to: "message.term === asked"
+    from: "const role = !message.preVote ? campaignOf(state) :",
+    to: "if (state.role._tag === \"Candidate\") message = { ...message, preVote: false }\n" +
+      "const role = !message.preVote ? campaignOf(state) :"
   },
   {
     name: "a read is confirmed without a heartbeat round",
@@ -157,10 +190,8 @@ export const coreMutants: ReadonlyArray<Mutant> = [
   {
     name: "a pre-vote raises the candidate's term",
     file: "raft/Election.ts",
-    from:
-      "    [{ ...state, role: { _tag: \"PreCandidate\", votes: ownVote(state) } }, requestVotes(state, \"pre-vote\")],",
-    to: "    [{ ...state, term: Term.make(state.term + 1), votedFor: null, role: { _tag: \"PreCandidate\", " +
-      "votes: ownVote(state) } }, requestVotes(state, \"pre-vote\")],"
+    from: "[{ ...state, role }, requestVotes(state, \"pre-vote\")]",
+    to: "[{ ...state, term: Term.make(state.term + 1), votedFor: null, role }, requestVotes(state, \"pre-vote\")]"
   },
   {
     name: "a learner's acknowledgment counts toward the quorum",

@@ -6,36 +6,33 @@ import type { Mutant } from "../Mutant.ts"
 const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   {
     name: "messages that require durability are sent before the write",
-    file: "node/Turn.ts",
-    from: "    const syncsLater = yield { _tag: \"Write\",",
-    to: "    const messages = actions.filter((action) => action._tag === \"SendAfterSync\")\n" +
-      "    yield { _tag: \"Written\", state, messages, arming: undefined }\n" +
-      "    const syncsLater = yield { _tag: \"Write\","
+    file: "node/WriteQueue.ts",
+    from: "    return messages !== undefined\n",
+    to: "    return false\n"
   },
   {
     name: "a vote can be sent before its write completes",
-    file: "node/Turn.ts",
-    from: "  isLeading(state) && state.role.persisted >= state.role.opening && actions.every(({ _tag }) => " +
-      "appendOnly.has(_tag))",
-    to: "  actions.length > 0"
+    file: "node/WriteQueue.ts",
+    from: "else if (this.#hold(action))",
+    to: "else if (action.message._tag !== \"Vote\" && this.#hold(action))"
   },
   {
     name: "a failed write counts as successful",
     file: "node/LogWriter.ts",
-    from: "this.#retryWhenFull(write, error) : Effect.fail(error)",
-    to: "this.#retryWhenFull(write, error) : Effect.void"
+    from: "this.#retryWhenFull(batch, error) : Effect.fail(error)",
+    to: "this.#retryWhenFull(batch, error) : Effect.void"
   },
   {
     name: "a write to a full disk counts as successful",
     file: "node/LogWriter.ts",
-    from: "error.reason === \"full\" ? this.#retryWhenFull(write, error)",
+    from: "error.reason === \"full\" ? this.#retryWhenFull(batch, error)",
     to: "error.reason === \"full\" ? Effect.void"
   },
   {
     name: "only the last entries of a batch are written",
-    file: "node/Turn.ts",
-    from: "    while (entries.length > 0 && entries.at(-1)!.index >= from) entries.pop()",
-    to: "    entries.length = 0"
+    file: "node/WriteQueue.ts",
+    from: "while (batch.entries.length > 0 && batch.entries.at(-1)!.index >= from) batch.entries.pop()",
+    to: "batch.entries.length = 0"
   },
   {
     name: "a read is served before its index is applied",

@@ -36,9 +36,9 @@ export const emptyDisk = (storeId: StoreId): SimDisk => ({
  * Returns the successive disk states of one write. A received snapshot is written first, followed by the term, vote and
  * log in one transaction. A crash can leave the disk in any of these states.
  */
-const stages = (disk: SimDisk, stored: Stored | null, write: LogWrite | null): ReadonlyArray<SimDisk> => {
-  const installed = stored === null ? disk : { ...disk, stored }
-  const all = write === null ? installed : { ...installed, ...after(disk, write) }
+const stages = (disk: SimDisk, stored: Stored | null, write: LogWrite): ReadonlyArray<SimDisk> => {
+  const installed = withNewer(disk, stored ?? undefined)
+  const all = { ...installed, ...after(disk, write) }
   return stored === null ? [all] : [installed, all]
 }
 
@@ -53,7 +53,7 @@ const after = (
   return { log, hardState: hardState ?? disk.hardState }
 }
 
-/** Stores a snapshot that the node took itself, unless the disk already has a snapshot that is at least as new. */
+/** Stores a snapshot, unless the disk already has a snapshot that is at least as new. */
 const withNewer = (disk: SimDisk, taken: Stored | undefined): SimDisk =>
   taken && taken.snapshot.index > (disk.stored?.snapshot.index ?? 0) ? { ...disk, stored: taken } : disk
 
@@ -106,7 +106,7 @@ export class SimWrites {
   }
 
   /** Starts a write. Returns a function to call when the write has reached the disk. */
-  begin(stored: Stored | null, write: LogWrite | null): () => void {
+  begin(stored: Stored | null, write: LogWrite): () => void {
     this.#pending = [...this.#pending, ...stages(this.#pending.at(-1) ?? this.disk, stored, write)]
     const end = this.#reached + this.#pending.length
     return () => {

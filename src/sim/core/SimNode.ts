@@ -9,7 +9,7 @@ import { dispatch } from "../../node/Dispatcher.ts"
 import type { NodeEvent } from "../../node/Inbox.ts"
 import type { Replica } from "../../node/ReplicaAssembly.ts"
 import type { Pending } from "../../node/requests/PendingRequests.ts"
-import { type Task, turn } from "../../node/Turn.ts"
+import { type TaskOf, turn } from "../../node/Turn.ts"
 import type { Action } from "../../raft/Action.ts"
 import { Event } from "../../raft/Event.ts"
 import { type Member, type NodeId, StoreId } from "../../raft/Membership.ts"
@@ -20,7 +20,7 @@ import type { LogWrite } from "../../storage/LogStore.ts"
 import type { Rng } from "../Rng.ts"
 import { drawRate, type Scenario } from "../Scenario.ts"
 import type { Scheduler } from "../VirtualTimeScheduler.ts"
-import { emptyDisk, recovered, type SimDisk, SimWrites, stateOn, type Stored } from "./SimDisk.ts"
+import { emptyDisk, recovered, type SimDisk, SimWrites, stateOn } from "./SimDisk.ts"
 import { type Answer, makeReplica, rejectUnsent, submit, takeAll } from "./SimReplica.ts"
 import { SimSnapshotter } from "./SimSnapshotter.ts"
 import { type Image, SimStateMachine } from "./SimStateMachine.ts"
@@ -44,8 +44,6 @@ export interface NodeContext {
   readonly rng: Rng
   readonly listener: Listener
 }
-
-type WriteTask = Extract<Task, { readonly _tag: "Write" }>
 
 type InstallSnapshot = Extract<RaftMessage, { _tag: "InstallSnapshot" }>
 
@@ -76,9 +74,6 @@ export class SimNode {
   readonly #clockRate: number
   #clockBack = 0
   #replica: Replica | undefined
-  /** The current main-loop iteration, as a generator of tasks. `#submitted` has the requests that it received. */
-  #tasks: ReturnType<typeof turn> | undefined
-  #submitted: ReadonlyArray<Pending> = []
   #requests = 0
   /** The processing time of the current main-loop iteration so far, on the node's clock. */
   #workedMillis = 0
@@ -231,29 +226,19 @@ export class SimNode {
     // A snapshot must be on disk before the core is notified of it.
     this.#writes.keep(this.#snapshotter.next())
     const batch = dispatch(replica, takeAll(replica.inbox))
-    this.#submitted = batch.submitted
-    this.#tasks = turn(replica, state, batch)
-    this.#resume()
-  }
-
-  /** Performs the tasks of the current main-loop iteration until all are done or one must wait for a disk write. */
-  #resume(): void {
-    let endsLater = false
-    for (let next = this.#tasks!.next(); next.done !== true; next = this.#tasks!.next(endsLater)) {
-      const task = next.value
-      endsLater = task._tag === "Write" && task.maySyncLater && this.#rng.chance(0.5)
-      if (task._tag !== "Write") this.#perform(task)
-      else if (endsLater) this.#writeInBackground(task)
-      else return this.#write(task)
+    for (const task of turn(replica, state, batch)) {
+      if (task._tag === "Stepped") this.#stepped(task.state, task.actions)
+      else this.#queued(task)
     }
-    this.#end()
+    this.#end(batch.submitted)
   }
 
-  #perform(task: Exclude<Task, WriteTask>): void {
-    if (task._tag === "Stepped") return this.#stepped(task.state, task.actions)
-    if (task.state !== this.state) this.#stepped(task.state, [])
-    for (const action of task.messages) this.#context.listener.sends(this, action)
-    if (task.arming) this.#timers.armElection(task.arming.arming, task.arming.after)
+  #queued({ arming, install, messages, state }: TaskOf<"Queued">): void {
+    if (state !== this.state) this.#stepped(state, [])
+    if (install) this.machine = SimStateMachine.restored(this.#received.get(install.snapshot)!)
+    if (arming) this.#timers.armElection(arming.arming, arming.after)
+    for (const action of messages) this.#context.listener.sends(this, action)
+    this.#startWrite()
   }
 
   #stepped(after: RaftState, actions: ReadonlyArray<Action>): void {
@@ -268,34 +253,30 @@ export class SimNode {
     }
   }
 
-  #write({ install, write }: WriteTask): void {
-    const stored = install && { snapshot: install.snapshot, image: this.#received.get(install.snapshot)! }
-    this.#begin(write, stored, () => {
-      if (stored) this.machine = SimStateMachine.restored(stored.image)
-      this.#resume()
-    })
-  }
-
-  /** Starts a disk write without blocking the node's main loop. */
-  #writeInBackground({ write }: WriteTask): void {
-    const { index, term } = write!.entries.at(-1)!
-    // Slowed down so that followers often persist the entry first.
-    this.#begin(write, null, () => this.offer(Event.Persisted({ term, index })), 4)
-  }
-
-  #begin(write: LogWrite | null, stored: Stored | null, written: () => void, slow = 1): void {
-    const { scheduler, corruptWrite } = this.#context
-    const end = this.#writes.begin(stored, write && corruptWrite(write))
-    this.#later(Math.max(0, this.stuckUntil - scheduler.now) + this.#rng.next() * this.syncMillisMax * slow, () => {
+  /** The counterpart of `LogWriter.ts`. */
+  #startWrite(): void {
+    const { writes } = this.#replica!
+    if (!writes.canStart) return
+    const { corruptWrite, listener, scheduler } = this.#context
+    const batch = writes.start()
+    const stored = batch.install && { snapshot: batch.install, image: this.#received.get(batch.install)! }
+    const end = this.#writes.begin(stored, corruptWrite(batch))
+    // A leader is sometimes slowed down, so that its followers persist an entry first.
+    const millis = this.#rng.next() * this.syncMillisMax * (this.isLeader && this.#rng.chance(0.5) ? 4 : 1)
+    this.#later(Math.max(0, this.stuckUntil - scheduler.now, this.pausedUntil - scheduler.now) + millis, () => {
       end()
-      written()
+      const { messages, persisted, restartsTimer } = writes.finish()
+      if (restartsTimer) this.#timers.armElection(this.state!.arming, "timeout")
+      for (const action of messages) listener.sends(this, action)
+      if (persisted) this.offer(persisted)
+      this.#startWrite()
     })
   }
 
-  #end(): void {
+  #end(submitted: ReadonlyArray<Pending>): void {
     const tickAt = this.#replica!.proposer.nextTickAt(this.state!)
     this.#timers.setTick(tickAt === null ? Infinity : Math.max(0, tickAt - this.#now()))
-    rejectUnsent(this.#replica!.requests, this.#submitted)
+    rejectUnsent(this.#replica!.requests, submitted)
     if (this.#workedMillis === 0) return this.#becomeIdle()
     this.#later(this.#workedMillis / this.#clockRate, () => this.#becomeIdle())
   }

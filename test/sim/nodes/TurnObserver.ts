@@ -59,7 +59,6 @@ export class TurnObserver {
       host.state = before
       this.#shared.restarted(host)
     }
-    if (task._tag === "Write") return
     if (task._tag === "Stepped") this.#turned(host, task.state, task.actions)
     else if (task.state !== host.state) this.#turned(host, task.state, [])
   }

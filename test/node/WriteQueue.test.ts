@@ -1,0 +1,204 @@
+/**
+ * Tests which messages wait for which write, and how a node behaves while its writes are late.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import type { NodeConfig } from "../../src/config/NodeConfig.ts"
+import { type HeldMessage, WriteQueue } from "../../src/node/WriteQueue.ts"
+import type { Event } from "../../src/raft/Event.ts"
+import * as RaftCore from "../../src/raft/RaftCore.ts"
+import { isLeading, type RaftState } from "../../src/raft/RaftState.ts"
+import {
+  appended,
+  appendEntries,
+  entriesOf,
+  from,
+  leader,
+  node,
+  play,
+  proposed,
+  quorumChecked,
+  requestVote,
+  synced,
+  timedOut,
+  vote,
+  win
+} from "../raft/support/build.ts"
+
+const config = { timings: { heartbeatMillis: 60, electionMillisMax: 600 } } as NodeConfig["Service"]
+
+/** A Raft core with a write queue, and a disk that the test operates. */
+class Harness {
+  nowMillis = 0
+  state: RaftState
+  readonly writes = new WriteQueue({ config, now: () => this.nowMillis }, { takeUnwritten: () => new Map() })
+
+  constructor(state: RaftState) {
+    this.state = state
+  }
+
+  /** Returns the messages that would have waited for the disk, but need not. */
+  step(...events: ReadonlyArray<Event>) {
+    const [state, actions] = RaftCore.steps(this.state, this.writes.admit(events))
+    this.state = state
+    const ready = this.writes.add(state, actions)
+    if (this.writes.canStart) this.writes.start()
+    return messagesOf(ready)
+  }
+
+  /** Completes the current write, and starts the next. */
+  sync() {
+    const { messages, ...rest } = this.writes.finish()
+    const next = this.writes.canStart ? this.writes.start() : null
+    return { ...rest, messages: messagesOf(messages), next }
+  }
+}
+
+const messagesOf = (held: ReadonlyArray<HeldMessage>) => held.map(({ message }) => message)
+
+const follower = () => new Harness(node({ self: "n2", log: [1] }))
+
+const append = (after: number, terms: ReadonlyArray<number>, round = 0) =>
+  from("n1", appendEntries({ term: 1, prev: [after, 1], entries: entriesOf(terms, {}, after + 1), round }))
+
+describe("An acknowledgment", () => {
+  it("an acknowledgment waits for the write of its own entries, and later entries share one write", () => {
+    const node = follower()
+    for (const after of [1, 2, 3]) assert.isEmpty(node.step(append(after, [1])))
+    const first = node.sync()
+    assert.deepStrictEqual(first.messages, [appended({ term: 1, match: 2 })])
+    assert.deepStrictEqual(first.next?.entries.map(({ index }) => index as number), [3, 4])
+    assert.deepStrictEqual(node.sync().messages, [3, 4].map((match) => appended({ term: 1, match })))
+  })
+
+  it("the response to a heartbeat waits for the write in flight, and is immediate on an idle disk", () => {
+    const node = follower()
+    node.step(append(1, [1]))
+    assert.isEmpty(node.step(append(2, [])))
+    assert.lengthOf(node.sync().messages, 2)
+    assert.deepStrictEqual(node.step(append(2, [])), [appended({ term: 1, match: 2 })])
+  })
+
+  it("an acknowledgment is dropped if a new leader replaces its entries before they are written", () => {
+    const node = follower()
+    node.step(append(1, [1]))
+    node.step(append(2, [1, 1]))
+    node.step(from("n3", appendEntries({ term: 2, prev: [2, 1], entries: entriesOf([2], {}, 3) })))
+    const { messages, next } = node.sync()
+    assert.deepStrictEqual(messages, [appended({ term: 1, match: 2 })])
+    assert.deepEqual<unknown>(next?.entries.map(({ index, term }) => [index, term]), [[3, 2]])
+    assert.deepStrictEqual(node.sync().messages, [appended({ term: 2, match: 3 })])
+  })
+
+  it("a hung write holds back at most 1,024 messages, and keeps the latest", () => {
+    const node = follower()
+    node.step(append(1, [1]))
+    for (let round = 1; round <= 2_000; round++) node.step(append(2, [], round))
+    const { messages } = node.sync()
+    assert.lengthOf(messages, 1_024)
+    assert.deepStrictEqual(messages.at(-1), appended({ term: 1, match: 2, round: 2_000 }))
+  })
+})
+
+describe("A follower whose write is late", () => {
+  it("a follower sends a keep-alive after one heartbeat interval, unless its disk is full", () => {
+    const node = follower()
+    node.step(append(1, [1]))
+    node.nowMillis = 59
+    assert.isEmpty(node.step(append(2, [])))
+    node.nowMillis = 60
+    assert.lengthOf(node.step(append(2, [])), 1)
+    node.writes.fullReason = "full"
+    assert.isEmpty(node.step(append(2, [])))
+  })
+
+  it("a follower sends no keep-alive in a term that is not durable", () => {
+    const node = follower()
+    const heartbeat = from("n1", appendEntries({ term: 2, prev: [1, 1] }))
+    node.step(heartbeat)
+    node.nowMillis = 1_000
+    assert.isEmpty(node.step(heartbeat))
+  })
+
+  it("a keep-alive counts for the leader's quorum check, and acknowledges no entry", () => {
+    const leading = leader({ log: [1] })
+    const node = follower()
+    node.step(from("n1", appendEntries({ term: 2, prev: [1, 1] })))
+    node.sync()
+    const request = from("n1", appendEntries({ term: 2, prev: [1, 1], entries: entriesOf([2], {}, 2) }))
+    node.step(request)
+    node.nowMillis = 60
+    const [keepAlive] = node.step(request)
+    const { state } = play(leading, synced(leading), from("n2", keepAlive!), quorumChecked(2))
+    assert.isTrue(isLeading(state))
+    assert.strictEqual(state.commitIndex, 0)
+  })
+})
+
+describe("An election with slow disks", () => {
+  const candidate = () => {
+    const node = follower()
+    node.step(timedOut(node.state))
+    node.step(from("n1", vote({ term: 2, preVote: true })))
+    return node
+  }
+
+  it("a candidate ignores timeouts and pre-votes until its vote is durable, and then restarts its timer", () => {
+    const node = candidate()
+    const events = [timedOut(node.state), from("n3", requestVote({ term: 3, last: [1, 1], preVote: true }))]
+    assert.isEmpty(node.writes.admit(events))
+    const { messages, restartsTimer } = node.sync()
+    assert.deepStrictEqual(messages.map(({ _tag }) => _tag), ["RequestVote", "RequestVote"])
+    assert.isTrue(restartsTimer)
+    assert.deepStrictEqual(node.writes.admit(events), events)
+  })
+
+  it("a candidate wins with a vote that arrives after its timeouts", () => {
+    const node = candidate()
+    node.sync()
+    for (const _ of [1, 2]) node.step(timedOut(node.state))
+    node.step(from("n3", vote({ term: 2 })))
+    assert.deepStrictEqual([node.state.role._tag, node.state.term], ["Leader", 2])
+  })
+
+  it("a former leader does not lead its term again when a late vote arrives", () => {
+    const node = new Harness(play(leader({ log: [1] }), quorumChecked(2)).state)
+    node.step(timedOut(node.state))
+    node.step(from("n3", vote({ term: 2 })))
+    assert.strictEqual(node.state.role._tag, "PreCandidate")
+  })
+
+  it("a leader does not count a sync that it started in an earlier term", () => {
+    const node = new Harness(leader({ log: [1] }))
+    node.step(proposed(1), proposed(2))
+    node.step(from("n2", appendEntries({ term: 3, prev: [1, 1], entries: entriesOf([3], {}, 2) })))
+    const { state } = play(win(node.state).state, node.sync().persisted!, from("n2", appended({ term: 4, match: 3 })))
+    assert.isTrue(isLeading(state))
+    assert.strictEqual(state.commitIndex, 0)
+  })
+})
+
+describe("A leader with a stalled disk", () => {
+  /** Whether the leader remains after its write of entry 3 has taken `millis`. An absent follower does not respond. */
+  const remains = (millis: number, matches: Readonly<Record<string, number>>) => {
+    const leading = leader({ log: [1] })
+    const node = new Harness(play(leading, synced(leading)).state)
+    const responses = Object.entries(matches).map(([id, match]) => from(id, appended({ term: 2, match })))
+    node.step(proposed(1), proposed(2), ...responses, quorumChecked(2))
+    node.nowMillis = millis
+    node.step(...responses, quorumChecked(2))
+    return isLeading(node.state)
+  }
+
+  it("a leader resigns after 5 s if its followers keep up with the log", () => {
+    assert.isTrue(remains(4_999, { n2: 4, n3: 4 }))
+    assert.isFalse(remains(5_000, { n2: 4, n3: 4 }))
+  })
+
+  it("a leader resigns if the followers that it cannot reach may complete a faster quorum", () => {
+    assert.isFalse(remains(5_000, { n2: 4 }))
+  })
+
+  it("a leader remains if a follower's disk is stalled too, even one entry later", () => {
+    assert.isTrue(remains(60_000, { n2: 4, n3: 3 }))
+  })
+})
