@@ -99,7 +99,11 @@ const privateCache = () => {
 const supported = "Node 22 (22.19 or later) or Node 24 or later"
 
 if (isSupported()) {
-  if (process.argv[2] === "start") fitHeap()
+  if (process.argv[2] === "start") {
+    // Files on a hung disk can occupy libuv's four threads, which DNS lookups and token checks need too.
+    process.env["UV_THREADPOOL_SIZE"] ??= "16"
+    fitHeap()
+  }
   suppressSqliteWarning()
   // Compiling modules dominates startup time. NODE_COMPILE_CACHE selects another cache directory, and
   // NODE_DISABLE_COMPILE_CACHE=1 disables the cache.

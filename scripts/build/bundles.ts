@@ -22,6 +22,7 @@ export const writeBundles = async (dist = join(root, "dist")): Promise<ReadonlyA
   const shared = { index: "src/index.ts", testing: "src/testing.ts", fencing: "src/fencing.ts" }
   return [
     ...await write("cjs", own, join(dist, "effect/own"), inlineAssets(root)),
+    ...await writeLogThread(dist),
     ...await write("esm", promises, join(dist, "effect/own"), inlineAssets(root)),
     ...await write(
       "esm",
@@ -33,8 +34,14 @@ export const writeBundles = async (dist = join(root, "dist")): Promise<ReadonlyA
 }
 
 /** Writes only the CLI, into a directory that is laid out like the package. */
-export const writeCommand = (packageDirectory: string): Promise<ReadonlyArray<OutputChunk>> =>
-  write("cjs", { cli: "src/cli/main.ts" }, join(packageDirectory, "dist/effect/own"), inlineAssets(root))
+export const writeCommand = async (packageDirectory: string): Promise<ReadonlyArray<OutputChunk>> => [
+  ...await write("cjs", { cli: "src/cli/main.ts" }, join(packageDirectory, "dist/effect/own"), inlineAssets(root)),
+  ...await writeLogThread(join(packageDirectory, "dist"))
+]
+
+/** The thread shares no chunk with the CLI, so that it never loads Effect. */
+const writeLogThread = (dist: string): Promise<ReadonlyArray<OutputChunk>> =>
+  write("cjs", { "log-thread": "src/storage/log/thread/main.ts" }, join(dist, "effect/own"), inlineAssets(root))
 
 const write = async (
   format: "cjs" | "esm",

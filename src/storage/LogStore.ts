@@ -57,16 +57,10 @@ export class LogStore extends Context.Service<LogStore, {
   readonly recovered: Recovered
   /**
    * Applies a write with one transaction and one sync. On success the whole write is durable; on failure the caller
-   * must treat the write as not made. Calls must not overlap.
+   * must treat the write as not made. The write never blocks the thread. Calls must not overlap.
    *
    * A write that fails with `full` may be retried. After any other failure, every later write fails with `io`. A write
    * that violates the log's invariants, for example by leaving a gap or changing a vote, is a defect.
    */
   readonly write: (write: LogWrite) => Effect.Effect<void, LogStoreError>
-  /**
-   * Like `write`, but may return before the sync. If the sync is still pending, returns an effect that waits until this
-   * write and all earlier writes are durable, without blocking the thread. Returns null if the write is already
-   * durable.
-   */
-  readonly begin: (write: LogWrite) => Effect.Effect<Effect.Effect<void, LogStoreError> | null, LogStoreError>
 }>()("node/LogStore") {}

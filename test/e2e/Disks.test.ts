@@ -4,10 +4,12 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { writeFileSync } from "node:fs"
+import { spawnSync } from "node:child_process"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { runToEnd } from "./harness/Holdfast.ts"
 import { acquire, show, tokensOf } from "./harness/Locks.ts"
+import * as SlowDisk from "./harness/SlowDisk.ts"
 import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
 import { argsOf, make } from "./harness/TestNode.ts"
 import { canMount, fill, freeSpace, tmpfs } from "./harness/Tmpfs.ts"
@@ -107,5 +109,39 @@ describe("A full disk", { concurrent: true }, () => {
         yield* settled([node])
         for (const name of [...acknowledged, "after all"]) assert.lengthOf(tokensOf(yield* show(node, name)), 1)
       })
+  )
+})
+
+const asProcess1 = ["unshare", "--pid", "--fork", "--kill-child"]
+const canBeProcess1 = spawnSync(asProcess1[0]!, [...asProcess1.slice(1), "true"]).status === 0
+
+describe.skipIf(SlowDisk.obstacle() !== null)("A hung disk", { concurrent: true }, () => {
+  const serveAndStop = Effect.fnUntraced(function*(wrapper: ReadonlyArray<string>) {
+    const disk = yield* SlowDisk.make()
+    const [node] = yield* makeNodes(1, [], () => [...disk.within, ...wrapper])
+    const { ended, pid } = yield* node.start
+    yield* settled([node])
+    assert.strictEqual((yield* acquire(node, "kept", { ttlMs: 600_000 })).status, 200)
+    yield* disk.delay({ sync: Infinity, write: Infinity, read: Infinity })
+    yield* until("a call hangs", Effect.map(disk.delayedCalls, ({ sync, write }) => sync + write > 0 ? true : null))
+    for (const path of ["/healthz", "/metrics", "/v1/locks/kept"]) {
+      assert.strictEqual((yield* node.request("GET", path)).status, 200, path)
+    }
+    const target = wrapper.length === 0 ? pid : Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"))
+    process.kill(target, "SIGTERM")
+    assert.strictEqual((yield* ended).code, 0)
+    assert.include(node.said(), "does not respond; stopping anyway")
+
+    yield* disk.heal
+    yield* node.start
+    yield* settled([node])
+    assert.lengthOf(tokensOf(yield* show(node, "kept")), 1)
+  })
+
+  it.live("a node with a hung disk keeps responding, and exits on SIGTERM without losing data", () => serveAndStop([]))
+
+  it.live.runIf(canBeProcess1)(
+    "a node with a hung disk exits on SIGTERM as a container's main process",
+    () => serveAndStop(asProcess1)
   )
 })

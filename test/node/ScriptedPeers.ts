@@ -126,8 +126,7 @@ const logStore = (state: State) =>
         hardState: state.hardState,
         entries: state.entries
       },
-      write,
-      begin: (all) => Effect.as(write(all), null)
+      write
     }
   })
 

@@ -3,11 +3,12 @@
  *
  * The sockets and files are real. A loopback write is in the receiver's buffer when the call returns, and only one
  * party runs at a time, so each step reads the same bytes in every run. The remaining sources of variation are replaced
- * here: time, random bytes, and the moment at which a background sync completes.
+ * here: time, random bytes, and the moment at which the log thread responds.
  */
 import fs from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import timers from "node:timers"
+import { Worker } from "node:worker_threads"
 import * as Meter from "./Meter.ts"
 import { controlFd, opcodes, profilers } from "./Protocol.ts"
 import * as VirtualTime from "./VirtualTime.ts"
@@ -24,8 +25,11 @@ const { setImmediate } = timers
 /** Whether the program has scheduled work for another iteration of the event loop. */
 let isBusy = false
 
-/** The callbacks of background syncs, which complete in the next step. */
-const syncs: Array<fs.NoParamCallback> = []
+/** Whether the log thread has a request. Its response is delivered once the main thread has nothing else to do. */
+let isWriting = false
+let deliverResponse: (() => void) | null = null
+/** Continues the current step; null unless the step waits for the log thread. */
+let resumeStep: (() => void) | null = null
 
 /** Must run before the measured code is loaded. */
 export const install = (): void => {
@@ -35,13 +39,23 @@ export const install = (): void => {
     return setImmediate(callback)
   }
   for (const owner of [globalThis, timers]) Object.assign(owner, { setImmediate: trackedSetImmediate })
-  const fdatasync = (file: number, callback: fs.NoParamCallback) => {
-    fs.fdatasyncSync(file)
-    syncs.push(callback)
-  }
-  Object.assign(fs, { fdatasync })
   Object.assign(crypto, { getRandomValues: fillFromSeed })
   syncBuiltinESMExports()
+}
+
+const holdLogThreadResponses = (): void => {
+  const { notify } = Atomics
+  Atomics.notify = (array, index) => {
+    isWriting = true
+    return notify(array as Int32Array, index)
+  }
+  const { emit } = Worker.prototype
+  Worker.prototype.emit = function(this: Worker, ...args: Parameters<typeof emit>) {
+    if (args[0] !== "message" || !isWriting) return emit.apply(this, args)
+    deliverResponse = () => emit.apply(this, args)
+    resumeStep?.()
+    return true
+  }
 }
 
 /** V8's `--random-seed` determines `Math.random`. */
@@ -78,7 +92,6 @@ export const serve = (driver?: Driver): void => {
   const startNextStep = (): void => {
     while (command[0] !== opcodes.step) respond(execute(command[0]!, command[1]!))
     VirtualTime.advance(command[1]!)
-    for (const callback of syncs.splice(0)) callback(null)
     driver?.onStep()
     setImmediate(endStepWhenIdle)
   }
@@ -87,10 +100,20 @@ export const serve = (driver?: Driver): void => {
     if (isBusy) {
       isBusy = false
       setImmediate(endStepWhenIdle)
+    } else if (isWriting) {
+      const deliver = deliverResponse
+      resumeStep = deliver === null ? endStepWhenIdle : null
+      if (deliver === null) return
+      ;[isWriting, deliverResponse] = [false, null]
+      deliver()
+      setImmediate(endStepWhenIdle)
     } else {
       respond(driver?.progress() ?? 0)
       startNextStep()
     }
   }
-  fs.read(controlFd, command, 0, command.byteLength, null, startNextStep)
+  fs.read(controlFd, command, 0, command.byteLength, null, () => {
+    holdLogThreadResponses()
+    startNextStep()
+  })
 }

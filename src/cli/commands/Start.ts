@@ -20,6 +20,7 @@ import { ExitWith } from "../CommandErrors.ts"
 import * as AsyncContext from "../daemon/AsyncContext.ts"
 import * as HealthCheckSocket from "../daemon/HealthCheckSocket.ts"
 import * as HeapGrowthLimit from "../daemon/HeapGrowthLimit.ts"
+import * as HungDiskExit from "../daemon/HungDiskExit.ts"
 import { listenHost } from "../daemon/Ipv4Fallback.ts"
 import * as LockStateMemoryLimit from "../daemon/LockStateMemoryLimit.ts"
 import * as OpenFileMonitor from "../daemon/OpenFileMonitor.ts"
@@ -122,6 +123,7 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   const config = yield* NodeConfig
   for (const warning of warnings) yield* Effect.logWarning(warning)
   yield* AsyncContext.initialize
+  yield* HungDiskExit.install
   yield* YoungGeneration.limit()
   yield* YoungGeneration.disablePretenuring
   const node = Context.get(

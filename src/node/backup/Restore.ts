@@ -18,7 +18,7 @@ import { ClusterId, type NodeId } from "../../raft/Membership.ts"
 import * as IncompleteRestoreMarker from "../../storage/log/IncompleteRestoreMarker.ts"
 import { attempt } from "../../storage/log/LogErrors.ts"
 import * as LogStoreSqlite from "../../storage/log/LogStoreSqlite.ts"
-import * as SqliteLogFile from "../../storage/log/SqliteLogFile.ts"
+import * as SqliteConnection from "../../storage/log/SqliteConnection.ts"
 import { LogStore } from "../../storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../storage/SnapshotStore.ts"
@@ -61,7 +61,7 @@ const requireEmpty = Effect.fnUntraced(function*(dataDir: string) {
     Effect.mapError((error) => new BackupRefused({ message: `${dataDir} cannot be used: ${describeFileError(error)}` }))
   )
   if (names.includes(IncompleteRestoreMarker.name)) return
-  if (names.includes(basename(SqliteLogFile.pathIn(dataDir)))) {
+  if (names.includes(basename(SqliteConnection.pathIn(dataDir)))) {
     const message = `${dataDir} already contains a node's data and was not modified: start that node, or choose ` +
       "another directory."
     return yield* new BackupRefused({ message })

@@ -6,8 +6,6 @@
  * `in-use` means that another process has the directory. All other reasons need operator action.
  */
 import { Effect, Predicate } from "effect"
-import { closeSync, openSync, rmSync, writeSync } from "node:fs"
-import { join } from "node:path"
 import { describeError, isQuotaExceeded } from "../../config/FileErrors.ts"
 import { LogStoreError } from "../LogStore.ts"
 
@@ -46,38 +44,23 @@ export const failure = (reason: Reason, dataDir: string, detail: string, cause?:
   return cause === undefined ? new LogStoreError({ reason, message }) : new LogStoreError({ reason, message, cause })
 }
 
-/** Runs code that calls Node.js or SQLite, and passes its exceptions to `recover` as `LogStoreError`. */
-export const attempt = <A>(
-  dataDir: string,
-  run: () => A,
-  recover: (error: LogStoreError) => Effect.Effect<A, LogStoreError> = Effect.fail
-): Effect.Effect<A, LogStoreError> =>
+/** Runs code that calls Node.js or SQLite, and fails with its exceptions as `LogStoreError`. */
+export const attempt = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
   Effect.suspend(() => {
     try {
       return Effect.succeed(run())
     } catch (thrown) {
-      if (thrown instanceof LogStoreError) return recover(thrown)
-      const classified = classify(thrown)
-      if (classified === undefined) return Effect.die(thrown)
-      const diskFull = isFailedWrite(thrown) ? probeDiskFull(dataDir) : null
-      return recover(
-        diskFull === null
-          ? failure(classified.reason, dataDir, classified.detail, thrown)
-          : failure("full", dataDir, diskFull, thrown)
-      )
+      return failWith(dataDir, thrown)
     }
   })
 
-/**
- * Runs a SQLite transaction. If a write fails although the disk now has space, the transaction is retried once, because
- * the space may have been freed only just now. A failed sync is never retried.
- */
-export const attemptWithRetry = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogStoreError> =>
-  attempt(
-    dataDir,
-    run,
-    (error) => error.reason === "io" && isFailedWrite(error.cause) ? attempt(dataDir, run) : Effect.fail(error)
-  )
+/** Fails with an exception from Node.js or SQLite as `LogStoreError`. */
+export const failWith = (dataDir: string, thrown: unknown): Effect.Effect<never, LogStoreError> => {
+  if (thrown instanceof LogStoreError) return Effect.fail(thrown)
+  const classified = classify(thrown)
+  if (classified === undefined) return Effect.die(thrown)
+  return Effect.fail(failure(classified.reason, dataDir, classified.detail, thrown))
+}
 
 /** Classifies an exception from Node.js or SQLite. Returns undefined for any other exception. */
 export const classify = (thrown: unknown): { readonly reason: Reason; readonly detail: string } | undefined => {
@@ -104,8 +87,7 @@ const sqliteReasons = new Map<number, Reason>([
 /** Extended codes whose meaning differs from that of their primary code. */
 const sqliteExtendedReasons = new Map<number, Reason>([
   [522, "corrupt"], // SQLITE_IOERR_SHORT_READ: the file is too short
-  [3850, "not-writable"], // SQLITE_IOERR_LOCK: the file system does not allow this process to lock files
-  [8458, "corrupt"] // SQLITE_IOERR_CORRUPTFS: the file has changed
+  [3850, "not-writable"] // SQLITE_IOERR_LOCK: the file system does not allow this process to lock files
 ])
 
 const nodeReasons = new Map<string, Reason>([
@@ -135,54 +117,8 @@ const reasonOf = (thrown: unknown): Reason | undefined => {
   return nodeReasons.get(code) ?? (typeof syscall === "string" ? "io" : undefined)
 }
 
-const isFailedWrite = (thrown: unknown): boolean =>
-  Predicate.hasProperty(thrown, "errcode") && thrown.errcode === sqliteWriteFailed
-
 const detailOf = (thrown: unknown): string => {
   if (!(thrown instanceof Error)) return String(thrown)
   const { errcode } = thrown as { errcode?: number }
   return errcode === undefined ? describeError(thrown) : `${thrown.message}, SQLite code ${errcode}`
-}
-
-/** SQLITE_IOERR_WRITE. */
-const sqliteWriteFailed = 778
-
-/** The disk space probe writes 16 chunks of 1 MiB, as much as the largest write to the log. */
-const probeChunkBytes = 1_048_576
-const probeChunks = 16
-
-/**
- * Writes a temporary file next to the log to find out whether a write failed for lack of space. The probe is needed
- * because SQLite reports an exceeded disk quota (EDQUOT) as a generic I/O error, not as a full disk. Returns the
- * system's message if space is exhausted, and otherwise null.
- */
-const probeDiskFull = (dataDir: string): string | null => {
-  try {
-    fill(join(dataDir, "log.sqlite.room"))
-    return null
-  } catch (thrown) {
-    const error = thrown as NodeJS.ErrnoException
-    return isQuotaExceeded(error) || error.code === "ENOSPC" ? describeError(error) : null
-  }
-}
-
-const fill = (path: string): void => {
-  const file = openSync(path, "w", 0o600)
-  try {
-    // An unlinked file is deleted when it is closed, even if this process is killed.
-    rmSync(path)
-    const chunk = randomChunk()
-    for (let at = 0; at < probeChunks * probeChunkBytes;) at += writeSync(file, chunk, 0, probeChunkBytes, at)
-  } finally {
-    closeSync(file)
-  }
-}
-
-/** Returns pseudorandom bytes for the disk space probe. Zeros would always fit on a compressing file system. */
-const randomChunk = (): Uint8Array => {
-  let state = 1
-  return new Uint8Array(probeChunkBytes).map(() => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0
-    return state >>> 24
-  })
 }

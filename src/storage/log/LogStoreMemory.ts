@@ -53,7 +53,7 @@ const make = Effect.fnUntraced(function*({ disk = makeDisk(), nodeId }: Options)
   // As on a real disk, the boot count is persisted only with the first write.
   const recovered = { ...contents, boots: contents.boots + 1 }
   const toFatal = ({ message }: LogStoreError) => failure("io", location, `an earlier write failed: ${message}`)
-  return { recovered, ...makeWritePath(view(disk, recovered), toFatal) }
+  return { recovered, write: makeWritePath(view(disk, recovered), toFatal) }
 })
 
 const acquire = (disk: MemoryDisk) =>
@@ -86,35 +86,19 @@ export const emptyContents = (nodeId: NodeId, storeId: StoreId): Recovered => ({
 })
 
 const view = (disk: MemoryDisk, opened: Recovered): Disk => {
-  /** The stored contents, including writes that are not synced yet. */
-  let stored = disk.contents ?? opened
-  let [storedCount, syncedCount] = [0, 0]
-  const positionAt = (index: number) => stored.entries[index - stored.start.index - 1] ?? stored.start
-  const sync = Effect.suspend(() => {
-    const [contents, count] = [stored, storedCount]
-    return Effect.andThen(
-      disk.sync,
-      Effect.sync(() => {
-        if (count > syncedCount) [disk.contents, syncedCount] = [contents, count]
-      })
-    )
-  })
+  const stored = () => disk.contents ?? opened
   return {
     tail: () => {
-      const { entries, hardState, start } = stored
+      const { entries, hardState, start } = stored()
       return { hardState, start, last: entries.at(-1) ?? start }
     },
-    positionAt: (index) => Effect.sync(() => positionAt(index)),
-    store: (change) =>
-      Effect.andThen(
-        Effect.suspend(() => disk.room),
-        Effect.sync(() => {
-          stored = applyChange(stored, opened.boots, change)
-          storedCount += 1
-        })
-      ),
-    sync: Effect.andThen(sync, Effect.suspend(() => disk.kept)),
-    syncInBackground: () => sync
+    positionAt: (index) => Effect.sync(() => stored().entries[index - stored().start.index - 1] ?? stored().start),
+    write: Effect.fnUntraced(function*(change) {
+      yield* disk.room
+      yield* disk.sync
+      disk.contents = applyChange(stored(), opened.boots, change)
+      yield* disk.kept
+    })
   }
 }
 

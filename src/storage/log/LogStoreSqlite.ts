@@ -1,23 +1,24 @@
 /**
  * A log store backed by a SQLite file in the data directory, using Node's built-in SQLite.
  *
- * Each write is one transaction and one sync of the write-ahead log. The whole log is read and verified when the store
- * is opened, so a node never runs on a corrupt log.
+ * Each write is one transaction and one sync of the write-ahead log, on a separate thread. The whole log is read and
+ * verified when the store is opened, so a node never runs on a corrupt log. A log that is rejected is not modified.
  */
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Hex } from "effect/encoding"
-import { DatabaseSync } from "node:sqlite"
 import { type NodeId, StoreId } from "../../raft/Membership.ts"
 import { LogStore, type LogStoreError } from "../LogStore.ts"
 import * as DataDirectory from "./DataDirectory.ts"
+import { withSpaceCheck } from "./DiskSpace.ts"
 import * as Watermark from "./DurableWriteWatermark.ts"
 import * as IncompleteRestoreMarker from "./IncompleteRestoreMarker.ts"
 import { attempt, failure } from "./LogErrors.ts"
+import * as LogThread from "./LogThread.ts"
 import * as Recovery from "./Recovery.ts"
+import { openReader, pathIn, walPathIn } from "./SqliteConnection.ts"
+import { makeSqliteDisk } from "./SqliteDisk.ts"
 import * as SqliteLogFile from "./SqliteLogFile.ts"
-import { makeSqliteDisk } from "./SqliteWriter.ts"
-import * as WalSync from "./WalSync.ts"
 import { makeWritePath } from "./WritePath.ts"
 
 export interface Options {
@@ -28,33 +29,34 @@ export interface Options {
    * A hook that runs after the directory is locked and before it is read. The default rejects an unfinished restore.
    */
   readonly prepare?: Effect.Effect<void, LogStoreError>
+  /** Starts the thread that writes the log. Tests replace it to inject faults. */
+  readonly startThread?: LogThread.Start
 }
 
 /** Opens the log in a data directory, and creates both if necessary. */
 export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError, SecureRandom.SecureRandom> =>
   Layer.effect(LogStore, Effect.suspend(() => make(options)))
 
-const make = Effect.fnUntraced(function*({ dataDir, nodeId, prepare }: Options) {
+const make = Effect.fnUntraced(function*({ dataDir, nodeId, prepare, startThread = LogThread.startWorker }: Options) {
   yield* DataDirectory.acquire(dataDir)
   yield* warnIfUnsyncable(dataDir)
   yield* prepare ?? attempt(dataDir, () => IncompleteRestoreMarker.refuse(dataDir))
   yield* createOnce(dataDir, nodeId)
-  const database = yield* open(dataDir)
-  const storeId = yield* attempt(dataDir, () => Recovery.readStore(database, dataDir, nodeId))
-  const { sequence, ...found } = yield* attempt(dataDir, () => Recovery.recover(database, dataDir))
-  const watermark = yield* openWatermark(dataDir, storeId, sequence)
+  yield* attempt(dataDir, () => SqliteLogFile.sync(dataDir))
+  const { found: { sequence, ...found }, thread } = yield* Effect.acquireRelease(
+    Effect.map(readConfirmed(dataDir, nodeId), ({ found, reader }) => ({
+      found,
+      thread: new LogThread.LogThread(dataDir, reader, startThread)
+    })),
+    ({ thread }) => thread.close()
+  )
+  yield* thread.call({ _tag: "Open", dataDir, storeId: found.storeId })
   const tail = { hardState: found.hardState, start: found.start, last: found.entries.at(-1) ?? found.start }
   const boots = found.boots + 1
-  const wal = yield* Effect.acquireRelease(
-    attempt(dataDir, () => WalSync.open(dataDir)),
-    ({ close }) => Effect.ignore(attempt(dataDir, close))
-  )
-  yield* checkpointOnOpen(dataDir, database, wal)
-  const options = { boots, database, dataDir, sequence, storeId, tail, wal, watermark }
-  const disk = yield* attempt(dataDir, () => makeSqliteDisk(options))
+  const disk = makeSqliteDisk(thread, { boots, sequence, tail })
   return {
-    recovered: { ...found, nodeId, storeId, boots },
-    ...makeWritePath(disk, ({ message }) => failure("io", dataDir, `an earlier write failed: ${message}`))
+    recovered: { ...found, nodeId, boots },
+    write: makeWritePath(disk, ({ message }) => failure("io", dataDir, `an earlier write failed: ${message}`))
   }
 })
 
@@ -67,51 +69,53 @@ const warnIfUnsyncable = Effect.fnUntraced(function*(dataDir: string) {
 })
 
 const createOnce = Effect.fnUntraced(function*(dataDir: string, nodeId: NodeId) {
-  const companions = [`${SqliteLogFile.pathIn(dataDir)}-wal`, Watermark.pathIn(dataDir)]
-  yield* attempt(dataDir, () => DataDirectory.checkPermissions(dataDir, [SqliteLogFile.pathIn(dataDir), ...companions]))
+  const companions = [walPathIn(dataDir), Watermark.pathIn(dataDir)]
+  yield* attempt(dataDir, () => DataDirectory.checkPermissions(dataDir, [pathIn(dataDir), ...companions]))
   if (yield* attempt(dataDir, () => SqliteLogFile.exists(dataDir, companions))) return
   const random = yield* SecureRandom.SecureRandom
   const storeId = StoreId.make(Hex.encode(yield* random.randomBytes(16)))
-  yield* attempt(dataDir, () => SqliteLogFile.create(dataDir, nodeId, storeId))
-})
-
-// Closing checkpoints and removes the write-ahead log. A failure there loses nothing: every acknowledged write is
-// durable, and the next start reads it from the write-ahead log.
-const open = Effect.fnUntraced(function*(dataDir: string) {
-  yield* attempt(dataDir, () => SqliteLogFile.sync(dataDir))
-  yield* attempt(dataDir, () => SqliteLogFile.checkHeader(dataDir))
-  const database = yield* Effect.acquireRelease(
-    attempt(dataDir, () => new DatabaseSync(SqliteLogFile.pathIn(dataDir))),
-    (database) => Effect.ignore(attempt(dataDir, () => database.close()))
-  )
-  yield* attempt(dataDir, () => SqliteLogFile.configure(database, dataDir))
-  return database
+  yield* attempt(dataDir, () => withSpaceCheck(dataDir, () => SqliteLogFile.create(dataDir, nodeId, storeId)))
 })
 
 /**
- * Checkpoints any data that a killed process left in the write-ahead log. A sync alone would not be enough. After a
- * failed sync, the page cache can hold data that is not on disk, and the next sync still reports success. The
- * checkpoint rewrites the data, which forces it to disk.
+ * SQLite reports some failed reads as corruption, and the remedy for corruption discards the log. The log therefore
+ * counts as corrupt only if its files are readable and a second attempt fails too.
  */
-const checkpointOnOpen = (dataDir: string, database: DatabaseSync, { sync }: WalSync.WalSync) =>
-  attempt(dataDir, () => database.exec("PRAGMA wal_checkpoint(TRUNCATE)")).pipe(
-    // Without this sync, the old tail of the write-ahead log could reappear and override the database file.
-    Effect.andThen(sync),
-    Effect.catchIf(({ reason }) => reason === "full", () => Effect.void)
+const readConfirmed = (dataDir: string, nodeId: NodeId) =>
+  Effect.catchIf(
+    attempt(dataDir, () => read(dataDir, nodeId)),
+    ({ reason }) => reason === "corrupt",
+    () =>
+      attempt(dataDir, () => {
+        SqliteLogFile.checkReadable(dataDir)
+        return read(dataDir, nodeId)
+      }).pipe(
+        Effect.tap(Effect.logWarning(`The log in ${dataDir} could be read only at the second attempt. Check the disk.`))
+      )
   )
 
-/**
- * Opens the watermark file, which records the last durable write, and checks that the log still contains that write.
- */
-const openWatermark = Effect.fnUntraced(function*(dataDir: string, storeId: StoreId, sequence: number) {
-  const acknowledged = yield* attempt(dataDir, () => Watermark.read(dataDir, storeId))
-  if (acknowledged > sequence) {
-    const detail = `it ends with write ${sequence}, but write ${acknowledged} was acknowledged. The end of ` +
-      `${SqliteLogFile.pathIn(dataDir)} or of its -wal file is lost`
-    return yield* failure("corrupt", dataDir, detail)
+/** Reads and verifies the whole log. Returns its contents, and the connection, which the caller must close. */
+const read = (dataDir: string, nodeId: NodeId) => {
+  SqliteLogFile.checkHeader(dataDir)
+  const reader = openReader(dataDir)
+  try {
+    SqliteLogFile.checkStructure(reader, dataDir)
+    const storeId = Recovery.readStore(reader, dataDir, nodeId)
+    const found = Recovery.recover(reader, dataDir)
+    checkWatermark(dataDir, storeId, found.sequence)
+    reader.exec("PRAGMA shrink_memory")
+    return { reader, found: { ...found, storeId } }
+  } catch (thrown) {
+    reader.close()
+    throw thrown
   }
-  return yield* Effect.acquireRelease(
-    attempt(dataDir, () => Watermark.open(dataDir, storeId)),
-    (watermark) => Effect.ignore(attempt(dataDir, watermark.close))
-  )
-})
+}
+
+/** Checks that the log still contains the last write that the watermark records as durable. */
+const checkWatermark = (dataDir: string, storeId: StoreId, sequence: number): void => {
+  const acknowledged = Watermark.read(dataDir, storeId)
+  if (acknowledged <= sequence) return
+  const detail = `it ends with write ${sequence}, but write ${acknowledged} was acknowledged. The end of ` +
+    `${pathIn(dataDir)} or of its -wal file is lost`
+  throw failure("corrupt", dataDir, detail)
+}

@@ -12,7 +12,7 @@ import { describeFileError } from "../../config/FileErrors.ts"
 import * as DataDirectory from "./DataDirectory.ts"
 import * as Watermark from "./DurableWriteWatermark.ts"
 import { attempt, failure } from "./LogErrors.ts"
-import * as SqliteLogFile from "./SqliteLogFile.ts"
+import * as SqliteConnection from "./SqliteConnection.ts"
 
 const markerText = "This node has rejoined with --rejoin. While this file exists, --rejoin has no effect.\n"
 
@@ -49,7 +49,7 @@ export const setAside = Effect.fnUntraced(function*(dataDir: string) {
  * a log, and a node refuses to start in that state.
  */
 export const inOrder = (names: ReadonlyArray<string>): ReadonlyArray<string> => {
-  const [log, watermark] = [SqliteLogFile.pathIn, Watermark.pathIn].map((pathIn) => basename(pathIn("")))
+  const [log, watermark] = [SqliteConnection.pathIn, Watermark.pathIn].map((pathIn) => basename(pathIn("")))
   const rank = (name: string) => (name === log ? 0 : name === watermark ? 2 : 1)
   // The data directory may be a mount point, which contains `lost+found`.
   const isOurs = (name: string) => name !== "LOCK" && name !== "lost+found" && !name.startsWith("set-aside-")

@@ -4,7 +4,6 @@
  * The file is built under a temporary name and then renamed, so it is always complete. Only one process opens it.
  */
 import { closeSync, existsSync, openSync, readSync, renameSync, rmSync } from "node:fs"
-import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import type { HardState } from "../../raft/Action.ts"
 import type { Term } from "../../raft/Entry.ts"
@@ -12,6 +11,7 @@ import type { NodeId, StoreId } from "../../raft/Membership.ts"
 import * as DataDirectory from "./DataDirectory.ts"
 import { failure } from "./LogErrors.ts"
 import { checksumOfBoots, checksumOfHardState, checksumOfStart, checksumOfStore } from "./Row.ts"
+import { flushDriveCache, pathIn, walPathIn } from "./SqliteConnection.ts"
 import { logStart } from "./WritePath.ts"
 
 /** The log file format. Increment it for any change that an older release cannot read. */
@@ -70,8 +70,6 @@ const schema = `
   PRAGMA user_version = ${formatVersion};
 `
 
-export const pathIn = (dataDir: string): string => join(dataDir, "log.sqlite")
-
 /** Creates an empty log atomically: a crash leaves either no log file or a complete log file. */
 export const create = (dataDir: string, nodeId: NodeId, storeId: StoreId): void => {
   const path = pathIn(dataDir)
@@ -92,44 +90,29 @@ export const create = (dataDir: string, nodeId: NodeId, storeId: StoreId): void 
   DataDirectory.sync(dataDir)
 }
 
-/**
- * On macOS, `fsync` leaves data in the drive's cache, which a power failure loses. These pragmas make SQLite flush that
- * cache, as Node does in `fdatasync`. They have no effect elsewhere.
- */
-const flushDriveCache = "PRAGMA fullfsync = 1; PRAGMA checkpoint_fullfsync = 1"
-
 const noHardState: HardState = { term: 0 as Term, votedFor: null }
 
-/** Locks the file for this process and runs SQLite's integrity check. */
-export const configure = (database: DatabaseSync, dataDir: string): void => {
-  // The order matters: a connection that is exclusive before its first read keeps the WAL index in its own heap, where
-  // no other process can attach to it.
-  expectPragma(database, dataDir, "locking_mode", "EXCLUSIVE", "exclusive")
-  expectPragma(database, dataDir, "journal_mode", "WAL", "wal")
-  // SQLite syncs only around checkpoints. `WalSync.ts` syncs each commit.
-  expectPragma(database, dataDir, "synchronous", "NORMAL", 1)
-  database.exec(flushDriveCache)
-  // The store runs checkpoints itself, because automatic checkpoints do not report failures.
-  expectPragma(database, dataDir, "wal_autocheckpoint", "0", 0)
+/** Runs SQLite's integrity check. */
+export const checkStructure = (database: DatabaseSync, dataDir: string): void => {
   const [found] = Object.values(database.prepare("PRAGMA quick_check(1)").get() ?? {})
-  if (found !== "ok") {
-    throw failure("corrupt", dataDir, `${pathIn(dataDir)} fails SQLite's check: ${String(found)}`)
+  if (found !== "ok") throw failure("corrupt", dataDir, `${pathIn(dataDir)} fails SQLite's check: ${String(found)}`)
+}
+
+/** Reads every byte of the log's files, and throws if a read fails. SQLite must not have the files open. */
+export const checkReadable = (dataDir: string): void => {
+  const chunk = Buffer.allocUnsafe(1_048_576)
+  for (const path of existingFiles(dataDir)) {
+    const file = openSync(path, "r")
+    try {
+      for (let at = 0, read = 1; read > 0; at += read) read = readSync(file, chunk, 0, chunk.length, at)
+    } finally {
+      closeSync(file)
+    }
   }
 }
 
-const expectPragma = (
-  database: DatabaseSync,
-  dataDir: string,
-  name: string,
-  value: string,
-  expected: unknown
-): void => {
-  database.exec(`PRAGMA ${name} = ${value}`)
-  const [found] = Object.values(database.prepare(`PRAGMA ${name}`).get() ?? {})
-  if (found !== expected) {
-    throw failure("io", dataDir, `SQLite reports ${name} ${String(found)} instead of ${String(expected)}`)
-  }
-}
+const existingFiles = (dataDir: string): ReadonlyArray<string> =>
+  [pathIn(dataDir), walPathIn(dataDir)].filter((path) => existsSync(path))
 
 /** Checks the file header before SQLite opens the file. */
 export const checkHeader = (dataDir: string): void => {
@@ -160,8 +143,7 @@ const readStart = (path: string, length: number): Buffer => {
  * the node is about to treat those writes as durable.
  */
 export const sync = (dataDir: string): void => {
-  const path = pathIn(dataDir)
-  for (const file of [path, `${path}-wal`]) if (existsSync(file)) DataDirectory.sync(file)
+  for (const file of existingFiles(dataDir)) DataDirectory.sync(file)
   DataDirectory.sync(dataDir)
 }
 

@@ -81,44 +81,26 @@ export interface Disk {
   readonly tail: () => Tail
   /** The position of a stored entry. */
   readonly positionAt: (index: number) => Effect.Effect<Position, LogStoreError>
-  /** Stores the change atomically and updates the cached state. The change is not durable until it is synced. */
-  readonly store: (change: Change) => Effect.Effect<void, LogStoreError>
-  /** Makes all stored changes durable. */
-  readonly sync: Effect.Effect<void, LogStoreError>
-  /** Like `sync`, but without blocking the thread. Null if the change is too small to benefit. */
-  readonly syncInBackground: (change: Change) => Effect.Effect<void, LogStoreError> | null
+  /** Stores the change atomically, syncs it and updates the cached state. */
+  readonly write: (change: Change) => Effect.Effect<void, LogStoreError>
 }
 
 /** Validates writes and applies them to the disk. After any failure except `full`, all later writes fail. */
 export const makeWritePath = (
   disk: Disk,
   toFatal: (first: LogStoreError) => LogStoreError
-): Pick<LogStore["Service"], "begin" | "write"> => {
+): LogStore["Service"]["write"] => {
   let fatal: LogStoreError | undefined
   // After a failed sync the contents of the disk are unknown.
   const latch = (error: LogStoreError) => {
     if (error.reason !== "full") fatal ??= toFatal(error)
     return Effect.fail(error)
   }
-  const latched = <A>(effect: Effect.Effect<A, LogStoreError>) => effect.pipe(Effect.catch(latch))
-  function* store(write: LogWrite) {
+  return Effect.fnUntraced(function*(write: LogWrite) {
     if (fatal !== undefined) return yield* fatal
     const change = yield* changeOf(disk, write)
-    if (change !== null) yield* disk.store(change)
-    return change
-  }
-  return {
-    write: Effect.fnUntraced(function*(write: LogWrite) {
-      if ((yield* store(write)) !== null) yield* disk.sync
-    }, latched),
-    begin: Effect.fnUntraced(function*(write: LogWrite) {
-      const change = yield* store(write)
-      const sync = change === null ? Effect.void : disk.syncInBackground(change)
-      if (sync !== null) return latched(sync)
-      yield* disk.sync
-      return null
-    }, latched)
-  }
+    if (change !== null) yield* disk.write(change)
+  }, Effect.catch(latch))
 }
 
 const noMarks: ReadonlyMap<StoreId, PeerMark> = new Map()

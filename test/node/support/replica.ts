@@ -50,8 +50,7 @@ export const makeReplica = Effect.fnUntraced(function*(state: RaftState, overrid
     lockStore: { ...Context.get(stores, LockStore), ...overrides.lockStore },
     logStore: LogStore.of({
       recovered: { ...LogStoreMemory.emptyContents(state.self, state.storeId), boots: 1 },
-      write: () => Effect.void,
-      begin: () => Effect.succeed(null)
+      write: () => Effect.void
     }),
     snapshotStore: { ...Context.get(stores, SnapshotStore), ...overrides.snapshotStore },
     memoryLimit: 0

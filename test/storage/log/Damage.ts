@@ -1,6 +1,7 @@
 /**
  * Ways to corrupt a closed log: edited rows, flipped bits, and truncated or deleted files.
  */
+import { hash } from "node:crypto"
 import { cpSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync, type SQLInputValue } from "node:sqlite"
@@ -32,3 +33,10 @@ export const copyFiles = (from: string, to: string): void => {
     if (name !== "LOCK") cpSync(join(from, name), join(to, name), { recursive: true })
   }
 }
+
+/** The names and hashes of the log's files. An empty file is equivalent to a missing one. */
+export const logFilesIn = (dataDir: string): ReadonlyArray<string> =>
+  readdirSync(dataDir).filter((name) => name.startsWith("log")).toSorted().flatMap((name) => {
+    const bytes = readFileSync(join(dataDir, name))
+    return bytes.length === 0 ? [] : [`${name} ${hash("sha1", bytes)}`]
+  })

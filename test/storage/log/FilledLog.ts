@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { NodeId, StoreId } from "../../../src/raft/Membership.ts"
-import { copyFiles, flip } from "./Damage.ts"
+import { copyFiles, flip, logFilesIn } from "./Damage.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 import { configOf, entriesOf, hardStateOf, noopAt } from "./Entries.ts"
 import { emptyModel, type Model, modelOf } from "./Model.ts"
@@ -27,8 +27,6 @@ const fill = Effect.fnUntraced(function*(dataDir: string) {
   const store = yield* openSqlite(dataDir, n1)
   yield* store.write({ hardState: filled.hardState, entries: [], peers: others })
   for (const entry of filled.entries) yield* store.write({ hardState: null, entries: [entry] })
-  // The store updates its watermark in a microtask.
-  yield* Effect.promise(() => Promise.resolve())
 })
 
 /** Two data directories that contain the `filled` log: one was closed cleanly, and one is as a crash leaves it. */
@@ -57,21 +55,23 @@ export const reopen = (dataDir: string) =>
   Effect.scoped(Effect.map(openSqlite(dataDir, n1), ({ recovered }) => recovered))
 
 export const expectOpenFailure = Effect.fnUntraced(function*(dataDir: string, reason: string, message: string) {
+  const files = logFilesIn(dataDir)
   const first = yield* Effect.flip(reopen(dataDir))
   assert.strictEqual(first.reason, reason, first.message)
   assert.include(first.message, message)
   assert.include(first.message, dataDir)
-  // A failed open must not repair the store.
-  assert.strictEqual((yield* Effect.flip(reopen(dataDir))).reason, reason)
+  assert.deepStrictEqual(logFilesIn(dataDir), files, "a failed open must not modify the log")
 })
 
 /** Flips one bit of a file, at a position given in ten-thousandths of its length, and opens the log. */
 export const expectDetectedOrHarmless = Effect.fnUntraced(function*(dataDir: string, name: string, at: Place) {
   const path = join(dataDir, name)
   flip(path, Math.floor(readFileSync(path).length * at.place / 10_000), 1 << at.bit)
+  const files = logFilesIn(dataDir)
   const result = yield* Effect.result(reopen(dataDir))
-  if (Result.isSuccess(result)) assert.deepStrictEqual(modelOf(result.success), filled)
-  else assert.include(["corrupt", "unsupported-version"], result.failure.reason, result.failure.message)
+  if (Result.isSuccess(result)) return assert.deepStrictEqual(modelOf(result.success), filled)
+  assert.include(["corrupt", "unsupported-version"], result.failure.reason, result.failure.message)
+  assert.deepStrictEqual(logFilesIn(dataDir), files)
 })
 
 interface Place {

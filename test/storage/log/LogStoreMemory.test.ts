@@ -9,7 +9,7 @@ import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
 import { LogStore, LogStoreError } from "../../../src/storage/LogStore.ts"
 import { logStoreContract } from "../../contract/LogStore.ts"
 import type { Fixture } from "../../contract/logstore/Fixture.ts"
-import { entriesOf, entryAt, hardStateOf } from "./Entries.ts"
+import { entriesOf, hardStateOf } from "./Entries.ts"
 
 const open = (nodeId: NodeId, disk?: LogStoreMemory.MemoryDisk) =>
   Effect.map(Layer.build(LogStoreMemory.layer(disk ? { nodeId, disk } : { nodeId })), Context.get(LogStore))
@@ -52,21 +52,6 @@ describe("An in-memory disk", () => {
       yield* TestClock.adjust(1)
       yield* Fiber.join(writing)
       assert.deepStrictEqual(disk.contents?.entries, write.entries)
-    }))
-
-  it.effect("syncing a deferred write also makes all earlier writes durable", () =>
-    Effect.gen(function*() {
-      const disk = LogStoreMemory.makeDisk()
-      const store = yield* open(n1, disk)
-      const [first, second] = [
-        yield* store.begin(write),
-        yield* store.begin({ hardState: null, entries: [entryAt(3)] })
-      ]
-      assert.deepStrictEqual(disk.contents?.entries, [])
-      yield* second!
-      assert.deepStrictEqual(disk.contents?.entries, entriesOf(1, 3))
-      yield* first!
-      assert.deepStrictEqual(disk.contents?.entries, entriesOf(1, 3))
     }))
 
   it.effect("an in-memory disk loses a write if the node stops before the sync completes", () =>

@@ -61,6 +61,16 @@ layer(FilledDirs.layer)("A log after a crash", (it) => {
       })
   )
 
+  it.effect("a log keeps its -wal file when the database file is so corrupt that SQLite cannot read its schema", () =>
+    Effect.gen(function*() {
+      for (const at of [16, 21, 100, 108]) {
+        const dataDir = yield* copyOf("crashed")
+        flip(logFile(dataDir), at, 0x55)
+        flip(wal(dataDir), middleOf(wal(dataDir)))
+        yield* expectOpenFailure(dataDir, "corrupt", "is corrupt")
+      }
+    }))
+
   it.effect("a log may contain an unacknowledged write after a crash", () =>
     Effect.gen(function*() {
       const dataDir = yield* copyOf("crashed")

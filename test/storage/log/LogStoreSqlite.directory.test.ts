@@ -5,6 +5,7 @@
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
+import { spawnSync } from "node:child_process"
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync, StatementSync } from "node:sqlite"
@@ -105,7 +106,7 @@ describe("An open log", () => {
       assert.strictEqual((yield* refusal(dataDir)).reason, "in-use")
     }))
 
-  it.effect("an open log uses exclusive locking and syncs around checkpoints", () =>
+  it.effect("an open log syncs around checkpoints, and creates no temporary files", () =>
     Effect.gen(function*() {
       const prepare = vi.spyOn(DatabaseSync.prototype, "prepare")
       yield* openSqlite(yield* tempDir, n1)
@@ -114,7 +115,17 @@ describe("An open log", () => {
       const pragma = (name: string) => connection.prepare(`PRAGMA ${name}`).get()
       assert.deepEqual(pragma("synchronous"), { synchronous: 1 })
       assert.deepEqual(pragma("journal_mode"), { journal_mode: "wal" })
-      assert.deepEqual(pragma("locking_mode"), { locking_mode: "exclusive" })
+      assert.deepEqual(pragma("temp_store"), { temp_store: 2 })
+    }))
+
+  it.effect("an open log is locked against SQLite in other processes, whatever characters its path has", () =>
+    Effect.gen(function*() {
+      const dataDir = join(yield* tempDir, "a b?c#d%41é")
+      yield* openSqlite(dataDir, n1)
+      const script = "new (require('node:sqlite').DatabaseSync)(process.argv[1]).exec('SELECT * FROM store')"
+      const { stderr } = spawnSync(process.execPath, ["--eval", script, logFile(dataDir)], { encoding: "utf8" })
+      assert.include(stderr, "database is locked")
+      assert.sameMembers(readdirSync(dataDir), ["LOCK", "log.sqlite", "log.sqlite-wal", "log.watermark"])
     }))
 
   it.effect("each write commits exactly one SQLite transaction", () =>

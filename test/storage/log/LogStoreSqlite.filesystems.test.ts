@@ -81,6 +81,47 @@ describe("A write that fails", () => {
     }))
 })
 
+describe("A read that fails while the log is opened", () => {
+  /** Makes the integrity check fail as it does when SQLite cannot read a page. */
+  const failChecks = (errcode: number, times = Infinity) => {
+    const { get } = StatementSync.prototype
+    let failed = 0
+    vi.spyOn(StatementSync.prototype, "get").mockImplementation(function(this: StatementSync, ...values) {
+      if (!this.sourceSQL.includes("quick_check") || failed++ >= times) return get.apply(this, values)
+      throw Object.assign(new Error("on demand"), { code: "ERR_SQLITE_ERROR", errcode })
+    })
+  }
+  const written = Effect.tap(
+    tempDir,
+    (dataDir) => Effect.scoped(Effect.flatMap(openSqlite(dataDir, n1), (store) => store.write(write)))
+  )
+
+  it.effect.each([8458, 11])(
+    "a failed read is an I/O error, even if SQLite reports it with code %i",
+    (errcode) =>
+      Effect.gen(function*() {
+        const dataDir = yield* written
+        failChecks(errcode)
+        const { readSync } = fs
+        vi.spyOn(fs, "readSync").mockImplementation((...args: Parameters<typeof readSync>) => {
+          if (args[1].byteLength > 100) throw failing("EIO", "read")
+          return readSync(...args)
+        })
+        syncBuiltinESMExports()
+        const { message, reason } = yield* Effect.flip(openSqlite(dataDir, n1))
+        assert.strictEqual(reason, "io")
+        assert.notInclude(message, "--rejoin")
+      })
+  )
+
+  it.effect("a log opens intact if SQLite reports corruption only once", () =>
+    Effect.gen(function*() {
+      const dataDir = yield* written
+      failChecks(11, 1)
+      assert.deepStrictEqual((yield* openSqlite(dataDir, n1)).recovered.entries, write.entries)
+    }))
+})
+
 it.effect("a snapshot write fails as full if the disk quota is exceeded", () =>
   Effect.gen(function*() {
     const file = yield* Effect.flatMap(SnapshotStoreFile.makeDisk(yield* tempDir), ({ open }) => open("a"))

@@ -1,15 +1,17 @@
 /**
  * Tests the sync that makes a commit durable. It runs after the commit is in the write-ahead log and before the write
- * is acknowledged. After it fails, the store accepts no more writes.
+ * is acknowledged. After it fails, the store writes nothing more.
  */
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
+import { Effect, Exit, Fiber, Scope } from "effect"
+import { TestClock } from "effect/testing"
 import fs from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import { StatementSync } from "node:sqlite"
 import { NodeId, StoreId } from "../../../src/raft/Membership.ts"
 import * as SqliteLogFile from "../../../src/storage/log/SqliteLogFile.ts"
-import { logFile } from "./Damage.ts"
+import { makeHandler } from "../../../src/storage/log/thread/RequestHandler.ts"
+import { logFile, logFilesIn } from "./Damage.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 import { commandOf, entriesOf, hardStateOf } from "./Entries.ts"
 
@@ -38,16 +40,6 @@ const watch = (fail?: { readonly code: string }) => {
     return result
   })
   return seen
-}
-
-const long = (index: number) => commandOf(index, new Uint8Array(2_000))
-
-/** Intercepts later asynchronous syncs, and returns their callbacks so that a test can complete each sync. */
-const holdSyncs = () => {
-  const held: Array<(fault: Error | null) => void> = []
-  vi.spyOn(fs, "fdatasync").mockImplementation((_, ended) => void held.push(ended))
-  syncBuiltinESMExports()
-  return held
 }
 
 describe("A write", () => {
@@ -97,69 +89,66 @@ describe("A write", () => {
       assert.strictEqual(new Set(counts).size, 3, `${counts}`)
     }))
 
-  it.effect("a small write is synced immediately, even if its sync may be deferred", () =>
-    Effect.gen(function*() {
-      const store = yield* openSqlite(yield* tempDir, n1)
-      const seen = watch()
-      assert.isNull(yield* store.begin({ hardState: term1, entries: entriesOf(1, 1) }))
-      assert.lengthOf(seen, 2)
-    }))
-
-  it.effect("a large write is synced in the background, and writes that arrive meanwhile share the next sync", () =>
-    Effect.gen(function*() {
-      const store = yield* openSqlite(yield* tempDir, n1)
-      const finish = holdSyncs()
-      const ends = yield* Effect.forEach(
-        [1, 2, 3],
-        (index) =>
-          Effect.flatMap(
-            store.begin({ hardState: term1, entries: [long(index)] }),
-            (rest) => Effect.forkChild(rest!, { startImmediately: true })
-          )
-      )
-      const ended = () => ends.map((one) => one.pollUnsafe() !== undefined)
-      assert.lengthOf(finish, 1)
-      finish.shift()!(null)
-      yield* Effect.yieldNow
-      assert.deepStrictEqual(ended(), [true, false, false])
-      // A small write must also wait for them.
-      const short = yield* Effect.forkChild(store.write({ hardState: term1, entries: [] }), { startImmediately: true })
-      assert.lengthOf(finish, 1)
-      finish.shift()!(null)
-      yield* Effect.yieldNow
-      assert.deepStrictEqual(ended(), [true, true, true])
-      assert.isUndefined(short.pollUnsafe())
-      finish.shift()!(null)
-      yield* Fiber.join(short)
-    }))
-
-  it.effect("a failed background sync also fails all later writes", () =>
-    Effect.gen(function*() {
-      const store = yield* openSqlite(yield* tempDir, n1)
-      const finish = holdSyncs()
-      const begin = (index: number) =>
-        Effect.map(store.begin({ hardState: term1, entries: [long(index)] }), (rest) => rest!)
-      const [first, second] = [yield* begin(1), yield* begin(2)]
-      const failing = yield* Effect.forkChild(Effect.flip(first), { startImmediately: true })
-      const waiting = yield* Effect.forkChild(Effect.flip(second), { startImmediately: true })
-      finish.shift()!(Object.assign(new Error("EIO: on demand"), { code: "EIO", syscall: "fdatasync" }))
-      assert.strictEqual((yield* Fiber.join(failing)).reason, "io")
-      for (const resume of finish) resume(null)
-      assert.strictEqual((yield* Fiber.join(waiting)).reason, "io")
-      assert.strictEqual((yield* Effect.flip(store.write({ hardState: term1, entries: [] }))).reason, "io")
-    }))
-
   it.effect.each(["EIO", "ENOSPC"])(
-    "a sync that fails with %s makes all later writes fail",
+    "a sync that fails with %s makes all later writes fail, and closing the log writes nothing",
     (code) =>
       Effect.gen(function*() {
-        const store = yield* openSqlite(yield* tempDir, n1)
-        watch({ code })
-        const write = Effect.flip(store.write({ hardState: term1, entries: entriesOf(1, 1) }))
-        assert.strictEqual((yield* write).reason, "io")
-        vi.restoreAllMocks()
-        syncBuiltinESMExports()
-        assert.strictEqual((yield* write).reason, "io")
+        const dataDir = yield* tempDir
+        const files = yield* Effect.scoped(Effect.gen(function*() {
+          const store = yield* openSqlite(dataDir, n1)
+          watch({ code })
+          const write = Effect.flip(store.write({ hardState: term1, entries: entriesOf(1, 1) }))
+          assert.strictEqual((yield* write).reason, "io")
+          vi.restoreAllMocks()
+          syncBuiltinESMExports()
+          const files = logFilesIn(dataDir)
+          assert.strictEqual((yield* write).reason, "io")
+          return files
+        }))
+        assert.deepStrictEqual(logFilesIn(dataDir), files)
       })
   )
+})
+
+describe("Closing a log during a write", () => {
+  /** Opens a store, starts a write that the thread does not execute yet, and starts closing the store. */
+  const closing = Effect.gen(function*() {
+    const dataDir = yield* tempDir
+    const scope = yield* Scope.make()
+    let execute = () => {}
+    const store = yield* Scope.provide(
+      openSqlite(dataDir, n1, (respond) => {
+        const handle = makeHandler(respond)
+        return (request) => request._tag === "Write" ? void (execute = () => handle(request)) : handle(request)
+      }),
+      scope
+    )
+    const write = store.write({ hardState: term1, entries: entriesOf(1, 1) })
+    yield* Fiber.interrupt(yield* Effect.forkChild(write, { startImmediately: true }))
+    const closed = yield* Effect.forkChild(Scope.close(scope, Exit.void), { startImmediately: true })
+    return { dataDir, closed, execute }
+  })
+
+  it.effect("closing waits 2 s for a hung write, and the thread closes the log when the write completes", () =>
+    Effect.gen(function*() {
+      const { closed, dataDir, execute } = yield* closing
+      yield* TestClock.adjust(1_999)
+      assert.isUndefined(closed.pollUnsafe())
+      yield* TestClock.adjust(1)
+      yield* Fiber.join(closed)
+      execute()
+      assert.isFalse(fs.existsSync(`${logFile(dataDir)}-wal`))
+      assert.lengthOf((yield* openSqlite(dataDir, n1)).recovered.entries, 1)
+    }))
+
+  it.effect("closing does not checkpoint if the sync of the last write fails meanwhile", () =>
+    Effect.gen(function*() {
+      const { closed, dataDir, execute } = yield* closing
+      const database = fs.readFileSync(logFile(dataDir))
+      watch({ code: "EIO" })
+      execute()
+      yield* Fiber.join(closed)
+      assert.deepStrictEqual(fs.readFileSync(logFile(dataDir)), database)
+      assert.isTrue(fs.existsSync(`${logFile(dataDir)}-wal`))
+    }))
 })

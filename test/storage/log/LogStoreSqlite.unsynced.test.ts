@@ -43,7 +43,7 @@ const watchSyncs = (fail?: (inode: number) => boolean) => {
   syncBuiltinESMExports()
   const exec = DatabaseSync.prototype.exec
   vi.spyOn(DatabaseSync.prototype, "exec").mockImplementation(function(this: DatabaseSync, sql) {
-    if (sql.includes("locking_mode")) seen.push("opened")
+    if (sql.includes("schema_version")) seen.push("opened")
     return exec.call(this, sql)
   })
   return seen

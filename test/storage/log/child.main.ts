@@ -8,7 +8,7 @@ import { Effect } from "effect"
 import { rmSync, writeSync } from "node:fs"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import type { LogStore, LogStoreError } from "../../../src/storage/LogStore.ts"
-import { openSqlite } from "./Directory.ts"
+import { openWithWorker } from "./Directory.ts"
 import { commandOf, hardStateOf } from "./Entries.ts"
 
 export type ChildReport =
@@ -23,7 +23,7 @@ const printFailure = ({ reason }: LogStoreError) => Effect.sync(() => print({ fa
 const [, , dataDir = "", mode] = process.argv
 
 const open = Effect.tap(
-  openSqlite(dataDir, NodeId.make("n1")),
+  openWithWorker(dataDir, NodeId.make("n1")),
   ({ recovered }) => Effect.sync(() => print({ opened: recovered.entries.length }))
 )
 
