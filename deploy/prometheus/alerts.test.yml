@@ -59,6 +59,27 @@ tests:
               description: "If the leader fails now, this node cannot take over until it catches up. Check whether it is down, or its disk or network is slow."
               runbook: docs/runbook.md#holdfastfollowerlags
 
+  - name: HoldfastNodeSlow fires after a diagnosis has lasted a minute, except for certificates
+    interval: 15s
+    input_series:
+      - series: 'holdfast_diagnosis{job="holdfast",instance="n1",cause="disk"}'
+        values: "0 1x8"
+      - series: 'holdfast_diagnosis{job="holdfast",instance="n1",cause="cpu"}'
+        values: "0x9"
+      - series: 'holdfast_diagnosis{job="holdfast",instance="n1",cause="certificate"}'
+        values: "1x9"
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HoldfastNodeSlow
+      - eval_time: 2m
+        alertname: HoldfastNodeSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, instance: n1, cause: disk }
+            exp_annotations:
+              summary: "n1 is slow: check its disk"
+              description: "`holdfast status` names the cause. The cluster works around one slow node, but a second would delay every grant."
+              runbook: docs/runbook.md#holdfastnodeslow
+
   - name: HoldfastSlowFsync fires when syncs take more than 100 ms
     interval: 15s
     input_series:

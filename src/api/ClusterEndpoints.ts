@@ -6,7 +6,7 @@
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
-import { NodePast, NodeView, Overview, Past, raftState } from "./ClusterOverview.ts"
+import { Diagnosis, NodePast, NodeView, Overview, Past, raftState } from "./ClusterOverview.ts"
 import type { Fields } from "./FieldSchemas.ts"
 import {
   bodyErrors,
@@ -41,6 +41,8 @@ export const Status = Schema.Struct({
   memory: Schema.optionalKey(Memory),
   /** Why the node cannot make progress (no leader, or a full disk), and what to do. */
   waitsFor: Schema.optionalKey(Schema.String),
+  /** The slow nodes, faulty links and expiring certificates that the node knows of. */
+  diagnoses: Schema.optionalKey(Schema.Array(Diagnosis)),
   /** The time until a cluster that was restored from a backup grants locks again. */
   grantsInMs: Schema.optionalKey(Schema.Natural)
 }).annotate({ identifier: "Status" })

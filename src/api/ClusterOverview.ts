@@ -19,6 +19,15 @@ export const raftState = {
   lastLogIndex: Schema.Natural
 }
 
+/** A slow node, a faulty link or an expiring certificate. */
+export const Diagnosis = Schema.Struct({
+  nodeId: Schema.String,
+  cause: openEnum(["disk", "cpu", "link", "certificate"]),
+  peer: Schema.optionalKey(Schema.String),
+  message: Schema.String
+}).annotate({ identifier: "Diagnosis" })
+export type Diagnosis = typeof Diagnosis.Type
+
 const PeerView = Schema.Struct({
   nodeId: Schema.String,
   linked: Schema.Boolean,
@@ -44,6 +53,7 @@ export const NodeView = Schema.Struct({
   snapshotIndex: Schema.Natural,
   uptimeMs: Schema.Natural,
   stalled: Schema.NullOr(Schema.String),
+  diagnoses: Schema.optionalKey(Schema.Array(Diagnosis)),
   dev: Schema.optionalKey(Schema.Boolean),
   peers: Schema.Array(PeerView),
   lockCount: Schema.Natural,

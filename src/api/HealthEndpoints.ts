@@ -22,7 +22,7 @@ export const HealthGroup = HttpApiGroup.make("health")
     HttpApiEndpoint.get("ready", "/readyz", {
       success: Schema.Struct({ ready: Schema.Literal(true) }).annotate({ identifier: "Ready" }),
       error: NoLeaderResponse
-    }).annotate(OpenApi.Summary, "Check readiness: this node has a leader and has caught up"),
+    }).annotate(OpenApi.Summary, "Check readiness: this node has a leader, has caught up and is not too slow"),
     HttpApiEndpoint.get("metrics", "/metrics", { success: MetricsText })
       .annotate(OpenApi.Summary, "Get this node's Prometheus metrics")
       .middleware(Authentication)

@@ -2,7 +2,7 @@
  * Derives the health of the cluster from what each node reports about itself and its peer connections: a headline, the
  * faults, when they began and what they mean for clients. A node that responds is not necessarily part of the quorum.
  */
-import type { NodeInOverview, NodeView } from "../api/ClusterOverview.ts"
+import type { Diagnosis, NodeInOverview, NodeView } from "../api/ClusterOverview.ts"
 import { readTimeoutMs } from "./Api.ts"
 import { count, dateTime, enumerate, shortDuration } from "./Format.ts"
 
@@ -24,7 +24,7 @@ interface Onset {
 }
 
 export interface Fault {
-  readonly kind: "down" | "partitioned" | "disk-full" | "wrong-leader" | "link-down"
+  readonly kind: "down" | "partitioned" | "disk-full" | "wrong-leader" | "link-down" | Diagnosis["cause"]
   readonly nodeId: string
   readonly summary: string
   readonly onset?: Onset | undefined
@@ -115,6 +115,24 @@ const describeWrongLeader = ({ leaderId, nodeId }: View) => {
   return leaderId === nodeId ? `${nodeId} is a stale leader` : `${nodeId} still follows ${leaderId}`
 }
 
+/**
+ * Lists each diagnosis once, preferably as the affected node reports it. Missing links and full disks are omitted,
+ * because they are faults of their own.
+ */
+const diagnosesOf = (nodes: Members): ReadonlyArray<Diagnosis> => {
+  const viewOf = (id: string | undefined) => viewsOf(nodes).find(({ nodeId }) => nodeId === id)
+  const found = new Map<string, Diagnosis>()
+  for (const { diagnoses = [], nodeId: reporter } of viewsOf(nodes)) {
+    for (const diagnosis of diagnoses) {
+      const { cause, nodeId, peer } = diagnosis
+      const [view, other, key] = [viewOf(nodeId), viewOf(peer), `${nodeId} ${cause} ${peer}`]
+      if (view && (other ? isLinkDown(view, other) : cause === "disk" && view.stalled !== null)) continue
+      if (nodeId === reporter || !found.has(key)) found.set(key, diagnosis)
+    }
+  }
+  return [...found.values()]
+}
+
 /** Lists the cluster's faults. Faults that merely result from a partition or a full disk are omitted. */
 const faultsOf = (nodes: Members, leader: View | undefined): ReadonlyArray<Fault> => {
   const fault = (kind: Fault["kind"], nodeId: string, summary: string, onset?: Onset): Fault => (
@@ -146,7 +164,8 @@ const faultsOf = (nodes: Members, leader: View | undefined): ReadonlyArray<Fault
     ),
     ...pairsOf(connected).filter(([a, b]) => isLinkDown(a, b)).map(([a, b]) =>
       fault("link-down", a.nodeId, `${a.nodeId} and ${b.nodeId} cannot reach each other`)
-    )
+    ),
+    ...diagnosesOf(nodes).map(({ cause, message, nodeId }) => fault(cause, nodeId, message))
   ]
 }
 
@@ -209,6 +228,13 @@ export const healthOf = (nodes: Members): Health => {
  */
 const normalLagMax = 1_000
 
+const causeLabels: Readonly<Record<string, string>> = {
+  disk: "slow disk",
+  cpu: "short of CPU",
+  link: "slow network",
+  certificate: "certificate needs renewal"
+}
+
 /** The state of a node in a few words. */
 export const describeNode = (nodes: Members, node: Member): string => {
   const { nodeId, view } = node
@@ -218,6 +244,8 @@ export const describeNode = (nodes: Members, node: Member): string => {
   const unreachable = viewsOf(nodes).filter((other) => isLinkDown(view, other) && !isPartitioned(nodes, other))
   if (unreachable.length > 0) return `cannot reach ${enumerate(unreachable.map((other) => other.nodeId))}`
   const leader = leaderOf(nodes)
+  const diagnosis = diagnosesOf(nodes).find((found) => found.nodeId === nodeId)
+  if (diagnosis) return `${leader === view ? "leader, " : ""}${causeLabels[diagnosis.cause] ?? diagnosis.cause}`
   if (leader === view) return withOnset("leader", onsetAt(view, view.leaderMs))
   if (view.state === "LEADER") return "stale leader"
   if (view.leaderId === null || leader === undefined) return "no leader"

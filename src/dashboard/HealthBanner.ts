@@ -91,7 +91,7 @@ const remedyList = (faults: ReadonlyArray<Fault>, nodes: Members) =>
     faults.map(({ kind, nodeId, summary }) => {
       const node = nodes.find((member) => member.nodeId === nodeId)
       return node && html`<li key=${summary}>
-        <p>${faults.length > 1 && html`<strong>${summary}.</strong> `}${remedies[kind](node)}</p>
+        <p>${faults.length > 1 && html`<strong>${summary}.</strong> `}${remedies[kind]?.(node)}</p>
         ${
         kind === "down" &&
         html`<div class="row">${isDev && h(StartButton, { nodeId })}${h(RemoveButton, { node, nodes })}</div>`
@@ -104,7 +104,8 @@ const NoLeaderReason = () => {
   return reason === undefined ? null : html`<li>${reason}</li>`
 }
 
-const remedies: Readonly<Record<Fault["kind"], (node: Member) => ComponentChildren>> = {
+/** A node of a later release may report a cause that has no remedy here. */
+const remedies: Readonly<Record<Fault["kind"], ((node: Member) => ComponentChildren) | undefined>> = {
   down: () => [
     isDev ? "Restart the node." : html`Restart the node, for example with <code>systemctl start holdfast</code>.`,
     isDev ? "" : " If it is already running, check the network between it and this node.",
@@ -116,5 +117,9 @@ const remedies: Readonly<Record<Fault["kind"], (node: Member) => ComponentChildr
   "disk-full": ({ view }) => `Free up disk space; the node then resumes automatically. It reports: ${view?.stalled}`,
   "wrong-leader": () => "The next election normally resolves this. If it persists, check the node's network.",
   "link-down": () =>
-    "Locks are still granted. Check the network: each node must be able to reach the other's Raft port."
+    "Locks are still granted. Check the network: each node must be able to reach the other's Raft port.",
+  disk: () => "Move the data directory to a local SSD, or stop other programs that write to the disk.",
+  cpu: () => "Give the node a full core, and remove any CPU limit that throttles it.",
+  link: () => "Check the node's network for delay and packet loss.",
+  certificate: () => "Replace the certificate files. The node reloads them without a restart."
 }

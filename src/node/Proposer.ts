@@ -3,6 +3,7 @@
  * empty entry (a tick) when that clock must advance and there is no command.
  */
 import type { Term } from "../raft/Entry.ts"
+import { isHandingOver } from "../raft/LeadershipTransfer.ts"
 import * as RaftCore from "../raft/RaftCore.ts"
 import * as RaftLog from "../raft/RaftLog.ts"
 import { isLeading, type RaftState } from "../raft/RaftState.ts"
@@ -64,7 +65,7 @@ export class Proposer {
       step = andThen(step, (state) => this.#append(state, commands.slice(at, at + commandsPerEntryMax)))
     }
     this.#deps.memoryQuota.proposed(step[0].log.lastIndex)
-    return commands.length === 0 && isTickDue && this.#needsTick() ? this.tick(step) : step
+    return commands.length === 0 && isTickDue && this.#needsTick() && !isHandingOver(step[0]) ? this.tick(step) : step
   }
 
   tick(step: Step): Step {
@@ -78,11 +79,12 @@ export class Proposer {
 
   /**
    * Returns the monotonic time of the next tick (empty entry): the next expiry deadline, but at most one tick interval
-   * after the last entry. Returns null if nothing depends on the clock.
+   * after the last entry. Returns null if nothing depends on the clock, or while the next leader is being elected.
    */
   nextTickAt(state: RaftState): number | null {
     const { env, lockStore } = this.#deps
     if (!isLeading(state)) return null
+    if (isHandingOver(state)) return null
     const deadline = lockStore.nextDeadline()
     if (deadline === undefined && !lockStore.hasSessions() && lockStore.heldBackMillis() <= 0) return null
     // An entry that is not applied yet may already expire everything that is due.

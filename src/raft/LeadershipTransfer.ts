@@ -31,6 +31,13 @@ export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => 
  */
 export const isRunning = (state: RaftState): boolean => isLeading(state) && state.role.transfer !== null
 
+/** Whether the target has caught up, and is being asked to campaign. A further entry could cost it the election. */
+export const isHandingOver = (state: RaftState): boolean => {
+  if (!isLeading(state) || state.role.transfer === null) return false
+  const { index, to } = state.role.transfer
+  return (state.role.progress.get(to)?.matchIndex ?? 0) >= index
+}
+
 /** Starts a leadership transfer. Does nothing if the target is the leader itself. */
 export const request = (state: RaftState, target: NodeId | null, extraChecks: number): Step => {
   if (!isLeading(state) || refusal(state, target) !== null) return nothing(state)
@@ -48,11 +55,11 @@ export const request = (state: RaftState, target: NodeId | null, extraChecks: nu
  */
 export const handOver = (state: RaftState): Step => {
   if (!isLeading(state) || state.role.transfer === null) return nothing(state)
-  const { index, to } = state.role.transfer
+  const { to } = state.role.transfer
   const target = state.role.progress.get(to)
   if (target === undefined || !isEligible(state, to)) return nothing(state)
   const { lastIndex } = state.log
-  const isRestInFlight = target.matchIndex >= index && target.inflight.at(-1)?.index === lastIndex
+  const isRestInFlight = isHandingOver(state) && target.inflight.at(-1)?.index === lastIndex
   return target.matchIndex === lastIndex || isRestInFlight ? [state, [sendTimeoutNow(state, to)]] : nothing(state)
 }
 

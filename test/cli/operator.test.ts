@@ -84,6 +84,19 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
       assert.include(stdout, "\n\nThe cluster was restored from a backup and grants no locks for another 42s.")
     }))
 
+  it.effect("status prints each diagnosis once, in the words of the affected node", () =>
+    Effect.gen(function*() {
+      const disk = (time: string) => ({ nodeId: "node2", cause: "disk" as const, message: `node2: syncs take ${time}` })
+      const link = { nodeId: "node3", cause: "link" as const, peer: "node1", message: "node3: no link to node1" }
+      const ports = yield* Effect.all([
+        portOf({ diagnoses: [link, disk("1.0 s")] }),
+        portOf({ nodeId: "node2", diagnoses: [disk("2.0 s")] }),
+        portOf({ nodeId: "node3", diagnoses: [disk("1.5 s"), link] })
+      ])
+      const { stdout } = yield* holdfast("status", `--nodes=${ports.map((port) => `127.0.0.1:${port}`).join()}`)
+      assert.include(stdout.split("\n\n"), "node2: syncs take 2.0 s\nnode3: no link to node1")
+    }))
+
   it.effect("status names the oldest release to which all nodes can be downgraded", () =>
     Effect.gen(function*() {
       const first = yield* RpcTestServer.port

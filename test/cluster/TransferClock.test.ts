@@ -1,5 +1,6 @@
 /**
- * Tests that the replicated clock keeps advancing during a leadership transfer that does not complete.
+ * Tests that the replicated clock keeps advancing during a leadership transfer that does not complete, and stops
+ * once the target is asked to campaign.
  */
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
@@ -7,6 +8,21 @@ import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 const ttlMillis = 5000
 const tickMillis = 250
+
+describe("A target that takes a while to campaign", () => {
+  clusterTest("no clock tick overtakes the target's vote requests, so the target wins the next term", function*() {
+    const cluster = yield* makeCluster(3)
+    const leader = yield* cluster.elect
+    const target = cluster.others(leader)[0]!
+    const { locks, node } = cluster.at(leader)
+    yield* during(locks.acquire("door", wanted))
+    const { term } = yield* node.status
+    // The target acknowledges after one sync and requests votes after another, just after the next tick would be due.
+    cluster.disk(target).syncTakes(130)
+    const outcome = yield* during(node.administer({ _tag: "Transfer", to: target }))
+    assert.deepStrictEqual<unknown>(outcome, { _tag: "Done", leaderId: target, term: term + 1 })
+  })
+})
 
 describe("A leader that crashes during a stalled transfer", () => {
   for (const phase of [0, 60, 120, 180, 240]) {

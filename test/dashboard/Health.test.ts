@@ -95,6 +95,21 @@ describe("The headline", () => {
     assertHeadline("bad", "node2 is partitioned", { cuts, views: { node2: leaderless } })
   })
 
+  it("a diagnosis appears once in the headline, in the words of the affected node, and in the node list", () => {
+    const slow = (time: string) => ({
+      diagnoses: [{ nodeId: "node2", cause: "disk", message: `node2: disk syncs take ${time}` }] as const
+    })
+    const views = { node1: slow("1.0 s"), node2: slow("2.0 s"), node3: slow("1.5 s") }
+    assertHeadline("warn", "node2: disk syncs take 2.0 s", { views })
+    assert.strictEqual(describeAt(1, { views }), "slow disk")
+  })
+
+  it("the headline reports a missing link as one fault, although it also has a diagnosis", () => {
+    const diagnoses = [{ nodeId: "node2", cause: "link", peer: "node1", message: "node2: no link to node1" }] as const
+    const scenario = { unlinked: [["node1", "node2"]], views: { node3: { diagnoses } } } as const
+    assertHeadline("warn", "node1 and node2 cannot reach each other", scenario)
+  })
+
   it("the headline warns of a node without a leader, and of a stale leader", () => {
     assertHeadline("warn", "node2 has no leader", { views: { node2: leaderless } })
     const stale = { state: "LEADER", leaderId: "node1", term: 1 } as const

@@ -6,6 +6,7 @@ import { accessMutants } from "./access.ts"
 import { advancedMutants } from "./advanced.ts"
 import { coreMutants } from "./core.ts"
 import { etcdMutants } from "./etcd.ts"
+import { healthMutants } from "./health.ts"
 import { lockMutants } from "./locks.ts"
 import { membershipMutants } from "./membership.ts"
 import { nodeMutants } from "./nodes.ts"
@@ -19,6 +20,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   ...advancedMutants,
   ...snapshotMutants,
   ...nodeMutants,
+  ...healthMutants,
   ...accessMutants,
   ...redisMutants,
   ...etcdMutants

@@ -30,9 +30,9 @@ export const status = Command.make(
         yield* show(
           json,
           { nodes: responses.map(entryOf) },
-          `${statusTable(responses)}${waitingOf(responses)}${restoreDelayOf(responses)}${memoryOf(responses)}${
-            downgradeOf(responses)
-          }`
+          `${statusTable(responses)}${diagnosesOf(responses)}${waitingOf(responses)}${restoreDelayOf(responses)}${
+            memoryOf(responses)
+          }${downgradeOf(responses)}`
         )
       })
     )
@@ -86,6 +86,21 @@ const memoryOf = (responses: ReadonlyArray<NodeResponse>): string => {
 const warnedShare = 0.8
 /** The usage ratio at which lock memory is reported as full. The last few free bytes may not fit another lock. */
 const fullShare = 0.99
+
+/**
+ * Lists each diagnosis once. Peers also report on a node, which may be too slow to respond, but the node's own wording
+ * is the most recent.
+ */
+const diagnosesOf = (responses: ReadonlyArray<NodeResponse>): string => {
+  const messages = new Map<string, string>()
+  for (const { diagnoses = [], nodeId: reporter } of statusesOf(responses)) {
+    for (const { cause, message, nodeId, peer } of diagnoses) {
+      const key = `${nodeId} ${cause} ${peer}`
+      if (nodeId === reporter || !messages.has(key)) messages.set(key, message)
+    }
+  }
+  return messages.size === 0 ? "" : `\n\n${[...messages.values()].toSorted().join("\n")}`
+}
 
 /** Describes what each blocked node is waiting for: the peers needed to elect a leader, or disk space. */
 const waitingOf = (responses: ReadonlyArray<NodeResponse>): string =>

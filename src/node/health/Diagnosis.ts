@@ -65,8 +65,9 @@ const diagnosis = (nodeId: NodeId, cause: Diagnosis["cause"], text: string): Dia
 })
 
 const slowDisk = (survey: Survey, id: NodeId): Diagnosis | null => {
-  const millis = survey.reports.get(id)?.syncMillis ?? 0
-  if (millis < slowLimits(survey).syncMillis) return null
+  const { lagMillis = 0, syncMillis: millis = 0 } = survey.reports.get(id) ?? {}
+  // A process that is often paused also takes long to notice a completed sync.
+  if (millis < Math.max(slowLimits(survey).syncMillis, 3 * lagMillis)) return null
   const text = millis < hungMillis
     ? `disk syncs take ${duration(millis)}`
     : `a disk sync has taken more than ${duration(millis)}, so the disk may be hung`

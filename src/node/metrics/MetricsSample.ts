@@ -15,6 +15,8 @@ export interface PeerReading {
   readonly isLinked: boolean
   /** The time since the peer last connected or disconnected. If neither has happened, this node's uptime. */
   readonly linkMillis: number
+  /** The estimated round trip; null until it is measured, and for a peer of an older release. */
+  readonly roundTripMillis: number | null
   /** The number of entries that the peer has not acknowledged; null unless this node is leader. */
   readonly lagEntries: number | null
 }
@@ -51,6 +53,7 @@ export const readingsOf = (replica: Replica): Readings => {
       nodeId,
       isLinked: peers.get(nodeId).isConnected,
       linkMillis: Math.floor(now() - (peers.get(nodeId).changedAtMillis ?? replica.startedAtMillis)),
+      roundTripMillis: replica.healthExchange.roundTripMillis(nodeId),
       lagEntries: lagOf(nodeId)
     })),
     inboxLength: Queue.sizeUnsafe(inbox),

@@ -66,9 +66,9 @@ const healthPollMillis = 1_000
 
 export const clusterCalls = (backend: Backend, recentStatus: Effect.Effect<NodeStatus>): Methods<Client> => {
   const health = (service: string) =>
-    Effect.map(recentStatus, ({ isCaughtUp, leaderId }) => {
+    Effect.map(recentStatus, ({ isCaughtUp, leaderId, tooSlow }) => {
       if (service !== "") return serviceUnknown
-      return leaderId !== null && isCaughtUp ? serving : notServing
+      return leaderId !== null && isCaughtUp && tooSlow === null ? serving : notServing
     })
   const check = unary(Messages.HealthCheckRequest, Messages.HealthCheckResponse, ({ service }) =>
     service === ""

@@ -176,18 +176,20 @@ const statusMillis = 250
 /** How long a require-leader call tolerates having no leader. This is longer than a typical election. */
 const leaderlessMillisMax = 2_000
 
+/** A node that is too slow also reports that it has no leader, which makes etcd clients move to another node. */
 const whileLeaderExists = (
   status: Effect.Effect<NodeStatus>,
   recentStatus: Effect.Effect<NodeStatus>,
   effect: Effect.Effect<void, GrpcError>
 ): Effect.Effect<void, GrpcError> => {
   const lost = Effect.delay(recentStatus, 4 * statusMillis).pipe(
-    Effect.repeat({ until: ({ ageMillis }) => ageMillis >= leaderlessMillisMax }),
+    Effect.repeat({ until: ({ ageMillis, tooSlow }) => ageMillis >= leaderlessMillisMax || tooSlow !== null }),
     Effect.flatMap(() => Effect.fail(noLeader()))
   )
   return Effect.flatMap(
     status,
-    ({ leaderId }) => leaderId === null ? Effect.fail(noLeader()) : Effect.raceFirst(effect, lost)
+    ({ leaderId, tooSlow }) =>
+      leaderId === null || tooSlow !== null ? Effect.fail(noLeader()) : Effect.raceFirst(effect, lost)
   )
 }
 

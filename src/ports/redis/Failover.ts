@@ -2,8 +2,8 @@
  * Decides which node a client should use, and notifies clients when that changes.
  *
  * Every node that has a quorum can serve every lock, so each presents itself as the master and its peers as replicas.
- * A node without a quorum presents a peer as the master instead. When a node loses its quorum or its connection to a
- * peer, it publishes the same messages that Redis Sentinel publishes after a failover.
+ * A node without a quorum presents a peer as the master instead, and so does a node that is too slow. When a node loses
+ * its quorum or its connection to a peer, it publishes the same messages as Redis Sentinel after a failover.
  */
 import { Effect, Option, Schedule } from "effect"
 import { hash } from "node:crypto"
@@ -56,6 +56,7 @@ export class Failover {
   readonly #masterNames = new Set<string>()
   readonly #clusterClients = new Set<string>()
   #hasQuorum = true
+  #isTooSlow = false
   #selfId = idOf("")
   #peers: ReadonlyArray<Member> = []
   #rotation = 0
@@ -73,9 +74,9 @@ export class Failover {
     const [hasQuorum, peers] = [this.#hasQuorum, this.#peers]
     const self = { ...local, id: this.#selfId, isReachable: true }
     if (hasQuorum) return { hasQuorum, self, master: self, peers }
-    // If the cluster has a quorum, it is among the peers that this node cannot reach.
-    const unreachable = peers.filter(({ isReachable }) => !isReachable)
-    const candidates = unreachable.length > 0 ? unreachable : peers
+    // A slow node reaches the healthy peers. Otherwise, any quorum is among the peers that this node cannot reach.
+    const likely = peers.filter(({ isReachable }) => isReachable === this.#isTooSlow)
+    const candidates = likely.length > 0 ? likely : peers
     return { hasQuorum, self, master: candidates[this.#rotation % candidates.length] ?? null, peers }
   }
 
@@ -99,9 +100,10 @@ export class Failover {
     return this.#hasQuorum || !this.#clusterClients.has(host) ? null : this.layout(local).master
   }
 
-  #update({ ageMillis, nodeId, stalled, upMillis }: Effect.Success<Node["status"]>): void {
+  #update({ ageMillis, nodeId, stalled, tooSlow, upMillis }: Effect.Success<Node["status"]>): void {
     const [hadQuorum, before] = [this.#hasQuorum, this.#peers]
-    this.#hasQuorum = ageMillis < leaderlessMillisMax && stalled === null
+    this.#isTooSlow = tooSlow !== null
+    this.#hasQuorum = ageMillis < leaderlessMillisMax && stalled === null && !this.#isTooSlow
     this.#rotation = Math.floor(upMillis / rotationMillis)
     this.#selfId = idOf(nodeId)
     this.#peers = this.#node.compatPorts().flatMap(({ isConnected, isSelf, nodeId, redis }) => {

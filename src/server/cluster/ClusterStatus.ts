@@ -10,7 +10,7 @@ import { RaftNode } from "../../node/RaftNode.ts"
 
 export class ClusterStatus extends Context.Service<ClusterStatus, {
   readonly status: Effect.Effect<Status>
-  /** The reason why this node is not ready, or null if it has a leader and has applied the committed entries. */
+  /** The reason why this node is not ready, or null if it has a leader, has caught up and is not too slow. */
   readonly unready: Effect.Effect<string | null>
   /** How stale this node's state may be, in milliseconds; 0 while it has a leader. */
   readonly age: Effect.Effect<number>
@@ -26,8 +26,8 @@ const make = Effect.gen(function*() {
     status: Effect.map(node.status, statusOf),
     unready: Effect.map(
       node.status,
-      ({ isCaughtUp, leaderId, stalled, waitsFor }) =>
-        leaderId !== null && isCaughtUp && stalled === null ? null : waitsFor ?? notReady
+      ({ isCaughtUp, leaderId, stalled, tooSlow, waitsFor }) =>
+        leaderId !== null && isCaughtUp && stalled === null ? tooSlow : waitsFor ?? tooSlow ?? notReady
     ),
     age: Effect.map(node.status, ({ ageMillis }) => ageMillis),
     goesBackTo: Effect.map(node.status, ({ stateFormat }) => oldestReleaseFor(stateFormat))
@@ -58,9 +58,13 @@ const statusOf = ({ heldBackMillis, members, role, upMillis, waitsFor, ...status
   uptimeMs: upMillis,
   version,
   ...(waitsFor === null ? undefined : { waitsFor }),
+  ...diagnosesOf(status),
   ...(heldBackMillis === 0 ? undefined : { grantsInMs: heldBackMillis }),
   ...memoryOf(status.memory)
 })
+
+export const diagnosesOf = ({ diagnoses }: Pick<NodeStatus, "diagnoses">): Pick<Status, "diagnoses"> =>
+  diagnoses.length === 0 ? {} : { diagnoses }
 
 const memoryOf = ({ maxBytes, usedBytes }: NodeStatus["memory"]) =>
   maxBytes === null ? undefined : { memory: { usedBytes, maxBytes } }

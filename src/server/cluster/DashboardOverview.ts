@@ -10,7 +10,7 @@ import type { MemberStatus } from "../../node/NodeStatus.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { SimulatedPartitions } from "../../transport/SimulatedPartitions.ts"
 import { DevControl } from "../DevControlEndpoint.ts"
-import { stateOf } from "./ClusterStatus.ts"
+import { diagnosesOf, stateOf } from "./ClusterStatus.ts"
 import { PeerHttp } from "./PeerHttp.ts"
 
 export class DashboardOverview extends Context.Service<DashboardOverview, {
@@ -91,6 +91,7 @@ const viewOf = (
   snapshotIndex: status.snapshotIndex,
   uptimeMs: status.upMillis,
   stalled: status.stalled,
+  ...diagnosesOf(status),
   peers: peers.map(({ isLinked, lagEntries, linkMillis, nodeId }) => ({
     nodeId,
     linked: isLinked,

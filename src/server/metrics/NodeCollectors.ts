@@ -2,6 +2,7 @@
  * Collects the metrics of Raft, the node and the lock table for a scrape.
  */
 import { departures, losses, returns } from "../../lock/EndReason.ts"
+import { causes } from "../../node/health/Diagnosis.ts"
 import type { Readings } from "../../node/metrics/MetricsSample.ts"
 import type { NodeMetrics } from "../../node/metrics/NodeMetrics.ts"
 import { roleNames } from "../AuditAndMetricLabels.ts"
@@ -26,10 +27,14 @@ export const collectRaft = (to: Exposition, { metrics, peers, status }: Readings
     "Time from proposing an entry to applying it on the leader.",
     metrics.commitSeconds
   )
-  for (const { isLinked, lagEntries, nodeId } of peers) {
+  for (const { isLinked, lagEntries, nodeId, roundTripMillis } of peers) {
     to.gauge("raft_peer_linked", "Whether both connections to a peer are up.", Number(isLinked), {
       peer: nodeId
     })
+    if (roundTripMillis !== null) {
+      const description = "Estimated round trip to a peer."
+      to.gauge("raft_peer_round_trip_seconds", description, roundTripMillis / 1000, { peer: nodeId })
+    }
     if (lagEntries === null) continue
     to.gauge("raft_follower_lag_entries", "Entries by which a follower lags behind the leader.", lagEntries, {
       peer: nodeId
@@ -54,6 +59,10 @@ export const collectNode = (to: Exposition, readings: Readings): void => {
     "Whether the node rejects writes because its disk is full.",
     Number(status.stalled !== null)
   )
+  for (const cause of causes) {
+    const isFound = status.diagnoses.some((found) => found.nodeId === status.nodeId && found.cause === cause)
+    to.gauge("diagnosis", "Whether the node has diagnosed this problem in itself.", Number(isFound), { cause })
+  }
   const dropped = "Time for which this leader was paused, which extends leases."
   to.counter("clock_dropped_seconds_total", dropped, metrics.clockDroppedMicros / 1e6)
   to.gauge("snapshot_index", "Index of the last entry in the latest snapshot.", status.snapshotIndex)

@@ -1,4 +1,4 @@
-/** Calls that require a leader, at a node whose status says that it has lost its leader. */
+/** Calls that require a leader, at a node whose status says that it has lost its leader or is too slow. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
@@ -12,31 +12,37 @@ import { tlsDefaults } from "../../support/TlsDefaults.ts"
 import { memoryCluster } from "./support/MemoryPort.ts"
 import { open } from "./support/RawEtcd.ts"
 
-it.live("Without a leader, only the calls that require one fail, and the node reports that it is not serving", () =>
-  Effect.gen(function*() {
-    const [port = 0] = yield* freePorts(1)
-    let status = { leaderId: "other", ageMillis: 0, isCaughtUp: true } as NodeStatus
-    yield* Layer.build(EtcdPort.layer({ host: "127.0.0.1", port })).pipe(
-      Effect.provideService(LocalNode, { ...yield* LocalNode, status: Effect.sync(() => status) })
-    )
-    const { call, client } = yield* open(`127.0.0.1:${port}`)
-    const watch = (metadata: Readonly<Record<string, string>>) =>
-      client.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse, metadata)
-        .send({ create: { key: Buffer.from("leader") } })
-    const [strict, lenient] = [watch({ hasleader: "true" }), watch({})]
-    for (const stream of [strict, lenient]) {
-      assert.isTrue(yield* Effect.promise(() => stream.until(({ length }) => length > 0)))
-    }
-    status = { ...status, leaderId: null, ageMillis: 2_000 }
-    const noLeader = { status: statuses.unavailable, message: "etcdserver: no leader" }
-    assert.deepStrictEqual(yield* Effect.promise(() => strict.ended), noLeader)
-    assert.deepStrictEqual(yield* Effect.promise(() => watch({ hasleader: "true" }).ended), noLeader)
-    assert.isFalse(lenient.raw.closed)
-    const health = yield* call(
-      "/grpc.health.v1.Health/Check",
-      Messages.HealthCheckRequest,
-      {},
-      Messages.HealthCheckResponse
-    )
-    assert.strictEqual(health.answer!.status, Messages.servingStatuses.notServing)
-  }).pipe(Effect.provide([memoryCluster, FakeGuard.layer(), tlsDefaults, Logger.layer([])])))
+it.live.each([
+  { condition: "has no leader", change: { leaderId: null, ageMillis: 2_000 } },
+  { condition: "is too slow", change: { tooSlow: "too slow" } }
+])(
+  "a node that $condition fails only the calls that require a leader, and is not serving",
+  ({ change }) =>
+    Effect.gen(function*() {
+      const [port = 0] = yield* freePorts(1)
+      let status = { leaderId: "other", ageMillis: 0, isCaughtUp: true, tooSlow: null } as NodeStatus
+      yield* Layer.build(EtcdPort.layer({ host: "127.0.0.1", port })).pipe(
+        Effect.provideService(LocalNode, { ...yield* LocalNode, status: Effect.sync(() => status) })
+      )
+      const { call, client } = yield* open(`127.0.0.1:${port}`)
+      const watch = (metadata: Readonly<Record<string, string>>) =>
+        client.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse, metadata)
+          .send({ create: { key: Buffer.from("leader") } })
+      const [strict, lenient] = [watch({ hasleader: "true" }), watch({})]
+      for (const stream of [strict, lenient]) {
+        assert.isTrue(yield* Effect.promise(() => stream.until(({ length }) => length > 0)))
+      }
+      status = { ...status, ...change }
+      const noLeader = { status: statuses.unavailable, message: "etcdserver: no leader" }
+      assert.deepStrictEqual(yield* Effect.promise(() => strict.ended), noLeader)
+      assert.deepStrictEqual(yield* Effect.promise(() => watch({ hasleader: "true" }).ended), noLeader)
+      assert.isFalse(lenient.raw.closed)
+      const health = yield* call(
+        "/grpc.health.v1.Health/Check",
+        Messages.HealthCheckRequest,
+        {},
+        Messages.HealthCheckResponse
+      )
+      assert.strictEqual(health.answer!.status, Messages.servingStatuses.notServing)
+    }).pipe(Effect.provide([memoryCluster, FakeGuard.layer(), tlsDefaults, Logger.layer([])]))
+)

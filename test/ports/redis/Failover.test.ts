@@ -14,9 +14,9 @@ import { cluster, connect } from "./support/MemoryPort.ts"
 
 /** The test's node is n1 at 10.0.0.1, and its peers are n2 and n3. */
 const setUp = Effect.gen(function*() {
-  const state = { ageMillis: 0, down: [] as ReadonlyArray<number> }
+  const state = { ageMillis: 0, down: [] as ReadonlyArray<number>, tooSlow: null as string | null }
   const failover = new Failover({
-    status: Effect.sync(() => ({ nodeId: "n1", ageMillis: state.ageMillis, stalled: null, upMillis: 0 }) as NodeStatus),
+    status: Effect.sync(() => ({ nodeId: "n1", ...state, stalled: null, upMillis: 0 }) as unknown as NodeStatus),
     compatPorts: () =>
       [1, 2, 3].map((number) => ({
         nodeId: NodeId.make(`n${number}`),
@@ -33,7 +33,7 @@ const setUp = Effect.gen(function*() {
     onQuorumLost: () => events.push("close")
   })
   yield* Effect.forkScoped(failover.monitor, { startImmediately: true })
-  const change = (next: typeof state) =>
+  const change = (next: Partial<typeof state>) =>
     Effect.andThen(Effect.sync(() => Object.assign(state, next)), TestClock.adjust(500))
   return { ...yield* connect({ failover }), failover, events, change }
 })
@@ -59,6 +59,17 @@ describe("A node with a quorum", () => {
       yield* change({ ageMillis: 500, down: [2] })
       assert.deepStrictEqual(events, ["mymaster", "locks"].map((name) => `${name} 10.0.0.2 6379 10.0.0.1 6379`))
       assert.deepStrictEqual(hostsIn(yield* ask("CLUSTER SLOTS")), ["10.0.0.1", "10.0.0.3"])
+    }).pipe(Effect.provide(cluster)))
+})
+
+describe("A node that is too slow", () => {
+  it.effect("a slow node sends its clients to a peer that it reaches, and is the master again once it recovers", () =>
+    Effect.gen(function*() {
+      const { ask, change, events } = yield* setUp
+      yield* change({ down: [2], tooSlow: "slow" })
+      assert.deepStrictEqual(events, ["mymaster 10.0.0.1 6379 10.0.0.3 6379", "close"])
+      yield* change({ tooSlow: null })
+      assert.deepStrictEqual(yield* ask("SENTINEL get-master-addr-by-name any"), ["10.0.0.1", "6379"])
     }).pipe(Effect.provide(cluster)))
 })
 

@@ -1,9 +1,19 @@
-/** The oldest release to which a node reports that it can be downgraded. */
+/** What a node reports about itself: its readiness, and the oldest release to which it can be downgraded. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
+
+it.effect("a node that has a leader and has caught up is ready, unless it is too slow", () =>
+  Effect.gen(function*() {
+    const unreadyWith = (tooSlow: string | null) => {
+      const status = Effect.succeed({ leaderId: "node1", isCaughtUp: true, stalled: null, tooSlow } as NodeStatus)
+      const layer = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, { status } as RaftNode["Service"]))
+      return Effect.provide(Effect.flatMap(ClusterStatus, ({ unready }) => unready), Layer.fresh(layer))
+    }
+    assert.deepStrictEqual(yield* Effect.forEach([null, "too slow"], unreadyWith), [null, "too slow"])
+  }))
 
 it.effect("goesBackTo is the oldest release that can read the node's state format, or null", () =>
   Effect.gen(function*() {
