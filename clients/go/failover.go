@@ -147,6 +147,7 @@ func (c *call) enter(ctx context.Context) error {
 func (c *call) leave() {
 	if c.limiter != nil {
 		<-c.limiter
+		c.limiter = nil
 	}
 }
 
@@ -215,16 +216,18 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 			if !r.isDefinite && (isLatest || blocks == 0) {
 				c.recordFailure(r.node, r.failure, r.resp)
 			}
-			if isLatest {
-				delay, left := c.backoff(count, r.resp), c.deadline-c.now()
-				if c.overloaded != nil && delay >= left && len(c.inFlight) == 0 {
-					return nil, nil
-				}
-				c.isWaiting, silence, hedge, retry = false, nil, nil, time.After(earliest(delay, left))
-				if c.overloaded != nil {
-					changed = nil // An account's limit applies at every node.
-				}
+			if !isLatest {
+				continue
 			}
+			delay, left := c.backoff(count, r.resp), c.deadline-c.now()
+			if c.overloaded != nil && !c.isUrgent {
+				if delay+c.timeout >= left {
+					return nil, nil // A retry might get no response in time, which would hide the cause.
+				}
+				c.leave()
+				changed = nil // An account's limit applies at every node.
+			}
+			c.isWaiting, silence, hedge, retry = false, nil, nil, time.After(earliest(delay, left))
 		case <-changed:
 			c.origin, c.changed = c.nodes.preference()
 			if changed = c.changed; c.origin != target {
@@ -243,14 +246,7 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 				return nil, next
 			}
 		case <-silence:
-			c.isWaiting = false
-			for _, a := range c.inFlight {
-				c.recordFailure(a.node, "no response", nil)
-				c.transport.discardConnections(a.node, sentAt)
-			}
-			if !c.isUrgent && blocks == 0 && c.attempts >= count {
-				c.timeout = earliest(2*c.timeout, maxAttemptTimeout) // All nodes are slow, and retries add to their load.
-			}
+			c.recordSilence(sentAt, blocks == 0 && c.attempts >= count)
 			return nil, next
 		case <-retry:
 			return nil, next
@@ -277,6 +273,18 @@ func (c *call) recordFailure(n *node, failure string, resp *response) {
 		c.overloaded = resp
 	}
 	c.nodes.refresh(minAgeAfterFailure)
+}
+
+// recordSilence is called when the latest attempt, which was sent at this time, has timed out.
+func (c *call) recordSilence(sentAt time.Time, areAllNodesSlow bool) {
+	c.isWaiting = false
+	for _, a := range c.inFlight {
+		c.recordFailure(a.node, "no response", nil)
+		c.transport.discardConnections(a.node, sentAt)
+	}
+	if areAllNodesSlow && !c.isUrgent {
+		c.timeout = earliest(2*c.timeout, maxAttemptTimeout) // Retries add to the nodes' load.
+	}
 }
 
 // hasFailed reports whether the call has a failure that still matters. A waiter has recovered if its latest long poll is

@@ -231,6 +231,15 @@ func TestAccountLimitIsErrOverloadedAndIsNotRetriedBeforeRetryAfter(t *testing.T
 	}
 }
 
+func TestCallThatWaitsForRetryAfterDoesNotCountTowardTheLimit(t *testing.T) {
+	h := newHarness(t)
+	h.inject("abc", withHeader("Retry-After", "3600", responding(429, `{"type": "/problems/overloaded"}`)))
+	ctx, cancel := context.WithCancel(background)
+	defer cancel()
+	go h.Acquire(ctx, "x")
+	h.eventually("the call leaves", func() bool { return h.count("/v1/sessions") > 0 && len(h.cluster.opens) == 0 })
+}
+
 func TestContextThatEndsDuringAnAccountLimitMatchesBothErrors(t *testing.T) {
 	c := &call{failures: map[string]string{"a": ""}, overloaded: &response{Type: "/problems/overloaded"}}
 	var rejected *RejectedError

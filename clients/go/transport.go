@@ -193,6 +193,7 @@ func (t *transport) openStream(ctx context.Context, node *node, req request, c c
 	if err != nil {
 		return nil, err
 	}
+	events.node = node
 	return &response{status: raw.StatusCode, events: events}, nil
 }
 

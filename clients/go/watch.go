@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -147,19 +148,36 @@ func (w *watcher) next() (Event, error) {
 				return Event{}, err
 			}
 		}
+		isFirst := w.stream.first != nil
 		switch event, err := w.stream.next(); {
 		case err != nil || event.Type == "cut-off":
 			w.stream.close()
 			w.stream = nil
 			time.Sleep(jitter(2 * firstBackoff))
 		case event.Type == "at":
-			w.lastID = event.ID
+			if w.lastID = event.ID; !isFirst {
+				go w.leaveIfNotReady(w.stream)
+			}
 		default:
 			w.lastID = event.ID
 			return event, nil
 		}
 	}
 	return Event{}, w.explain(w.ctx.Err())
+}
+
+// leaveIfNotReady checks the node of an idle stream. A node that is partitioned from the others keeps its streams open,
+// but has no new events.
+func (w *watcher) leaveIfNotReady(stream *eventStream) {
+	ctx, cancel := context.WithTimeout(w.ctx, requestTimeout)
+	defer cancel()
+	cluster := w.client.cluster
+	resp, err := cluster.transport.send(ctx, stream.node, request{path: "/readyz"})
+	if err == nil && resp.status == http.StatusServiceUnavailable {
+		next, _ := cluster.nodes.after(stream.node)
+		cluster.nodes.failOver(stream.node, next)
+		stream.close()
+	}
 }
 
 func (w *watcher) explain(err error) error {
@@ -171,6 +189,7 @@ func (w *watcher) explain(err error) error {
 
 // An eventStream parses a response with server-sent events.
 type eventStream struct {
+	node  *node
 	lines *bufio.Reader
 	first *Event // The first message, until next has returned it.
 	done  <-chan struct{}

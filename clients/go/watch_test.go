@@ -64,6 +64,25 @@ func TestWatchFollowsAFailover(t *testing.T) {
 	}
 }
 
+func TestIdleWatchLeavesANodeThatIsNotReady(t *testing.T) {
+	h := newHarness(t)
+	h.acquire("x")
+	h.prefer(0)
+	h.inject("a", func(r *http.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		if r.URL.Path == "/readyz" {
+			return responding(503, "")(r, serve)
+		}
+		body, writer := io.Pipe()
+		go io.WriteString(writer, strings.Repeat("id: 0\nevent: at\ndata: {}\n\n", 2))
+		return &http.Response{StatusCode: 200, Header: http.Header{"Content-Type": {"text/event-stream"}}, Body: body}, nil
+	})
+	h.inject("bc", down)
+	stream := must(h.Watch(limitedContext(t), ""))
+	h.inject("bc", nil)
+	wantEvents(t, stream, "granted x")
+	h.eventually("the node was checked", func() bool { return h.count("a/readyz") > 0 })
+}
+
 func TestWatchFailsIfItIsForbidden(t *testing.T) {
 	h := newHarness(t)
 	h.inject("abc", responding(403, `{"type": "/problems/forbidden"}`))

@@ -145,7 +145,7 @@ func (s *Server) serve(ctx context.Context, path string, req *request) (int, fie
 }
 
 func (s *Server) renew(current *session, req *request) (int, fields) {
-	if current == nil || current.isKept {
+	if current == nil || (current.isKept && !req.Leaves) {
 		return problem(http.StatusNotFound, "session-expired")
 	}
 	if req.Leaves {
