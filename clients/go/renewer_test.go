@@ -72,8 +72,8 @@ func TestBatchIsRenewedAlthoughTheFirstNodeFails(t *testing.T) {
 			h.inject("a", inject)
 			h.setClock(20 * time.Minute)
 			h.awaitRenewals(locks)
-			if singles := h.count("/renew") - h.count("/renew-many"); singles > 0 {
-				t.Fatalf("the failure caused %d single renewals", singles)
+			if all, batches := h.count("/renew"), h.count("/renew-many"); all > batches || all > 50 {
+				t.Fatalf("the failure caused %d renewals, of which %d were batches", all, batches)
 			}
 		})
 	}
