@@ -224,7 +224,7 @@ func TestAccountLimitIsErrOverloadedAndIsNotRetriedBeforeRetryAfter(t *testing.T
 	limit := responding(429, `{"type": "/problems/overloaded", "detail": "limit of locks"}`)
 	h.inject("abc", withHeader("Retry-After", "3600", limit))
 	req := request{path: "/v1/lock", succeeded: hasHolders, blocks: time.Hour} // A long poll is never hedged.
-	_, err := h.cluster.newCall(req, time.Hour, requestTimeout).do(background)
+	_, err := h.cluster.newCall(req, time.Hour, time.Hour+requestTimeout).do(background)
 	wantError(t, err, ErrOverloaded)
 	if errors.Is(err, ErrUnavailable) || h.count("/v1/lock") != 1 {
 		t.Fatalf("got %v after %d requests", err, h.count("/v1/lock"))
