@@ -3,26 +3,14 @@
  * injected bug, each of which must fail the scenario that covers the bug.
  */
 import { Effect } from "effect"
-import * as Errors from "../../test/conformance/ErrorScenarios.ts"
-import * as Failover from "../../test/conformance/FailoverScenarios.ts"
 import * as Faults from "../../test/conformance/FaultScenarios.ts"
-import * as Features from "../../test/conformance/FeatureScenarios.ts"
-import * as Identity from "../../test/conformance/IdentityScenarios.ts"
 import * as Load from "../../test/conformance/LoadScenarios.ts"
 import * as Locking from "../../test/conformance/LockingScenarios.ts"
 import type { Subject } from "../../test/conformance/Suite.ts"
 import { goAdapter, pythonAdapter, typescriptAdapter } from "./programs.ts"
 
-const pending = [
-  ...[Errors, Failover, Features, Load].flatMap((scenarios) => Object.values(scenarios)),
-  Faults.blockedLog,
-  Identity.openCluster,
-  Identity.unverifiedNode,
-  Locking.interruptedAcquires
-]
-
 export const subjects: ReadonlyArray<Subject> = [
-  { name: "TypeScript", program: Effect.succeed(typescriptAdapter), pending },
+  { name: "TypeScript", program: Effect.succeed(typescriptAdapter), pending: [Load.flatMemory] },
   { name: "Python", program: pythonAdapter("threads") },
   { name: "asyncio", program: pythonAdapter("tasks") },
   { name: "Go", program: goAdapter() },
