@@ -125,6 +125,38 @@ describe("leader placement", () => {
   })
 })
 
+describe("slow disks", () => {
+  for (const [name, millis] of [["take 2 s", 2_000], ["hang", Infinity]] as const) {
+    for (const role of ["leader", "follower"]) {
+      clusterTest(`if the syncs of a ${role} ${name}, grants continue and the node turns clients away`, function*() {
+        const { cluster, followers: [follower, healthy], leader, statusOf, term } = yield* setUp()
+        const [slow, before] = [role === "leader" ? leader : follower, yield* term]
+        cluster.disk(slow).syncTakes(millis)
+        for (let grant = 0; grant < 40; grant++) {
+          yield* during(cluster.at(healthy).locks.acquire(`lock-${grant}`, wanted), 100)
+          yield* seconds(0.25)
+        }
+        assert.notStrictEqual(yield* cluster.leader, slow)
+        assert.strictEqual(yield* term, role === "leader" ? before + 1 : before)
+        assert.match((yield* statusOf(slow)).tooSlow ?? "", RegExp(`use another node. ${slow}: .*disk sync`))
+        for (const id of cluster.others(slow)) assert.isNull((yield* statusOf(id)).tooSlow)
+      })
+    }
+  }
+
+  clusterTest("if all nodes share slow storage, the leader stays and no node turns clients away", function*() {
+    const { cluster, diagnosesAt, leader, statusOf, term } = yield* setUp()
+    const before = yield* term
+    for (const id of cluster.ids) cluster.disk(id).syncTakes(2_000)
+    for (let second = 0; second < 20; second++) {
+      yield* seconds(1)
+      for (const id of cluster.ids) assert.isNull((yield* statusOf(id)).tooSlow)
+    }
+    assert.strictEqual(yield* term, before)
+    assert.lengthOf(yield* diagnosesAt(leader), 3)
+  })
+})
+
 describe("the diagnosis", () => {
   clusterTest("every node names the missing link between the leader and a follower", function*() {
     const { cluster, diagnosesAt, followers: [cutOff], leader, statusOf } = yield* setUp()

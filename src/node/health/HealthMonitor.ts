@@ -28,7 +28,7 @@ export const run = Effect.fnUntraced(function*(replica: Replica): Effect.fn.Retu
     const pauseMillis = CoalescedTimers.pauseMillis(now(), sampleMillis)
     const dueMillis = now() + pauseMillis
     yield* Effect.sleep(pauseMillis)
-    healthExchange.vitals.sample(Math.max(0, now() - dueMillis), logWriter.syncMillis, replica.state.log.lastIndex)
+    healthExchange.vitals.sample(Math.max(0, now() - dueMillis), logWriter.syncMillis)
     if (now() - checked.atMillis < checkMillis - sampleMillis / 2) continue
     const previous = checked
     checked = { atMillis: now(), cpuMillis: cpuMillis() }

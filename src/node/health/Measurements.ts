@@ -14,16 +14,11 @@ export class OwnVitals {
   readonly #lags: Array<number> = []
   readonly #syncs: Array<number> = []
   readonly #cpuShares: Array<number> = []
-  #lastSync = { millis: 0, lastIndex: 0, repeats: 0 }
 
-  /** Records how late a timer fired, and the log's current sync time and last index. */
-  sample(lagMillis: number, syncMillis: number, lastIndex: number): void {
-    const last = this.#lastSync
-    if (last.millis === syncMillis && last.lastIndex === lastIndex) last.repeats += 1
-    else this.#lastSync = { millis: syncMillis, lastIndex, repeats: 0 }
+  /** Records how late a timer fired, and the log's current sync time. */
+  sample(lagMillis: number, syncMillis: number): void {
     keep(this.#lags, lagMillis, 16)
-    // An idle cluster writes nothing, and must not report a disk that has long recovered.
-    keep(this.#syncs, this.#lastSync.repeats < idleSamplesMax ? syncMillis : 0, 8)
+    keep(this.#syncs, syncMillis, 8)
   }
 
   /** Records the fraction of one core that the process has used since the previous call. */
@@ -41,7 +36,6 @@ export class OwnVitals {
   }
 }
 
-const idleSamplesMax = 120
 const busyShare = 0.25
 
 /** The round trips of one link. A lost connection counts as a slow round trip, so that a flapping link is slow. */

@@ -12,18 +12,12 @@ describe("OwnVitals", () => {
   }
 
   it("a single pause of the process or the disk changes no estimate", () => {
-    const estimate = estimateOf(16, (at) => at === 15 ? [5_000, 5_000, at] : [0, 2, at])
+    const estimate = estimateOf(16, (at) => at === 15 ? [5_000, 5_000] : [0, 2])
     assert.deepInclude(estimate, { lagMillis: 0, syncMillis: 2 })
   })
 
   it("lag in every other sample counts, and is not blamed on the disk", () => {
-    assert.deepInclude(estimateOf(16, (at) => [at % 2 * 80, 150, at]), { lagMillis: 80, syncMillis: 0 })
-  })
-
-  it("a slow sync is forgotten after 30 seconds without a write, unless a write is still overdue", () => {
-    assert.strictEqual(estimateOf(100, () => [0, 200, 7]).syncMillis, 200)
-    assert.strictEqual(estimateOf(130, () => [0, 200, 7]).syncMillis, 0)
-    assert.isAbove(estimateOf(130, (at) => [0, at * 250, 7]).syncMillis, 30_000)
+    assert.deepInclude(estimateOf(16, (at) => [at % 2 * 80, 150]), { lagMillis: 80, syncMillis: 0 })
   })
 
   it("a process is busy until it has used less than a quarter of a core for four samples", () => {
