@@ -46,8 +46,7 @@ export const randomLogs = (histories: Generators, isOwn: boolean): Arbitrary.Arb
     entriesWithoutNote: isFirst && isOwn ? Arbitrary.schema(Schema.Literals([0, 9])) : Arbitrary.Constant(0)
   })
   if (histories.randomTransaction === undefined) {
-    return Arbitrary.map(parts, (parts) => () =>
-      logOf(histories, parts, 0))
+    return Arbitrary.map(parts, (parts) => () => logOf(histories, parts, 0))
   }
   const seeds = Arbitrary.schema(Schema.Literals([0, 1, 2, 3]))
   return Arbitrary.map(Arbitrary.all({ parts, seed: seeds }), ({ parts, seed }) => () => logOf(histories, parts, seed))
