@@ -67,15 +67,12 @@ const sendOnce = (send: Send, timeoutMillis: number): Effect.Effect<Response, Fa
   )
 
 const withRetries = (attempt: Effect.Effect<Response, Failure>, retries = 0): Effect.Effect<Response, Failure> =>
-  Effect.catch(
-    attempt,
-    Effect.fnUntraced(function*(failure) {
-      if (!failure.isRetryable || retries === retriesMax) return yield* Effect.fail(failure)
-      const delayMillis = yield* retryDelayMillis(failure, retries)
-      if (delayMillis > retryDelayMillisMax) return yield* Effect.fail(failure)
-      return yield* Effect.delay(withRetries(attempt, retries + 1), delayMillis)
-    })
-  )
+  attempt.pipe(Effect.catch(Effect.fnUntraced(function*(failure) {
+    if (!failure.isRetryable || retries === retriesMax) return yield* Effect.fail(failure)
+    const delayMillis = yield* retryDelayMillis(failure, retries)
+    if (delayMillis > retryDelayMillisMax) return yield* Effect.fail(failure)
+    return yield* Effect.delay(withRetries(attempt, retries + 1), delayMillis)
+  })))
 
 /** The delay that the collector has requested, or else exponential backoff with jitter. */
 const retryDelayMillis = Effect.fnUntraced(function*({ retryAfter = "" }: Failure, retries: number) {
