@@ -24,7 +24,7 @@ export class PeerHttp extends Context.Service<PeerHttp, {
 
 const make = Effect.gen(function*() {
   const keys = (yield* ClusterKeys) ?? Effect.succeed([])
-  const { access } = yield* RaftNode
+  const node = yield* RaftNode
   const plain = yield* ServerVerifyingHttpClient.make()
   const tlsClients = new WeakMap<ClusterKey, HttpClient.HttpClient>()
 
@@ -34,17 +34,26 @@ const make = Effect.gen(function*() {
     return client
   })
 
+  /** A failed TLS connection does not show that a peer has no key; only its handshake on the Raft port does. */
+  const isKnownKeyless = (http: string) =>
+    Effect.map(node.status, ({ members }) => {
+      const peer = members.find((member) => member.http === http)?.nodeId
+      return node.keyHolders().some(({ hasKey, isLinked, nodeId }) => nodeId === peer && isLinked && !hasKey)
+    })
+
   return PeerHttp.of({
-    send: (http, request) =>
-      Effect.flatMap(keys, (all) => {
-        const at = (scheme: string) => Request.prependUrl(request, `${scheme}://${http}`)
-        // During a key rotation, a peer may have only the old key. Before authentication is enabled, it may have none.
-        const attempts = [
-          ...all.map((key): Response => Effect.flatMap(clientOf(key), (client) => client.execute(at("https")))),
-          ...(all.length === 0 || !access().isClosed ? [plain.execute(at("http"))] : [])
-        ]
-        return attempts.reduce((before, next) => before.pipe(Effect.catch(() => next)))
-      })
+    send: Effect.fnUntraced(function*(http, request) {
+      const all = yield* keys
+      const at = (scheme: string) => Request.prependUrl(request, `${scheme}://${http}`)
+      // Before authentication is enabled, a peer may have no key.
+      if (all.length === 0 || (!node.access().isClosed && (yield* isKnownKeyless(http)))) {
+        return yield* plain.execute(at("http"))
+      }
+      // During a key rotation, a peer may have only the old key.
+      return yield* Effect.firstSuccessOf(
+        all.map((key) => Effect.flatMap(clientOf(key), (client) => client.execute(at("https"))))
+      )
+    })
   })
 })
 

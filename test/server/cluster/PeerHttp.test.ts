@@ -16,12 +16,21 @@ const files = { caFile: "", certFile: "", keyFile: "", peerNames: ["*.nodes.test
 const nodeWith = ({ certificate, privateKey }: Pair): ReadonlyArray<ClusterKey> =>
   Result.getOrThrow(authorityFiles(files).parse(authority, certificate, privateKey))
 
-const inClosed = Layer.succeed(RaftNode, { access: () => ({ isClosed: true }) } as never)
+/** What the sender knows about its cluster, and about the receiver's connection to the Raft port. */
+const closed = { isClosed: true, isLinked: true, hasKey: true }
+
+const nodeOf = ({ isClosed, ...peer }: typeof closed, http: string) =>
+  Layer.succeed(RaftNode, {
+    access: () => ({ isClosed }),
+    status: Effect.succeed({ members: [{ nodeId: "peer", http }] }),
+    keyHolders: () => [{ nodeId: "peer", ...peer }]
+  } as never)
 
 /** The response status, or null if the request fails. */
 const statusOf = Effect.fnUntraced(
-  function*(senderKeys: ReadonlyArray<ClusterKey>, receiverKeys: ReadonlyArray<ClusterKey>) {
-    const keysAre = (keys: ReadonlyArray<ClusterKey>) => Layer.succeed(ClusterKeys, Effect.succeed(keys))
+  function*(senderKeys: ReadonlyArray<ClusterKey>, receiverKeys: ReadonlyArray<ClusterKey>, known = closed) {
+    const keysAre = (keys: ReadonlyArray<ClusterKey>) =>
+      Layer.succeed(ClusterKeys, keys.length === 0 ? null : Effect.succeed(keys))
     const port = yield* Effect.provide(
       HttpTestServer.port,
       yield* Layer.build(Layer.provide(HttpTestServer.layer(), keysAre(receiverKeys)))
@@ -32,7 +41,7 @@ const statusOf = Effect.fnUntraced(
     )
     return yield* response.pipe(
       Effect.match({ onFailure: () => null, onSuccess: ({ status }) => status }),
-      Effect.provide(Layer.provide(PeerHttp.layer, [inClosed, keysAre(senderKeys)]))
+      Effect.provide(Layer.provide(PeerHttp.layer, [nodeOf(known, `127.0.0.1:${port}`), keysAre(senderKeys)]))
     )
   },
   Effect.scoped
@@ -50,5 +59,16 @@ describe("With authentication enabled, a node", () => {
     Effect.gen(function*() {
       assert.strictEqual(yield* statusOf(nodeWith(a), nodeWith(b)), 200)
       assert.isNull(yield* statusOf(nodeWith(a), nodeWith(web)))
+    }))
+})
+
+describe("While authentication is optional", () => {
+  it.live("a node with a key uses plaintext only for a peer that is known to have no key, not because TLS failed", () =>
+    Effect.gen(function*() {
+      const statusWith = (isLinked: boolean, hasKey: boolean) =>
+        statusOf([newKey([])], [], { isClosed: false, isLinked, hasKey })
+      assert.strictEqual(yield* statusWith(true, false), 200)
+      assert.isNull(yield* statusWith(true, true))
+      assert.isNull(yield* statusWith(false, false))
     }))
 })
