@@ -1,7 +1,7 @@
 /**
  * Runs multi-lock Redis commands during a rolling upgrade, while some member cannot read `Keys` and `Transact`. As in
  * the older release, a command runs as a sequence of single-lock operations. Each operation checks the lock's grant but
- * not its TTL, and the sequence is not isolated from other clients. This module may be removed in 0.3.
+ * not its TTL, and the sequence is not isolated from other clients.
  */
 import { Effect } from "effect"
 import type { Tokens } from "../../../ports/redis/Transaction.ts"
