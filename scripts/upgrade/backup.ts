@@ -13,7 +13,7 @@ export const restoreBackup = async (
   spare: Node,
   held: number
 ): Promise<void> => {
-  const file = join(spare.dataDir, "..", `${from.version}.backup`)
+  const file = join(spare.dataDir, "..", `${from.version} for ${by.version}.backup`)
   await runCommand(from, "snapshot", "save", file, `--nodes=${node.rpc}`)
   const { lastToken, locks } = JSON.parse(await runCommand(by, "snapshot", "inspect", file, "--json"))
   if (locks < held) throw new Error(`${by.version} finds ${locks} locks in a backup of ${from.version}, not ${held}`)

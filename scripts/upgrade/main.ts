@@ -69,7 +69,9 @@ const replace = async (node: Node, release: Release): Promise<void> => {
 
 /** Each program acquires a marker lock, and every program must receive all the events. */
 const exerciseLocks = async (programs: ReadonlyArray<Program>, stage: string): Promise<void> => {
-  const marks = programs.map(({ name }) => `mark/${stage}/${name}`)
+  // A stage can occur twice, and the events of its first occurrence must not count.
+  const prefix = `mark/${facts.length}/${stage}`
+  const marks = programs.map(({ name }) => `${prefix}/${name}`)
   for (const [at, { send }] of programs.entries()) send(`mark ${marks[at]}`)
   const missingEvents = () =>
     programs.flatMap(({ name }) =>
@@ -125,14 +127,15 @@ const serveQueue = async (programs: ReadonlyArray<Program>): Promise<void> => {
 }
 
 const check = async (): Promise<void> => {
-  const [first, second, third] = await Promise.all([
+  const [first, second, third, fourth] = await Promise.all([
     install(released.first, join(directory, "first")),
     install(released.second, join(directory, "second")),
     install(released.third, join(directory, "third")),
+    install(released.fourth, join(directory, "fourth")),
     compareLogs(directory)
   ])
   report("earlier releases are installed, and apply logs with the same results as this release")
-  const earlier = [first, second, third]
+  const earlier = [first, second, third, fourth]
   const releases = [...earlier, current]
   const [nodes, spare] = await makeNodes()
   await Promise.all(nodes.map((node, index) => replace(node, earlier[index]!)))
@@ -153,6 +156,11 @@ const check = async (): Promise<void> => {
     report(`${by.version} restored a backup of ${from.version}`)
   }
   await restore(nodes[0], current, first)
+  await restore(nodes[0], current, fourth)
+  await replaceAll(nodes, programs, fourth)
+  await runCommands(current, nodes)
+  await restore(nodes[0], fourth, current)
+  await replaceAll(nodes, programs, current)
   await replaceAll(nodes, programs, third, second, first)
   await restore(nodes[0], third, current)
   await restore(nodes[1], second, current)
