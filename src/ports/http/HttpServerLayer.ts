@@ -37,6 +37,7 @@ export const layer = (options: Options) =>
     const limiter = yield* ListenerSetup.makeLimiter({
       onOldTlsVersion: makeOldTlsWarning(yield* OwnCertificate),
       connectionsMax: options.connectionsMax,
+      dropsAbandoned: true,
       // Idle connections and slow readers are tolerated only while the connection limit is not reached.
       onNearLimit: () => {
         server.closeIdleConnections()
