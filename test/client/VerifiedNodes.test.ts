@@ -83,6 +83,14 @@ describe("A client with only a CA", () => {
       })
   )
 
+  it.effect("the client warns if its token file has never existed", () =>
+    Effect.gen(function*() {
+      const { connect, tokenFile, warnings } = yield* start("127.0.0.1:7081", true)
+      rmSync(tokenFile)
+      yield* connect
+      assert.deepStrictEqual(warnings, [unverifiedWarning])
+    }))
+
   it.effect("a command warns once", () =>
     Effect.gen(function*() {
       const lookup = credentialsFromEnv({ HOLDFAST_CA_FILE: "ca.crt" })

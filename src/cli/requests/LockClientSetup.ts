@@ -44,11 +44,14 @@ export const withClient = Effect.fnUntraced(function*<A, E, R>(
   const addresses = yield* resolveNodes(nodes, process.env)
   yield* requireReachable(addresses)
   const lookup = yield* CurrentCredentials
-  const [credentials] = yield* Effect.orElseSucceed(lookup, () => [])
+  const mayExpire = yield* Effect.match(lookup, {
+    onSuccess: ([credentials]) => isIdentityToken(credentials?.key ?? ""),
+    onFailure: () => true
+  })
   const transport = RpcTransport.layer(addresses)
   const client = Layer.provide(Client.layer({ label: label === "" ? processLabel() : label }), [
     // The command may outlast an identity token.
-    isIdentityToken(credentials?.key ?? "") ? withCredentials(transport, lookup) : transport,
+    mayExpire ? withCredentials(transport, lookup) : transport,
     LeaseClock.layer
   ])
   return yield* checkForRestore(addresses, Effect.provide(traced(Effect.provide(use, client)), warnings))

@@ -100,9 +100,9 @@ const isBlankFile = (path: string): Effect.Effect<boolean> =>
   ).pipe(Effect.orElseSucceed(() => false))
 
 /**
- * Creates the lookup of the credentials with which a client verifies nodes while it sends no key. The result is null
- * unless there is a CA and the environment has had an identity token, so a token file that is briefly missing never
- * turns verification off.
+ * Creates the lookup of the credentials with which a client verifies nodes while it sends no key. There is a lookup if
+ * there is a CA and the environment has ever had an identity token, so a token file that is briefly missing never turns
+ * verification off.
  */
 const makeVerification = (ca: string | undefined) => {
   let token: string | null = null
@@ -113,7 +113,7 @@ const makeVerification = (ca: string | undefined) => {
     if (key === "" && (yield* isSpecialFile(file))) return "with the key"
     const text = key === "" ? yield* Effect.orElseSucceed(readKeyText(file), () => "") : key
     if (isIdentityToken(text.trim())) token = text.trim()
-    if (token === null) return null
+    if (token === null) return text.trim() === "" ? "no key yet" : null
     const withToken = withTrustRoots({ ...anonymous, key: token }, ca)
     return Effect.map(withToken, (all) => all.map((credentials) => ({ ...credentials, key: null })))
   })
@@ -152,7 +152,9 @@ const makeWays = (transport: Transport, ca: string | undefined) => {
     const current = yield* Effect.orElseSucceed(yield* CurrentCredentials, () => null)
     if (current?.length !== 0) return { keyless: unverified, keyed: null }
     const key = keyFromEnv(yield* variables, ca)
-    const verify = key === null ? null : yield* verification
+    const found = key === null ? null : yield* verification
+    if (found === "no key yet") yield* warn(address)
+    const verify = found === "no key yet" ? null : found
     if (verify !== null && isPlainHttp(address)) return yield* new NoAnswer({ address, why: unverifiable })
     if (key === null || isPlainHttp(address)) {
       return yield* Effect.as(warn(address), { keyless: unverified, keyed: null })
