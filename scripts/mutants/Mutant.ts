@@ -4,6 +4,7 @@
  */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
+import type { Harness } from "../sim/Chunk.ts"
 
 export interface Mutant {
   /** A description of the bug. */
@@ -14,7 +15,7 @@ export interface Mutant {
   readonly from: string
   readonly to: string
   /** The harness that runs this file. The default is the core harness. */
-  readonly drive?: "core" | "node"
+  readonly drive?: Harness
   /** Whether the bug is detectable only in runs whose clients have accounts. */
   readonly needsAccounts?: true
   /** Whether the bug is detectable only in runs with Redis clients. */

@@ -2,9 +2,15 @@
  * The messages between `npm run sim` and its worker threads. They are plain data, because they are copied between
  * threads.
  */
+
+export const harnesses = ["core", "node", "slow-node"] as const
+export type Harness = typeof harnesses[number]
+
+export const isHarness = (name: string): name is Harness => harnesses.some((harness) => harness === name)
+
 /** An inclusive range of seeds, and the harness that runs them. */
 export interface Chunk {
-  readonly harness: "core" | "node"
+  readonly harness: Harness
   readonly from: number
   readonly to: number
 }

@@ -1,13 +1,13 @@
 /**
- * `npm run sim -- --seeds N [--from S] [--harness core|node]` runs N seeds on all CPU cores. It prints the combined
+ * `npm run sim -- --seeds N [--from S] [--harness NAME]` runs N seeds on all CPU cores. It prints the combined
  * statistics and every seed that violated an invariant, and fails if there is one.
  */
 import { availableParallelism } from "node:os"
 import { Worker } from "node:worker_threads"
 import { optionsOf, usageError } from "../CommandLine.ts"
-import type { Chunk, Report } from "./Chunk.ts"
+import { type Chunk, isHarness, type Report } from "./Chunk.ts"
 
-const usage = "npm run sim -- --seeds N [--from S] [--harness core|node], where N and S are positive integers"
+const usage = "npm run sim -- --seeds N [--from S] [--harness core|node|slow-node], where N and S are positive integers"
 
 const { values } = optionsOf(usage, {
   options: {
@@ -20,7 +20,7 @@ const { harness } = values
 const from = Number(values.from)
 const to = from + Number(values.seeds) - 1
 if (
-  !Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to < from || (harness !== "core" && harness !== "node")
+  !Number.isSafeInteger(from) || !Number.isSafeInteger(to) || to < from || !isHarness(harness)
 ) {
   usageError(usage)
 }

@@ -11,6 +11,7 @@ import { lockMutants } from "./locks.ts"
 import { membershipMutants } from "./membership.ts"
 import { nodeMutants } from "./nodes.ts"
 import { redisMutants } from "./redis.ts"
+import { slowNodeMutants } from "./slowNode.ts"
 import { snapshotMutants } from "./snapshots.ts"
 
 export const mutants: ReadonlyArray<Mutant> = [
@@ -23,5 +24,6 @@ export const mutants: ReadonlyArray<Mutant> = [
   ...healthMutants,
   ...accessMutants,
   ...redisMutants,
-  ...etcdMutants
+  ...etcdMutants,
+  ...slowNodeMutants
 ]

@@ -1,5 +1,5 @@
 /**
- * A common interface to the two simulation harnesses: run a scenario and report its events to a listener.
+ * A common interface to the simulation harnesses: run a scenario and report its events to a listener.
  */
 import { Cause, Effect, Exit } from "effect"
 import { simulate } from "../../../src/sim/core/Simulation.ts"
@@ -7,9 +7,8 @@ import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import { Violation } from "../../../src/sim/Violation.ts"
 import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
-
-export const harnesses = ["core", "node"] as const
-export type Harness = typeof harnesses[number]
+import { simulateSlowNode } from "../../../test/sim/slow/SlowNodeSimulation.ts"
+import type { Harness } from "../Chunk.ts"
 
 type Note = (atMillis: number, ...event: Parameters<SimRecorder["note"]>) => void
 
@@ -20,6 +19,7 @@ export const run = async (harness: Harness, scenario: Scenario, note?: Note): Pr
     note: (...event) => note?.(now(), ...event)
   })
   if (harness === "node") return violationOf(await Effect.runPromiseExit(simulateNodes(scenario, recorder)))
+  if (harness === "slow-node") return violationOf(await Effect.runPromiseExit(simulateSlowNode(scenario, recorder)))
   return violationOf(
     await Effect.runPromiseExit(
       Effect.sync(() => simulate(scenario, { recorder: (schedule) => recorder(() => schedule.now) }))

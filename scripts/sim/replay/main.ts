@@ -1,5 +1,5 @@
 /**
- * `npm run sim:replay -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]` prints the run of one
+ * `npm run sim:replay -- --seed N [--harness NAME] [--shrink] [--keep NAME] [--mutant WORD]` prints the run of one
  * seed as a timeline. `--shrink` first minimizes a failing scenario, `--keep` stores the scenario as a regression test,
  * and `--mutant` injects the bug whose name contains the word.
  */
@@ -11,8 +11,9 @@ import type { Scenario } from "../../../src/sim/Scenario.ts"
 import { optionsOf, usageError } from "../../CommandLine.ts"
 import { mutants } from "../../mutants/catalogue/all.ts"
 import { inject } from "../../mutants/inject.ts"
+import { isHarness } from "../Chunk.ts"
 
-const usage = "npm run sim:replay -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]"
+const usage = "npm run sim:replay -- --seed N [--harness core|node|slow-node] [--shrink] [--keep NAME] [--mutant WORD]"
 
 const { values } = optionsOf(usage, {
   options: {
@@ -25,8 +26,10 @@ const { values } = optionsOf(usage, {
 })
 const seed = Number(values.seed)
 const { harness } = values
-if (!Number.isSafeInteger(seed) || (harness !== "core" && harness !== "node")) {
-  usageError(usage)
+if (!Number.isSafeInteger(seed) || !isHarness(harness)) usageError(usage)
+const isSlowNode = harness === "slow-node"
+if (isSlowNode && (values.shrink || values.keep !== undefined)) {
+  usageError(usage, "a slow-node run has a single fault, and no schedule to shrink or keep")
 }
 if (values.mutant !== undefined) {
   const [mutant, another] = mutants.filter(({ name }) => name.includes(values.mutant!))
@@ -51,12 +54,11 @@ const scenario = values.shrink
   ? await Effect.runPromise(shrink(drawn, ruleOf, triesMax))
   : drawn
 const { faults, ...rest } = scenario
-console.log(JSON.stringify(rest))
-for (const fault of faults) console.log(JSON.stringify(fault))
+if (!isSlowNode) { for (const part of [rest, ...faults]) console.log(JSON.stringify(part)) }
 
 const paint = process.stdout.isTTY ? styleText : (_: unknown, text: string): string => text
 const timeline = new Timeline(
-  scenario.voters + scenario.learners + scenario.spares,
+  isSlowNode ? 3 : scenario.voters + scenario.learners + scenario.spares,
   paint as ConstructorParameters<typeof Timeline>[1],
   (line) => console.log(line),
   true

@@ -7,6 +7,7 @@ import { parentPort } from "node:worker_threads"
 import { simulate } from "../../../src/sim/core/Simulation.ts"
 import { draw, type Scenario } from "../../../src/sim/Scenario.ts"
 import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
+import { simulateSlowNode } from "../../../test/sim/slow/SlowNodeSimulation.ts"
 import type { Chunk, Report } from "../Chunk.ts"
 
 parentPort?.on("message", (chunk: Chunk) => {
@@ -16,17 +17,21 @@ parentPort?.on("message", (chunk: Chunk) => {
 
 interface RunResult {
   readonly counts: Readonly<Record<string, number>>
-  readonly recoveryMillis: number
+  readonly simulatedMillis: number
 }
 
 const harnesses = {
   core: async (scenario: Scenario): Promise<RunResult> => {
     const stats = simulate(scenario)
-    return { counts: stats.counts(), recoveryMillis: stats.recoveryMillisMax }
+    return { counts: stats.counts(), simulatedMillis: scenario.faultyMillis + stats.recoveryMillisMax }
   },
   node: async (scenario: Scenario): Promise<RunResult> => {
     const { recoveryMillis, ...counts } = await Effect.runPromise(simulateNodes(scenario))
-    return { counts, recoveryMillis }
+    return { counts, simulatedMillis: scenario.faultyMillis + recoveryMillis }
+  },
+  "slow-node": async (scenario: Scenario): Promise<RunResult> => {
+    const { simulatedMillis, ...counts } = await Effect.runPromise(simulateSlowNode(scenario))
+    return { counts, simulatedMillis }
   }
 }
 
@@ -39,7 +44,7 @@ const run = async ({ harness, from, to }: Chunk): Promise<Report> => {
     try {
       // oxlint-disable-next-line no-await-in-loop -- each worker has one core
       const ran = await harnesses[harness](scenario)
-      simulatedMillis += scenario.faultyMillis + ran.recoveryMillis
+      simulatedMillis += ran.simulatedMillis
       for (const [name, count] of Object.entries(ran.counts)) counts[name] = (counts[name] ?? 0) + count
     } catch (error) {
       failures.push({ seed, message: error instanceof Error ? error.message : String(error) })

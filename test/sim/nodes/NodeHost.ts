@@ -20,6 +20,7 @@ import { layerTraffic } from "../../../src/server/metrics/TrafficCounters.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { ObservedNode } from "../../../src/sim/World.ts"
+import type { OpenWire } from "../../../src/transport/ByteTransport.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
 import * as TransportMemory from "../../../src/transport/TransportMemory.ts"
@@ -165,7 +166,7 @@ export class NodeHost implements ObservedNode {
     const secured = isSecure(scenario) ? { keys: this.keys === null ? Effect.succeed([]) : keys } : {}
     const transport = Layer.provide(
       TransportMemory.layer({ ...secured, listen: peers.get(this.id)! }),
-      Layer.succeed(MemoryNetwork, network)
+      Layer.succeed(MemoryNetwork, pausable(network, this.clock))
     )
     const entry = isSecure(scenario) ? guarded({ id: this.id, oracle, violations, stats }) : open
     return ClientStreams.layer.pipe(
@@ -223,6 +224,22 @@ export class NodeHost implements ObservedNode {
       historyKept: 100,
       limits
     })
+  }
+}
+
+/** A paused process reads nothing from its sockets. */
+const pausable = (network: MemoryNetwork["Service"], { awake }: SimClock): MemoryNetwork["Service"] => {
+  const gated = (open: OpenWire): OpenWire =>
+    Effect.map(open, (wire) => ({ ...wire, pull: Effect.tap(wire.pull, awake) }))
+  return {
+    ...network,
+    medium: (self, address) => {
+      const { dial, listen } = network.medium(self, address)
+      return {
+        dial: (peer, at) => Effect.map(dial(peer, at), gated),
+        listen: (accept) => listen((open) => accept(gated(open)))
+      }
+    }
   }
 }
 

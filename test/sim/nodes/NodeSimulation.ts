@@ -15,15 +15,16 @@ import { runLibraryClient } from "./LibraryClient.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import { type NodeHarness, setUp } from "./NodeHarness.ts"
 import type { Running } from "./NodeHost.ts"
-import type { NodeStats } from "./NodeStats.ts"
 import { runPolling, runProgram } from "./RedisProgram.ts"
 import { runSessionless } from "./SessionlessClient.ts"
 
-/** Runs a scenario, and fails with the first violation. */
-export const simulateNodes = (
-  scenario: Scenario,
-  recorder: (now: () => number) => SimRecorder = () => noRecorder
-): Effect.Effect<NodeStats, Violation> => {
+/** Provides a run with its clock, network and random numbers. The result fails with the first violation. */
+export const inVirtualTime = <A>(
+  run: (scenario: Scenario, time: Time, recorder: SimRecorder) => Effect.Effect<A, never, MemoryNetwork | Scope.Scope>
+) =>
+(scenario: Scenario, recorder: (now: () => number) => SimRecorder = () =>
+  noRecorder): Effect.Effect<A, Violation> =>
+{
   const time = { millis: 0 }
   return detached(run(scenario, time, recorder(() => time.millis))).pipe(
     Effect.catchCause((cause) =>
@@ -49,11 +50,11 @@ const detached = <A, E, R>(run: Effect.Effect<A, E, R | Scope.Scope>): Effect.Ef
     return yield* Deferred.await(outcome)
   })
 
-interface Time {
+export interface Time {
   millis: number
 }
 
-const run = Effect.fnUntraced(function*(scenario: Scenario, time: Time, recorder: SimRecorder) {
+export const simulateNodes = inVirtualTime(Effect.fnUntraced(function*(scenario, time, recorder) {
   const harness = yield* setUp(scenario, recorder)
   const { cluster, faults, violations, stats, turnObserver } = harness
   yield* cluster.repairAll()
@@ -111,7 +112,7 @@ const run = Effect.fnUntraced(function*(scenario: Scenario, time: Time, recorder
   Object.assign(stats, { linksEnded: harness.links.ended, clientPartitions: harness.links.clientPartitions })
   stats.recoveryMillis = time.millis - scenario.faultyMillis
   return stats
-})
+}))
 
 const stepMillisMax = 10
 
