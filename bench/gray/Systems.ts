@@ -36,18 +36,12 @@ const holdfast: System = {
     yield* leader
     const isDiagnosed = Effect.fnUntraced(function*(faulty: number, expected: string) {
       const status = yield* statusOf(nodes[(faulty + 1) % nodes.length]!)
-      const names = ({ cause, nodeId, peer }: Diagnosis) =>
+      return (status?.diagnoses ?? []).some(({ cause, nodeId, peer }) =>
         cause === expected && [nodeId, peer].includes(nodes[faulty]!.nodeId)
-      return (status as { diagnoses?: Array<Diagnosis> } | null)?.diagnoses?.some(names) ?? false
+      )
     })
     return { pids: BenchCluster.pidsOf(nodes), addresses: BenchCluster.addressesOf(nodes), leader, isDiagnosed }
   })
-}
-
-interface Diagnosis {
-  readonly cause: string
-  readonly nodeId: string
-  readonly peer?: string
 }
 
 const etcd = Effect.gen(function*() {
