@@ -14,7 +14,6 @@ import { Connections, type Input, type Inputs } from "./Input.ts"
 import { redisInputs } from "./RedisInputs.ts"
 
 export const heapMegabytes = 300
-export const pauseMillisMax = 150
 
 export interface Measurement {
   readonly input: string
@@ -23,7 +22,7 @@ export interface Measurement {
   /** The largest heap at the end of a pause, including garbage. */
   readonly heapMegabytes: number
   readonly response: string
-  /** Null if the node stayed within its budgets. */
+  /** Null if the node kept running without an internal error. */
   readonly violation: string | null
 }
 
@@ -58,8 +57,7 @@ const measureOne = Effect.fnUntraced(function*(node: TestNode, connections: Conn
   const largest = (group: number) => pauses.reduce((max, match) => Math.max(max, Number(match[group])), 0)
   const violations = {
     "the node exited": !node.isRunning(),
-    "the node logged an internal error": /has failed|internal error/i.test(output),
-    "the pause is too long": largest(1) > pauseMillisMax
+    "the node logged an internal error": /has failed|internal error/i.test(output)
   }
   const [violation = null] = Object.entries(violations).flatMap(([text, isSo]) => isSo ? [text] : [])
   const measurement = { input: name, pauseMillis: largest(1), cpuMillis, heapMegabytes: largest(2), response }

@@ -6,17 +6,22 @@ import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { heapMegabytes, measure, type Measurement, pauseMillisMax } from "./Budgets.ts"
+import { heapMegabytes, measure, type Measurement } from "./Budgets.ts"
 
 const flags = {
   only: Flag.String("only").pipe(
     Flag.withDescription("Send only the inputs whose name matches this regular expression, such as ^Lua"),
     Flag.withDefault("")
   ),
+  pauseMillisMax: Flag.Int("pause-max").pipe(
+    Flag.filter((millis) => millis > 0, () => "milliseconds above 0"),
+    Flag.withDescription("The longest allowed pause, in milliseconds of CPU time (default 150)"),
+    Flag.withDefault(150)
+  ),
   json: Flags.json
 }
 
-const textOf = (results: ReadonlyArray<Measurement>): string => {
+const textOf = (results: ReadonlyArray<Measurement>, pauseMillisMax: number): string => {
   const rows = results.map(({ cpuMillis, heapMegabytes, input, pauseMillis }) =>
     [input, pauseMillis, cpuMillis, heapMegabytes || "-"].map(String)
   )
@@ -33,10 +38,14 @@ const textOf = (results: ReadonlyArray<Measurement>): string => {
   ].join("\n")
 }
 
-export const budgets = Command.make("budgets", flags, ({ json, only }) =>
+export const budgets = Command.make("budgets", flags, ({ json, only, pauseMillisMax }) =>
   Effect.gen(function*() {
-    const results = yield* measure(new RegExp(only))
+    const results = (yield* measure(new RegExp(only))).map((result) =>
+      result.pauseMillis > pauseMillisMax
+        ? { ...result, violation: result.violation ?? "the pause is too long" }
+        : result
+    )
     if (results.length === 0) return yield* Effect.fail(new Error(`No input matches ${only}.`))
-    yield* printResults(json, textOf(results), { results })
+    yield* printResults(json, textOf(results, pauseMillisMax), { results })
     if (results.some(({ violation }) => violation !== null)) process.exitCode = 1
   })).pipe(Command.withDescription("Check that no input at the Redis or etcd port ends a node or blocks it for long"))

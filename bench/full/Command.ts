@@ -13,8 +13,8 @@ import { metric, residentBytes } from "../scale/NodeProbe.ts"
 
 const flags = {
   minutes: Flag.Finite("minutes").pipe(
-    Flag.filter((minutes) => minutes > 0, () => "a number above 0"),
-    Flag.withDescription("Duration in minutes (default 10)"),
+    Flag.filter((minutes) => minutes >= 0, () => "0 or more"),
+    Flag.withDescription("Minimum duration in minutes (default 10); with 0, the result does not depend on timing"),
     Flag.withDefault(10)
   ),
   heap: Flag.Int("heap").pipe(
@@ -26,9 +26,6 @@ const flags = {
 
 const oldHolders = 50
 const lanes = 64
-
-/** The TTL of the locks, which exceeds a node's startup time on a busy machine. */
-const ttl = "1 minute"
 
 const clientOf = (node: TestNode, ttl: "1 minute" | "1 day") =>
   Effect.acquireRelease(
@@ -58,7 +55,8 @@ const fill = Effect.fnUntraced(function*(minutes: number, heap: number) {
   const site = { ...BenchCluster.loopback, within: ["env", `NODE_OPTIONS=--max-old-space-size=${heap}`] }
   const [node] = yield* BenchCluster.make([site])
   yield* BenchCluster.caughtUp([node!])
-  const holder = yield* clientOf(node!, ttl)
+  // With a TTL of a minute, the holder must renew its session on a full node, and a slow restart can cost its locks.
+  const holder = yield* clientOf(node!, minutes > 0 ? "1 minute" : "1 day")
   const locks = yield* Effect.promise(() =>
     Promise.all(Array.from({ length: oldHolders }, (_, at) => holder.acquire(`kept/${at}`)))
   )
@@ -68,45 +66,55 @@ const fill = Effect.fnUntraced(function*(minutes: number, heap: number) {
     const all = Array.from({ length: lanes }, (_, at) => lane(client, taken, at))
     yield* Effect.all(all, { concurrency: "unbounded", discard: true })
   })))
-  const seen = yield* watch(node!, minutes, taken)
-  const lost = locks.filter(({ signal }) => signal.aborted).length
+  const residentMax = yield* watch(node!, minutes, taken)
+  const views = yield* Effect.promise(() => Promise.all(locks.map(({ name }) => holder.get(name))))
+  const lost = locks.filter(({ signal }, at) => signal.aborted || views[at]!.holders.length === 0).length
   taken.isOver = true
   yield* Fiber.join(filling)
   yield* Effect.promise(() => Promise.all(locks.map((lock) => lock.release())))
   yield* Effect.promise(() => holder.acquire("after all", { wait: "30 seconds" }))
-  return { ...taken, ...seen, lost }
+  return { ...taken, residentMax, lost }
 }, Effect.scoped)
 
-/** Restarts the node after each third of the run, and dies if the node exits by itself. */
+const restarts = 2
+
+/** Far longer than filling a node takes on a busy machine. */
+const fillMillisMax = 300_000
+
+/**
+ * Keeps the node full for three equal periods, with a restart between them, and returns its peak resident memory. Dies
+ * if the node exits by itself or does not fill up.
+ */
 const watch = Effect.fnUntraced(function*(node: TestNode, minutes: number, taken: Taken) {
-  const since = nowMillis()
-  let [restarts, residentMax, fullest] = [0, 0, 0]
-  for (let share = 0; share < 1; share = (nowMillis() - since) / (minutes * 60_000)) {
-    yield* Effect.sleep("1 second")
-    if (!node.isRunning()) return yield* Effect.die(new Error(`the node exited:\n${node.said().slice(-2_000)}`))
-    residentMax = Math.max(residentMax, residentBytes(node))
-    if (share * 3 < restarts + 1) continue
-    restarts++
-    const [used, max] = yield* Effect.all([metric(node, "state_bytes"), metric(node, "state_max_bytes")])
-    fullest = Math.max(fullest, used / max)
-    yield* Console.error(
-      `${taken.held} locks, ${(100 * used / max).toFixed(0)} % full: killing and restarting the node`
-    )
+  let residentMax = 0
+  for (let period = 0; period <= restarts; period++) {
+    const endsAt = nowMillis() + minutes * 60_000 / (restarts + 1)
+    const refusedBefore = taken.refused
+    for (let isFull = false; !isFull || nowMillis() < endsAt;) {
+      yield* Effect.sleep("1 second")
+      if (!node.isRunning()) return yield* Effect.die(new Error(`the node exited:\n${node.said().slice(-2_000)}`))
+      if (nowMillis() > endsAt + fillMillisMax) return yield* Effect.die(new Error("the node was never full"))
+      residentMax = Math.max(residentMax, residentBytes(node))
+      const [used, max] = yield* Effect.all([metric(node, "state_bytes"), metric(node, "state_max_bytes")])
+      isFull = used / max >= 0.95 && taken.refused > refusedBefore
+    }
+    if (period === restarts) break
+    yield* Console.error(`The node is full with ${taken.held} locks: killing and restarting it`)
     yield* node.kill("SIGKILL")
     yield* node.start
+    yield* BenchCluster.caughtUp([node])
   }
-  return { residentMax, fullest }
+  return residentMax
 })
 
 export const full = Command.make("full", flags, ({ heap, minutes }) =>
   Effect.gen(function*() {
-    const { fullest, held, lost, refused, residentMax } = yield* fill(minutes, heap)
+    const { held, lost, refused, residentMax } = yield* fill(minutes, heap)
     yield* Console.log([
-      `${minutes} minutes, a node with a heap of ${heap} MB, killed and restarted twice`,
+      `A full node with a heap of ${heap} MB, killed and restarted twice`,
       `locks acquired by the client without limits: ${held}; rejected: ${refused}`,
       `peak resident memory of the node: ${(residentMax / 2 ** 20).toFixed(0)} MB`,
       `locks lost by earlier holders: ${lost} of ${oldHolders}`
     ].join("\n"))
-    if (fullest < 0.95) yield* Console.log("The node was never full: increase --minutes")
-    if (lost > 0 || fullest < 0.95) process.exitCode = 1
+    if (lost > 0) process.exitCode = 1
   })).pipe(Command.withDescription("Fill a node to its memory quota, and check that it keeps serving"))
