@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import contextvars
 import functools
+import gc
 import itertools
 import sys
 import threading
@@ -110,20 +111,23 @@ def test_lock_that_is_entered_by_hand_or_acquired_is_renewed_without_a_reference
     assert [session.is_abandoned() for session in client._engine._renewer.sessions] == [False, False]
 
 
-def test_interrupt_at_any_call_or_return_leaves_no_holder_or_waiter(cluster: FakeCluster) -> None:
+def test_interrupt_at_any_call_or_return_leaves_no_holder_or_waiter(
+    cluster: FakeCluster, request: pytest.FixtureRequest
+) -> None:
     client = cluster.client()
 
     def is_interrupted(at: int) -> bool:
         events = itertools.count()
 
         def interrupt(frame: FrameType, event: str, _: object) -> None:
-            # These are the points at which Python runs signal handlers.
-            if event in ("call", "c_return") and "holdfast" in frame.f_globals["__name__"] and next(events) == at:
+            # Python runs signal handlers at these points, but not while it closes a generator.
+            is_eligible = event in ("call", "c_return") and frame.f_code.co_name != "<genexpr>"
+            if is_eligible and "holdfast" in frame.f_globals["__name__"] and next(events) == at:
                 raise KeyboardInterrupt
 
         try:
             sys.setprofile(interrupt)
-            with client.lock(f"lock-{at}", ttl=3):
+            with client.lock(f"lock-{at}", ttl=3600):
                 pass
         except KeyboardInterrupt:
             return True
@@ -132,8 +136,12 @@ def test_interrupt_at_any_call_or_return_leaves_no_holder_or_waiter(cluster: Fak
         return False
 
     client.acquire("first").release()
-    points = sum(1 for _ in itertools.takewhile(is_interrupted, itertools.count()))
-    assert points > 50
+    request.addfinalizer(gc.enable)
+    gc.disable()  # A finalizer would swallow an interrupt.
+    points = sum(1 for _ in itertools.takewhile(is_interrupted, range(1000)))
+    assert 50 < points < 1000
+    with pytest.raises(LookupError):
+        current_lock()
     eventually(lambda: not any(cluster.holders(f"lock-{at}") or cluster.waiters(f"lock-{at}") for at in range(points)))
 
 

@@ -120,6 +120,25 @@ def test_finalizer_at_interpreter_exit_neither_hangs_nor_fails(program: str) -> 
     assert (result.returncode, result.stderr) == (0, "")
 
 
+def test_process_and_its_forked_child_exit_quietly_while_requests_are_pending() -> None:
+    program = """
+        import socket, warnings
+        warnings.simplefilter("ignore", DeprecationWarning)
+        logging.disable(logging.WARNING)
+        frozen = socket.create_server(("127.0.0.1", 0))
+        remote = Client([f"http://127.0.0.1:{frozen.getsockname()[1]}"])
+        client.acquire("a")
+        for each in client, remote:
+            threading.Thread(target=each.acquire, args=["a"], daemon=True).start()
+        connection = frozen.accept()
+        eventually(lambda: cluster.waiters("a") == 1)
+        if (child := os.fork()) != 0:
+            assert os.waitpid(child, 0)[1] == 0
+    """
+    result = run_program(PRELUDE, program)
+    assert (result.returncode, result.stderr) == (0, "")
+
+
 def test_finalizer_on_the_io_loop_releases_its_lock_without_waiting_for_that_loop() -> None:
     program = """
         class Guard:

@@ -35,7 +35,8 @@ def current_lock() -> BaseLock:
 
 def enclosing_locks() -> list[BaseLock]:
     """Returns the locks of the caller's own blocks. The block that started a task does not always wait for it."""
-    return [lock for block in _blocks.get() if block.owner is _task_or_thread() for lock in block.locks if lock.held]
+    own = [block for block in _blocks.get() if block.is_open and block.owner is _task_or_thread()]
+    return [lock for block in own for lock in block.locks if lock.held]
 
 
 def _task_or_thread() -> object:
@@ -51,7 +52,12 @@ class Block:
     def __init__(self, locks: Sequence[BaseLock]) -> None:
         self.locks = locks
         self.owner = _task_or_thread()
-        self.is_open = True
+        self._has_ended = False
+
+    @property
+    def is_open(self) -> bool:
+        """An interrupt can end a block without a call of `end`."""
+        return not (self._has_ended or any(lock._session.is_abandoned() for lock in self.locks))
 
     def begin(self, worker: object) -> None:
         """Raises `LockLost` if a lock is not held. In that case, the caller must still call `end`."""
@@ -65,7 +71,7 @@ class Block:
         """Starts to release the locks."""
         for lock in self.locks:
             lock._release()
-        self.is_open = False
+        self._has_ended = True
         if self in (blocks := _blocks.get()):
             _blocks.set(tuple(block for block in blocks if block is not self))
 

@@ -16,6 +16,8 @@ from ._types import LossReason
 
 _TICK = 0.25
 """The longest sleep. The operating system does not count a suspend toward a timeout, but the lease clock does."""
+_MAX_SCAN_INTERVAL = 2.0
+"""How long a lock can outlast a block whose exit was interrupted."""
 _MAX_BATCH = 1000
 _FIRST_API_WITH_BATCHES = 4
 
@@ -37,7 +39,7 @@ class Renewer:
     def add(self, session: Session) -> None:
         self.sessions[session] = None
         session.ended.subscribe(lambda: self.sessions.pop(session, None))
-        self.scan_by(session.renew_at)
+        self.scan_by(min(session.renew_at, now() + _MAX_SCAN_INTERVAL))
 
     def scan_by(self, when: float) -> None:
         """Ensures that the sessions are examined at the given time or earlier."""
@@ -63,7 +65,7 @@ class Renewer:
     def _scan(self) -> float:
         """Starts the renewals that are due, and reports losses. Returns the time of the next scan."""
         time = now()
-        scan_at, is_due, candidates = math.inf, False, []
+        scan_at, is_due, candidates = time + _MAX_SCAN_INTERVAL, False, []
         for session in list(self.sessions):
             if session.needs_end:
                 session.end()
