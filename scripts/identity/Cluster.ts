@@ -8,6 +8,7 @@ import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { flags } from "../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../src/config/NodeConfig.ts"
+import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
 import { ProductionNode } from "../../src/ports/ProductionNode.ts"
 import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
 
@@ -49,7 +50,10 @@ export const startCluster = async (directory: string, settings: Readonly<Record<
     const { config } = yield* NodeConfig.load([
       flags(Object.fromEntries(Object.entries(values).map(([name, value]) => [name, String(value)])))
     ])
-    yield* Effect.provideService(Layer.build(Layer.fresh(ProductionNode.layer)), NodeConfig, config)
+    yield* Layer.build(Layer.fresh(ProductionNode.layer)).pipe(
+      Effect.provideService(NodeConfig, config),
+      Effect.provideService(MemoryLimit, 0)
+    )
   })
   const withWallClock = Effect.updateService(
     Clock.Clock,

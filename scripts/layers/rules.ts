@@ -37,7 +37,7 @@ const layers: ReadonlyArray<Layer> = [
   { name: "storage", may: ["^src/(data|raft|config)/"], why: "the stores are replaceable layers below the node" },
   {
     name: "transport",
-    may: ["^src/(data|net|time|raft|config)/", "^src/storage/StoreHighWaterMark\\.ts$"],
+    may: ["^src/(data|net|time|raft|config)/", "^src/storage/(PeerVersion|StoreHighWaterMark)\\.ts$"],
     why: "the transport is a replaceable layer below the node"
   },
   { name: "node", may: [`^src/(${belowNode})/`], why: "the node joins the two cores and is independent of clients" },

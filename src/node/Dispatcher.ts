@@ -80,6 +80,7 @@ const dispatchTransportEvent = (replica: Replica, batch: Batch, event: Transport
       const { boots, hasEntries, joins, listed, raft, storeId } = event.hello
       replica.staleStores.record(storeId, { boots, matchIndex: LogIndex.make(0) })
       replica.peers.connected(event)
+      replica.memberVersions.connected(peer, event.hello, event.version)
       batch.isRetryDue = true
       batch.events.push(Event.PeerConnected({ peer, storeId, hasEntries, joins: joins ? raft : null, listed }))
       break
@@ -127,6 +128,9 @@ const dispatchMessage = (replica: Replica, batch: Batch, from: NodeId, message: 
       break
     case "Marks":
       for (const { storeId, ...mark } of message.marks) replica.staleStores.record(storeId, mark)
+      break
+    case "MemberVersions":
+      replica.memberVersions.received(message.versions)
       break
     case "SnapshotOffer":
       batch.snapshotWork.push(snapshotFetcher.receiveOffer(replica.state, from, message))

@@ -13,10 +13,10 @@ import { membersOf, type RaftState } from "../raft/RaftState.ts"
 import * as CoalescedTimers from "../time/CoalescedTimers.ts"
 import { type Command, isAccess } from "./Command.ts"
 import type { LockStore } from "./LockStore.ts"
-import type { Peers } from "./peers/Peers.ts"
+import type { MemberVersions } from "./peers/MemberVersions.ts"
 
 /** The memory limit for lock state in this process, in bytes; 0 means unlimited. */
-export const MemoryLimit = Context.Reference<number>("node/MemoryLimit", { defaultValue: () => 0 })
+export class MemoryLimit extends Context.Service<MemoryLimit, number>()("node/MemoryLimit") {}
 
 export interface MemoryUsage {
   readonly usedBytes: number
@@ -26,8 +26,8 @@ export interface MemoryUsage {
 
 interface Dependencies {
   readonly lockStore: Pick<LockStore["Service"], "bytes" | "checkQuota">
+  readonly memberVersions: Pick<MemberVersions, "of">
   readonly memoryLimit: number
-  readonly peers: Pick<Peers, "get">
 }
 
 export class MemoryQuota {
@@ -112,8 +112,9 @@ export class MemoryQuota {
    */
   #limit(state: RaftState): number {
     let smallest = this.#deps.memoryLimit
-    for (const { nodeId, voter } of membersOf(state)) {
-      const limit = voter && nodeId !== state.self ? this.#deps.peers.get(nodeId).hello?.room ?? 0 : 0
+    for (const member of membersOf(state)) {
+      const isOtherVoter = member.voter && member.nodeId !== state.self
+      const limit = isOtherVoter ? this.#deps.memberVersions.of(member)?.memoryLimit ?? 0 : 0
       if (limit > 0 && (smallest === 0 || limit < smallest)) smallest = limit
     }
     return smallest

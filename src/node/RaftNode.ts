@@ -24,6 +24,7 @@ import type { Member } from "../raft/Membership.ts"
 import { defaultSettings, initial, isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/SnapshotMetadata.ts"
 import { LogStore, type LogStoreError } from "../storage/LogStore.ts"
+import { PeerVersionStore } from "../storage/PeerVersionStore.ts"
 import { SnapshotStore, type SnapshotStoreError, type StoredSnapshot } from "../storage/SnapshotStore.ts"
 import { monotonicMillis } from "../time/Timer.ts"
 import type { AdminOutcome, AdminRequest } from "../transport/AdminRequest.ts"
@@ -229,7 +230,12 @@ const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snap
     traces: tracing === null ? null : new RequestTraces(tracing),
     fibers: yield* makeFibers((defect) => Queue.failCause(inbox, Cause.die(defect)))
   }
-  const stores = { lockStore: yield* LockStore, logStore: yield* LogStore, snapshotStore: yield* SnapshotStore }
+  const stores = {
+    lockStore: yield* LockStore,
+    logStore: yield* LogStore,
+    snapshotStore: yield* SnapshotStore,
+    versionStore: yield* PeerVersionStore
+  }
   return ReplicaAssembly.make({ env, inbox, ...stores, memoryLimit: yield* MemoryLimit }, state, snapshot)
 })
 

@@ -5,6 +5,7 @@
 import type { RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/SnapshotMetadata.ts"
 import type { LogStore } from "../storage/LogStore.ts"
+import type { PeerVersionStore } from "../storage/PeerVersionStore.ts"
 import type { SnapshotStore } from "../storage/SnapshotStore.ts"
 import { Administration } from "./Administration.ts"
 import { Applier } from "./Applier.ts"
@@ -19,6 +20,7 @@ import { LogWriter } from "./LogWriter.ts"
 import { MemoryQuota } from "./MemoryQuota.ts"
 import { Admission, wantsToJoin } from "./peers/Admission.ts"
 import { DialedPeers } from "./peers/DialedPeers.ts"
+import { MemberVersions } from "./peers/MemberVersions.ts"
 import { Outbox } from "./peers/Outbox.ts"
 import { Peers } from "./peers/Peers.ts"
 import { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
@@ -38,6 +40,7 @@ export interface ReplicaOptions {
   readonly lockStore: LockStore["Service"]
   readonly logStore: LogStore["Service"]
   readonly snapshotStore: SnapshotStore["Service"]
+  readonly versionStore: PeerVersionStore["Service"]
   /** The memory limit for lock state in this process, in bytes; 0 means unlimited. */
   readonly memoryLimit: number
 }
@@ -52,6 +55,7 @@ export interface Replica extends ReplicaOptions {
   readonly admission: Admission
   readonly dialedPeers: DialedPeers
   readonly staleStores: StaleStoreDetector
+  readonly memberVersions: MemberVersions
   readonly healthExchange: HealthExchange
   readonly health: ClusterHealth
 
@@ -76,18 +80,19 @@ export interface Replica extends ReplicaOptions {
 
 /** Creates the node's components. `snapshot` is the snapshot from which the lock store was restored, if any. */
 export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snapshot | null): Replica => {
-  const { env, inbox, lockStore, logStore, memoryLimit, snapshotStore } = options
+  const { env, inbox, lockStore, logStore, memoryLimit, snapshotStore, versionStore } = options
   const state = (): RaftState => replica.state
   const peers = new Peers(env.now)
   const outbox = new Outbox()
   const staleStores = new StaleStoreDetector(logStore.recovered)
+  const memberVersions = new MemberVersions({ outbox, peers, staleStores, state, versionStore })
   const admission = new Admission({ peers, staleStores, wantsToJoin: wantsToJoin(env.config, initial) })
   const dialedPeers = new DialedPeers({ admission, config: env.config, outbox, peers })
   const healthExchange = new HealthExchange({ env, outbox, peers, state })
   const health = new ClusterHealth()
   const leaderTracker = new LeaderTracker(env.now)
   const requests = new Requests({ countMax: requestsMax, bytesMax: requestBytesMax })
-  const memoryQuota = new MemoryQuota({ lockStore, memoryLimit, peers })
+  const memoryQuota = new MemoryQuota({ lockStore, memberVersions, memoryLimit })
   const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
   const applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
   const administration = new Administration({ env, healthExchange, inbox, outbox, peers, proposer })
@@ -103,6 +108,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     state: initial,
     startedAtMillis: env.now(),
     admission,
+    memberVersions,
     healthExchange,
     health,
     electionTimer,
@@ -112,7 +118,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     logWriter: new LogWriter({ electionTimer, env, inbox, logStore, outbox, snapshotFetcher, state, writes }),
     applier,
     requests,
-    router: new Router({ env, inbox, leaderTracker, lockStore, memoryQuota, outbox, peers, requests }),
+    router: new Router({ env, inbox, leaderTracker, lockStore, memberVersions, memoryQuota, outbox, peers, requests }),
     reads: new Reads({ applier, env, lockStore, requests }),
     memoryQuota,
     snapshotFetcher,

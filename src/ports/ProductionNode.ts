@@ -1,6 +1,6 @@
 /**
  * Assembles a production node: the SQLite log, the TCP peer transport, the access-controlled services and the client
- * ports. The only dependency is `NodeConfig`.
+ * ports. The only dependencies are `NodeConfig` and `MemoryLimit`.
  */
 import { Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
@@ -27,6 +27,7 @@ import * as PostRestoreDelay from "../server/locks/PostRestoreDelay.ts"
 import { Metrics } from "../server/metrics/Metrics.ts"
 import { layerTraffic } from "../server/metrics/TrafficCounters.ts"
 import * as LogStoreSqlite from "../storage/log/LogStoreSqlite.ts"
+import * as PeerVersionStoreFile from "../storage/PeerVersionStoreFile.ts"
 import * as SnapshotStoreFile from "../storage/snapshots/SnapshotStoreFile.ts"
 import * as ClusterKeys from "../transport/keys/ClusterKeys.ts"
 import * as OperatorCertificate from "../transport/keys/OperatorCertificate.ts"
@@ -45,7 +46,7 @@ const fromConfig = <A, E, R>(layer: (config: NodeConfig["Service"]) => Layer.Lay
 
 const logStore = fromConfig(({ dataDir, nodeId }) => LogStoreSqlite.layer({ dataDir, nodeId }))
 
-const snapshotStore = fromConfig(({ dataDir }) => SnapshotStoreFile.layer({ dataDir }))
+const stores = fromConfig((config) => Layer.merge(SnapshotStoreFile.layer(config), PeerVersionStoreFile.layer(config)))
 
 const transport = SimulatedPartitions.layerTransport.pipe(
   Layer.provide(
@@ -77,7 +78,7 @@ const etcd = fromConfig(({ etcdPort, host }) =>
 )
 
 const node = RaftNode.layer.pipe(
-  Layer.provide([LockStore.layer, Layer.provideMerge(snapshotStore, logStore), transport])
+  Layer.provide([LockStore.layer, Layer.provideMerge(stores, logStore), transport])
 )
 
 /** Transfers leadership at shutdown. This layer is finalized first, so the node keeps serving requests meanwhile. */

@@ -7,6 +7,7 @@ import { Term } from "../raft/Entry.ts"
 import { StoreId } from "../raft/Membership.ts"
 import { RaftMessage } from "../raft/RaftMessage.ts"
 import { Snapshot } from "../raft/SnapshotMetadata.ts"
+import { PeerVersion } from "../storage/PeerVersion.ts"
 import { PeerMark } from "../storage/StoreHighWaterMark.ts"
 import { AdminOutcome, AdminRequest } from "./AdminRequest.ts"
 import { HealthReport, PastTransfer } from "./HealthReport.ts"
@@ -32,6 +33,8 @@ export const PeerMessage = Schema.TaggedUnion({
   AdminAnswer: { request: Schema.String, outcome: AdminOutcome },
   /** The high-water marks of all members' stores, which the leader broadcasts to detect stale data directories. */
   Marks: { marks: Schema.Array(Schema.Struct({ ...PeerMark.fields, storeId: StoreId })) },
+  /** The latest handshakes of other nodes that the sender knows of. Since protocol version 6. */
+  MemberVersions: { versions: Schema.Array(PeerVersion) },
   /** The leader offers a snapshot to a follower that needs compacted entries (§7). `checksum` identifies the file. */
   SnapshotOffer: {
     term: Term,

@@ -79,9 +79,9 @@ const messageTags: ReadonlySet<string> = new Set([...Object.keys(PeerMessage.cas
 export const messageTag = (message: PeerMessage): Exclude<PeerMessage["_tag"], "Raft"> | RaftMessage["_tag"] =>
   message._tag === "Raft" ? message.message._tag : message._tag
 
-const tagsBeforeHealth = new Set([...messageTags].filter((tag) => tag !== "Health"))
+const tagsBefore6 = new Set([...messageTags].filter((tag) => tag !== "Health" && tag !== "MemberVersions"))
 
-const makeVersion = (bodies: BodyLayouts, tags: ReadonlySet<string> = tagsBeforeHealth): Version => ({
+const makeVersion = (bodies: BodyLayouts, tags: ReadonlySet<string> = tagsBefore6): Version => ({
   ...frameCodec(bodies),
   supports: (message) => tags.has(messageTag(message))
 })

@@ -19,6 +19,8 @@ import * as ClusterLocks from "../../src/server/locks/ClusterLocks.ts"
 import { Locks } from "../../src/server/locks/Locks.ts"
 import * as LogStoreMemory from "../../src/storage/log/LogStoreMemory.ts"
 import { LogStore, LogStoreError, type Recovered } from "../../src/storage/LogStore.ts"
+import type { PeerVersion } from "../../src/storage/PeerVersion.ts"
+import { PeerVersionStore } from "../../src/storage/PeerVersionStore.ts"
 import * as SnapshotStoreMemory from "../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import { SnapshotStore } from "../../src/storage/SnapshotStore.ts"
 import { MemoryNetwork } from "../../src/transport/MemoryNetwork.ts"
@@ -64,9 +66,11 @@ const makeDisk = (nodeId: NodeId) => {
   const log = LogStoreMemory.makeDisk()
   const snapshots = SnapshotStoreMemory.makeDisk()
   log.contents = LogStoreMemory.emptyContents(nodeId, StoreId.make(`store-of-${nodeId}`))
+  const versions: { records: ReadonlyArray<PeerVersion> } = { records: [] }
   const layer = Layer.merge(LogStoreMemory.layer({ nodeId, disk: log }), SnapshotStoreMemory.layer(snapshots))
   return {
     layer,
+    versions,
     trouble: (now: Trouble) => {
       const failing = Effect.fail(
         new LogStoreError({ reason: now === "full" ? now : "io", message: troubleOf(nodeId) })
@@ -92,6 +96,7 @@ const makeDisk = (nodeId: NodeId) => {
     wipe: () => {
       log.contents = LogStoreMemory.emptyContents(nodeId, StoreId.make(`new-store-of-${nodeId}`))
       Object.assign(snapshots, SnapshotStoreMemory.makeDisk())
+      versions.records = []
     },
     /** Copies the current log. The returned function restores that copy. */
     backup: () => {
@@ -152,6 +157,7 @@ const nodeLayer = (
       LockStore.layer,
       serverDefaults,
       disk.layer,
+      PeerVersionStore.layerMemory(disk.versions),
       TransportMemory.layer({ versions }),
       Layer.succeed(NodeConfig, configOf(id, peers, settings)),
       Layer.succeed(Tracing, settings.tracing?.(id) ?? null),

@@ -73,17 +73,4 @@ describe("A compatibility port", () => {
     const view = yield* during(cluster.at(cluster.ids[0]!).locks.get("cron", "linearizable"))
     assert.deepStrictEqual(view.holders, [])
   })
-
-  clusterTest("a new command fails with NodeTooOld if a member's release is unknown because it is down", function*() {
-    const cluster = yield* makeCluster(3)
-    yield* cluster.elect
-    for (const node of cluster.ids) yield* cluster.crash(node)
-    const [one, two] = cluster.ids
-    yield* cluster.start(one!)
-    yield* cluster.start(two!)
-    yield* cluster.elect
-    const refused = yield* Effect.flip(perform(cluster.at(one!), withoutExpiry) as Effect.Effect<never, unknown>)
-    assert.deepInclude(refused, { _tag: "NodeTooOld", node: "node3", versionUnknown: true })
-    assert.match((refused as { readonly detail: string }).detail, /not connected .* holdfast members remove node3/)
-  })
 })

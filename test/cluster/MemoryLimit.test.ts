@@ -49,6 +49,18 @@ describe("A cluster at its memory limit", () => {
     assert.isAtMost(memory.usedBytes, 20_000)
   })
 
+  clusterTest("the limit of a voter that is down still applies after the other nodes restart", function*() {
+    const cluster = yield* withMemoryLimit(100_000)(makeCluster(3))
+    const [small] = cluster.others(yield* cluster.elect)
+    yield* cluster.crash(small!)
+    yield* withMemoryLimit(20_000)(cluster.start(small!))
+    yield* pass(100)
+    for (const id of cluster.ids) yield* cluster.crash(id)
+    for (const id of cluster.others(small!)) yield* withMemoryLimit(100_000)(cluster.start(id))
+    const { memory } = yield* cluster.at(yield* cluster.elect).node.status
+    assert.strictEqual(memory.maxBytes, 20_000)
+  })
+
   clusterTest("a full cluster still serves renewals, reads and releases, which free memory", function*() {
     const cluster = yield* withMemoryLimit(20_000)(makeCluster(3))
     const { locks } = cluster.at(yield* cluster.elect)

@@ -8,6 +8,7 @@ import { NodeConfig, type Timings } from "../../src/config/NodeConfig.ts"
 import { noTls } from "../../src/config/TlsSettings.ts"
 import { defaultLimits } from "../../src/lock/Limits.ts"
 import { LockStore } from "../../src/node/LockStore.ts"
+import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import type { HardState } from "../../src/raft/Action.ts"
 import { type Entry, LogIndex, Term } from "../../src/raft/Entry.ts"
@@ -15,6 +16,7 @@ import { ClusterId, NodeId, StoreId } from "../../src/raft/Membership.ts"
 import type { RaftMessage } from "../../src/raft/RaftMessage.ts"
 import * as LogStoreMemory from "../../src/storage/log/LogStoreMemory.ts"
 import { LogStore } from "../../src/storage/LogStore.ts"
+import { PeerVersionStore } from "../../src/storage/PeerVersionStore.ts"
 import * as SnapshotStoreMemory from "../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import type { PeerMessage } from "../../src/transport/PeerMessage.ts"
 import { type OpenOptions, Transport, TransportEvent } from "../../src/transport/Transport.ts"
@@ -106,7 +108,7 @@ export const layer = (timings: Timings) =>
     return RaftNode.layer.pipe(
       Layer.provide([LockStore.layer, logStore(state), SnapshotStoreMemory.layer(), transport(state), config(timings)]),
       Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make((size) => new Uint8Array(size)))),
-      Layer.provide(tlsDefaults),
+      Layer.provide([PeerVersionStore.layerMemory(), Layer.succeed(MemoryLimit, 0), tlsDefaults]),
       Layer.merge(wire(state))
     )
   }))

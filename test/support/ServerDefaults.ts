@@ -4,6 +4,7 @@
  */
 import { type Context, Effect, Layer, Option } from "effect"
 import { defaults, Limits } from "../../src/api/Limits.ts"
+import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
 import { OwnOrigins } from "../../src/ports/http/CrossOriginCheck.ts"
 import { PlainHttp } from "../../src/server/access/Caller.ts"
 import { makeTraffic, Traffic } from "../../src/server/metrics/TrafficCounters.ts"
@@ -15,6 +16,7 @@ const orDefault = <I, S>(service: Context.Key<I, S>, fallback: () => NoInfer<S>)
 export const serverDefaults = Layer.fresh(Layer.mergeAll(
   tlsDefaults,
   orDefault(Limits, () => defaults),
+  orDefault(MemoryLimit, () => 0),
   orDefault(Traffic, makeTraffic),
   orDefault(PlainHttp, () => "loopback" as const),
   orDefault(OwnOrigins, () => new Set<string>())

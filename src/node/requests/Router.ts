@@ -17,6 +17,7 @@ import type { Environment } from "../Environment.ts"
 import type { LeaderTracker } from "../LeaderTracker.ts"
 import type { LockStore } from "../LockStore.ts"
 import type { MemoryQuota } from "../MemoryQuota.ts"
+import type { MemberVersions } from "../peers/MemberVersions.ts"
 import type { Outbox } from "../peers/Outbox.ts"
 import type { Peers } from "../peers/Peers.ts"
 import { parentOf } from "../tracing/Tracing.ts"
@@ -42,6 +43,7 @@ interface Dependencies {
   readonly inbox: Queue.Enqueue<RetryDue>
   readonly leaderTracker: Pick<LeaderTracker, "leaderlessSince">
   readonly lockStore: LockStore["Service"]
+  readonly memberVersions: Pick<MemberVersions, "of">
   readonly memoryQuota: Pick<MemoryQuota, "reserve">
   readonly outbox: Pick<Outbox, "post">
   readonly peers: Pick<Peers, "get">
@@ -51,12 +53,9 @@ interface Dependencies {
 export class Router {
   readonly #deps: Dependencies
   readonly #dedup = new RequestDedup()
-  /** The peer versions and lock state that the version compatibility checks need. */
-  readonly #cluster: Parameters<typeof readable>[0]
 
   constructor(deps: Dependencies) {
     this.#deps = deps
-    this.#cluster = { versions: { get: (id) => deps.peers.get(id).version }, lockStore: deps.lockStore }
   }
 
   /** Forwards or rejects each request, and returns those that this node must execute as leader. */
@@ -150,20 +149,19 @@ export class Router {
    * Whether all nodes involved are new enough to decode the request. If not, fails the request without executing it.
    */
   #checkVersions(state: RaftState, pending: Pending, leader: NodeId): boolean {
-    const { peers, requests } = this.#deps
+    const { requests } = this.#deps
     const { operation, request } = pending
     if ("query" in operation) {
-      const answer = leader === state.self ? null : responseForOldLeader(this.#cluster, leader, operation.query)
+      const answer = leader === state.self ? null : responseForOldLeader(this.#deps, leader, operation.query)
       if (answer !== null) requests.settle(request, answer)
       return answer === null
     }
-    const result = readable(this.#cluster, state, operation.command, leader)
-    if ("tooOld" in result) {
-      const unheard = peers.get(result.tooOld).version === undefined ? { unheard: true } : undefined
-      requests.settle(request, { _tag: "NodeTooOld", node: result.tooOld, ...unheard })
+    const result = readable(this.#deps, state, operation.command, leader)
+    if (result._tag === "NodeTooOld") {
+      requests.settle(request, result)
       return false
     }
-    if (result.command !== operation.command) pending.operation = { command: result.command }
+    if (result !== operation.command) pending.operation = { command: result }
     return true
   }
 

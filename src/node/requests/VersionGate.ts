@@ -10,12 +10,14 @@ import type { NodeId } from "../../raft/Membership.ts"
 import { isLeading, membersOf, type RaftState } from "../../raft/RaftState.ts"
 import { type Answer, type Command, isAccess, type Query, type Reply } from "../Command.ts"
 import type { LockStore } from "../LockStore.ts"
+import type { MemberVersions } from "../peers/MemberVersions.ts"
 
 interface Cluster {
-  /** The protocol version of each peer's last connection. */
-  readonly versions: Pick<ReadonlyMap<NodeId, number>, "get">
-  readonly lockStore: LockStore["Service"]
+  readonly lockStore: Pick<LockStore["Service"], "format">
+  readonly memberVersions: Pick<MemberVersions, "of">
 }
+
+type NodeTooOld = Extract<Reply, { readonly _tag: "NodeTooOld" }>
 
 /** The first peer protocol version that supports accounts, which need entry format 4 and lock snapshot format 3. */
 export const accessProtocolVersionMin = 3
@@ -35,81 +37,83 @@ const oldestFor = (command: Command): number => {
   return Math.max(oldestByFormat[accessFormatFor(command)], grantsBackup ? oldestWithBackup : 0)
 }
 
-/** The minimum protocol version for each query type that was added after the first release. */
-const oldestByQuery: Partial<Record<Query["_tag"], number>> = {
+/** The first protocol version that supports each query. */
+const oldestByQuery = {
+  Lock: 0,
+  Locks: 0,
+  Sessions: 0,
+  Check: 0,
+  Explain: 0,
+  History: 0,
+  AccessChanges: accessProtocolVersionMin,
   Holders: 4,
   Claim: 4,
   Session: 4,
   Search: 4,
   Keys: 5,
-  KeyRead: 5
-}
+  KeyRead: 5,
+  KeyEvents: 5,
+  TouchedKeys: 5
+} as const satisfies Record<Query["_tag"], number>
+
+/** A request is routed only to a connected leader, whose version is therefore known. */
+const protocolOf = ({ memberVersions }: Cluster, leader: NodeId): number =>
+  memberVersions.of({ nodeId: leader, storeId: null })!.protocol
 
 /**
  * Answers a query locally if the leader is too old to answer it. Returns null if the leader supports the query. For a
  * leader that does not support accounts, the local answer reports 0 account changes.
  */
-export const responseForOldLeader = (
-  { versions }: Cluster,
-  leader: NodeId,
-  query: Query
-): Answer | NodeTooOld | null => {
-  const version = versions.get(leader) ?? 0
-  if (query._tag === "AccessChanges") {
-    return version < accessProtocolVersionMin
-      ? { _tag: "AccessChanges", changes: 0 }
-      : null
-  }
-  return version < (oldestByQuery[query._tag] ?? 0) ? { _tag: "NodeTooOld", node: leader } : null
+export const responseForOldLeader = (cluster: Cluster, leader: NodeId, query: Query): Answer | NodeTooOld | null => {
+  const oldest = oldestByQuery[query._tag]
+  if (oldest === 0 || protocolOf(cluster, leader) >= oldest) return null
+  return query._tag === "AccessChanges" ? { _tag: "AccessChanges", changes: 0 } : { _tag: "NodeTooOld", node: leader }
 }
 
-type NodeTooOld = Extract<Reply, { readonly _tag: "NodeTooOld" }>
-
 /**
- * Returns a node that is too old to read this command, or null if there is none.
+ * Returns the rejection of a command that some node may be too old to read, or null.
  *
- * On the leader, all members are checked. A member that has not connected yet counts as too old, unless the log already
- * contains a command that needs the same version. On a follower, only the leader is checked, because the leader must
- * read the forwarded command.
+ * A follower checks only the leader, which must read the forwarded command. The leader checks all members, and names a
+ * member that is known to be old in preference to one whose version is unknown. An unknown version is accepted only if
+ * the log already requires the same version.
  */
-export const findTooOldNode = (
-  { lockStore, versions }: Cluster,
+export const rejectionOf = (
+  cluster: Cluster,
   state: RaftState,
   command: Command,
   leader: NodeId
-): NodeId | null => {
+): NodeTooOld | null => {
   const oldest = oldestFor(command)
   if (oldest === 0) return null
-  if (!isLeading(state)) return (versions.get(leader) ?? 0) < oldest ? leader : null
-  const needed = isAccess(command) ? oldestByFormat[accessFormatFor(command)] : oldest
-  const isInLog = oldestByFormat[lockStore.format()] >= needed
-  const unknown = isInLog ? oldest : 0
-  const isOld = ({ nodeId }: { readonly nodeId: NodeId }): boolean =>
-    nodeId !== state.self && (versions.get(nodeId) ?? unknown) < oldest
-  return membersOf(state).find(isOld)?.nodeId ?? null
+  if (!isLeading(state)) return protocolOf(cluster, leader) < oldest ? { _tag: "NodeTooOld", node: leader } : null
+  let unknown: NodeId | undefined
+  for (const member of membersOf(state)) {
+    if (member.nodeId === state.self) continue
+    const protocol = cluster.memberVersions.of(member)?.protocol
+    if (protocol === undefined) unknown ??= member.nodeId
+    else if (protocol < oldest) return { _tag: "NodeTooOld", node: member.nodeId }
+  }
+  if (unknown === undefined || oldestByFormat[cluster.lockStore.format()] >= oldest) return null
+  return { _tag: "NodeTooOld", node: unknown, unheard: true }
 }
 
-type Readable = { readonly command: Command } | { readonly tooOld: NodeId }
-
-/** Returns the command in a form that all members can read or, if no such form exists, a member that is too old. */
+/** Returns the command in a form that all members can read or, if no such form exists, its rejection. */
 export const readable = (
   cluster: Cluster,
   state: RaftState,
   command: Command,
   leader: NodeId
-): Readable => {
-  const tooOld = findTooOldNode(cluster, state, command, leader)
-  if (tooOld === null) return { command }
+): Command | NodeTooOld => {
+  const rejection = rejectionOf(cluster, state, command, leader)
+  if (rejection === null) return command
   const simplified = withoutHint(command)
-  return simplified === null || findTooOldNode(cluster, state, simplified, leader) !== null
-    ? { tooOld }
-    : { command: simplified }
+  return simplified === null || rejectionOf(cluster, state, simplified, leader) !== null ? rejection : simplified
 }
 
 /**
  * Removes the `holding` list from an acquire, or returns null if there is no such list. The client library adds the
- * list automatically, and only deadlock detection uses it. Dropping the list is better than failing the acquire because
- * a member is old or down.
+ * list automatically, and only deadlock detection uses it. Dropping the list is better than failing an acquire that
+ * uses no new option, even if the member's version is merely unknown: the list never affects who holds a lock.
  */
 const withoutHint = (command: Command): Command | null =>
   command._tag === "Acquire" && command.wish.holding !== undefined

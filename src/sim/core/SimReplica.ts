@@ -50,6 +50,7 @@ export const makeReplica = (
     lockStore: lockStoreOf(context),
     logStore: { recovered: { boots: 1, peers: new Map() } } as never,
     snapshotStore: undefined as never,
+    versionStore: { recovered: [], save: unsupported },
     memoryLimit: 0
   }
   return ReplicaAssembly.make(options, state, snapshot)

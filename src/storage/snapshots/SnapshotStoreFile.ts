@@ -42,7 +42,7 @@ export const makeDisk = Effect.fnUntraced(function*(path: string) {
 })
 
 // If the file system cannot sync directories, the node has already logged a warning at startup.
-const syncDirectory = (path: string): Promise<void> =>
+export const syncDirectory = (path: string): Promise<void> =>
   open(path, "r").then((handle) =>
     handle.sync()
       .catch((thrown: unknown) => isUnsyncable(thrown) ? undefined : Promise.reject(thrown))

@@ -5,6 +5,7 @@ import { NodeFileSystem } from "@effect/platform-node"
 import { Context, Effect, Layer, Logger, Schedule } from "effect"
 import { flags } from "../../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../../src/config/NodeConfig.ts"
+import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ProductionNode } from "../../../src/ports/ProductionNode.ts"
 import { freePorts } from "../../e2e/harness/FreePorts.ts"
@@ -26,7 +27,10 @@ export const start = Effect.fnUntraced(function*(dataDir: string, more: Readonly
   const compatPorts = { redisPort: `${redis}`, etcdPort: `${etcd}` }
   const ports = { httpPort: `${http}`, raftPort: `${raft}`, rpcPort: `${rpc}`, ...compatPorts }
   const { config } = yield* NodeConfig.load([flags({ nodeId: "solo", dataDir, peers, ...ports, ...more })])
-  const node = yield* Layer.build(ProductionNode.layer).pipe(Effect.provideService(NodeConfig, config))
+  const node = yield* Layer.build(ProductionNode.layer).pipe(
+    Effect.provideService(NodeConfig, config),
+    Effect.provideService(MemoryLimit, 0)
+  )
   const { status } = Context.get(node, RaftNode)
   yield* Effect.repeat(status, { until: ({ role }) => role === "Leader", schedule: Schedule.spaced("20 millis") })
   const at = (port: number) => `127.0.0.1:${port}`

@@ -10,13 +10,14 @@ import { LockName, RequestId } from "../../../src/lock/Identifiers.ts"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { FormatVersion } from "../../../src/lock/snapshot/Format.ts"
 import type { Command } from "../../../src/node/Command.ts"
-import type { LockStore } from "../../../src/node/LockStore.ts"
 import { makePending, type Outcome } from "../../../src/node/requests/PendingRequests.ts"
-import { findTooOldNode, readable } from "../../../src/node/requests/VersionGate.ts"
+import { readable, rejectionOf } from "../../../src/node/requests/VersionGate.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
+import type { PeerVersion } from "../../../src/storage/PeerVersion.ts"
+import type { Hello } from "../../../src/transport/Transport.ts"
 import { acquire, open, renew } from "../../lock/support/commands.ts"
-import { leader, node } from "../../raft/support/build.ts"
+import { leader, node, storeOf } from "../../raft/support/build.ts"
 import { connect, makeReplica } from "../support/replica.ts"
 
 const two = NodeId.make("n2")
@@ -48,13 +49,16 @@ const grantBackup: AccessCommand = {
 const follower = () => node()
 
 const replicaOf = (versions: Readonly<Record<string, number>>, format: FormatVersion = 2) => ({
-  versions: new Map(Object.entries(versions)),
-  lockStore: { format: () => format } as LockStore["Service"]
+  memberVersions: {
+    of: ({ nodeId }: { readonly nodeId: NodeId }) =>
+      nodeId in versions ? { protocol: versions[nodeId] } as PeerVersion : undefined
+  },
+  lockStore: { format: () => format }
 })
 
 const from =
-  (state: Parameters<typeof findTooOldNode>[1], versions: Readonly<Record<string, number>>, format?: FormatVersion) =>
-  (command: Command): string | null => findTooOldNode(replicaOf(versions, format), state, command, two)
+  (state: RaftState, versions: Readonly<Record<string, number>>, format?: FormatVersion) =>
+  (command: Command): string | null => rejectionOf(replicaOf(versions, format), state, command, two)?.node ?? null
 
 describe("A command that was added after release 0.1.0", () => {
   it("a leader accepts a new command only if all members can read it", () => {
@@ -67,6 +71,13 @@ describe("A command that was added after release 0.1.0", () => {
     assert.strictEqual(from(leader(), { n2: 3 })(free), "n3")
     assert.strictEqual(from(leader(), { n2: 3 }, 3)(free), null)
     assert.strictEqual(from(leader(), { n2: 2 }, 3)(free), "n2")
+  })
+
+  it("a rejection names a member that is known to be old before one whose version is unknown", () => {
+    const rejection = (versions: Readonly<Record<string, number>>) =>
+      rejectionOf(replicaOf(versions), leader(), free, two)
+    assert.deepStrictEqual(rejection({ n3: 2 }), { _tag: "NodeTooOld", node: "n3" })
+    assert.deepStrictEqual(rejection({ n3: 3 }), { _tag: "NodeTooOld", node: "n2", unheard: true })
   })
 
   it("a renewal with a TTL needs protocol version 4 on every member", () => {
@@ -84,15 +95,16 @@ describe("A command that was added after release 0.1.0", () => {
     const waiting = acquire("a", "ann", { waitMs: 1_000, wish: { ...plain, holding } })
     const asRead = (command: LockCommand, versions: Readonly<Record<string, number>>) =>
       readable(replicaOf(versions), leader(), command, two)
-    assert.deepStrictEqual(asRead(waiting, { n2: 3, n3: 3 }), { command: waiting })
-    assert.deepStrictEqual(asRead(waiting, { n2: 3 }), { command: { ...waiting, wish: plain } })
+    assert.deepStrictEqual(asRead(waiting, { n2: 3, n3: 3 }), waiting)
+    assert.deepStrictEqual(asRead(waiting, { n2: 3 }), { ...waiting, wish: plain })
     const taking = acquire("a", "ann", { wish: { ...plain, permits: 2, take: 2, holding } })
-    assert.deepStrictEqual(asRead(taking, { n2: 3, n3: 2 }), { tooOld: NodeId.make("n3") })
+    assert.deepStrictEqual(asRead(taking, { n2: 3, n3: 2 }), { _tag: "NodeTooOld", node: "n3" })
   })
 
   it("the backup permission can be granted only if all members support it", () => {
     assert.strictEqual(from(leader(), { n2: 4, n3: 4 })(grantBackup), null)
     assert.strictEqual(from(leader(), { n2: 4, n3: 3 }, 3)(grantBackup), "n3")
+    assert.strictEqual(from(leader(), { n2: 4 }, 3)(grantBackup), "n3")
     assert.strictEqual(from(follower(), { n2: 3 })(grantBackup), "n2")
     assert.strictEqual(from(leader(), { n2: 3, n3: 3 })({ ...grantBackup, may: ["admin"] }), null)
   })
@@ -126,8 +138,10 @@ describe("An AccessChanges query", () => {
     Effect.gen(function*() {
       const outcomes: Array<Outcome> = []
       const state = { ...follower(), role: { _tag: "Follower", leader: two } } as RaftState
-      const { replica: { peers, requests, router } } = yield* makeReplica(state)
-      connect(peers, two, {}, 2)
+      const { replica: { memberVersions, peers, requests, router } } = yield* makeReplica(state)
+      const hello = { storeId: storeOf("n2"), boots: 1, room: 0 } as Hello
+      connect(peers, two, hello, 2)
+      memberVersions.connected(two, hello, 2)
       const pending = makePending({
         operation: { query: { _tag: "AccessChanges" } },
         origin: null,

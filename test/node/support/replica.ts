@@ -53,6 +53,7 @@ export const makeReplica = Effect.fnUntraced(function*(state: RaftState, overrid
       write: () => Effect.void
     }),
     snapshotStore: { ...Context.get(stores, SnapshotStore), ...overrides.snapshotStore },
+    versionStore: { recovered: [], save: () => {} },
     memoryLimit: 0
   }
   const replica = ReplicaAssembly.make(options, state, overrides.applied ?? null)

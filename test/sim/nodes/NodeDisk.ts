@@ -11,6 +11,7 @@ import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Disk } from "../../../src/sim/World.ts"
 import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
 import { type LogStore, LogStoreError } from "../../../src/storage/LogStore.ts"
+import { PeerVersionStore } from "../../../src/storage/PeerVersionStore.ts"
 import { partName } from "../../../src/storage/snapshots/DiskSnapshotStore.ts"
 import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import { SnapshotStoreError } from "../../../src/storage/SnapshotStore.ts"
@@ -18,6 +19,7 @@ import { SnapshotStoreError } from "../../../src/storage/SnapshotStore.ts"
 export class NodeDisk implements Disk {
   readonly #logDisk = LogStoreMemory.makeDisk()
   readonly #snapshots = SnapshotStoreMemory.makeDisk()
+  readonly #versions = PeerVersionStore.layerMemory()
   readonly #nodeId: NodeId
   readonly #rng: Rng
   readonly #syncMillisMax: number
@@ -81,8 +83,9 @@ export class NodeDisk implements Disk {
       : LogStoreMemory.layer({ nodeId: this.#nodeId, disk: this.#logDisk })
   }
 
+  /** The snapshots, and the record of peer versions. */
   get snapshotLayer() {
-    return SnapshotStoreMemory.layer(this.#snapshots)
+    return Layer.merge(SnapshotStoreMemory.layer(this.#snapshots), this.#versions)
   }
 
   /** Stalls the next write. */

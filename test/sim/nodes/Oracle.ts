@@ -8,6 +8,7 @@
 import { Effect, Layer } from "effect"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import { type Applied, LockStore } from "../../../src/node/LockStore.ts"
+import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
 import { isSecureBootstrap } from "../../../src/node/SecureBootstrap.ts"
 import type { Entry } from "../../../src/raft/Entry.ts"
 import { describeMismatch } from "../../../src/sim/core/SpecConformance.ts"
@@ -62,7 +63,7 @@ export class Oracle {
   }
 
   /** The lock store of one node, wrapped with the checks. */
-  layer(node: string): Layer.Layer<LockStore> {
+  layer(node: string): Layer.Layer<LockStore | MemoryLimit> {
     const watched = Effect.map(LockStore, (store) => {
       let last = 0
       return {
@@ -78,7 +79,8 @@ export class Oracle {
         }
       }
     })
-    return Layer.provide(Layer.effect(LockStore, watched), LockStore.layer)
+    // The specification has no memory limit.
+    return Layer.merge(Layer.provide(Layer.effect(LockStore, watched), LockStore.layer), Layer.succeed(MemoryLimit, 0))
   }
 
   /** Checks the result of a read. `since` is the number of entries applied when the read was requested. */

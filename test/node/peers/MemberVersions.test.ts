@@ -1,0 +1,62 @@
+/** Tests how a node merges, sends and limits its records of other nodes' versions. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { recordsMax } from "../../../src/node/peers/MemberVersions.ts"
+import { NodeId } from "../../../src/raft/Membership.ts"
+import type { Hello } from "../../../src/transport/Transport.ts"
+import { node, storeOf } from "../../raft/support/build.ts"
+import { connect, makeReplica } from "../support/replica.ts"
+
+const record = (name: string, boots: number, protocol: number) => ({
+  storeId: storeOf(name),
+  boots,
+  protocol,
+  memoryLimit: 0
+})
+
+const setUp = Effect.map(makeReplica(node({ log: [1] })), ({ replica: { memberVersions, peers }, takePosted }) => ({
+  memberVersions,
+  takePosted,
+  protocolOf: (name: string, store = name) =>
+    memberVersions.of({ nodeId: NodeId.make(name), storeId: storeOf(store) })?.protocol,
+  handshake: (name: string, protocol: number) => {
+    const hello = { storeId: storeOf(name), boots: 1, room: 0 } as Hello
+    connect(peers, name, hello, protocol)
+    memberVersions.connected(NodeId.make(name), hello, protocol)
+  }
+}))
+
+describe("MemberVersions", () => {
+  it.effect("the record of the later start wins, in either order of arrival", () =>
+    Effect.map(setUp, ({ memberVersions, protocolOf }) => {
+      for (const one of [record("n2", 1, 6), record("n2", 2, 5), record("n2", 1, 6)]) memberVersions.received([one])
+      assert.strictEqual(protocolOf("n2"), 5)
+    }))
+
+  it.effect("a record does not apply to a node of the same name with another data directory", () =>
+    Effect.map(setUp, ({ memberVersions, protocolOf }) => {
+      memberVersions.received([record("n2", 1, 6)])
+      assert.isUndefined(protocolOf("n2", "replacement"))
+    }))
+
+  it.effect("a handshake is reported only to peers that can decode the message", () =>
+    Effect.map(setUp, ({ handshake, takePosted }) => {
+      handshake("n2", 6)
+      handshake("n3", 5)
+      handshake("n4", 6)
+      assert.deepStrictEqual<unknown>(takePosted(), [
+        ["n2", { _tag: "MemberVersions", versions: [record("n3", 1, 5)] }],
+        ["n2", { _tag: "MemberVersions", versions: [record("n4", 1, 6)] }],
+        ["n4", { _tag: "MemberVersions", versions: [record("n2", 1, 6), record("n3", 1, 5)] }]
+      ])
+    }))
+
+  it.effect("beyond the limit, the oldest records are dropped, except those of members and connected peers", () =>
+    Effect.map(setUp, ({ handshake, memberVersions, protocolOf }) => {
+      memberVersions.received([record("n2", 1, 6)])
+      handshake("joining", 6)
+      for (let at = 0; at < recordsMax; at++) memberVersions.received([record(`former${at}`, 1, 6)])
+      const names = ["n2", "joining", "former1", "former2"]
+      assert.deepStrictEqual(names.map((name) => protocolOf(name)), [6, 6, undefined, 6])
+    }))
+})
