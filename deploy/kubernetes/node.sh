@@ -36,7 +36,7 @@ remove_absent_members() {
   is_checked=false
   while sleep 5; do
     previous=$pods
-    pods=$(getent hosts "$domain" | wc -l)
+    pods=$(getent hosts "$domain" 2>/dev/null | wc -l)
     if [ "$pods" -lt "$previous" ]; then is_checked=false; fi
     # With too few records, either the cluster is stopped or DNS is down.
     if "$is_checked" || [ "$pods" -lt "$founders" ] || ! look || ! has_leader; then continue; fi

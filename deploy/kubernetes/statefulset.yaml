@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: a14e486fe0affcd2bd8abb9e86009ef6a9d229d0e69c3f6b6546836620aff9f7
+        checksum/script: e3a2fb29319b8fbc679aed9a1ed79fac5500bfa8c68521e3d283c7491f251787
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten.
       terminationGracePeriodSeconds: 40

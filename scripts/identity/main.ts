@@ -288,7 +288,7 @@ await expectOfAll("an expired token is rejected", shortLived, /^401 .*expired at
 await expectUndisturbed("the expiry of their former token")
 
 await cluster.restart(2, { losesKeys: true })
-const paused = /^503 .*lacks the signing keys of an issuer, and n[01] has them/
+const paused = /^503 .*lacks the signing keys of an issuer, and a peer has them/
 expect("a node without keys is unready while a peer has them", await until(paused, () => readiness(2)), paused)
 await expectUndisturbed("the restart of a node that has lost its keys")
 

@@ -20,6 +20,13 @@ export const checkClients = async (cluster: Cluster): Promise<void> => {
     await startClient(cluster, "languages", script, "programs")
     assert.match((await outcome(cluster, "languages")).log, /^TypeScript$[^]*^Python$[^]*^Go$/m)
   })
+  await step("the dashboard login works through an ingress controller that terminates TLS", async () => {
+    const { key } = await eventually(() => asOperator<KeyMade>(cluster, "POST", "/access/keys", { account: "oncall" }))
+    const headers = { "holdfast-key": key, origin: "https://dashboard.example.com", "x-forwarded-proto": "https" }
+    const response = await fetch(`http://${kubelet.address("holdfast-0")}:8081/access/login`, { method: "POST", headers })
+    assert.equal(response.status, 200, await response.text())
+    assert.ok(response.headers.has("set-cookie"))
+  })
   await step("a client outside Kubernetes verifies the load balancer's host name, and is authenticated", async () => {
     const { key } = await eventually(() => asOperator<KeyMade>(cluster, "POST", "/access/keys", { account: "billing" }))
     writeFileSync(join(directory, "billing.key"), key)

@@ -12,10 +12,7 @@ import { PeerHttp } from "../cluster/PeerHttp.ts"
 import { type IssuerState, TokenVerifier } from "./TokenVerifier.ts"
 
 /** A ready peer. Release 0.2.0 does not report its issuers. */
-export interface ReadyPeer {
-  readonly nodeId: string
-  readonly issuers: AccessView["issuers"]
-}
+export type ReadyPeer = Pick<AccessView, "issuers">
 
 const pollMillis = 2_000
 const peerTimeoutMillis = 5_000
@@ -40,7 +37,8 @@ export const make = Effect.fnUntraced(function*(
     if (missing().length === 0) cause = null
     else if ((yield* unready) === null) {
       const peer = (yield* readyPeers).find((one) => isBetter(one, missing()))
-      cause = peer === undefined ? null : `${peer.nodeId} ${peer.issuers === undefined ? "may have" : "has"} them`
+      // Readiness probes need no key, so the reason names neither the peer nor the issuer.
+      cause = peer === undefined ? null : `a peer ${peer.issuers === undefined ? "may have" : "has"} them`
     }
   })
   yield* Effect.forkScoped(Effect.forever(Effect.andThen(poll, Effect.sleep(pollMillis))))
@@ -67,7 +65,7 @@ export const layer = Layer.effect(
         Effect.flatMap((response) => response.text),
         Effect.andThen(get(http, "/access")),
         Effect.flatMap(HttpClientResponse.schemaBodyJson(AccessView)),
-        Effect.map(({ issuers, nodeId }) => [{ nodeId, issuers }]),
+        Effect.map((peer) => [peer]),
         Effect.timeout(peerTimeoutMillis),
         Effect.orElseSucceed(() => [])
       )

@@ -103,7 +103,7 @@ const claimsOf = (token: string): Claimed | null =>
  * are valid, but discovery names only one. The signature therefore decides.
  */
 const mayBeFrom = (kubernetes: IssuerKeys, { kid, sub }: Claimed): boolean =>
-  kubernetes.iss === null || kubernetes.has(kid) ||
+  kubernetes.iss === null || (kid !== undefined && kubernetes.has(kid)) ||
   (typeof sub === "string" && sub.startsWith("system:serviceaccount:"))
 
 const foreign = (claimed: Claimed | null): Verification => ({

@@ -8,12 +8,10 @@ import { make, type ReadyPeer } from "../../../src/server/identity/IssuerReadine
 const issuersOf = (letters: string) =>
   letters.split("").map((letter) => ({ name: letter.toLowerCase(), ageMillis: 0, isFresh: letter < "a" }))
 
-const peerWith = (letters: string | undefined): ReadyPeer => ({
-  nodeId: "peer",
-  issuers: letters === undefined
-    ? undefined
-    : issuersOf(letters).map(({ isFresh, name }) => ({ issuer: name, hasKeys: isFresh }))
-})
+const peerWith = (letters: string | undefined): ReadyPeer =>
+  letters === undefined
+    ? {}
+    : { issuers: issuersOf(letters).map(({ isFresh, name }) => ({ issuer: name, hasKeys: isFresh })) }
 
 it.effect.each<readonly [string, string, ReadonlyArray<string | undefined>, boolean]>([
   ["is unready while a peer has them", "a", ["a", "A"], false],

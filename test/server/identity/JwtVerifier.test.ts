@@ -156,6 +156,16 @@ describe("Token verification", () => {
       const verify = yield* verifierOf(kubernetes(server))
       assert.include(yield* verify(server.sign()), "Overloaded")
     }))
+
+  it.effect("a proxy's token without a key ID is ignored, and causes no download from the API server", () =>
+    Effect.gen(function*() {
+      const [server, proxy] = [yield* start, yield* start]
+      const verify = yield* verifierOf(kubernetes(server))
+      assert.include(yield* verify(server.sign()), "Verified")
+      yield* TestClock.adjust("10 seconds")
+      assert.include(yield* verify(proxy.sign({}, { ...proxy.keys[0]!, kid: undefined as never })), "Foreign")
+      assert.lengthOf(server.requests, 2)
+    }))
 })
 
 describe("Valid variations", () => {
