@@ -23,7 +23,10 @@ export const checkClients = async (cluster: Cluster): Promise<void> => {
   await step("the dashboard login works through an ingress controller that terminates TLS", async () => {
     const { key } = await eventually(() => asOperator<KeyMade>(cluster, "POST", "/access/keys", { account: "oncall" }))
     const headers = { "holdfast-key": key, origin: "https://dashboard.example.com", "x-forwarded-proto": "https" }
-    const response = await fetch(`http://${kubelet.address("holdfast-0")}:8081/access/login`, { method: "POST", headers })
+    const response = await fetch(`http://${kubelet.address("holdfast-0")}:8081/access/login`, {
+      method: "POST",
+      headers
+    })
     assert.equal(response.status, 200, await response.text())
     assert.ok(response.headers.has("set-cookie"))
   })
