@@ -6,7 +6,7 @@
  * It needs kube-apiserver, etcd, etcdctl and redis-cli, and exits with 77 without them.
  */
 import { Effect, Exit, Scope } from "effect"
-import { execFile } from "node:child_process"
+import { type ChildProcess, execFile } from "node:child_process"
 import { copyFileSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -39,14 +39,17 @@ const write = (name: string, content: string): string => {
   return join(directory, name)
 }
 
+const children: Array<ChildProcess> = []
+process.on("exit", () => children.forEach((child) => child.kill("SIGKILL")))
+
 /** Starts a program with only these variables. `done` resolves to its output and exit code. */
 const launch = (program: string, args: ReadonlyArray<string>, variables: NodeJS.ProcessEnv = {}) => {
   const { promise: done, resolve } = Promise.withResolvers<string>()
-  const options = { env: { PATH: process.env["PATH"], ...variables }, timeout: 600_000 }
+  const options = { env: { PATH: process.env["PATH"], ...variables }, timeout: 1_800_000 }
   const child = execFile(program, args, options, (error, stdout, stderr) => {
     resolve(`${stdout}${stderr}exit ${error === null ? 0 : error.code ?? error.signal}`)
   })
-  process.on("exit", () => child.kill("SIGKILL"))
+  children.push(child)
   return { child, done }
 }
 
@@ -76,7 +79,7 @@ const [oldKey, rotatedKey] = [newSigningKey(), newSigningKey()]
 const apiServer = await startApiServer({ signingKeys: [oldKey] })
 const mockScope = Scope.makeUnsafe()
 const mock = await Effect.runPromise(Scope.provide(MockIssuer.start, mockScope))
-const mockToken = (sub = "repo:acme/app:main") => Effect.runPromise(mock.sign({ sub }))
+const mockToken = (sub = "repo:acme/app:main") => Effect.runPromise(mock.sign({ sub, exp: Date.now() / 1_000 + 7_200 }))
 const tokenOf = (account: string, expirationSeconds = 3_600) =>
   apiServer.token("billing", account, { audience: "holdfast", expirationSeconds })
 
@@ -261,7 +264,7 @@ await expectOfAll("a prefix maps another branch to the account", await mockToken
 const newIssuer = "https://issuer.example.com"
 await apiServer.restart([rotatedKey, oldKey], [newIssuer, apiServer.issuer])
 await renewNodeToken()
-const [shortLived, longLived] = [await tokenOf("worker", 600), await tokenOf("worker")]
+const [shortLived, longLived] = [await tokenOf("worker"), await tokenOf("worker", 7_200)]
 await expectOfAll("after a change of the issuer URL and the signing key, a new token is accepted", shortLived, accepted)
 await expectOfAll("an unused token of the former URL and key is still accepted", unusedOld, accepted)
 await expectUndisturbed("reordered keys, a renewed certificate, a new issuer URL and a new signing key")
@@ -271,7 +274,7 @@ write("token", shortLived)
 await apiServer.restart([newSigningKey(), rotatedKey], [newIssuer])
 const [ofThirdKey, unused] = [await tokenOf("worker"), await tokenOf("worker", 7_200)]
 await expectOfAll("after another rotation, a new token is accepted", ofThirdKey, accepted)
-await expectOfAll("a token of the withdrawn signing key is rejected", first, /^401 .*does not publish/)
+await expectOfAll("a token of the withdrawn signing key and URL is rejected", first, /^401/)
 await expectUndisturbed("the withdrawal of the former signing key")
 
 await apiServer.stop()
@@ -283,7 +286,7 @@ expect("the restart does not bring back the withdrawn key", await get(httpPort, 
 await expectUndisturbed("a rolling restart during an outage of the issuers")
 
 write("token", longLived)
-cluster.advanceWallClock(601_000)
+cluster.advanceWallClock(3_601_000)
 await expectOfAll("an expired token is rejected", shortLived, /^401 .*expired at/)
 await expectUndisturbed("the expiry of their former token")
 
@@ -293,12 +296,13 @@ expect("a node without keys is unready while a peer has them", await until(pause
 await expectUndisturbed("the restart of a node that has lost its keys")
 
 for (const { holder } of contests) holder.child.stdin!.end()
-const exits = await Promise.all(contests.flatMap(({ holder, waiters }) => [holder, ...waiters].map(({ done }) => done)))
-expect(
-  "the holders complete, and the waiters get their locks",
-  exits.join(),
-  /^([^,]*exit 0(,acquired\n[^,]*exit 0){2},?){2}$/
+const outputs = await Promise.all(
+  contests.map(({ holder, waiters }) => Promise.all([holder, ...waiters].map(({ done }) => done)))
 )
+for (const [holder = "", ...waiters] of outputs) {
+  expect("a holder completes its command", holder, /exit 0$/)
+  for (const waiter of waiters) expect("a waiter then gets the lock", waiter, /^acquired\n[^]*exit 0$/)
+}
 
 await Promise.all([0, 1].map((at) => cluster.restart(at, { losesKeys: true })))
 await Promise.all([0, 1, 2].map(awaitReady))

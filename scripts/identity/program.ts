@@ -5,7 +5,7 @@
 import { createClient } from "../../src/promise.ts"
 
 const [nodes = "", ...locks] = process.argv.slice(2)
-const client = await createClient({ nodes: nodes.split(",") })
+const client = await createClient({ nodes: nodes.split(","), ttl: "1 minute" })
 const results = locks.map((lock) => client.withLock(lock, () => "acquired").catch((error) => error._tag))
 console.log((await Promise.all(results)).join(" "))
 await client.close()
