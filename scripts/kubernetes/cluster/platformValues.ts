@@ -37,7 +37,7 @@ const checkValues = async (): Promise<void> => {
   const rendered = await helm("template", values)
   // The API server admits the test pod only if its service account exists.
   await run("kubectl", ["create", "serviceaccount", "mutex-test", "--namespace=locks"])
-  await run("kubectl", ["create", "--dry-run=server", "--validate=strict", "--filename=-"], rendered)
+  await run("kubectl", ["apply", "--dry-run=server", "--validate=strict", "--filename=-"], rendered)
   const objects = parseAllDocuments(rendered).map((document) => document.toJS())
   for (const { metadata } of objects) {
     assert.match(metadata.name, /^mutex(-|$)/)
