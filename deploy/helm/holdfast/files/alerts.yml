@@ -73,6 +73,16 @@ groups:
           description: "One of the two nodes is down, or the network between their Raft ports has failed."
           runbook: docs/runbook.md#holdfastpeernotlinked
 
+      - alert: HoldfastNodeSlow
+        expr: holdfast_diagnosis{job="holdfast",cause!="certificate"} == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is slow: check its {{ $labels.cause }}"
+          description: "`holdfast status` names the cause. The cluster works around one slow node, but a second would delay every grant."
+          runbook: docs/runbook.md#holdfastnodeslow
+
       - alert: HoldfastSlowFsync
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(holdfast_log_append_duration_seconds_bucket{job="holdfast"}[5m]))) > 0.1
         for: 2m
