@@ -4,13 +4,12 @@
  */
 import { Effect } from "effect"
 import * as Faults from "../../test/conformance/FaultScenarios.ts"
-import * as Load from "../../test/conformance/LoadScenarios.ts"
 import * as Locking from "../../test/conformance/LockingScenarios.ts"
 import type { Subject } from "../../test/conformance/Suite.ts"
 import { goAdapter, pythonAdapter, typescriptAdapter } from "./programs.ts"
 
 export const subjects: ReadonlyArray<Subject> = [
-  { name: "TypeScript", program: Effect.succeed(typescriptAdapter), pending: [Load.flatMemory] },
+  { name: "TypeScript", program: Effect.succeed(typescriptAdapter) },
   { name: "Python", program: pythonAdapter("threads") },
   { name: "asyncio", program: pythonAdapter("tasks") },
   { name: "Go", program: goAdapter() },

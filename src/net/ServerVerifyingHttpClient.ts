@@ -4,7 +4,7 @@
  */
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { type Context, Effect } from "effect"
-import type { HttpClient } from "effect/http"
+import { HttpClient, type HttpClientResponse } from "effect/http"
 import { Agent as PlainAgent, type AgentOptions, type ClientRequestArgs } from "node:http"
 import { Agent } from "node:https"
 import type { Socket } from "node:net"
@@ -43,4 +43,8 @@ export const make = (dial?: Dial, socket: AgentOptions = {}): Effect.Effect<Http
         ? new Agent({ ...options, ...socket })
         : new VerifyingAgent(dial, Effect.runForkWith(context))
     })
-  )
+  ).pipe(Effect.map(HttpClient.tap(drainIfEmpty)))
+
+/** Callers do not read an empty body, but Node.js reuses or frees a connection only after the response was read. */
+const drainIfEmpty = (response: HttpClientResponse.HttpClientResponse): Effect.Effect<void> =>
+  response.status === 204 ? Effect.ignore(response.arrayBuffer) : Effect.void

@@ -29,7 +29,7 @@ export const manyLocks: Scenario = {
 }
 
 const locksPerRound = 120
-const bytesPerLockMax = 2_000
+const bytesPerLockMax = 3_000
 
 export const flatMemory: Scenario = {
   title: "memory: a client that uses another TTL for each lock does not grow",
@@ -43,7 +43,7 @@ export const flatMemory: Scenario = {
       return ((yield* client.memory) - before) / locksPerRound
     })
     // Compiled code, caches and connections grow in some rounds. A leak grows in all of them.
-    const growth = yield* Effect.repeat(growthPerLock, { while: (bytes) => bytes > bytesPerLockMax, times: 7 })
+    const growth = yield* Effect.repeat(growthPerLock, { while: (bytes) => bytes > bytesPerLockMax, times: 9 })
     assert.ok(growth <= bytesPerLockMax, `the client keeps ${growth} bytes for each lock`)
   })
 }

@@ -20,8 +20,6 @@ import * as Workload from "./Workload.ts"
 export interface Subject {
   readonly name: string
   readonly program: Step<Adapter.Program>
-  /** The scenarios that this client does not pass yet. */
-  readonly pending?: ReadonlyArray<Scenario>
   /** For a client with an injected bug: the only scenario that it runs, and the assertion that has to fail. */
   readonly mustFail?: { readonly scenario: Scenario; readonly message: RegExp }
 }
@@ -115,7 +113,6 @@ const play = Effect.fnUntraced(function*(cluster: Cluster, scenario: Scenario, a
   const obstacle = scenario.obstacle?.() ?? null
   if (obstacle !== null) return yield* Effect.as(Console.log(`skip   ${scenario.title}\n       ${obstacle}`), true)
   const subjects = all.filter(({ mustFail }) => mustFail === undefined || mustFail.scenario === scenario)
-    .filter(({ pending = [] }) => !pending.includes(scenario))
   const prepare = Effect.fnUntraced(function*({ account, adapter, client, spawn, workload }: Running) {
     // The name has spaces, slashes and characters that need escaping.
     const name = `app/${account.name}/é+&%/${scenario.title}`

@@ -39,19 +39,38 @@ export const signalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | und
   })
 }
 
+/**
+ * Returns the signal for a callback, and a function to call when the callback has settled. Node.js never frees a signal
+ * from `AbortSignal.any` that has a listener, so the callback, which may not remove its own, gets a copy.
+ */
+const workSignalOf = (all: ReadonlyArray<HeldLock>, signal: AbortSignal | undefined): [AbortSignal, () => void] => {
+  const source = signalOf(all, signal)
+  if (source === all[0]?.signal || source.aborted) return [source, () => {}]
+  const copy = new AbortController()
+  const abort = () => copy.abort(source.reason)
+  source.addEventListener("abort", abort)
+  return [checkOnRead(copy.signal, () => void source.aborted), () => source.removeEventListener("abort", abort)]
+}
+
 /** Runs the callback unless a lock is already lost, then releases the locks. Rejects with `LockLost` after a loss. */
 export const doWhileHeld = <A>(
   all: ReadonlyArray<HeldLock>,
   signal: AbortSignal | undefined,
   work: (signal: AbortSignal) => PromiseLike<A> | A
 ): Promise<A> => {
-  const finishAll = (): Promise<unknown> => Promise.all(all.map(finish))
+  let detach: (() => void) | undefined
+  const finishAll = (): Promise<unknown> => {
+    detach?.()
+    return Promise.all(all.map(finish))
+  }
   const lossOf = () => all.map((held) => held.unexpectedLoss).find((loss) => loss !== null)
   const begin = (): PromiseLike<A> | A => {
     const loss = lossOf()
     if (loss !== undefined) throw loss
     for (const held of all) held.beginWork()
-    return runWhileHolding(all, () => work(signalOf(all, signal)))
+    const [workSignal, detachSignal] = workSignalOf(all, signal)
+    detach = detachSignal
+    return runWhileHolding(all, () => work(workSignal))
   }
   return new Promise<A>((resolve) => resolve(begin())).then(
     (value) => {
