@@ -115,6 +115,9 @@ describe("A full disk", { concurrent: true }, () => {
 const asProcess1 = ["unshare", "--pid", "--fork", "--kill-child"]
 const canBeProcess1 = spawnSync(asProcess1[0]!, [...asProcess1.slice(1), "true"]).status === 0
 
+const lastChildOf = (pid: number): number =>
+  Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim().split(" ").at(-1))
+
 describe.skipIf(SlowDisk.obstacle() !== null)("A hung disk", { concurrent: true }, () => {
   const serveAndStop = Effect.fnUntraced(function*(wrapper: ReadonlyArray<string>) {
     const disk = yield* SlowDisk.make()
@@ -127,8 +130,7 @@ describe.skipIf(SlowDisk.obstacle() !== null)("A hung disk", { concurrent: true 
     for (const path of ["/healthz", "/metrics", "/v1/locks/kept"]) {
       assert.strictEqual((yield* node.request("GET", path)).status, 200, path)
     }
-    const target = wrapper.length === 0 ? pid : Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"))
-    process.kill(target, "SIGTERM")
+    process.kill(wrapper.length === 0 ? pid : lastChildOf(pid), "SIGTERM")
     assert.strictEqual((yield* ended).code, 0)
     assert.include(node.said(), "does not respond; stopping anyway")
 
