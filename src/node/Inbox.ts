@@ -7,7 +7,6 @@
  */
 import type { Queue } from "effect"
 import type { Event } from "../raft/Event.ts"
-import type { LogStoreError } from "../storage/LogStore.ts"
 import type { TransportEvent } from "../transport/Transport.ts"
 import type { AdminSubmitted } from "./Administration.ts"
 import type { ApplyDue } from "./Applier.ts"
@@ -30,8 +29,8 @@ export type NodeEvent =
   | SnapshotFetched
   | SnapshotRequested
 
-/** The node's event queue. The queue fails when the log can no longer be written, which stops the node. */
-export type Inbox = Queue.Queue<NodeEvent, LogStoreError>
+/** The node's event queue. A defect in a background fiber fails the queue, which stops the node. */
+export type Inbox = Queue.Queue<NodeEvent>
 
 /** The inbox capacity. While the inbox is full, requests fail with `overloaded` and peer connections are not read. */
 export const inboxLengthMax = 16_384

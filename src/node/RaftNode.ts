@@ -220,7 +220,7 @@ const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snap
   const clock = yield* Clock.Clock
   const random = yield* Random.Random
   const tracing = yield* Tracing
-  const inbox = yield* Queue.bounded<NodeEvent, LogStoreError>(inboxLengthMax)
+  const inbox = yield* Queue.bounded<NodeEvent>(inboxLengthMax)
   const env: Environment = {
     config: yield* NodeConfig,
     now: () => monotonicMillis(clock),

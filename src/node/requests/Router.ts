@@ -123,7 +123,6 @@ export class Router {
 
   /**
    * Times out requests, and periodically enqueues `RetryDue` while requests are pending or `hasOtherPending` is true.
-   * Runs on its own fiber because the main loop may be blocked on the disk.
    */
   sweep(hasOtherPending: () => boolean): Effect.Effect<never> {
     const { env, inbox, leaderTracker, requests } = this.#deps

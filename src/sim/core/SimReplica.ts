@@ -16,7 +16,6 @@ import * as ReplicaAssembly from "../../node/ReplicaAssembly.ts"
 import { makePending, type Outcome, type Pending, type Requests } from "../../node/requests/PendingRequests.ts"
 import type { RaftState } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
-import type { LogStoreError } from "../../storage/LogStore.ts"
 import type { Scenario } from "../Scenario.ts"
 import { commandsOf, encode, type SimStateMachine } from "./SimStateMachine.ts"
 
@@ -46,7 +45,7 @@ export const makeReplica = (
   }
   const options: ReplicaAssembly.ReplicaOptions = {
     env,
-    inbox: Effect.runSync(Queue.unbounded<NodeEvent, LogStoreError>()),
+    inbox: Effect.runSync(Queue.unbounded<NodeEvent>()),
     lockStore: lockStoreOf(context),
     logStore: { recovered: { boots: 1, peers: new Map() } } as never,
     snapshotStore: undefined as never,

@@ -14,7 +14,7 @@ import { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
 import type { Snapshot } from "../../../src/raft/SnapshotMetadata.ts"
 import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
-import { LogStore, type LogStoreError } from "../../../src/storage/LogStore.ts"
+import { LogStore } from "../../../src/storage/LogStore.ts"
 import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import { SnapshotStore } from "../../../src/storage/SnapshotStore.ts"
 import { monotonicMillis } from "../../../src/time/Timer.ts"
@@ -46,7 +46,7 @@ export const makeReplica = Effect.fnUntraced(function*(state: RaftState, overrid
   }
   const options: ReplicaAssembly.ReplicaOptions = {
     env,
-    inbox: yield* Queue.bounded<NodeEvent, LogStoreError>(inboxCapacity),
+    inbox: yield* Queue.bounded<NodeEvent>(inboxCapacity),
     lockStore: { ...Context.get(stores, LockStore), ...overrides.lockStore },
     logStore: LogStore.of({
       recovered: { ...LogStoreMemory.emptyContents(state.self, state.storeId), boots: 1 },
