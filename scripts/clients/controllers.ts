@@ -55,7 +55,7 @@ const writeKubeconfig = Effect.fnUntraced(function*(file: string) {
 
 const startManager = Effect.fnUntraced(function*(cwd: string, env: Readonly<Record<string, string>>) {
   const child = yield* Effect.acquireRelease(
-    Effect.sync(() => spawn("./controller", { cwd, env, stdio: ["ignore", "ignore", "pipe"] })),
+    Effect.sync(() => spawn(join(cwd, "controller"), { cwd, env, stdio: ["ignore", "ignore", "pipe"] })),
     (started) => Effect.sync(() => void started.kill("SIGKILL"))
   )
   let errors = ""
