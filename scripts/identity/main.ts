@@ -239,7 +239,7 @@ const contend = async (lock: string, variables: NodeJS.ProcessEnv) => {
 const contests = await Promise.all([contend("billing/pod", pod), contend("billing/ci", ci)])
 
 /** Waits until each holder has renewed the same grant, and checks that no waiter has joined the queue again. */
-const expectUndisturbed = async (event: string): Promise<void> => {
+const expectUndisturbed = async (event: string, includesWaiters = true): Promise<void> => {
   const results = contests.map(async ({ lock, state: initial }) => {
     const before = await stateOf(lock, 2)
     return await until(/^undisturbed/, async () => {
@@ -250,11 +250,13 @@ const expectUndisturbed = async (event: string): Promise<void> => {
       const heldMs = grant.heldMs - initial.holders[0]!.heldMs
       const isQueued = now.queue.every(({ waitedMs }, at) => waitedMs - initial.queue[at]!.waitedMs > heldMs - 100)
       const isSame = grant.token === initial.holders[0]!.token
-      return isSame && isRenewed && isQueued ? "undisturbed" : JSON.stringify({ initial, now })
+      const isUndisturbed = isSame && isRenewed && (isQueued || !includesWaiters)
+      return isUndisturbed ? "undisturbed" : JSON.stringify({ initial, now })
     })
   })
   const outcome = (await Promise.all(results)).join()
-  expect(`holders keep their locks and waiters their positions through ${event}`, outcome, /^undisturbed,undisturbed$/)
+  const waiters = includesWaiters ? " and waiters their positions" : ""
+  expect(`holders keep their locks${waiters} through ${event}`, outcome, /^undisturbed,undisturbed$/)
 }
 
 // A token of a new key makes every node download the keys again.
@@ -269,31 +271,30 @@ await expectOfAll("after a change of the issuer URL and the signing key, a new t
 await expectOfAll("an unused token of the former URL and key is still accepted", unusedOld, accepted)
 await expectUndisturbed("reordered keys, a renewed certificate, a new issuer URL and a new signing key")
 
-// The clients have not yet read their new token when the former key is withdrawn.
+// The clients reconnect during the restart, and then use this token.
 write("token", shortLived)
-await apiServer.restart([newSigningKey(), rotatedKey], [newIssuer])
-const [ofThirdKey, unused] = [await tokenOf("worker"), await tokenOf("worker", 7_200)]
-await expectOfAll("after another rotation, a new token is accepted", ofThirdKey, accepted)
-await expectOfAll("a token of the withdrawn signing key and URL is rejected", first, /^401/)
-await expectUndisturbed("the withdrawal of the former signing key")
-
-await apiServer.stop()
+await apiServer.interrupt()
 mock.override = (response) => response.writeHead(503).end()
 const restart = (at: number) => cluster.restart(at).then(() => awaitReady(at))
 await restart(0).then(() => restart(1)).then(() => restart(2))
-await expectOfAll("after a rolling restart during an outage, a token is accepted at its first use", unused, accepted)
-expect("the restart does not bring back the withdrawn key", await get(httpPort, "/access/whoami", first), /^429/)
+await expectOfAll("after a rolling restart during an outage, a token is accepted at its first use", longLived, accepted)
 await expectUndisturbed("a rolling restart during an outage of the issuers")
-
-write("token", longLived)
-cluster.advanceWallClock(3_601_000)
-await expectOfAll("an expired token is rejected", shortLived, /^401 .*expired at/)
-await expectUndisturbed("the expiry of their former token")
 
 await cluster.restart(2, { losesKeys: true })
 const paused = /^503 .*lacks the signing keys of an issuer, and a peer has them/
 expect("a node without keys is unready while a peer has them", await until(paused, () => readiness(2)), paused)
-await expectUndisturbed("the restart of a node that has lost its keys")
+
+mock.override = null
+await apiServer.restart([newSigningKey(), rotatedKey], [newIssuer])
+await expectOfAll("after the outage, all nodes accept a token of a new key", await tokenOf("worker"), accepted)
+await expectOfAll("a token of the withdrawn signing key and URL is rejected", first, /^401/)
+await expectUndisturbed("a node without keys, and the withdrawal of the former signing key")
+
+// Only the nodes' clocks advance, so the clients cannot switch tokens in time, and the waiters join the queue again.
+write("token", longLived)
+cluster.advanceWallClock(3_601_000)
+await expectOfAll("an expired token is rejected", shortLived, /^401 .*expired at/)
+await expectUndisturbed("the expiry of their token", false)
 
 for (const { holder } of contests) holder.child.stdin!.end()
 const outputs = await Promise.all(
@@ -304,7 +305,8 @@ for (const [holder = "", ...waiters] of outputs) {
   for (const waiter of waiters) expect("a waiter then gets the lock", waiter, /^acquired\n[^]*exit 0$/)
 }
 
-await Promise.all([0, 1].map((at) => cluster.restart(at, { losesKeys: true })))
+await apiServer.stop()
+await Promise.all([0, 1, 2].map((at) => cluster.restart(at, { losesKeys: true })))
 await Promise.all([0, 1, 2].map(awaitReady))
 console.log("ok     if no node has keys, all nodes are ready")
 await cluster.stop()

@@ -41,6 +41,8 @@ export interface ApiServer {
   readonly token: (namespace: string, serviceAccount: string, options?: TokenOptions) => Promise<string>
   /** Restarts the API server at the same address, and keeps its objects. New tokens get the first key and issuer. */
   readonly restart: (signingKeys: ReadonlyArray<string>, issuers?: ReadonlyArray<string>) => Promise<void>
+  /** Stops the API server until the next restart. */
+  readonly interrupt: () => Promise<void>
   /** Stops both processes and deletes their files. */
   readonly stop: () => Promise<void>
 }
@@ -175,5 +177,15 @@ export const startApiServer = async (options: Options = {}): Promise<ApiServer> 
     await Promise.all([server, etcd].map(kill))
     rmSync(directory, { recursive: true, force: true })
   }
-  return { url, issuer, caFile, kubeconfig, request, token: makeToken(request), restart, stop }
+  return {
+    url,
+    issuer,
+    caFile,
+    kubeconfig,
+    request,
+    token: makeToken(request),
+    restart,
+    interrupt: () => kill(server),
+    stop
+  }
 }
