@@ -17,19 +17,19 @@ export interface Identity {
   readonly refresh: () => void
 }
 
-/** The user to assume if the cluster does not require authentication, or runs a release that does not support it. */
+/** The user of a node whose release has no authentication. */
 const anonymous: User = { account: null, may: ["free:*", "operate"] }
 
 export const useIdentity = (): Identity => {
   const [refreshKey, setRefreshKey] = useState(0)
   const refresh = () => setRefreshKey((key) => key + 1)
   useEffect(() => onUnauthenticated(refresh), [])
-  const { data, error, status } = usePolling(queries.whoAmI, 10_000, refreshKey)
   const user = useRef<Identity["user"]>(undefined)
+  const { data, status } = usePolling(queries.whoAmI, user.current === undefined ? 1_000 : 10_000, refreshKey)
+  // Any other failure is temporary, and reveals nothing about the user.
   if (status === 401) user.current = null
   else if (status === 200) user.current = data
-  // A temporary failure leaves a known user unchanged.
-  else if (error !== undefined && user.current === undefined) user.current = anonymous
+  else if (status === 404) user.current = anonymous
   return { user: user.current, refresh }
 }
 

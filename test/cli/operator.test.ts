@@ -110,6 +110,7 @@ layer(RpcTestServer.layer({ recorder }), live)("Administrative commands", (it) =
         )
       assert.strictEqual(yield* see(first, can), "The nodes can be downgraded to release 0.1.0+3bde2ce or later.")
       assert.strictEqual(yield* see(ahead, can), "The nodes can be downgraded to release 0.1.0+5a4fc2e or later.")
+      assert.match((yield* see(can, 1))!, /^The nodes that responded can be downgraded/)
       assert.match((yield* see(can, cannot))!, /^The nodes cannot be downgraded/)
       assert.isUndefined(yield* see(first))
       const { stdout } = yield* holdfast("status", "--json", `--nodes=127.0.0.1:${first},127.0.0.1:${cannot}`)

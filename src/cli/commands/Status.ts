@@ -124,7 +124,8 @@ const downgradeOf = (responses: ReadonlyArray<NodeResponse>): string => {
   // An unknown release name must be newer than every release that this program knows.
   const names = earlierReleases.map(({ name }) => name)
   const release = reported.find((name) => !names.includes(name!)) ?? names.findLast((name) => reported.includes(name))
-  return `\n\nThe nodes can be downgraded to release ${release} or later.`
+  const nodes = statusesOf(responses).length < responses.length ? "The nodes that responded" : "The nodes"
+  return `\n\n${nodes} can be downgraded to release ${release} or later.`
 }
 
 const statusTable = (responses: ReadonlyArray<NodeResponse>): string =>
