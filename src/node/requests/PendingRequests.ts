@@ -6,6 +6,7 @@
  * commit.
  */
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
+import type { TransactStep } from "../../lock/LockCommand.ts"
 import type { Term } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { Answer, Command, Query, Reply } from "../Command.ts"
@@ -77,9 +78,16 @@ const unreservedShare = 7 / 8
  * node rejects acquires first.
  */
 export const capacityFor = ({ operation }: Pending, capacity: number): number =>
-  "command" in operation && mayUseReserve.has(operation.command._tag) ? capacity : capacity * unreservedShare
+  "command" in operation && mayUseReserve(operation.command) ? capacity : capacity * unreservedShare
 
-const mayUseReserve: ReadonlySet<Command["_tag"]> = new Set(["RenewSession", "Release", "EndSession", "Abandon"])
+const mayUseReserve = (command: Command): boolean => {
+  if (command._tag === "Transact") return acquiresNothing(command)
+  return command._tag === "TransactBatch" ? command.steps.every(acquiresNothing) : keepingOrFreeing.has(command._tag)
+}
+
+const acquiresNothing = ({ changes }: TransactStep): boolean => changes.every(({ _tag }) => _tag !== "Take")
+
+const keepingOrFreeing: ReadonlySet<Command["_tag"]> = new Set(["RenewSession", "Release", "EndSession", "Abandon"])
 
 export class Requests {
   readonly #table = new ShortLivedMap<string, Pending>()

@@ -8,13 +8,34 @@ export interface MemoryUser {
   readonly evict: () => void
 }
 
+/**
+ * Limits the commands in all running batches, whose plans take a few KiB each. Beyond the limit, batches become small.
+ * Counting plans as client memory would instead close connections for work that the node chose to do.
+ */
+export class BatchQuota {
+  readonly #commandsMax: number
+  used = 0
+
+  constructor(commandsMax = 16_384) {
+    this.#commandsMax = commandsMax
+  }
+
+  get available(): number {
+    return Math.max(smallBatchCommands, this.#commandsMax - this.used)
+  }
+}
+
+const smallBatchCommands = 8
+
 export class ClientMemory {
+  readonly batches: BatchQuota
   readonly #bytesMax: number
   /** The most recently measured memory usage of each connection, in bytes. */
   readonly #users = new Map<MemoryUser, number>()
   #total = 0
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, batches = new BatchQuota()) {
+    this.batches = batches
     this.#bytesMax = bytesMax
   }
 

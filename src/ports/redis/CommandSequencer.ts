@@ -6,6 +6,7 @@
  */
 import { Cause, Deferred, Effect } from "effect"
 import { type Pacer, requestSteps } from "../CpuPacer.ts"
+import type { BatchQuota } from "./ClientMemoryLimit.ts"
 import { type CommandDispatcher, type Prepared, sizeOf } from "./CommandDispatcher.ts"
 import { Rejection } from "./Errors.ts"
 import { type Pushes, RedisError, type Reply } from "./Reply.ts"
@@ -22,6 +23,7 @@ export type Replies = ReadonlyArray<Reply | Pushes>
 export interface SequencerOptions {
   readonly dispatcher: Pick<CommandDispatcher, "execute" | "executeBatch" | "prepare">
   readonly pacer: Pacer
+  readonly quota: BatchQuota
   /** Called with the replies to the oldest commands, in order. */
   readonly onReplies: (replies: Replies) => void
   /** Called if this node has no leader, after the commands that failed have been answered. */
@@ -100,7 +102,7 @@ export class CommandSequencer {
       if (this.#isStopped) break
       let started = 1
       const execution = Effect.suspend(() => {
-        const batch = this.#prepare(limit)
+        const batch = this.#prepare(Math.min(limit, this.#options.quota.available))
         started = Math.max(1, batch.length)
         return this.#execute(batch)
       })
@@ -131,10 +133,13 @@ export class CommandSequencer {
   }
 
   #execute(batch: ReadonlyArray<Prepared>): Effect.Effect<Replies> {
-    const { dispatcher } = this.#options
-    return batch.length > 0
-      ? dispatcher.executeBatch(batch, this.#turn)
-      : Effect.map(dispatcher.execute(this.#entries[0]!.command, this.#turn), (reply) => [reply])
+    const { dispatcher, quota } = this.#options
+    if (batch.length === 0) {
+      return Effect.map(dispatcher.execute(this.#entries[0]!.command, this.#turn), (reply) => [reply])
+    }
+    const replies = dispatcher.executeBatch(batch, this.#turn)
+    quota.used += batch.length
+    return Effect.ensuring(replies, Effect.sync(() => quota.used -= batch.length))
   }
 
   readonly #turn: CommandTurn = {

@@ -58,6 +58,7 @@ export class Connection implements MemoryUser {
     this.#sequencer = new CommandSequencer({
       dispatcher: options.dispatcher,
       pacer: options.pacer,
+      quota: options.memory.batches,
       onReplies: (replies) => this.#write(replies),
       // A sentinel client looks for another master only after it has lost its connection.
       onNoLeader: () => this.stop()

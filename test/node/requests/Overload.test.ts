@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import type { Command } from "../../../src/node/Command.ts"
 import type { Environment } from "../../../src/node/Environment.ts"
-import { Requests } from "../../../src/node/requests/PendingRequests.ts"
+import { capacityFor, type Pending, Requests } from "../../../src/node/requests/PendingRequests.ts"
 import * as Submitter from "../../../src/node/requests/Submitter.ts"
 
 it.effect.each([["inbox", 16, 1_000], ["request table", 1_000, 16]] as const)(
@@ -26,3 +26,12 @@ it.effect.each([["inbox", 16, 1_000], ["request table", 1_000, 16]] as const)(
       assert.deepStrictEqual([fill("Acquire"), fill("RenewSession")], [14, 2])
     })
 )
+
+it("a Redis transaction or batch may use the reserve only if it acquires no lock", () => {
+  const capacities = ["Update", "Release", "Take"].map((_tag) => {
+    const step = { changes: [{ _tag: "Update" }, { _tag }] }
+    const commands = [{ _tag: "Transact", ...step }, { _tag: "TransactBatch", steps: [{ changes: [] }, step] }]
+    return commands.map((command) => capacityFor({ operation: { command } } as unknown as Pending, 16))
+  })
+  assert.deepStrictEqual(capacities, [[16, 16], [16, 16], [14, 14]])
+})

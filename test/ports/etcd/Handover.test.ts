@@ -80,7 +80,8 @@ describe("A waiter's read of its predecessor", () => {
     const outcome = { _tag: "Done", succeeded: true, revision: 1, results: [empty, empty] }
     const queryStale = () => Effect.succeed({ _tag: "KeyRead", outcome } as never)
     const response = yield* read(Infinity, { ...follower.context.node, queryStale })
-    assert.deepStrictEqual((yield* during(Fiber.join(response))).kvs![0]!.key, queueKey("job", holder))
+    const { kvs } = yield* during(Effect.orElseSucceed(Fiber.join(response), () => ({ kvs: [] })))
+    assert.deepStrictEqual(kvs!.map(({ key }) => key), [queueKey("job", holder)])
   })
 
   clusterTest("the read fails if the waiter's key is deleted before the holder unlocks", function*() {

@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { NodeTooOld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
 import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
+import { BatchQuota, ClientMemory } from "../../../src/ports/redis/ClientMemoryLimit.ts"
 import { batchCommandsMax } from "../../../src/ports/redis/CommandSequencer.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
@@ -132,6 +133,18 @@ describe("A batch", () => {
       const { operations, pipeline } = yield* connect()
       yield* pipeline(...times(128, (at) => ["SETNX", at, "x".repeat(4_096)]))
       assert.deepStrictEqual(operations, ["TransactBatch", "TransactBatch"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("batches are small only while other connections use up the node's quota", () =>
+    Effect.gen(function*() {
+      const memory = new ClientMemory(Infinity, new BatchQuota(32))
+      const [busy, client] = [yield* connect({ memory }), yield* connect({ memory })]
+      yield* Effect.andThen(busy.pause, busy.send(...acquires(32)))
+      yield* client.pipeline(...acquires(32))
+      assert.lengthOf(client.operations.splice(0), 4)
+      yield* Effect.andThen(busy.resume, busy.receive(32))
+      yield* client.pipeline(...acquires(32))
+      assert.lengthOf(client.operations, 1)
     }).pipe(Effect.provide(cluster)))
 
   it.effect("generated pipelines get the same replies as their commands sent one at a time", () =>

@@ -6,6 +6,7 @@ import { SecureRandom } from "effect/crypto"
 import { Limits } from "../../../src/api/Limits.ts"
 import { LockName } from "../../../src/lock/Identifiers.ts"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
+import { BatchQuota } from "../../../src/ports/redis/ClientMemoryLimit.ts"
 import { makeClient } from "../../../src/ports/redis/ClientState.ts"
 import { CommandDispatcher } from "../../../src/ports/redis/CommandDispatcher.ts"
 import { CommandSequencer } from "../../../src/ports/redis/CommandSequencer.ts"
@@ -175,6 +176,7 @@ const send = Effect.fnUntraced(function*(context: SessionlessContext, ...text: R
   const sequencer = new CommandSequencer({
     dispatcher,
     pacer: new Pacer((resume) => resume()),
+    quota: new BatchQuota(),
     onReplies: ([first]) => void Deferred.doneUnsafe(response, Effect.succeed(first ?? null)),
     onNoLeader: () => sequencer.stop()
   })
