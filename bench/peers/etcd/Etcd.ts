@@ -3,8 +3,7 @@
  * `concurrency.Mutex`, and with the cheapest transaction that can serve as a lock.
  */
 import { Effect, Schema } from "effect"
-import { tmpdir } from "node:os"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { freePorts } from "../../../test/e2e/harness/FreePorts.ts"
 import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
@@ -17,17 +16,11 @@ const Report = Schema.fromJsonString(
   Schema.Struct({ perSecond: Schema.Number, p50Ms: Schema.Number, p99Ms: Schema.Number, p999Ms: Schema.Number })
 )
 
-/** Debian's package puts the sources here. */
-const sources = "/usr/share/gocode"
-
-/** Kept between runs, because compiling the client takes half a minute. */
-const goCache = join(tmpdir(), "holdfast-bench-go-cache")
-
-/** Compiles a Go program that uses etcd's client. */
+/** Compiles a Go program that uses etcd's client, at the version in `bench/go.mod`. */
 export const compile = Effect.fnUntraced(function*(source: URL) {
   const load = join(yield* tempDir, "load")
-  const env = { GO111MODULE: "off", GOPATH: sources, GOCACHE: goCache }
-  yield* output("go", ["build", "-o", load, fileURLToPath(source)], env)
+  const file = fileURLToPath(source)
+  yield* output("go", ["build", "-C", dirname(file), "-o", load, file])
   return load
 })
 
@@ -109,10 +102,10 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
 })
 
 /** The requirements of the Go load generator. */
-export const clientNeeds = ["go", `${sources}/src/go.etcd.io/etcd/clientv3`]
+export const clientNeeds = ["go"]
 
 export const Etcd: Peer = {
   needs: ["etcd", ...clientNeeds],
-  hint: "apt-get install etcd-server golang-go golang-etcd-server-dev",
+  hint: "install Go, and run: go build -C scripts/etcd/server -o DIRECTORY_ON_PATH/etcd go.etcd.io/etcd/server/v3",
   make
 }
