@@ -8,8 +8,8 @@
  * - `differential`: generated request sequences get the same responses from three nodes as from etcd. A tenth
  *   as many concurrent sequences must be linearizable on both.
  *
- * It needs etcd, etcdctl, Go and the sources of etcd's client, and exits with 77 without them. It uses python-etcd3 if
- * that is installed, and fetches npm's `etcd3`.
+ * It needs etcd, etcdctl, Go and Maven, and exits with 77 without them. It uses python-etcd3 if that is installed, and
+ * fetches the other clients. To compare with the current etcd, build `server/go.mod` and put the result on the PATH.
  */
 /* oxlint-disable no-await-in-loop -- the parts and the steps of an upgrade run one at a time */
 import { execFile, spawnSync } from "node:child_process"
@@ -18,7 +18,6 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
-import { clientNeeds } from "../../bench/peers/etcd/Etcd.ts"
 import { missing } from "../../bench/peers/System.ts"
 import { problemsOf, runConcurrently, summaryOf } from "../../test/ports/ConcurrentSequences.ts"
 import { etcdProtocol } from "../../test/ports/etcd/differential/Concurrent.ts"
@@ -27,6 +26,7 @@ import { GrpcClient } from "../../test/ports/etcd/support/GrpcClient.ts"
 import { optionsOf, usageError } from "../CommandLine.ts"
 import { missingReleaseReason, released, unpackSource } from "../upgrade/release.ts"
 import { currentSource, launch, type Node, startCluster, startEtcd, stopAll } from "./servers.ts"
+import { buildGo, buildJava, type Command } from "./toolchains.ts"
 
 const usage = "npm run check -- etcd [clients] [tls] [upgrade] [differential] [--sequences N] [--seed N]"
 const { positionals, values } = optionsOf(usage, {
@@ -36,16 +36,16 @@ const { positionals, values } = optionsOf(usage, {
 const [sequences, seed] = [Number(values.sequences), Number(values.seed)]
 if (!Number.isInteger(sequences) || sequences < 1 || !Number.isInteger(seed)) usageError(usage)
 
-const lacking = missing(["etcd", "etcdctl", ...clientNeeds])
+const lacking = missing(["etcd", "etcdctl", "go", "mvn", "javac"])
 if (lacking.length > 0) {
   console.log(`This check needs ${lacking.join(" and ")}:`)
-  console.log("apt-get install etcd-client etcd-server golang-go golang-etcd-server-dev python3-etcd3")
+  console.log("apt-get install etcd-client etcd-server golang-go maven default-jdk-headless python3-etcd3")
   process.exit(77)
 }
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-etcd-"))
 const here = import.meta.dirname
-const env = { ...process.env, ETCDCTL_API: "3", GO111MODULE: "off", GOPATH: "/usr/share/gocode" }
+const env = { ...process.env, ETCDCTL_API: "3" }
 
 const report = (isOk: boolean, what: string, details = ""): void => {
   console.log(`${isOk ? "ok    " : "FAILED"} ${what}${isOk || details === "" ? "" : `\n${details}`}`)
@@ -73,7 +73,8 @@ const cached = <A>(make: () => A): () => A => {
   return () => value ??= make()
 }
 
-const buildGo = cached(() => mustRun("go", ["build", "-o", "locks", join(here, "locks.go")]))
+const goClient = cached(() => buildGo(join(here, "go"), directory))
+const jetcd = cached(() => buildJava(join(here, "java"), directory))
 const releasedSource = cached(() => unpackSource(released.third, directory))
 const threeOf = (source: string) => startCluster(directory, [source, source, source])
 const endpointsOf = (nodes: ReadonlyArray<Node>): string => nodes.map(({ etcd }) => etcd).join()
@@ -86,8 +87,10 @@ const goParts = ["mutexes", "lost lease", "elections", "by hand"]
 /** What each client prints. A failure is part of its output. */
 const outputsOf = async (endpoints: string, parts: ReadonlyArray<string>): Promise<ReadonlyMap<string, string>> => {
   const [first = ""] = endpoints.split(",")
+  const go = await goClient()
   const commands = [
-    ...parts.map((part) => [`Go, ${part}`, "./locks", endpoints, part]),
+    ...parts.map((part) => [`Go, ${part}`, ...go, endpoints, part]),
+    ...parts.includes("recipes") ? [["jetcd", ...await jetcd(), endpoints]] : [],
     ["npm's etcd3", process.execPath, "npm-etcd3.js", first],
     ...python === undefined ? [] : [["python-etcd3", python, join(here, "python-etcd3.py"), first]]
   ]
@@ -103,7 +106,7 @@ const installClients = cached(async () => {
   writeFileSync(join(directory, "package.json"), `{ "type": "module" }`)
   cpSync(join(here, "npm-etcd3.js"), join(directory, "npm-etcd3.js"))
   await Promise.all([
-    buildGo(),
+    goClient(),
     mustRun("npm", ["install", "--loglevel=error", "--no-audit", "--no-fund", "etcd3@1.1.2"])
   ])
 })
@@ -161,10 +164,30 @@ const clients = async (): Promise<void> => {
   const { leaderId } = await (await fetch(`http://${nodes[0]!.http}/cluster/status`)).json() as {
     readonly leaderId: string
   }
+  const leader = nodes[Number(leaderId.slice(1))]!
+  const endpoints = endpointsOf([leader, ...nodes.filter((node) => node !== leader)])
+  const holders = await Promise.all([
+    holdLock("Go", [...await goClient(), endpoints, "failover"]),
+    holdLock("jetcd", [...await jetcd(), endpoints, "failover"])
+  ])
   await checkQueue(nodes, "while the leader is killed", async () => {
-    await nodes[Number(leaderId.slice(1))]!.kill()
+    await leader.kill()
     await setTimeout(4_000)
   })
+  await Promise.all(holders.map((check) => check()))
+}
+
+/** Starts a client that acquires a lock. The returned function checks that the client still holds it. */
+const holdLock = async (client: string, [program, ...args]: Command): Promise<() => Promise<void>> => {
+  const child = launch(program, args, { stdio: ["pipe", "pipe", "ignore"], timeout: 300_000 })
+  let output = ""
+  const closed = once(child, "close")
+  await Promise.race([once(child.stdout!.on("data", (text) => output += text), "data"), closed])
+  return async () => {
+    child.stdin!.on("error", () => {}).end("\n")
+    await closed
+    report(output === "ready\nkeys: 1\n", `${client} keeps its lock when the leader is killed`, output)
+  }
 }
 
 const tls = async (): Promise<void> => {
@@ -230,7 +253,8 @@ const differential = async (): Promise<void> => {
     sequences,
     concurrency: 64
   })
-  report(failures.length === 0, `${sequences} sequences from seed ${seed} match etcd`, failures.join("\n\n"))
+  const name = `etcd ${/Version: (\S+)/.exec(await mustRun("etcd", ["--version"]))?.[1]}`
+  report(failures.length === 0, `${sequences} sequences from seed ${seed} match ${name}`, failures.join("\n\n"))
   console.log(`       ${compared} responses and ${events} events compared; ${replayed} rejections replayed on 5a4fc2e`)
   if (repeated > 0) console.log(`       ${repeated} sequences were repeated because a server was unavailable`)
   for (const [message, count] of rejected) console.log(`       ${count} rejected: ${message}`)

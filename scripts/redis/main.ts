@@ -9,8 +9,8 @@
  * - `differential`: generated command sequences, against `redis-server` and the Redis 8 that `REDIS_8` names. A
  *   tenth as many concurrent sequences must be linearizable on each server.
  *
- * The npm clients are installed for the run; `--newest` takes their latest releases. `PYTHON` may name a Python with
- * another redis-py.
+ * The clients are installed for the run, which needs Go 1.26, Maven and Python. `--newest` takes the latest releases
+ * of the npm clients. `PYTHON` may name a Python with another redis-py.
  */
 /* oxlint-disable no-await-in-loop -- the parts share the machine, so they run one at a time */
 import { spawn, spawnSync } from "node:child_process"
@@ -20,11 +20,14 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
 import { isDeepStrictEqual } from "node:util"
+import { missing } from "../../bench/peers/System.ts"
 import { problemsOf, runConcurrently, summaryOf } from "../../test/ports/ConcurrentSequences.ts"
 import { redisProtocol } from "../../test/ports/redis/differential/Concurrent.ts"
+import { runPipelines } from "../../test/ports/redis/differential/Pipelines.ts"
 import { runDifferential, type Servers } from "../../test/ports/redis/differential/Runner.ts"
 import { optionsOf, usageError } from "../CommandLine.ts"
 import { currentSource, type Node, startCluster, stopAll } from "../etcd/servers.ts"
+import { buildGo, buildJava, type Command } from "../etcd/toolchains.ts"
 import { withCluster } from "../package/cluster.ts"
 import { runIn } from "../package/Command.ts"
 import { missingReleaseReason, released, unpackSource } from "../upgrade/release.ts"
@@ -67,6 +70,12 @@ const packages: Readonly<Record<string, string>> = {
 const newestOf = (name: string, pinned: string): string =>
   /\d$/.test(name) ? pinned.replace(/@(?=\d)/, "@^") : `${name}@latest`
 
+const lacking = missing(["redis-server", "go", "mvn", "javac", "python3"])
+if (lacking.length > 0) {
+  console.log(`This check needs ${lacking.join(" and ")}.`)
+  process.exit(77)
+}
+
 const cli = join(currentSource, "bin/holdfast.js")
 const directory = mkdtempSync(join(tmpdir(), "holdfast-redis-"))
 const run = runIn(directory)
@@ -104,10 +113,18 @@ const expectReplies = (what: string, actual: unknown, expected: unknown): void =
   report(isDeepStrictEqual(actual, expected), what, `${JSON.stringify(actual)}, not ${JSON.stringify(expected)}`)
 
 const clients = async (): Promise<void> => {
-  const resultsAt = (port: number): Readonly<Record<string, unknown>> => ({
-    ...JSON.parse(run("node", "--no-deprecation", "stories.js", `${port}`)),
-    ...python === undefined ? {} : JSON.parse(run(python, "story.py", `${port}`))
-  })
+  const here = import.meta.dirname
+  const compiled = await Promise.all([buildGo(join(here, "go"), directory), buildJava(join(here, "java"), directory)])
+  run("python3", "-m", "venv", "python")
+  run("python/bin/python", "-m", "pip", "install", "--quiet", "redis==8.1.0")
+  const programs: ReadonlyArray<Command> = [
+    ["node", "--no-deprecation", "stories.js"],
+    ["python/bin/python", "story.py"],
+    ...python === undefined ? [] : [[python, "story.py"] as const],
+    ...compiled
+  ]
+  const resultsAt = (port: number): Readonly<Record<string, unknown>> =>
+    Object.assign({}, ...programs.map((command) => JSON.parse(run(...command, `${port}`))))
   const [redis, nodes] = await Promise.all([startRedis("redis-server"), threeOf(currentSource)])
   const [expected, actual] = [resultsAt(redis), resultsAt(nodes[1]!.redisPort)]
   for (const [client, result] of Object.entries(expected)) {
@@ -246,6 +263,12 @@ const concurrent = async (name: string, ...server: Parameters<typeof redisProtoc
   const problems = problemsOf(result)
   const what = `${shortRun} concurrent sequences are linearizable on ${name}: ${summaryOf(result)}`
   report(problems.length === 0, what, problems.join("\n\n"))
+  const unordered = await runPipelines(server[1], { seed, sequences: shortRun, concurrency: 16 })
+  report(
+    unordered.length === 0,
+    `${shortRun} sequences of pipelines have a serial order on ${name}`,
+    unordered.join("\n")
+  )
 }
 
 /** The sequences are divided between the Redis versions. */

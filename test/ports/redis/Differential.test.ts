@@ -7,6 +7,7 @@ import { Effect, Layer } from "effect"
 import * as RealNode from "../../cli/support/RealNode.ts"
 import { problemsOf, runConcurrently } from "../ConcurrentSequences.ts"
 import { redisProtocol } from "./differential/Concurrent.ts"
+import { runPipelines } from "./differential/Pipelines.ts"
 import { runDifferential } from "./differential/Runner.ts"
 import { isInstalled, RealRedis } from "./support/RealRedis.ts"
 
@@ -39,5 +40,13 @@ describe.runIf(isInstalled)("Comparison with redis-server", () => {
         }),
       120_000
     )
+
+    it.effect("concurrent pipelines have a serial order on both Holdfast and Redis", () =>
+      Effect.gen(function*() {
+        for (const port of [(yield* RealRedis).port, Number((yield* RealNode.RealNode).redis.split(":")[1])]) {
+          const options = { seed: 1, sequences: 60, concurrency: 8 }
+          assert.deepStrictEqual(yield* Effect.promise(() => runPipelines([port], options)), [])
+        }
+      }))
   })
 })

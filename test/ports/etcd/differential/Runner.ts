@@ -196,6 +196,14 @@ interface Normal {
   answer: { header: { revision: number } } | null
 }
 
+/** Documented: etcd 3.7 omits the lease in a read of keys only. Every key of a sequence has a lease otherwise. */
+const omitLeasesLike = (ours: unknown, theirs: unknown): void => {
+  if (!(ours instanceof Object && theirs instanceof Object)) return
+  const [left, right] = [ours as Record<string, unknown>, theirs as Record<string, unknown>]
+  if (right["lease"] === 0n && right["value"] === "") left["lease"] = 0n
+  for (const name of Object.keys(left)) omitLeasesLike(left[name], right[name])
+}
+
 const differenceIn = (exchange: Exchange, ourRank: ReturnType<typeof rankIn>, theirRank: typeof ourRank) => {
   const { ours, step, theirs } = exchange
   if (theirs === undefined) {
@@ -211,6 +219,7 @@ const differenceIn = (exchange: Exchange, ourRank: ReturnType<typeof rankIn>, th
   if (/^(Lock|Election)/.test(step.call) && right.status === statuses.unknown && left.status > 0) {
     left.status = right.status
   }
+  omitLeasesLike(left, right)
   return isDeepStrictEqual(left, right) ? undefined : { step, holdfast: left, etcd: right }
 }
 

@@ -6,61 +6,9 @@
 export type Line = readonly [client: "a" | "b", ...command: ReadonlyArray<string | number>]
 
 const compareAndDelete = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
-const compareAndExtend =
-  "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('pexpire', KEYS[1], ARGV[2]) else return 0 end"
 
 /** Libraries for other languages, which the tests cannot install. */
 const libraries: Readonly<Record<string, ReadonlyArray<Line>>> = {
-  "redsync (Go)": [
-    ["a", "SET", "go", "av", "NX", "PX", 8_000],
-    ["b", "SET", "go", "bv", "NX", "PX", 8_000],
-    ["b", "EVAL", compareAndDelete, 1, "go", "bv"],
-    ["a", "EVAL", compareAndExtend, 1, "go", "av", 20_000],
-    ["b", "TTL", "go"],
-    [
-      "a",
-      "EVAL",
-      "local v = redis.call('GET', KEYS[1]) if v == ARGV[1] then return redis.call('DEL', KEYS[1]) " +
-      "elseif v == false then return -1 else return 0 end",
-      1,
-      "go",
-      "av"
-    ],
-    ["a", "EXISTS", "go"]
-  ],
-  "RedisLockRegistry of Spring (Java)": [
-    ...["a", "b", "a"].map((client): Line => [
-      client as "a" | "b",
-      "EVAL",
-      "local owner = redis.call('GET', KEYS[1])\n" +
-      "if owner == ARGV[1] then redis.call('PEXPIRE', KEYS[1], ARGV[2]) return true\n" +
-      "elseif not owner then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) return true end\n" +
-      "return false",
-      1,
-      "registry:spring",
-      client,
-      30_000
-    ]),
-    [
-      "a",
-      "EVAL",
-      "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('UNLINK', KEYS[1]) return true end return false",
-      1,
-      "registry:spring",
-      "a"
-    ],
-    ["b", "GET", "registry:spring"]
-  ],
-  "ShedLock (Java)": [
-    ["a", "SET", "job-lock:default:report", "ADDED:2026@host", "NX", "PX", 60_000],
-    ["b", "SET", "job-lock:default:report", "ADDED:2027@host", "NX", "PX", 60_000],
-    // For `lockAtLeastFor` it shortens the TTL after the job. Before 6.7, the value has a new timestamp.
-    ["a", "SET", "job-lock:default:report", "ADDED:2026@host", "XX", "PX", 9_000],
-    ["a", "SET", "job-lock:default:report", "ADDED:2028@host", "XX", "PX", 4_000],
-    ["b", "GET", "job-lock:default:report"],
-    ["b", "TTL", "job-lock:default:report"],
-    ["a", "DEL", "job-lock:default:report"]
-  ],
   "StackExchange.Redis (.NET)": [
     ["a", "CLIENT", "SETNAME", "web-1"],
     ["a", "CONFIG", "GET", "nothing"],
@@ -84,24 +32,6 @@ const libraries: Readonly<Record<string, ReadonlyArray<Line>>> = {
     ["a", "EXEC"],
     ["b", "GET", "net"],
     ["b", "DEL", "net"]
-  ],
-  "bsm/redislock (Go)": [
-    ...([["a", "tokenA one"], ["b", "tokenB one"], ["a", "tokenA two"]] as const).map(([client, value]): Line => [
-      client,
-      "EVAL",
-      `if redis.call('msetnx', KEYS[1], ARGV[1]) ~= 1 then
-         if redis.call('getrange', KEYS[1], 0, ARGV[2] - 1) ~= string.sub(ARGV[1], 1, ARGV[2]) then return false end
-         redis.call('mset', KEYS[1], ARGV[1])
-       end
-       redis.call('pexpire', KEYS[1], ARGV[3]) return redis.status_reply('OK')`,
-      1,
-      "bsm",
-      value,
-      6,
-      30_000
-    ]),
-    ["b", "GET", "bsm"],
-    ["a", "EVAL", compareAndDelete, 1, "bsm", "tokenA two"]
   ],
   "RedLock.net": [
     ["a", "SET", "redlock:net", "av", "PX", 30_000, "NX"],

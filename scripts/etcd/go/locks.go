@@ -2,15 +2,16 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"os"
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/clientv3"
-	"go.etcd.io/etcd/clientv3/concurrency"
-	recipe "go.etcd.io/etcd/contrib/recipes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
+	recipe "go.etcd.io/etcd/client/v3/experimental/recipes"
 )
 
 var background = context.Background()
@@ -34,25 +35,6 @@ func owns(client *clientv3.Client, mutex *concurrency.Mutex) bool {
 	return answer.Succeeded
 }
 
-// TryLock of etcd 3.5 and later.
-func tryLock(client *clientv3.Client, session *concurrency.Session, name string) string {
-	key := fmt.Sprintf("%s/%x", name, session.Lease())
-	first := clientv3.OpGet(name+"/", clientv3.WithFirstCreate()...)
-	answer, err := client.Txn(background).
-		If(clientv3.Compare(clientv3.CreateRevision(key), "=", 0)).
-		Then(clientv3.OpPut(key, "", clientv3.WithLease(session.Lease())), first).
-		Else(clientv3.OpGet(key), first).
-		Commit()
-	must(err)
-	holders := answer.Responses[1].GetResponseRange().Kvs
-	if len(holders) == 0 || holders[0].CreateRevision == answer.Header.Revision {
-		return "has it"
-	}
-	_, err = client.Delete(background, key)
-	must(err)
-	return "it is locked"
-}
-
 func mutexes(client *clientv3.Client) {
 	one, other := session(client), session(client)
 	first, second := concurrency.NewMutex(one, "jobs/report"), concurrency.NewMutex(other, "jobs/report")
@@ -62,7 +44,7 @@ func mutexes(client *clientv3.Client) {
 	short, cancel := context.WithTimeout(background, 300*time.Millisecond)
 	fmt.Println("another gives up:", second.Lock(short))
 	cancel()
-	fmt.Println("another tries:", tryLock(client, other, "jobs/report"))
+	fmt.Println("another tries:", second.TryLock(background))
 	done := make(chan error)
 	go func() { done <- second.Lock(background) }()
 	select {
@@ -75,7 +57,7 @@ func mutexes(client *clientv3.Client) {
 	must(<-done)
 	fmt.Println("and gets it when the first unlocks:", owns(client, second))
 	must(other.Close())
-	fmt.Println("after its session is closed:", owns(client, second), tryLock(client, one, "jobs/report"))
+	fmt.Println("after its session is closed:", owns(client, second), first.TryLock(background))
 	must(one.Close())
 }
 
@@ -207,6 +189,21 @@ func recipes(client *clientv3.Client) {
 	fmt.Println("Sync:", client.Sync(background))
 }
 
+// Holds a mutex until a line arrives on stdin, and then checks that it still does.
+func failover(client *clientv3.Client) {
+	holder := session(client, concurrency.WithTTL(120))
+	mutex := concurrency.NewMutex(holder, "go failover")
+	must(mutex.Lock(background))
+	fmt.Println("ready")
+	_, err := bufio.NewReader(os.Stdin).ReadString('\n')
+	must(err)
+	_, err = client.KeepAliveOnce(background, holder.Lease())
+	must(err)
+	own, err := client.Get(background, mutex.Key())
+	must(err)
+	fmt.Println("keys:", own.Count)
+}
+
 func main() {
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints:   strings.Split(os.Args[1], ","),
@@ -215,6 +212,7 @@ func main() {
 	must(err)
 	parts := map[string]func(*clientv3.Client){
 		"mutexes": mutexes, "lost lease": lostLease, "elections": elections, "by hand": byHand, "recipes": recipes,
+		"failover": failover,
 	}
 	for _, name := range os.Args[2:] {
 		parts[name](client)
