@@ -13,7 +13,7 @@
  * of the npm clients. `PYTHON` may name a Python with another redis-py.
  */
 /* oxlint-disable no-await-in-loop -- the parts share the machine, so they run one at a time */
-import { spawn, spawnSync } from "node:child_process"
+import { spawn } from "node:child_process"
 import { once } from "node:events"
 import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -80,16 +80,23 @@ const cli = join(currentSource, "bin/holdfast.js")
 const directory = mkdtempSync(join(tmpdir(), "holdfast-redis-"))
 const run = runIn(directory)
 
-/** Debian's package is installed only for Debian's Python. */
-const python = [process.env["PYTHON"] ?? "", "/usr/bin/python3", "python3"]
-  .find((path) => path !== "" && spawnSync(path, ["-c", "import redis"]).status === 0)
+const python = process.env["PYTHON"] ?? join(directory, "python/bin/python")
+
+/** The Go and Java programs, which take `story PORT` or `failover PORT…`. */
+let compiled: ReadonlyArray<Command> = []
 
 const report = (isOk: boolean, what: string, details = ""): void => {
   console.log(`${isOk ? "ok    " : "FAILED"} ${what}${isOk || details === "" ? "" : `\n${details}`}`)
   if (!isOk) process.exitCode = 1
 }
 
-const install = (): void => {
+const install = async (): Promise<void> => {
+  const here = import.meta.dirname
+  compiled = await Promise.all([buildGo(join(here, "go"), directory), buildJava(join(here, "java"), directory)])
+  if (process.env["PYTHON"] === undefined) {
+    run("python3", "-m", "venv", "python")
+    run(python, "-m", "pip", "install", "--quiet", "redis==8.1.0")
+  }
   writeFileSync(join(directory, "package.json"), `{ "type": "module" }`)
   const specifiers = Object.entries(packages).map(([name, pinned]) =>
     `${name}@npm:${options.newest ? newestOf(name, pinned) : pinned}`
@@ -98,7 +105,7 @@ const install = (): void => {
   run("npm", "install", "--loglevel=error", "--legacy-peer-deps", "--no-audit", "--no-fund", ...specifiers)
   symlinkSync(currentSource, join(directory, "node_modules/holdfast"))
   for (const file of ["stories.js", "story.py", "failover.js", "failover.py", "tls.js"]) {
-    cpSync(join(import.meta.dirname, file), join(directory, file))
+    cpSync(join(here, file), join(directory, file))
   }
 }
 
@@ -113,15 +120,10 @@ const expectReplies = (what: string, actual: unknown, expected: unknown): void =
   report(isDeepStrictEqual(actual, expected), what, `${JSON.stringify(actual)}, not ${JSON.stringify(expected)}`)
 
 const clients = async (): Promise<void> => {
-  const here = import.meta.dirname
-  const compiled = await Promise.all([buildGo(join(here, "go"), directory), buildJava(join(here, "java"), directory)])
-  run("python3", "-m", "venv", "python")
-  run("python/bin/python", "-m", "pip", "install", "--quiet", "redis==8.1.0")
   const programs: ReadonlyArray<Command> = [
     ["node", "--no-deprecation", "stories.js"],
-    ["python/bin/python", "story.py"],
-    ...python === undefined ? [] : [[python, "story.py"] as const],
-    ...compiled
+    [python, "story.py"],
+    ...compiled.map((command): Command => [...command, "story"])
   ]
   const resultsAt = (port: number): Readonly<Record<string, unknown>> =>
     Object.assign({}, ...programs.map((command) => JSON.parse(run(...command, `${port}`))))
@@ -135,9 +137,13 @@ const clients = async (): Promise<void> => {
 
 /** The clients start at the first of `ports`. */
 const survive = async (ports: ReadonlyArray<string>, fault: () => Promise<unknown>): Promise<void> => {
-  const programs = [["node", "failover.js"], ...python === undefined ? [] : [[python, "failover.py"]]]
-  const children = programs.map(([program = "", script = ""]) =>
-    spawn(program, [script, ...ports], { cwd: directory, stdio: ["pipe", "pipe", "inherit"], timeout: 180_000 })
+  const programs: ReadonlyArray<Command> = [
+    ["node", "failover.js"],
+    [python, "failover.py"],
+    ...compiled.map((command): Command => [...command, "failover"])
+  ]
+  const children = programs.map(([program, ...args]) =>
+    spawn(program, [...args, ...ports], { cwd: directory, stdio: ["pipe", "pipe", "inherit"], timeout: 180_000 })
   )
   const exits = children.map((child) => once(child, "close"))
   await Promise.all(children.map(({ stdout }, at) => Promise.race([once(stdout, "data"), exits[at]])))
@@ -207,8 +213,8 @@ const tls = async (): Promise<void> => {
   const reply = run("env", `REDISCLI_AUTH=${key}`, ...redisCli, "SET", "jobs/cli", "v", "NX", "EX", "60")
   if (reply.trim() !== "OK") throw new Error(`redis-cli over TLS: ${reply}`)
   run("env", `KEY=${key}`, "node", "tls.js", `${redis}`)
-  if (python !== undefined) run("env", `KEY=${key}`, python, "-c", pythonOverTls, `${redis}`)
-  report(true, `TLS with an access key: redis-cli, ioredis, node-redis${python === undefined ? "" : ", redis-py"}`)
+  run("env", `KEY=${key}`, python, "-c", pythonOverTls, `${redis}`)
+  report(true, "TLS with an access key: redis-cli, ioredis, node-redis, redis-py")
 }
 
 const compare = async (what: string, servers: Servers, firstSeed: number, sequences: number): Promise<void> => {
@@ -299,7 +305,7 @@ try {
   const chosen = options.only ?? Object.keys(parts)
   const areCounts = [options.sequences, options.seed].every((text) => /^[1-9]\d*$/.test(text))
   if (!areCounts || !chosen.every((name) => Object.hasOwn(parts, name))) usageError(usage)
-  if (chosen.some((name) => name !== "differential" && name !== "upgrade")) install()
+  if (chosen.some((name) => name !== "differential" && name !== "upgrade")) await install()
   for (const name of chosen) await parts[name]!().finally(stopAll)
 } catch (error) {
   console.error(error instanceof Error ? error.message : error)

@@ -1,7 +1,9 @@
-// Runs the Redis lock libraries for Go against the port in its argument, and prints their results as JSON.
+// Runs the Redis lock libraries for Go. `story PORT` prints their results as JSON, and `failover PORT...` behaves like
+// failover.js.
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -96,9 +98,51 @@ func redislockStory(client *redis.Client) (s story) {
 	return s
 }
 
+func failover(addresses []string) bool {
+	clients := map[string]redis.UniversalClient{
+		"sentinel mode": redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: addresses[:1]}),
+		"cluster mode":  redis.NewClusterClient(&redis.ClusterOptions{Addrs: addresses[:1]}),
+	}
+	locks := map[string]*redislock.Lock{}
+	for mode, client := range clients {
+		locks[mode] = must(redislock.Obtain(background, client, fmt.Sprint(os.Getpid(), mode), 10*time.Minute, nil))
+	}
+	fmt.Println("ready")
+	must(bufio.NewReader(os.Stdin).ReadString('\n'))
+	began := time.Now()
+	var failed atomic.Bool
+	var workers sync.WaitGroup
+	for mode, lock := range locks {
+		workers.Go(func() {
+			err := lock.Refresh(background, 10*time.Minute, nil)
+			for ; err != nil && time.Since(began) < 90*time.Second; time.Sleep(200 * time.Millisecond) {
+				err = lock.Refresh(background, 10*time.Minute, nil)
+			}
+			if err != nil {
+				failed.Store(true)
+				fmt.Printf("FAIL  go-redis, %s: %v\n", mode, err)
+				return
+			}
+			fmt.Printf("ok    go-redis, %s: %.1f s\n", mode, time.Since(began).Seconds())
+		})
+	}
+	workers.Wait()
+	return !failed.Load()
+}
+
 func main() {
 	logging.Disable()
-	client := redis.NewClient(&redis.Options{Addr: "127.0.0.1:" + os.Args[1], ReadTimeout: time.Minute})
+	var addresses []string
+	for _, port := range os.Args[2:] {
+		addresses = append(addresses, "127.0.0.1:"+port)
+	}
+	if os.Args[1] == "failover" {
+		if !failover(addresses) {
+			os.Exit(1)
+		}
+		return
+	}
+	client := redis.NewClient(&redis.Options{Addr: addresses[0], ReadTimeout: time.Minute})
 	fmt.Println(string(must(json.Marshal(map[string]story{
 		"redsync":       redsyncStory(client),
 		"bsm/redislock": redislockStory(client),

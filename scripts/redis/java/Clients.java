@@ -2,16 +2,19 @@ import com.google.gson.Gson;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.SetArgs;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.logging.LogManager;
 import java.util.stream.IntStream;
@@ -20,10 +23,16 @@ import net.javacrumbs.shedlock.provider.redis.spring.RedisLockProvider;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.integration.redis.util.RedisLockRegistry;
+import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.RedisClient;
+import redis.clients.jedis.RedisClusterClient;
+import redis.clients.jedis.RedisSentinelClient;
 import redis.clients.jedis.params.SetParams;
 
-/** Runs the Redis clients and lock libraries for Java against the port in its argument, and prints their results. */
+/**
+ * Runs the Redis clients and lock libraries for Java. {@code story PORT} prints their results as JSON, and
+ * {@code failover PORT...} behaves like failover.js.
+ */
 public final class Clients {
   private static final String HOST = "127.0.0.1";
   private static final String RELEASE =
@@ -33,7 +42,10 @@ public final class Clients {
 
   public static void main(String[] args) throws Exception {
     LogManager.getLogManager().reset();
-    int port = Integer.parseInt(args[0]);
+    int port = Integer.parseInt(args[1]);
+    if (args[0].equals("failover")) {
+      System.exit(failover(Arrays.stream(args).skip(1).map(Integer::valueOf).toList()) ? 0 : 1);
+    }
     var factory = new LettuceConnectionFactory(HOST, port);
     factory.start();
     System.out.println(new Gson().toJson(Map.of(
@@ -122,6 +134,59 @@ public final class Clients {
       return String.valueOf(attempt.call());
     } catch (Exception error) {
       return error.getClass().getSimpleName();
+    }
+  }
+
+  /** Runs a script on one key. */
+  private interface Evaluator {
+    Object run(String script, String key);
+  }
+
+  /** In cluster mode, the clients get only the first node. In sentinel mode, they do not discover other sentinels. */
+  private static Map<String, Evaluator> failoverClients(List<Integer> ports) {
+    var nodes = ports.stream().map(port -> new HostAndPort(HOST, port)).toList();
+    var jedisSentinel = RedisSentinelClient.builder().masterName("mymaster").sentinels(new LinkedHashSet<>(nodes)).build();
+    var jedisCluster = RedisClusterClient.create(nodes.get(0));
+    var sentinels = RedisURI.builder().withSentinelMasterId("mymaster").withTimeout(Duration.ofSeconds(10));
+    ports.forEach(port -> sentinels.withSentinel(HOST, port));
+    var lettuceSentinel = io.lettuce.core.RedisClient.create(sentinels.build()).connect().sync();
+    var first = RedisURI.builder().withHost(HOST).withPort(ports.get(0)).withTimeout(Duration.ofSeconds(10)).build();
+    var lettuceCluster = io.lettuce.core.cluster.RedisClusterClient.create(first).connect().sync();
+    return Map.of(
+        "Jedis, sentinel mode", (script, key) -> jedisSentinel.eval(script, 1, key),
+        "Jedis, cluster mode", (script, key) -> jedisCluster.eval(script, 1, key),
+        "Lettuce, sentinel mode", (script, key) -> lettuceSentinel.eval(script, ScriptOutputType.INTEGER, key),
+        "Lettuce, cluster mode", (script, key) -> lettuceCluster.eval(script, ScriptOutputType.INTEGER, key));
+  }
+
+  private static boolean failover(List<Integer> ports) throws IOException {
+    var clients = failoverClients(ports);
+    String prefix = ProcessHandle.current().pid() + " ";
+    clients.forEach((name, client) -> client.run("return redis.call('setnx', KEYS[1], 'v')", prefix + name));
+    System.out.println("ready");
+    System.in.read();
+    var threads = Executors.newCachedThreadPool();
+    var extensions = clients.entrySet().stream()
+        .map(entry -> CompletableFuture.supplyAsync(() -> extend(entry.getKey(), entry.getValue(), prefix), threads))
+        .toList();
+    return extensions.stream().map(CompletableFuture::join).reduce(true, Boolean::logicalAnd);
+  }
+
+  private static boolean extend(String name, Evaluator client, String prefix) {
+    String script = "return redis.call('get', KEYS[1]) == 'v' and redis.call('expire', KEYS[1], 600)";
+    long began = System.nanoTime();
+    while (true) {
+      String outcome = outcomeOf(() -> client.run(script, prefix + name));
+      double seconds = (System.nanoTime() - began) / 1e9;
+      if (outcome.equals("1")) {
+        System.out.printf("ok    %s: %.1f s%n", name, seconds);
+        return true;
+      }
+      if (seconds > 90) {
+        System.out.printf("FAIL  %s: %s%n", name, outcome);
+        return false;
+      }
+      LockSupport.parkNanos(200_000_000);
     }
   }
 }
