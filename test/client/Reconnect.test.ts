@@ -109,6 +109,21 @@ describe("A node that closes every connection immediately", () => {
     }))
 })
 
+describe("A renewal that an overloaded node rejects", () => {
+  it("the renewal is retried before the lease ends, even if the node asks for a longer delay", () => {
+    const client = makeManualEngine(() => 1)
+    const acquire = client.acquire("a", { ttlMillis: 2_000 })
+    client.settle()
+    client.pass(700)
+    client.wake()
+    const [renewal] = client.take()
+    assert.strictEqual(renewal?.operation._tag, "RenewSession")
+    client.reject(renewal!, new Overloaded({ retryAfterMs: 1000 }))
+    client.live(1_200)
+    assert.strictEqual(acquire.lock?.state, "held")
+  })
+})
+
 describe("The error of a retried acquire", () => {
   it("an acquire is not retried before the delay that an overloaded node asks for", () => {
     const client = makeManualEngine(() => 0)

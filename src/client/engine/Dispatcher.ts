@@ -10,7 +10,7 @@ import type { Group, Operation, Outcome, Problem } from "../../api/rpc/StreamPro
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
 import type { Outbox } from "./Outbox.ts"
-import { OverdueCalls } from "./OverdueCalls.ts"
+import { OverdueCalls, withinLease } from "./OverdueCalls.ts"
 import type { Call, CallOptions, CallSession } from "./PendingCall.ts"
 
 export interface DispatcherOptions {
@@ -311,7 +311,7 @@ export class Dispatcher {
     const hasDelay = "retryAfterMs" in problem && problem._tag === "Overloaded"
     const jitter = this.options.random()
     call.retryAt = this.now +
-      (hasDelay ? problem.retryAfterMs * (1 + jitter / 2) : transientRetryMillis * (0.5 + jitter))
+      (hasDelay ? withinLease(call, problem.retryAfterMs) * (1 + jitter / 2) : transientRetryMillis * (0.5 + jitter))
     if (problem._tag === "NoLeader") this.options.onNoLeader()
   }
 

@@ -65,12 +65,12 @@ export class OverdueCalls {
     this.#raisedAt = now
   }
 
-  /** How long a node may take to respond to this call. A renewal must leave time to reach another node. */
+  /** How long a node may take to respond to this call. */
   delayFor(call: Call, now: number): number {
     const millis = this.#delayAt(now)
     if (call.isBlocking) return Math.max(millis, blockingMillisMin)
     if (call.opensSession === true) return Math.max(millis, openMillisMin)
-    return call.hedge === "renewal" ? Math.min(millis, renewalMillisMax(call)) : millis
+    return withinLease(call, millis)
   }
 
   /** Checks the calls that are in flight. Counts ticks and not time, because the client itself may have been paused. */
@@ -99,5 +99,9 @@ export class OverdueCalls {
     return Math.max(delayMillisMin, this.#delayMillis / 2 ** Math.floor((now - this.#raisedAt) / halfLifeMillis))
   }
 }
+
+/** Shortens a delay if the call is a renewal, which must leave time for another attempt before the lease ends. */
+export const withinLease = (call: Call, millis: number): number =>
+  call.hedge === "renewal" ? Math.min(millis, renewalMillisMax(call)) : millis
 
 const renewalMillisMax = ({ session }: Call): number => (session?.ttlMillis ?? Infinity) / 4
