@@ -102,7 +102,8 @@ const isBlankFile = (path: string): Effect.Effect<boolean> =>
 /**
  * Creates the lookup of the credentials with which a client verifies nodes while it sends no key. There is a lookup if
  * there is a CA and the environment has ever had an identity token, so a token file that is briefly missing never turns
- * verification off.
+ * verification off. Otherwise the result is "with the key" if the client must send its key from the start, "no key yet"
+ * if the key file is empty or unreadable, and null if no verification is required.
  */
 const makeVerification = (ca: string | undefined) => {
   let token: string | null = null
@@ -138,16 +139,16 @@ const makeUnverifiedWarning = (ca: string | undefined) => {
   })
 }
 
-/** The ways to reach a node: without the key from the environment, and with it. A null way must not be used. */
-type Ways =
+/** The transports for a node, without and with the key from the environment. Null where one is not allowed. */
+type Transports =
   | { readonly keyless: Transport; readonly keyed: null }
   | { readonly keyless: Transport | null; readonly keyed: Transport }
 
-const makeWays = (transport: Transport, ca: string | undefined) => {
+const makeTransportLookup = (transport: Transport, ca: string | undefined) => {
   const unverified = ca === undefined ? transport : authenticated(transport, withTrustRoots(anonymous, ca))
   const verification = makeVerification(ca)
   const warn = makeUnverifiedWarning(ca)
-  return Effect.fnUntraced(function*(address: string): Effect.fn.Return<Ways, NoAnswer> {
+  return Effect.fnUntraced(function*(address: string): Effect.fn.Return<Transports, NoAnswer> {
     // Credentials in the Effect context take precedence, even if they cannot be read.
     const current = yield* Effect.orElseSucceed(yield* CurrentCredentials, () => null)
     if (current?.length !== 0) return { keyless: unverified, keyed: null }
@@ -165,13 +166,13 @@ const makeWays = (transport: Transport, ca: string | undefined) => {
 }
 
 const authenticateOnDemand = (transport: Transport, ca: string | undefined): Transport => {
-  const waysTo = makeWays(transport, ca)
+  const transportsFor = makeTransportLookup(transport, ca)
   const keyFile = makeKeyFileProbe()
   let isKeyRequired = false
   return {
     ...transport,
     connect: Effect.fnUntraced(function*(address, onOutcomes) {
-      const { keyed, keyless } = yield* waysTo(address)
+      const { keyed, keyless } = yield* transportsFor(address)
       if (keyed === null) return yield* keyless.connect(address, onOutcomes)
       const withKey = Effect.suspend(() => {
         isKeyRequired = true
@@ -188,8 +189,9 @@ const authenticateOnDemand = (transport: Transport, ca: string | undefined): Tra
     watch: (prefix) =>
       Stream.unwrap(Effect.gen(function*() {
         // A watch may use any node, so each of them must be acceptable.
-        const [ways] = yield* Effect.mapError(Effect.forEach(transport.nodes, waysTo), (one) => unreachableError([one]))
-        const { keyed, keyless } = ways!
+        const lookups = Effect.forEach(transport.nodes, transportsFor)
+        const [first] = yield* Effect.mapError(lookups, (noAnswer) => unreachableError([noAnswer]))
+        const { keyed, keyless } = first!
         if (keyed === null) return keyless.watch(prefix)
         const withKey = Stream.suspend(() => {
           isKeyRequired = true

@@ -17,7 +17,11 @@ export const makeThrottle = (concurrentMax: number) => {
         return throttle
       }),
       ({ semaphore }) => semaphore.withPermits(1)(attempt),
-      (throttle) => Effect.sync(() => --throttle.users === 0 && void throttles.delete(address))
+      (throttle) =>
+        Effect.sync(() => {
+          throttle.users -= 1
+          if (throttle.users === 0) throttles.delete(address)
+        })
     )
   }
 }

@@ -73,7 +73,7 @@ const connect = Effect.fnUntraced(function*(to: HostAndPort, address: string, on
   return { ...link, send: (groups) => Effect.suspend(() => link.send(toLegacyBatch(groups, address, onOutcomes))) }
 })
 
-/** Any node closes connections, for example when it shuts down. Only the version that it reports proves its age. */
+/** A node of any release may close a connection, as at shutdown, so only its status identifies the first release. */
 const reportsFirstRelease = (node: HostAndPort): Effect.Effect<boolean, NoAnswer> =>
   Effect.scoped(Effect.map(connectForRequests(node), ({ status }) => status.version === firstRelease))
 
