@@ -28,6 +28,8 @@ export interface Fibers {
   /** Forks a named fiber that may live as long as the node. Interrupts any earlier fiber with the same name. */
   readonly run: (name: string, effect: Effect.Effect<unknown>) => Effect.Effect<void>
   readonly interrupt: (name: string) => Effect.Effect<void>
+  /** Interrupts all named fibers. */
+  readonly interruptAll: Effect.Effect<void>
 }
 
 export const makeFibers = (
@@ -36,5 +38,6 @@ export const makeFibers = (
   Effect.map(FiberMap.make<string>(), (named): Fibers => ({
     forkScoped: (effect) => Effect.forkScoped(Effect.tapDefect(effect, onDefect), { startImmediately: true }),
     run: (name, effect) => Effect.asVoid(FiberMap.run(named, name, Effect.tapDefect(effect, onDefect))),
-    interrupt: (name) => FiberMap.remove(named, name)
+    interrupt: (name) => FiberMap.remove(named, name),
+    interruptAll: FiberMap.clear(named)
   }))

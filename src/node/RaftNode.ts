@@ -150,7 +150,10 @@ const start = Effect.gen(function*() {
   yield* env.fibers.forkScoped(NoLeaderReason.monitor(replica, state))
   yield* env.fibers.forkScoped(HealthMonitor.run(replica))
   const submitter = yield* Submitter.make(env, requests, inbox)
-  return RaftNode.of({ ...makeOperations(replica, submitter, processId), needsKey, join: Fiber.join(roles) })
+  const operations = makeOperations(replica, submitter, processId)
+  // A node that has failed cannot transfer its leadership.
+  const handOver = Effect.suspend(() => roles.pollUnsafe() === undefined ? operations.handOver : Effect.void)
+  return RaftNode.of({ ...operations, handOver, needsKey, join: Fiber.join(roles) })
 })
 
 const makeOperations = (

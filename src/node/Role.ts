@@ -25,7 +25,10 @@ interface Role {
 
 /** Runs the role state machine until a store fails or the cluster rejects this node. Interruption stops the node. */
 export const run = (replica: Replica): Effect.Effect<never, TurnError> =>
-  Effect.raceFirst(replica.logWriter.run(), runRoles(replica))
+  Effect.raceFirst(replica.logWriter.run(), runRoles(replica)).pipe(
+    // A snapshot must not continue on a disk that has failed.
+    Effect.tapError(() => replica.env.fibers.interruptAll)
+  )
 
 const runRoles = Effect.fnUntraced(function*(replica: Replica): Effect.fn.Return<never, TurnError> {
   let role = roleOf(replica.state)

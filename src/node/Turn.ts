@@ -35,7 +35,7 @@ type Tasks = Generator<Task, RaftState, void>
 export function* turn(replica: Replica, before: RaftState, input: TurnInput): Tasks {
   const { administration, applier, proposer, reads, router } = replica
   proposer.advanceClock(before)
-  const stepped = RaftCore.steps(before, replica.writes.admit(input.events))
+  const stepped = RaftCore.steps(before, replica.writes.filterEvents(input.events))
   const [state] = stepped
   if (before.role !== state.role) handleLeadershipChange(replica, before, state)
   replica.env.traces?.acknowledged(state)

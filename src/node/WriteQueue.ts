@@ -3,11 +3,11 @@
  * never waits for the disk. `LogWriter.ts` writes one batch at a time; meanwhile, changes merge into the next batch.
  *
  * A vote or an acknowledgment is released only when everything that was added before it is durable (figure 2). The
- * leader's flow control limits a follower's backlog, and a leader with a stalled disk resigns.
+ * leader's flow control limits a follower's backlog, and a leader resigns when its own backlog reaches a limit.
  */
 import type { Action, HardState } from "../raft/Action.ts"
 import { keepAlive } from "../raft/AppendEntriesHandler.ts"
-import type { Entry, LogIndex, Position } from "../raft/Entry.ts"
+import { type Entry, entryBytes, type LogIndex, type Position } from "../raft/Entry.ts"
 import type { Event } from "../raft/Event.ts"
 import { isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
 import type { Snapshot } from "../raft/SnapshotMetadata.ts"
@@ -42,6 +42,7 @@ interface Pending extends Batch {
   persisted: Event | null
   restartsTimer: boolean
   changesHardState: boolean
+  bytes: number
 }
 
 export class WriteQueue {
@@ -76,19 +77,18 @@ export class WriteQueue {
    * stalled, a node takes no part in a new election. With slow disks, each election would otherwise be overtaken by the
    * next one before its votes were sent.
    */
-  admit(events: ReadonlyArray<Event>): ReadonlyArray<Event> {
+  filterEvents(events: ReadonlyArray<Event>): ReadonlyArray<Event> {
     const last = this.#next ?? this.#writing
     if (last === null) return events
-    const isFull = this.fullReason !== null
+    const isFull = this.fullReason !== null || last.bytes >= backlogBytesMax
     const isStalled = isFull || this.writingMillis >= Math.max(hungMillis, this.#env.config.timings.electionMillisMax)
     if (!isStalled && this.#isHardStateDurable()) return events
     return events.flatMap((event): ReadonlyArray<Event> => {
       if (event._tag === "QuorumCheckDue" && isStalled) {
         return [{ _tag: "DiskStalled", term: event.term, isFull }, event]
       }
-      if (event._tag === "ElectionTimedOut") last.restartsTimer = true
-      const isPreVote = event._tag === "Received" && event.message._tag === "RequestVote" && event.message.preVote
-      return isPreVote || event._tag === "ElectionTimedOut" ? [] : [event]
+      if (event._tag === "ElectionTimedOut") return [{ ...event, waitsForDisk: true }]
+      return event._tag === "Received" && event.message._tag === "RequestVote" && event.message.preVote ? [] : [event]
     })
   }
 
@@ -151,7 +151,10 @@ export class WriteQueue {
         const batch = this.#open()
         const from = action.entries[0]!.index
         while (batch.entries.length > 0 && batch.entries.at(-1)!.index >= from) batch.entries.pop()
-        for (const entry of action.entries) batch.entries.push(entry)
+        for (const entry of action.entries) {
+          batch.entries.push(entry)
+          batch.bytes += entryBytes(entry)
+        }
         const { index, term } = action.entries.at(-1)!
         batch.persisted = isLeading(state) ? { _tag: "Persisted", term, index } : null
         return
@@ -182,7 +185,8 @@ export class WriteQueue {
       messages: [],
       persisted: null,
       restartsTimer: false,
-      changesHardState: false
+      changesHardState: false,
+      bytes: 0
     }
   }
 }
@@ -199,5 +203,8 @@ const noMarks: Pending["peers"] = new Map()
 
 /** A write that takes this long, and longer than the election timeout, means that the disk is stalled. */
 const hungMillis = 5_000
+
+/** A batch of this size counts as a full disk. The followers could otherwise commit without limit. */
+const backlogBytesMax = 64 * 1024 * 1024
 
 const heldMessagesMax = 1_024

@@ -14,6 +14,7 @@ import * as RaftLog from "./RaftLog.ts"
 import { RaftMessage } from "./RaftMessage.ts"
 import {
   type Candidate,
+  followerOf,
   hardStateOf,
   memberOf,
   membersOf,
@@ -37,8 +38,9 @@ export const leaderSilent = (state: RaftState): Step =>
  * Handles the election timeout by starting a pre-vote, which tests whether this node could win without raising the
  * term.
  */
-export const timedOut = (state: RaftState): Step => {
+export const timedOut = (state: RaftState, waitsForDisk = false): Step => {
   if (state.role._tag === "Leader") return nothing(state)
+  if (waitsForDisk) return arm(state.role._tag === "Follower" ? { ...state, role: followerOf(null) } : state, "timeout")
   return andThen(arm(state, "timeout"), (s) => mayCampaign(s) ? preCampaign(s) : nothing(s))
 }
 

@@ -16,8 +16,11 @@ export type Event = Data.TaggedEnum<{
    * §4.2.3).
    */
   LeaderSilent: { readonly arming: number }
-  /** This node's randomized election timeout has passed (§5.2). Ignored if the timer has been restarted since. */
-  ElectionTimedOut: { readonly arming: number }
+  /**
+   * This node's randomized election timeout has passed (§5.2). Ignored if the timer has been restarted since. A node
+   * that waits for its disk does not campaign.
+   */
+  ElectionTimedOut: { readonly arming: number; readonly waitsForDisk?: boolean }
   HeartbeatDue: { readonly term: Term }
   /** The leader must check that a quorum still responds. Fires once per election timeout (dissertation §6.2). */
   QuorumCheckDue: { readonly term: Term }
@@ -36,7 +39,7 @@ export type Event = Data.TaggedEnum<{
   ReadRequested: { readonly read: number }
   /** The entries up to `index`, appended in `term`, are durable on this node's disk. */
   Persisted: { readonly term: Term; readonly index: LogIndex }
-  /** This node's disk is full, or has not completed a write for a long time. Precedes each `QuorumCheckDue`. */
+  /** This node's disk or write queue is full, or a write has taken a long time. Precedes each `QuorumCheckDue`. */
   DiskStalled: { readonly term: Term; readonly isFull: boolean }
   /** This node has written a durable snapshot of its applied state (§7). */
   SnapshotTaken: { readonly snapshot: Snapshot }

@@ -25,7 +25,7 @@ export const step = (state: RaftState, event: Event): Step => {
     case "Received":
       return receive(state, event.from, event.message)
     case "ElectionTimedOut":
-      return event.arming === state.arming ? Election.timedOut(state) : nothing(state)
+      return event.arming === state.arming ? Election.timedOut(state, event.waitsForDisk) : nothing(state)
     case "LeaderSilent":
       return event.arming === state.arming ? Election.leaderSilent(state) : nothing(state)
     case "HeartbeatDue":

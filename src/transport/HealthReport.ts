@@ -9,6 +9,8 @@ import { NodeId } from "../raft/Membership.ts"
 export const HealthReport = Schema.Struct({
   /** How long a log write takes to become durable. */
   syncMillis: Schema.Natural,
+  /** Present while writes fail for lack of space. `syncMillis` then grows as it does for a hung disk. */
+  isDiskFull: Schema.optionalKey(Schema.Literal(true)),
   /** How late the event loop runs timers. */
   lagMillis: Schema.Natural,
   /** Whether the process uses enough CPU time for its own work to explain the lag. */

@@ -37,6 +37,9 @@ describe("A full disk", () => {
     cluster.disk(full!).trouble("full")
     for (const name of ["a", "b", "c"]) yield* during(cluster.at(leader).locks.acquire(name, wanted))
     yield* TestClock.adjust(3000)
+    yield* TestClock.adjust(3000)
+    const { diagnoses } = yield* cluster.at(leader).node.status
+    assert.deepStrictEqual(diagnoses.map(({ message }) => message), [`${full}: the disk is full`])
     cluster.disk(full!).trouble(null)
     yield* TestClock.adjust(3000)
     const [one, other] = [yield* cluster.at(leader).node.status, yield* cluster.at(full!).node.status]

@@ -4,9 +4,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { NodeConfig } from "../../src/config/NodeConfig.ts"
 import { type HeldMessage, WriteQueue } from "../../src/node/WriteQueue.ts"
-import type { Event } from "../../src/raft/Event.ts"
+import { Event } from "../../src/raft/Event.ts"
 import * as RaftCore from "../../src/raft/RaftCore.ts"
-import { isLeading, type RaftState } from "../../src/raft/RaftState.ts"
+import { followerOf, isLeading, type RaftState } from "../../src/raft/RaftState.ts"
 import {
   appended,
   appendEntries,
@@ -38,7 +38,7 @@ class Harness {
 
   /** Returns the messages that would have waited for the disk, but need not. */
   step(...events: ReadonlyArray<Event>) {
-    const [state, actions] = RaftCore.steps(this.state, this.writes.admit(events))
+    const [state, actions] = RaftCore.steps(this.state, this.writes.filterEvents(events))
     this.state = state
     const ready = this.writes.add(state, actions)
     if (this.writes.canStart) this.writes.start()
@@ -111,6 +111,14 @@ describe("A follower whose write is late", () => {
     assert.isEmpty(node.step(append(2, [])))
   })
 
+  it("a follower with a full disk forgets a silent leader, but does not campaign", () => {
+    const node = follower()
+    node.step(append(1, [1]))
+    node.writes.fullReason = "full"
+    node.step(timedOut(node.state))
+    assert.deepStrictEqual(node.state.role, followerOf(null))
+  })
+
   it("a follower sends no keep-alive in a term that is not durable", () => {
     const node = follower()
     const heartbeat = from("n1", appendEntries({ term: 2, prev: [1, 1] }))
@@ -145,11 +153,13 @@ describe("An election with slow disks", () => {
   it("a candidate ignores timeouts and pre-votes until its vote is durable, and then restarts its timer", () => {
     const node = candidate()
     const events = [timedOut(node.state), from("n3", requestVote({ term: 3, last: [1, 1], preVote: true }))]
-    assert.isEmpty(node.writes.admit(events))
+    assert.lengthOf(node.writes.filterEvents(events), 1)
+    node.step(...events)
+    assert.strictEqual(node.state.role._tag, "Candidate")
     const { messages, restartsTimer } = node.sync()
     assert.deepStrictEqual(messages.map(({ _tag }) => _tag), ["RequestVote", "RequestVote"])
     assert.isTrue(restartsTimer)
-    assert.deepStrictEqual(node.writes.admit(events), events)
+    assert.deepStrictEqual(node.writes.filterEvents(events), events)
   })
 
   it("a candidate wins with a vote that arrives after its timeouts", () => {
@@ -196,6 +206,20 @@ describe("A leader with a stalled disk", () => {
 
   it("a leader resigns if the followers that it cannot reach may complete a faster quorum", () => {
     assert.isFalse(remains(5_000, { n2: 4 }))
+  })
+
+  it("a leader resigns when 64 MiB wait for its disk, even if its followers lag", () => {
+    const leading = leader({ log: [1] })
+    const node = new Harness(play(leading, synced(leading)).state)
+    const large = Event.Proposed({ bytes: new Uint8Array(32 * 1024 * 1024), time: 0 })
+    const check = [...["n2", "n3"].map((id) => from(id, appended({ term: 2, match: 2 }))), quorumChecked(2)]
+    node.step(proposed(1))
+    node.step(large)
+    node.step(...check)
+    assert.isTrue(isLeading(node.state))
+    node.step(large)
+    node.step(...check)
+    assert.isFalse(isLeading(node.state))
   })
 
   it("a leader remains if a follower's disk is stalled too, even one entry later", () => {

@@ -135,6 +135,8 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   yield* Effect.forkScoped(HeapGrowthLimit.watch())
   yield* Effect.forkScoped(OpenFileMonitor.watch())
   yield* Effect.forkScoped(Systemd.watch(process.env))
+  // Without a signal, too, a hung disk must not block the shutdown.
+  yield* Effect.addFinalizer(() => Effect.sync(() => StopSignal.exitWithin(stopMillisMax)))
   return yield* node.join
 })
 

@@ -15,7 +15,7 @@ export const watch = Effect.fnUntraced(function*(
   const arrived = yield* Deferred.make<NodeJS.Signals>()
   let isTimeoutStarted = false
   const startTimeout = () => {
-    if (!isTimeoutStarted) setTimeout(forceExit, stopMillisMax, stopMillisMax).unref()
+    if (!isTimeoutStarted) exitWithin(stopMillisMax)
     isTimeoutStarted = true
   }
   const onSignal = (signal: NodeJS.Signals) => {
@@ -34,6 +34,9 @@ export const watch = Effect.fnUntraced(function*(
   )
   return Deferred.await(arrived)
 })
+
+/** Ends the process after this time, unless it has ended by then. */
+export const exitWithin = (millis: number): void => void setTimeout(forceExit, millis, millis).unref()
 
 const forceExit = (millis: number) => {
   if (process.exitCode === undefined) {

@@ -1,8 +1,8 @@
 /**
- * The conclusions that a node draws from successive surveys: the diagnoses, whether to turn clients away, and whether
+ * The conclusions that a node draws from successive surveys: the diagnoses, whether to report as unready, and whether
  * to delay its candidacy. Each conclusion must persist for several checks before it takes effect.
  */
-import { diagnose, type Diagnosis, shouldDelayCandidacy, shouldTurnClientsAway } from "./Diagnosis.ts"
+import { diagnose, type Diagnosis, shouldDelayCandidacy, shouldReportUnready } from "./Diagnosis.ts"
 import { Hysteresis } from "./Hysteresis.ts"
 import type { Survey } from "./Survey.ts"
 
@@ -34,7 +34,7 @@ export class ClusterHealth {
 
   /** Records one check. `local` are diagnoses that the reports do not cover. */
   check(survey: Survey, local: ReadonlyArray<Diagnosis>): Changes {
-    this.#tooSlow.check(shouldTurnClientsAway(survey))
+    this.#tooSlow.check(shouldReportUnready(survey))
     this.#sick.check(shouldDelayCandidacy(survey))
     const found = new Map([...diagnose(survey), ...local].map((diagnosis) => [keyOf(diagnosis), diagnosis]))
     for (const [key, diagnosis] of found) {

@@ -47,7 +47,7 @@ export const isTooSlow = (survey: Survey, id: NodeId): boolean => {
  * Whether clients should leave this node. That helps only if the other voters can commit in time without this node. If
  * all nodes share slow storage, they all stay ready.
  */
-export const shouldTurnClientsAway = (survey: Survey): boolean => {
+export const shouldReportUnready = (survey: Survey): boolean => {
   const { reports, self, voters } = survey
   if (!isTooSlow(survey, self)) return false
   const serving = voters.filter((id) => (reports.get(id)?.leader ?? null) !== null && !isTooSlow(survey, id))
@@ -65,7 +65,8 @@ const diagnosis = (nodeId: NodeId, cause: Diagnosis["cause"], text: string): Dia
 })
 
 const slowDisk = (survey: Survey, id: NodeId): Diagnosis | null => {
-  const { lagMillis = 0, syncMillis: millis = 0 } = survey.reports.get(id) ?? {}
+  const { isDiskFull, lagMillis = 0, syncMillis: millis = 0 } = survey.reports.get(id) ?? {}
+  if (isDiskFull) return diagnosis(id, "disk", "the disk is full")
   // A process that is often paused also takes long to notice a completed sync.
   if (millis < Math.max(slowLimits(survey).syncMillis, 3 * lagMillis)) return null
   const text = millis < hungMillis

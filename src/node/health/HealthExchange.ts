@@ -12,6 +12,7 @@ import { oldestWithHealth } from "../../transport/ProtocolVersions.ts"
 import type { Environment } from "../Environment.ts"
 import type { Outbox } from "../peers/Outbox.ts"
 import type { Peers } from "../peers/Peers.ts"
+import type { WriteQueue } from "../WriteQueue.ts"
 import { OwnVitals, RoundTrips } from "./Measurements.ts"
 import { nextAutomaticCount } from "./Placement.ts"
 import type { Survey } from "./Survey.ts"
@@ -21,6 +22,7 @@ interface Dependencies {
   readonly outbox: Pick<Outbox, "links">
   readonly peers: Pick<Peers, "get">
   readonly state: () => RaftState
+  readonly writes: Pick<WriteQueue, "fullReason">
 }
 
 /** What this node knows about one process of a peer. */
@@ -118,7 +120,8 @@ export class HealthExchange {
       isUp: peers.get(peer).isConnected,
       roundTripMillis: this.roundTripMillis(peer)
     }))
-    return { ...this.vitals.estimate, leader: leaderOf(state()), links }
+    const disk = this.#deps.writes.fullReason === null ? null : { isDiskFull: true as const }
+    return { ...this.vitals.estimate, ...disk, leader: leaderOf(state()), links }
   }
 
   #send(to: NodeId, report: HealthReport): void {

@@ -17,6 +17,7 @@ import type { Applier } from "../Applier.ts"
 import type { Environment } from "../Environment.ts"
 import type { LockStore } from "../LockStore.ts"
 import { SnapshotRefused } from "../NodeErrors.ts"
+import type { WriteQueue } from "../WriteQueue.ts"
 
 /** A caller requests a snapshot of this node. */
 export interface SnapshotRequested {
@@ -34,6 +35,7 @@ interface Dependencies {
   readonly lockStore: Pick<LockStore["Service"], "snapshot">
   readonly snapshotStore: SnapshotStore["Service"]
   readonly state: () => RaftState
+  readonly writes: Pick<WriteQueue, "isInstalling">
 }
 
 interface Write {
@@ -124,8 +126,9 @@ export class Snapshotter {
   }
 
   #isDue(isSending: boolean): boolean {
-    const { applier, env, snapshotStore, state } = this.#deps
-    if (this.#write !== null || env.now() < this.#retryAtMillis) return false
+    const { applier, env, snapshotStore, state, writes } = this.#deps
+    // During an installation, the store does not have the received snapshot yet.
+    if (this.#write !== null || writes.isInstalling || env.now() < this.#retryAtMillis) return false
     const latest = snapshotStore.latest()
     // A corrupt snapshot was quarantined, and its replacement could not be written.
     if (latest === null && state().snapshot !== null) return true

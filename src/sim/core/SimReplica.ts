@@ -41,7 +41,7 @@ export const makeReplica = (
     random: unsupported,
     metrics: new NodeMetrics(state.log.lastIndex),
     traces: null,
-    fibers: { forkScoped: unsupported, run: unsupported, interrupt: unsupported }
+    fibers: { forkScoped: unsupported, run: unsupported, interrupt: unsupported, interruptAll: Effect.void }
   }
   const options: ReplicaAssembly.ReplicaOptions = {
     env,

@@ -125,8 +125,7 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
   return {
     latest: () => latest,
     /** Renames a complete, synced file to become the latest snapshot, unless there is a newer one. */
-    put: (stored: StoredSnapshot, file: DiskFile, name: string) =>
-      Effect.uninterruptible(mutex.withPermit(put(stored, file, name))),
+    put: (stored: StoredSnapshot, file: DiskFile, name: string) => mutex.withPermit(put(stored, file, name)),
     setAside: (corrupt: StoredSnapshot) => Effect.uninterruptible(mutex.withPermit(setAside(corrupt))),
     read,
     close: Effect.suspend(() => Effect.forEach(all(), ({ file }) => file.close))

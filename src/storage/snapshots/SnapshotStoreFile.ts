@@ -66,7 +66,8 @@ const openFile = Effect.fnUntraced(function*(path: string, flags: number) {
     read: (offset, length) => attempt(path, () => readAll(handle, offset, length)),
     append,
     sync: ofSync(path, attempt(path, () => handle.sync())),
-    close: Effect.ignore(attempt(path, () => handle.close()))
+    // Not awaited, because closing waits for any sync in flight, and a node must stop even if its disk hangs.
+    close: Effect.sync(() => void handle.close().catch(() => {}))
   } satisfies DiskFile
 })
 

@@ -7,7 +7,7 @@ import {
   diagnose,
   expiringCertificate,
   shouldDelayCandidacy,
-  shouldTurnClientsAway
+  shouldReportUnready
 } from "../../../src/node/health/Diagnosis.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { type Case, hungDisk, slowDisk, surveyOf } from "./surveys.ts"
@@ -57,7 +57,7 @@ describe("diagnose", () => {
   })
 })
 
-describe("shouldTurnClientsAway", () => {
+describe("shouldReportUnready", () => {
   it.each<[string, Case, boolean]>([
     ["a hung disk", { nodes: { n1: hungDisk } }, true],
     ["a disk that is slow but in time", { nodes: { n1: { syncMillis: 999 } } }, false],
@@ -70,7 +70,7 @@ describe("shouldTurnClientsAway", () => {
     ["a hung disk and an unknown peer", { nodes: { n1: hungDisk, n2: null } }, false],
     ["a hung disk and a peer without a leader", { nodes: { n1: hungDisk, n2: { leader: null } } }, false],
     ["a single node with a hung disk", { size: 1, nodes: { n1: hungDisk } }, false]
-  ])("with %s", (_, given, expected) => assert.strictEqual(shouldTurnClientsAway(surveyOf(given)), expected))
+  ])("with %s", (_, given, expected) => assert.strictEqual(shouldReportUnready(surveyOf(given)), expected))
 })
 
 describe("shouldDelayCandidacy", () => {

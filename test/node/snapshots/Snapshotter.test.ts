@@ -41,6 +41,18 @@ describe("A snapshot that could not be written", () => {
     }))
 })
 
+describe("A snapshot from the leader", () => {
+  it.effect("a node takes no snapshot of its own while a received snapshot is being stored", () =>
+    Effect.gen(function*() {
+      const snapshot = snapshotAt(10)
+      const state = { ...node(), snapshot }
+      const snapshotStore = { write: () => assert.fail("no snapshot must be written") }
+      const { replica: { snapshotter, writes } } = yield* makeReplica(state, { applied: snapshot, snapshotStore })
+      writes.add(state, [{ _tag: "InstallSnapshot", snapshot, keepsLog: false }])
+      yield* snapshotter.takeIfDue(false)
+    }))
+})
+
 describe("A corrupt snapshot on a read-only disk", () => {
   it.effect("a request for a corrupt snapshot fails with the disk's error if the file cannot be moved aside", () =>
     Effect.gen(function*() {
