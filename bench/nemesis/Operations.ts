@@ -65,10 +65,11 @@ const replace: Operation = {
   run: Effect.fnUntraced(function*(nodes) {
     const [node, asked] = yield* two(nodes)
     const others = nodes.filter((other) => other !== node)
-    const answer = yield* ask(asked, "DELETE", `/cluster/members/${node.nodeId}`)
+    const remove = ask(asked, "DELETE", `/cluster/members/${node.nodeId}`)
+    const answer = yield* remove
     const refused = outcome(answer)
     // After an unknown outcome the node may have been removed, and must then rejoin.
-    if (refused !== null && !(isUnknown(answer) && (yield* isGone(others, node)))) return refused
+    if (refused !== null && !(isUnknown(answer) && (yield* completeRemoval(remove)))) return refused
     if (node.isRunning()) yield* node.kill("SIGTERM")
     yield* Effect.sync(() => rmSync(node.dataDir, { recursive: true, force: true }))
     yield* node.startWith(["--join"])
@@ -81,16 +82,15 @@ const replace: Operation = {
 
 const isUnknown = ({ status }: Reply): boolean => status === 0 || status === 504
 
-const decisionMillisMax = 10_000
+const decisionMillisMax = 120_000
 
-/** Waits long enough for a removal in flight to complete. */
-const isGone = (others: ReadonlyArray<TestNode>, { nodeId }: TestNode): Effect.Effect<boolean> => {
-  const look = Effect.gen(function*() {
-    const leader = yield* leaderOf(others)
-    const status = leader === null ? null : yield* statusOf(leader)
-    return status?.members.every((member) => member.nodeId !== nodeId) === true ? true : null
-  })
-  return Effect.isSuccess(until("the node is no longer a member", look, decisionMillisMax))
+/**
+ * Retries a removal until the node is no longer a member. The first attempt may take effect much later, and a node that
+ * is removed without rejoining would be missing for the rest of the run.
+ */
+const completeRemoval = (remove: Effect.Effect<Reply>): Effect.Effect<boolean> => {
+  const isRemoved = Effect.map(remove, ({ status }) => status === 200 || status === 404 ? true : null)
+  return Effect.isSuccess(until("the node is no longer a member", isRemoved, decisionMillisMax))
 }
 
 const isVoter = Effect.fnUntraced(function*(others: ReadonlyArray<TestNode>, { nodeId }: TestNode) {
