@@ -4,6 +4,7 @@
  */
 import { Console, Effect, Fiber, Random } from "effect"
 import * as Adapter from "../../test/conformance/Adapter.ts"
+import * as SlowDisk from "../../test/e2e/harness/SlowDisk.ts"
 import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { until } from "../../test/e2e/harness/Until.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
@@ -21,6 +22,7 @@ import { faults } from "../nemesis/Faults.ts"
 import * as Nemesis from "../nemesis/Nemesis.ts"
 import { operations } from "../nemesis/Operations.ts"
 import { partitions } from "../nemesis/Partitions.ts"
+import { delayedCalls, slowDisks } from "../nemesis/SlowDisks.ts"
 import { type Endpoints, type ExternalClient, externalWorker } from "./ExternalWorkers.ts"
 import * as Gauges from "./Gauges.ts"
 import type { Chaos } from "./Report.ts"
@@ -85,23 +87,31 @@ const externalWorkers = Effect.fnUntraced(function*(
   return work
 })
 
-/** Starts the nodes, each in its own network namespace if the machine allows it. */
+/** Starts the nodes, each in its own network namespace and on its own faulty disk if the machine allows it. */
 const cluster = Effect.fnUntraced(function*(count: number) {
   const obstacle = Namespaces.obstacle()
   const cables = obstacle === null ? yield* Namespaces.make(count) : []
   const { etcd, redis, sites } = yield* BenchCluster.withCompatPorts(
     obstacle === null ? cables.map(({ site }) => site) : Array.from({ length: count }, () => BenchCluster.loopback)
   )
-  const nodes = yield* BenchCluster.make(sites)
+  const diskObstacle = SlowDisk.obstacle()
+  const disks = diskObstacle === null ? yield* Effect.replicateEffect(SlowDisk.make(), count) : []
+  const nodes = yield* BenchCluster.make(
+    sites.map((site, at) => ({ ...site, within: [...site.within, ...disks[at]?.within ?? []] }))
+  )
+  const hardwareFaults = [
+    ...obstacle === null ? partitions(cables) : [],
+    ...diskObstacle === null ? slowDisks(disks) : []
+  ]
   yield* BenchCluster.caughtUp(nodes)
-  return { cables, addresses: { etcd, redis }, nodes, obstacle }
+  return { addresses: { etcd, redis }, disks, hardwareFaults, nodes, obstacles: { obstacle, diskObstacle } }
 })
 
 const startAll = (workers: ReadonlyArray<Effect.Effect<unknown>>) =>
   Effect.forkScoped(Effect.all(workers, { concurrency: "unbounded", discard: true }))
 
 export const cause = Effect.fnUntraced(function*({ external = [], gauges, minutes, nodes: count, seed }: Options) {
-  const { cables, addresses, nodes, obstacle } = yield* cluster(count)
+  const { addresses, disks, hardwareFaults, nodes, obstacles } = yield* cluster(count)
   const calls = yield* Effect.forEach(
     nodes,
     ({ host = "127.0.0.1", httpPort }) => KeepAlive.make(host, httpPort, responseMillisMax)
@@ -110,18 +120,18 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
   const externalContext: ChaosContext = { ...context }
   const externalWork = yield* externalWorkers(externalContext, external, nodes, addresses)
   const processes = Nemesis.make(faults, operations)
-  const network = Nemesis.make(partitions(cables), [])
+  const hardware = Nemesis.make(hardwareFaults, [])
   const overAt = nowMillis() + minutes * 60_000
   const times = { calmAt: gauges ? overAt - calmShare * minutes * 60_000 : overAt, overAt }
   const samples: Array<Gauges.Sample> = []
   if (gauges) yield* Effect.forkScoped(Gauges.watch(nodes, samples))
   const working = [yield* startAll(builtInWorkers(context, nodes, addresses)), yield* startAll(externalWork)] as const
-  // Process faults and network faults each depend only on the seed, not on the clients.
+  // Process faults and hardware faults each depend only on the seed, not on the clients.
   const trouble = Effect.all([
     Random.withSeed(Nemesis.cause(processes, nodes, times), `${seed} processes`),
-    cables.length === 0
+    hardwareFaults.length === 0
       ? Effect.void
-      : Random.withSeed(Nemesis.cause(network, nodes, times), `${seed} network`)
+      : Random.withSeed(Nemesis.cause(hardware, nodes, times), `${seed} hardware`)
   ], { concurrency: "unbounded", discard: true })
   const work = Effect.gen(function*() {
     yield* Effect.raceFirst(trouble, Effect.andThen(Fiber.joinAll(working), Effect.never))
@@ -149,9 +159,10 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
     seed,
     minutes,
     nodes: count,
-    obstacle,
+    ...obstacles,
+    delayedCalls: yield* delayedCalls(disks),
     recorder: context.recorder,
-    actions: new Map([...processes.actions, ...(obstacle === null ? network.actions : [])]),
+    actions: new Map([...processes.actions, ...hardware.actions]),
     lastRoundMillis,
     verdict,
     watched,

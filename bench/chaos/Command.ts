@@ -1,7 +1,7 @@
 /**
  * `npm run chaos -- --minutes 10`: runs many clients against a cluster of real processes that are killed, frozen,
- * replaced and, as root on Linux, partitioned. The history of the clients must be linearizable. The command kills only
- * processes that it started, and fails if there is any finding.
+ * replaced and, on Linux, given slow disks and partitioned. The history of the clients must be linearizable. The
+ * command kills only processes that it started, and fails if there is any finding.
  */
 import { Console, Effect, Option } from "effect"
 import { Command, Flag } from "effect/cli"

@@ -6,6 +6,7 @@ import type { Recorder } from "../load/Recorder.ts"
 import { requests } from "../load/Summary.ts"
 import type { Finding } from "../load/Verdict.ts"
 import { type ActionCount, formatActions } from "../nemesis/Nemesis.ts"
+import type { DelayedCalls } from "../nemesis/SlowDisks.ts"
 import { gauges, type Watched } from "./Rising.ts"
 
 export interface Chaos {
@@ -14,6 +15,9 @@ export interface Chaos {
   readonly nodes: number
   /** Why the network could not be partitioned, or null if it was. */
   readonly obstacle: string | null
+  /** Why the disks could not be slowed, or null if they were. */
+  readonly diskObstacle: string | null
+  readonly delayedCalls: DelayedCalls
   readonly recorder: Recorder
   readonly actions: ReadonlyMap<string, ActionCount>
   /** How long it took to acquire every lock once more after the faults were healed. */
@@ -30,6 +34,7 @@ export const format = (run: Chaos): string =>
     `${run.minutes} minutes, ${run.nodes} nodes${run.obstacle === null ? " in separate network namespaces" : ""}, ` +
     `seed ${run.seed}`,
     ...(run.obstacle === null ? [] : [`NO PARTITIONS WERE INJECTED: ${run.obstacle}`]),
+    run.diskObstacle === null ? formatDelayed(run.delayedCalls) : `NO DISK FAULTS WERE INJECTED: ${run.diskObstacle}`,
     "",
     ...requests(run.recorder),
     "",
@@ -41,6 +46,9 @@ export const format = (run: Chaos): string =>
     ...run.findings.slice(0, findingsShownMax).map(({ message, rule }) => `FOUND ${rule}: ${message}`),
     run.findings.length === 0 ? "Clean: nothing was found" : `BROKEN: ${run.findings.length} findings`
   ].join("\n")
+
+const formatDelayed = ({ read, sync, write }: DelayedCalls): string =>
+  `Disk faults delayed ${sync} syncs, ${write} writes and ${read} reads`
 
 const checks = ({ findings, lastRoundMillis, recorder, verdict }: Chaos): ReadonlyArray<string> => {
   const found = (...rules: ReadonlyArray<string>) => findings.filter(({ rule }) => rules.includes(rule)).length

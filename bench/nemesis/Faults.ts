@@ -23,7 +23,7 @@ const anyNode = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
 })
 
 /** Targets the leader at least half of the time, because that is the most disruptive. */
-const victim = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
+export const victim = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   const leader = yield* leaderOf(nodes)
   return leader !== null && (yield* Random.nextBoolean) ? leader : yield* anyNode(nodes)
 })

@@ -26,6 +26,8 @@ const run = (rest: Partial<Chaos>): Chaos => ({
   minutes: 10,
   nodes: 3,
   obstacle: null,
+  diskObstacle: null,
+  delayedCalls: { sync: 0, write: 0, read: 0 },
   recorder: new Recorder(),
   actions: new Map(),
   lastRoundMillis: 0,
@@ -47,6 +49,11 @@ describe("the chaos report", () => {
       "NOT EXERCISED: transfer (503 No leader)",
       "NOT EXERCISED: snapshot (never selected: the run was too short)"
     ])
+  })
+
+  it("the chaos report says if disk faults were unavailable, and why", () => {
+    assert.include(format(run({ diskObstacle: "no compiler" })), "\nNO DISK FAULTS WERE INJECTED: no compiler\n")
+    assert.notInclude(format(run({})), "NO DISK FAULTS")
   })
 
   it("the chaos report ends with the verdict", () => {
