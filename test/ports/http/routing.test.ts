@@ -200,7 +200,7 @@ layer(server, live)("The server", (it) => {
         assert.include(json(response), { type: "/problems/invalid-request", field: "request" })
         assert.strictEqual(response.headers["holdfast-api"], "4")
       }
-      const endless = yield* exchange(port, Buffer.from(`GET /${"x".repeat(20_000)} HTTP/1.1\r\n`))
+      const endless = yield* exchange(port, Buffer.from(`GET /${"x".repeat(40_000)} HTTP/1.1\r\n`))
       assert.strictEqual(parse(endless).status, 431)
     }))
 
