@@ -2,7 +2,7 @@
  * A worker that runs on many hosts, of which only the leader does the work. If the leader crashes or is partitioned,
  * another is elected, and any late writes from the old leader can be recognized by their lower token.
  */
-import { createClient } from "holdfast/promise"
+import { createClient, type Held } from "holdfast/promise"
 import { setInterval } from "node:timers/promises"
 
 const name = process.argv[2] ?? "worker"
@@ -13,13 +13,10 @@ const client = await createClient({ nodes, label: name, ttl: "2 seconds" })
 const stop = new AbortController()
 process.once("SIGTERM", () => stop.abort())
 
-/** Stopping also cancels the campaign of a standby. The stuck-lock alert ignores the prefix `elections/`. */
-const election = client.elect("elections/reports", { signal: stop.signal })
-
 /**
  * The signal aborts when this worker is no longer the leader or is told to stop. All work started here must then end.
  */
-const leading = election.lead(async ({ signal, token }) => {
+const work = async ({ signal, token }: Held): Promise<void> => {
   console.log(`${name} is the leader, with token ${token}`)
   for await (const _ of setInterval(100)) {
     if (signal.aborted) break
@@ -27,7 +24,14 @@ const leading = election.lead(async ({ signal, token }) => {
   }
   // Returning resigns: another worker is elected immediately, without waiting for the TTL.
   console.log(stop.signal.aborted ? `${name} resigns` : `${name} is no longer the leader`)
-})
+}
+
+/** Standbys wait under `elections/`, which the stuck-lock alert ignores. Stopping also cancels their campaign. */
+const election = client.elect("elections/reports", { signal: stop.signal })
+
+// The leader also holds `reports`, which excludes the workers of release 0.2.0. A new program needs only
+// `election.lead(work)`.
+const leading = election.lead(({ signal }) => client.elect("reports", { signal }).lead(work))
 
 await leading.catch((error: unknown) => {
   if (!stop.signal.aborted) throw error
