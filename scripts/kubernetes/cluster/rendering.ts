@@ -98,5 +98,8 @@ export const checkRendering = async (): Promise<void> => {
     Promise.all(
       invalidValues.map(([values, cause]) => assert.rejects(helm("template", { ...basicValues, ...values }), cause))
     ))
+  await step("dashboardUrl may be null, as in 0.2.0", async () => {
+    assert.doesNotMatch(await helm("template", { ...basicValues, dashboardUrl: null }), /HOLDFAST_OWN_ORIGINS/)
+  })
   await step("with an existing Secret and other values, the output is valid and reproducible", checkOtherValues)
 }

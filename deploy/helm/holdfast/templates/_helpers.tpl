@@ -51,7 +51,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "holdfast.settings" -}}
 {{- $settings := deepCopy .Values.settings -}}
 {{- $lists := dict -}}
-{{- $origins := list (trimSuffix "/" .Values.dashboardUrl) -}}
+{{- $origins := list (.Values.dashboardUrl | default "" | trimSuffix "/") -}}
 {{- with .Values.ingress }}{{ if .enabled -}}
 {{- /* Alerts link to the first origin. */ -}}
 {{- $origins = prepend $origins (print "https://" .host) -}}
