@@ -24,9 +24,10 @@ members=
 look() { members=$(holdfast members list --json --nodes "$nodes" 2>/dev/null); }
 has_leader() { echo "$members" | grep -q '"leaderId": *"'; }
 is_member() { echo "$members" | grep -q "\"nodeId\": *\"$HOSTNAME\""; }
-# A node restored from a backup has entries, but no leader until the other pods join it.
+# A node restored from a backup has entries, but no leader until the other pods join it. Additional pods count too: if
+# pods 0 to 2 have lost their volumes, a new cluster would make those pods delete the last copies of the log.
 has_cluster() {
-  has_leader || holdfast status --json --nodes "$others" 2>/dev/null | grep -q '"lastLogIndex": *[1-9]'
+  has_leader || holdfast status --json --nodes "$others,$nodes" 2>/dev/null | grep -q '"lastLogIndex": *[1-9]'
 }
 
 # Removes the additional members whose pods are gone. A pod cannot leave without a quorum, as when all pods stop at

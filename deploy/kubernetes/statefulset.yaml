@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: e3a2fb29319b8fbc679aed9a1ed79fac5500bfa8c68521e3d283c7491f251787
+        checksum/script: 66d95436768c8b971abec94642f75f5a702a9dbdff8f3be703846054f3532eec
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten.
       terminationGracePeriodSeconds: 40

@@ -21,18 +21,34 @@ const manifests = files.flatMap((file) =>
   parseAllDocuments(read(file)).map((document) => ({ file, manifest: document.toJS() as Manifest }))
 )
 
+interface Answers {
+  readonly members?: string
+  readonly status?: string
+  /** The status of the additional pods, which only the name of the Service reaches. */
+  readonly additionalStatus?: string
+  readonly pods?: ReadonlyArray<number>
+}
+
 /** Runs a pod's script. The stub `holdfast` returns these responses, or otherwise echoes its arguments. */
 const run = (
   name: string,
   what: string,
-  answers: { readonly members?: string; readonly status?: string; readonly pods?: ReadonlyArray<number> } = {},
+  answers: Answers = {},
   disk: ReadonlyArray<string> = []
 ) => {
   const place = mkdtempSync(join(tmpdir(), "holdfast-pod-"))
   const program = (called: string, script: string) =>
     writeFileSync(join(place, called), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
-  const { members = "", pods = [], status = "" } = answers
-  program("holdfast", `case "$1 $2" in *list) echo '${members}';; status*) echo '${status}';; *) echo "$@";; esac`)
+  const { additionalStatus = "", members = "", pods = [], status = "" } = answers
+  program(
+    "holdfast",
+    `case "$*" in
+      "members list"*) echo '${members}';;
+      status*[,\\ ]holdfast.locks.svc:*) echo '${status} ${additionalStatus}';;
+      status*) echo '${status}';;
+      *) echo "$@";;
+    esac`
+  )
   const records = pods.map((number) => `holdfast-${number}.holdfast.locks.svc`)
   program("getent", `printf '%s\\n' ${records.join(" ")} | grep -F "$2"`)
   // The stubs return immediately and print how long they would take. A second sleep fails, which ends a loop.
@@ -100,6 +116,11 @@ describe("deploy/kubernetes", () => {
     const { said } = run("holdfast-1", "start", { members, status })
     assert.match(said, /^start --node-id holdfast-1 --peers holdfast-0@holdfast-0.holdfast.locks.svc:9081,/)
     assert.strictEqual(said.includes("--join"), joins)
+  })
+
+  it("a pod with an empty volume does not bootstrap a cluster while an additional pod has log entries", () => {
+    const answers = { status: "\"lastLogIndex\": 0", additionalStatus: "\"lastLogIndex\": 42" }
+    assert.match(run("holdfast-1", "start", answers).said, / --join$/)
   })
 
   it.each([
