@@ -25,8 +25,15 @@ export const keyFromEnv = (
 ): CredentialsLookup | null => {
   const { HOLDFAST_KEY: key = "", HOLDFAST_KEY_FILE: file = "" } = variables
   if (key !== "") return parseKey(key, "HOLDFAST_KEY", ca)
-  return file === "" ? null : Effect.flatMap(readKeyText(file), (text) => parseKey(text, file, ca))
+  return file === "" ? null : keyFromFile(file, ca)
 }
+
+const keyFromFile = Effect.fnUntraced(function*(path: string, ca: string | undefined) {
+  const text = yield* readKeyText(path)
+  const all = yield* parseKey(text, path, ca)
+  if (!isIdentityToken(text.trim()) || (yield* isSpecialFile(path))) return all
+  return all.map((credentials): Credentials => ({ ...credentials, isFromFile: true }))
+})
 
 const parseKey = (text: string, source: string, ca: string | undefined): CredentialsLookup =>
   Effect.fromResult(Result.mapError(credentialsFromKey(text), (why) => credentialsError(source, why))).pipe(

@@ -24,6 +24,8 @@ export interface Credentials {
   readonly ca?: string
   /** A hint that is appended to the error message if the node's certificate cannot be verified. */
   readonly hint?: string
+  /** Set for an identity token from a regular file, which is cheap to read again. */
+  readonly isFromFile?: true
 }
 
 /** An access key or identity token, or a function that returns one for each connection. */
@@ -89,7 +91,7 @@ export const authenticated = (
         const key = used[0]?.key ?? ""
         if (!isIdentityToken(key)) return { ...link, hasOtherKey: hasChanged(lookup, used) }
         const hasOtherKey = Effect.flatMap(hasChanged(lookup, used), (has) => has ? mayRetry : Effect.succeed(false))
-        return { ...link, hasOtherKey, tokenReplaced: awaitNewToken(lookup, key) }
+        return { ...link, hasOtherKey, tokenReplaced: awaitNewToken(lookup, key, used[0]?.isFromFile === true) }
       }),
     watch: (prefix) => Stream.provideService(inner.watch(prefix), CurrentCredentials, lookup)
   }
@@ -118,22 +120,26 @@ const hasChanged = (
 
 const tokenCheckMillisMin = 1_000
 const tokenCheckMillisMax = 3_600_000
+const tokenFileCheckMillisMax = 5_000
 
 /**
  * Succeeds when the lookup returns a replacement for this identity token. It checks whenever half of the remaining
- * lifetime has passed, so a function that requests a new token on every call is called rarely.
+ * lifetime has passed, so a function that requests a new token on every call is called rarely. A file is checked more
+ * often, because the issuer may withdraw the token's signing key before the token expires.
  */
 const awaitNewToken = Effect.fnUntraced(function*(
   lookup: Effect.Effect<ReadonlyArray<Credentials>, CredentialsError>,
-  used: string
+  used: string,
+  isFromFile: boolean
 ): Effect.fn.Return<void> {
+  const checkMillisMax = isFromFile ? tokenFileCheckMillisMax : tokenCheckMillisMax
   const expiresAt = claimedExpiryOf(used)
   if (expiresAt === null) return yield* Effect.never
   while (true) {
     const remainingMillis = expiresAt - (yield* Clock.currentTimeMillis)
     // The node now rejects the token, and the client handles that as it does for an access key.
     if (remainingMillis <= 0) return yield* Effect.never
-    yield* Effect.sleep(Math.min(Math.max(tokenCheckMillisMin, remainingMillis / 2), tokenCheckMillisMax))
+    yield* Effect.sleep(Math.min(Math.max(tokenCheckMillisMin, remainingMillis / 2), checkMillisMax))
     const [current] = yield* Effect.orElseSucceed(lookup, () => [])
     if (current !== undefined && current.key !== used) return
   }
