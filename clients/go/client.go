@@ -59,7 +59,11 @@ func New(config Config) (*Client, error) {
 // Locks are not reentrant. If ctx comes from the [Work] of another lock, and the wait would never end because of that
 // lock, Acquire fails with [ErrDeadlock].
 func (c *Client) Acquire(ctx context.Context, name string, options ...Option) (*Lock, error) {
-	return c.acquire(ctx, c.newClaim(name, options))
+	lock, err := c.acquire(ctx, c.newClaim(name, options))
+	if err == nil {
+		lock.Beat()
+	}
+	return lock, err
 }
 
 func (c *Client) newClaim(name string, options []Option) *claim {

@@ -152,16 +152,15 @@ func (s *session) endRenewal(err error) {
 
 func (s *session) renewEarly() { s.update(func() { s.dueAt = s.now() }) }
 
-// beat restarts the progress timeout.
+// beat starts or restarts the progress timeout.
 func (s *session) beat() {
 	if s.claim.progress > 0 {
 		s.update(func() { s.stallsAt = s.now() + s.claim.progress })
 	}
 }
 
-// granted starts the progress timeout and the maximum hold.
+// granted starts the maximum hold.
 func (s *session) granted(grant *response) {
-	s.beat()
 	s.update(func() {
 		s.token = grant.Token
 		if grant.HoldEndsInMs != nil {

@@ -86,6 +86,10 @@ func (c *Client) acquireAll(ctx context.Context, names []string, options []Optio
 		held.release((*Lock).ReleaseNow)
 		return nil, err
 	}
+	// The progress timeouts start only now, because the caller cannot report progress while it waits for a lock.
+	for _, lock := range held {
+		lock.Beat()
+	}
 	return held, nil
 }
 

@@ -58,6 +58,28 @@ func TestDoAllEndsItsWaitWhenAnEarlierLockIsLost(t *testing.T) {
 	h.eventually("the queue is empty", func() bool { return h.waiters("b") == 0 })
 }
 
+func TestDoAllStartsTheProgressTimeoutWhenAllLocksAreAcquired(t *testing.T) {
+	h := newHarness(t)
+	blocker := h.acquire("b", WithTTL(time.Hour))
+	done := make(chan error)
+	go func() {
+		done <- h.DoAll(background, []string{"a", "b"}, func(_ context.Context, locks []*Lock) error {
+			for _, lock := range locks {
+				lock.session.mu.Lock()
+				if got := lock.session.stallsAt; got != 3*time.Minute {
+					t.Errorf("renewals of %q stop at %v, want one minute after the last grant", lock.Name(), got)
+				}
+				lock.session.mu.Unlock()
+			}
+			return nil
+		}, WithTTL(time.Hour), WithProgress(time.Minute))
+	}()
+	h.eventually("the waiter is queued", func() bool { return h.waiters("b") == 1 })
+	h.setClock(2 * time.Minute)
+	wantError(t, blocker.Release(background), nil)
+	wantError(t, receive(t, done), nil)
+}
+
 func TestDoAllCancelsItsWorkWhenAnyLockIsLost(t *testing.T) {
 	h := newHarness(t)
 	wantLoss(t, h.DoAll(background, []string{"a", "b"}, func(ctx context.Context, _ []*Lock) error {

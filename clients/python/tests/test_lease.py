@@ -216,6 +216,15 @@ async def test_lock_without_progress_is_renewed_again_after_a_beat_and_otherwise
 
 
 @simulated
+async def test_progress_timeout_of_several_locks_starts_when_all_are_acquired(sim: Simulation) -> None:
+    asyncio.get_running_loop().call_later(100, (await sim.acquire("y")).end)
+    sessions = await sim.engine.acquire(Claim.parse(["x", "y"], 30, {"progress": 5}), Caller())
+    assert not any(session.is_stalled for session in sessions)
+    await asyncio.sleep(5 + 27)
+    assert [session.loss for session in sessions] == [LossReason.NO_PROGRESS] * 2
+
+
+@simulated
 async def test_max_hold_counts_from_the_grant_after_a_long_wait(sim: Simulation) -> None:
     asyncio.get_running_loop().call_later(25, (await sim.acquire()).end)
     session = await sim.acquire(max_hold=20)

@@ -56,7 +56,7 @@ class Acquisition:
                 session.end()
             raise
         for session in self._held:
-            session.worker = self._caller.worker
+            session.start_work(self._caller.worker, self._claim.progress)
         return self._held
 
     async def _acquire(self, name: str) -> Session:
@@ -83,7 +83,7 @@ class Acquisition:
         try:
             with suppress(SessionExpired):
                 if grant := await unless([session.stopped, *earlier], self._wait_for_grant(session, deadline)):
-                    session.granted(grant, claim.at_least, claim.progress, claim.max_hold)
+                    session.granted(grant, claim.at_least, claim.max_hold)
                     self._renewer.scan_by(session.deadline)
                     if not any(held.loss for held in (session, *self._held)):
                         return session

@@ -96,13 +96,16 @@ class Session:
         self.lose(reason)
         self.stopped.set(self._loss[None])
 
-    def granted(self, reply: Reply, at_least: float, progress: float, max_hold: float) -> None:
+    def granted(self, reply: Reply, at_least: float, max_hold: float) -> None:
         self.token = int(reply.body["token"])
         self.keep_until = self._clock() + at_least
-        self._beat_at, self._progress = self._clock(), progress
         if max_hold != math.inf:
             lost_at = reply.sent_at + reply.body["holdEndsInMs"] / 1000 - max_hold * (1 - _LOST_AFTER)
             self._limit = min(self._limit, (lost_at, LossReason.MAX_HOLD))
+
+    def start_work(self, worker: object, progress: float) -> None:
+        """Starts the progress timeout. The caller cannot report progress while it waits for another lock."""
+        self.worker, self._beat_at, self._progress = worker, self._clock(), progress
 
     def renewed(self, sent_at: float, result: Json) -> None:
         # The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
