@@ -241,3 +241,16 @@ async def test_watch_resumes_at_another_node_without_losing_an_event(sim: Simula
     events = [await watch.next() for _ in range(4)]
     changes = [(event.type, event.name) for event in events if event.type != "at"][:3]
     assert changes == [("granted", "x"), ("released", "x"), ("granted", "x2")]
+
+
+@simulated
+async def test_idle_watch_leaves_a_node_that_is_not_ready(sim: Simulation) -> None:
+    watch = sim.engine.watch("x")
+    for _ in range(3):
+        await watch.next()
+    await asyncio.sleep(1)
+    assert {sent.node for sent in sim.sent} == {"a"}
+    sim.responses = {"a": Response(503, {"type": "/problems/no-leader"})}
+    for _ in range(2):
+        await watch.next()
+    assert [sent.node for sent in sim.requests("/events")] == ["a", "b"]

@@ -51,6 +51,8 @@ class MemoryServer:
     async def send(self, node: Node, request: Request) -> Response:
         body = request.body
         match request.path:
+            case "/readyz":
+                return _success(200, ready=True)
             case "/v1/lock":
                 return _success(200, holders=self.holders(body["name"]))
             case "/v1/locks/check":

@@ -6,14 +6,16 @@ import random
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 
+from ._errors import HoldfastError
 from ._failover import REQUEST_TIMEOUT, Nodes
-from ._runtime import now, unless
+from ._runtime import now, spawn, unless
 from ._transport import EventStream, NoResponse, Request
 from ._types import Holder, LockEvent
 
 _MAX_SILENCE = 20.0
 """A node sends an event at least every 15 seconds."""
 _MAX_RECONNECT_DELAY = 0.25
+_READINESS_TIMEOUT = 2.0
 
 
 class Watch:
@@ -28,7 +30,7 @@ class Watch:
 
     async def next(self) -> LockEvent:
         while True:
-            if self._events is None:
+            if is_first := self._events is None:
                 request = Request("/v1/events", self._query, method="GET", expect=None)
                 self._events = (await self._nodes.call(request, deadline=self._start_by)).response.events
                 self._moved = self._nodes.moved
@@ -38,6 +40,8 @@ class Watch:
                 event = await unless([self._moved], self._events.read(), now() + _MAX_SILENCE)
             if event is not None and event.type != "cut-off":
                 self._query["lastEventId"], self._start_by = event.id, math.inf
+                if event.type == "at" and not is_first:
+                    spawn(self._leave_if_not_ready())
                 return event
             self.close()
             await asyncio.sleep(random.uniform(0, _MAX_RECONNECT_DELAY))
@@ -46,6 +50,12 @@ class Watch:
         if self._events is not None:
             self._events.close()
             self._events = None
+
+    async def _leave_if_not_ready(self) -> None:
+        """A partitioned node keeps its streams open, but has no new events. Its 503 makes the client fail over."""
+        with suppress(HoldfastError):
+            request = Request("/readyz", {}, method="GET", expect="ready")
+            await self._nodes.call(request, deadline=now() + _READINESS_TIMEOUT)
 
 
 class Observation:
