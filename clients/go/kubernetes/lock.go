@@ -88,7 +88,8 @@ func New(client *holdfast.Client, config Config) (*Lock, error) {
 func (c Config) leadsFor() time.Duration { return c.RetryPeriod + c.RenewDeadline }
 
 // Context returns a copy of parent that is canceled when the term ends, with the reason as its cause. Run the manager
-// or elector under it: client-go by itself continues until RenewDeadline after a loss.
+// or elector under it: client-go by itself continues until RenewDeadline after a loss. Also return it from a manager's
+// BaseContext, because the manager otherwise stops its other runnables before it cancels the leader's work.
 func (l *Lock) Context(parent context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(parent)
 	stop := context.AfterFunc(l.term, func() { cancel(context.Cause(l.term)) })

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
 	"os"
 
@@ -25,6 +26,8 @@ func main() {
 		LeaderElectionResourceLockInterface: lock,
 		LeaderElectionReleaseOnCancel:       true,
 		Metrics:                             server.Options{BindAddress: "0"},
+		// A loss cancels all runnables at once, and not in the order of a graceful shutdown.
+		BaseContext: func() context.Context { return lock.Context(context.Background()) },
 	})
 	check(err)
 	check(mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
@@ -34,8 +37,8 @@ func main() {
 		}
 		return sendInvoices(ctx, token)
 	})))
-	check(mgr.Start(lock.Context(signals.SetupSignalHandler()))) // A loss stops the manager.
-	check(lock.Err())
+	err = mgr.Start(lock.Context(signals.SetupSignalHandler())) // A loss stops the manager.
+	check(errors.Join(lock.Err(), err))
 }
 
 func check(err error) {
