@@ -37,6 +37,16 @@ async def test_slow_response_is_used_although_other_nodes_are_being_tried(sim: S
 
 
 @simulated
+async def test_response_arrives_although_it_is_slower_than_all_attempts_in_flight(sim: Simulation) -> None:
+    async def reject(*_: object) -> Response:
+        return Response(400, {"type": "/problems/invalid-request"})
+
+    sim.latency, sim.server.send = 2.5, reject
+    with pytest.raises(InvalidRequest):
+        await asyncio.wait_for(sim.acquire(ttl=0.015), 3)
+
+
+@simulated
 async def test_outage_raises_unavailable_with_node_errors(sim: Simulation, warnings: list[str]) -> None:
     sim.down, sim.frozen = {"a", "b"}, {"c"}
     with pytest.raises(Unavailable, match=r"a \(connection refused\), b \(connection refused\), c \(no response\)"):

@@ -194,7 +194,8 @@ class _Call:
         except Exception as error:
             return self._result.set_exception(error)
         if len(self._in_flight) == _MAX_ATTEMPTS_IN_FLIGHT:
-            self._in_flight.pop(next(iter(self._in_flight))).cancel()
+            # The oldest attempt stays open. Otherwise, no attempt would last long enough if all nodes were slow.
+            self._in_flight.pop(list(self._in_flight)[1]).cancel()
         self._first, self._latest = self._first or attempt, attempt
         self._ready_at[node] = now() + attempt.request.blocks + min(_SILENCE, self._max_delay)
         self._in_flight[attempt] = spawn(self._attempt(attempt))
