@@ -1,6 +1,6 @@
 /**
  * `holdfast/fencing` lets protected resources reject a client that has lost its lock.
- * [docs/fencing.md](../docs/fencing.md) explains when you need it, with an example of each function.
+ * [docs/develop/fencing.md](../docs/develop/fencing.md) explains when you need it, with an example of each function.
  */
 export { requireLockTokenEffect } from "./fencing/EffectHttpMiddleware.ts"
 export type { CheckEffect, LockTokenOptions } from "./fencing/HttpRequestAdmission.ts"

@@ -1,6 +1,6 @@
 /**
  * Checks that everything the documents refer to exists: linked files and headings, and each function and test that
- * `docs/raft.md` names for a rule of the paper. Only a reader can check that a reference is the right one.
+ * `docs/internals/raft.md` names for a rule of the paper. Only a reader can check that a reference is the right one.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { existsSync, globSync, readdirSync, readFileSync } from "node:fs"
@@ -64,10 +64,10 @@ const partsOf = (cell: string) => {
   })
 }
 
-const rules = rowsOf(read("docs/raft.md"))
+const rules = rowsOf(read("docs/internals/raft.md"))
 
-describe("docs/raft.md", () => {
-  it("docs/raft.md names an existing function and test for each rule", () => {
+describe("docs/internals/raft.md", () => {
+  it("docs/internals/raft.md names an existing function and test for each rule", () => {
     assert.isAbove(rules.length, 50)
     for (const [rule = "", functions = "", tests = ""] of rules) {
       const missing = [...missingFunctions(functions), ...missingTests(tests)]
@@ -77,7 +77,7 @@ describe("docs/raft.md", () => {
     }
   })
 
-  it("the check of docs/raft.md detects missing functions, files and test titles", () => {
+  it("the check of docs/internals/raft.md detects missing functions, files and test titles", () => {
     assert.deepStrictEqual(missingFunctions("`Election.campaign`, `Election.nobody`, `Nowhere`"), [
       "Election.nobody",
       "Nowhere"
@@ -93,14 +93,15 @@ describe("docs/raft.md", () => {
   })
 })
 
-describe("docs/http-client.md", () => {
-  it.each(globSync("examples/other-languages/*", { cwd: root }))("docs/http-client.md links to %s", (example) => {
-    assert.include(read("docs/http-client.md"), `](../${example})`)
+describe("docs/develop/http-client.md", () => {
+  it.each(globSync("examples/other-languages/*", { cwd: root }))("links to %s", (example) => {
+    assert.include(read("docs/develop/http-client.md"), `](../../${example})`)
   })
 })
 
 describe("Every document", () => {
-  const documents = ["README.md", "CONTRIBUTING.md", "CHANGELOG.md", ...globSync("docs/**/*.md", { cwd: root })]
+  const patterns = ["*.md", "docs/**/*.md", "{clients,deploy,examples,src}/**/README.md"]
+  const documents = globSync(patterns, { cwd: root }).filter((document) => !document.includes("/."))
 
   it.each(documents)("%s links only to files that exist", (document) => {
     const links = [...read(document).matchAll(/\]\(([^)#\s]+)(?:#[^)]*)?\)/g)].map(([, link]) => link ?? "")
@@ -108,7 +109,7 @@ describe("Every document", () => {
     assert.deepStrictEqual(missing, [])
   })
 
-  it.each([...documents, "examples/README.md"])("%s links only to headings that exist", (document) => {
+  it.each(documents)("%s links only to headings that exist", (document) => {
     const links = [...read(document).matchAll(/\]\(([^)#\s]*)#([^)]+)\)/g)]
     const missing = links.filter(([, file = "", anchor = ""]) =>
       !/^[a-z]+:/.test(file) &&
@@ -121,14 +122,11 @@ describe("Every document", () => {
     assert.deepStrictEqual(missingTestFiles(read(document)), [])
   })
 
-  it.each([...documents, ...globSync("examples/**/*.md", { cwd: root })])(
-    "%s names only npm scripts that exist",
-    (document) => {
-      const { scripts } = JSON.parse(read("package.json"))
-      const named = [...read(document).matchAll(/\bnpm run (?:--silent )?([a-z][\w:-]*)/g)].map(([, name = ""]) => name)
-      assert.deepStrictEqual(named.filter((name) => !(name in scripts)), [])
-    }
-  )
+  it.each(documents)("%s names only npm scripts that exist", (document) => {
+    const { scripts } = JSON.parse(read("package.json"))
+    const named = [...read(document).matchAll(/\bnpm run (?:--silent )?([a-z][\w:-]*)/g)].map(([, name = ""]) => name)
+    assert.deepStrictEqual(named.filter((name) => !(name in scripts)), [])
+  })
 
   it("the check for test files detects a missing file", () => {
     assert.deepStrictEqual(missingTestFiles("`cluster/Members.test.ts` and `node/Nowhere.test.ts`"), [
@@ -153,6 +151,6 @@ const missingTestFiles = (text: string): ReadonlyArray<string> =>
   namesIn(text).filter((name) => /^[\w./]+\.test\.ts$/.test(name))
     .filter((name) => !existsSync(join(root, name)) && globSync(`test/**/${name}`, { cwd: root }).length === 0)
 
-it("docs/settings.md matches the output of `npm run docs:settings`", () => {
-  assert.strictEqual(read("docs/settings.md"), settingsPage(), "regenerate it with: npm run docs:settings")
+it("docs/reference/settings.md matches the output of `npm run docs:settings`", () => {
+  assert.strictEqual(read("docs/reference/settings.md"), settingsPage(), "regenerate it with: npm run docs:settings")
 })

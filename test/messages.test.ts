@@ -1,6 +1,6 @@
 /**
- * Checks that `docs/messages.md` lists every problem type, and every warning and error that does not itself include a
- * remedy. Each table row starts with the printed message, or with its first words.
+ * Checks that `docs/reference/messages.md` lists every problem type, and every warning and error that does not itself
+ * include a remedy. Each table row starts with the printed message, or with its first words.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
@@ -10,7 +10,7 @@ import { problems } from "../src/api/ProblemKinds.ts"
 
 const root = join(import.meta.dirname, "..")
 const read = (path: string) => readFileSync(join(root, path), "utf8")
-const page = read("docs/messages.md")
+const page = read("docs/reference/messages.md")
 
 /** The in-memory network is used only by tests and simulations, so users never see its messages. */
 const network = "src/transport/MemoryNetwork.ts"
@@ -33,19 +33,19 @@ const instruction = new RegExp(
 )
 const hasInstruction = (message: string) => instruction.test(message)
 
-describe("docs/messages.md", () => {
-  it.each(Object.entries(problems))("docs/messages.md lists the problem %s correctly", (slug, { status, title }) => {
+describe("docs/reference/messages.md", () => {
+  it.each(Object.entries(problems))("lists the problem %s correctly", (slug, { status, title }) => {
     assert.include(problemSection, `| \`${slug}\` | ${status} | ${title} |`)
   })
 
-  it("docs/messages.md has a row for every warning and error that does not include a remedy", () => {
+  it("has a row for every warning and error that does not include a remedy", () => {
     const missing = messages.filter(({ message }) =>
       !hasInstruction(message) && !documented.some((start) => message.startsWith(start))
     )
     assert.deepStrictEqual(missing, [])
   })
 
-  it("docs/messages.md has no row for a message that is no longer printed", () => {
+  it("has no row for a message that is no longer printed", () => {
     assert.deepStrictEqual(documented.filter((start) => !messages.some(({ message }) => message.startsWith(start))), [])
   })
 

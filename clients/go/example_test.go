@@ -125,7 +125,8 @@ func ExampleClient_Observe() {
 	// no leader
 }
 
-// The PostgreSQL fence rejects the transaction of a holder that has lost the lock to a later one. See docs/fencing.md.
+// The PostgreSQL fence rejects the transaction of a holder that has lost the lock to a later one.
+// See docs/develop/fencing.md.
 func ExampleLock_Token() {
 	var db *sql.DB // From sql.Open, with pgx or lib/pq.
 

@@ -86,7 +86,7 @@ leave() {
 restore() {
   look
   if has_cluster || ! holdfast status --json --nodes "$HOSTNAME.$domain:7081" | grep -q '"lastLogIndex": *0'; then
-    echo "$HOSTNAME has to run alone, with an empty disk: docs/deploy.md has the steps. Nothing was changed." >&2
+    echo "$HOSTNAME has to run alone, with an empty disk: docs/operate/kubernetes.md has the steps. Nothing was changed." >&2
     exit 1
   fi
   cat >/tmp/backup

@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: 66d95436768c8b971abec94642f75f5a702a9dbdff8f3be703846054f3532eec
+        checksum/script: 291024d71d973f4ff9c2c2be54c1c77b71d922779d5ff98677b01257c1914168
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten.
       terminationGracePeriodSeconds: 40

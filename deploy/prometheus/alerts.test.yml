@@ -40,7 +40,7 @@ tests:
             exp_annotations:
               summary: "The cluster has no leader"
               description: "No lock can be granted, renewed or released. Too few nodes are running, or they cannot reach each other: check `holdfast status` and holdfast_raft_peer_linked."
-              runbook: docs/runbook.md#holdfastnoleader
+              runbook: docs/operate/runbook.md#holdfastnoleader
 
   - name: HoldfastFollowerLags fires after 30 s
     interval: 15s
@@ -57,7 +57,7 @@ tests:
             exp_annotations:
               summary: "n2 is 1500 entries behind the leader"
               description: "If the leader fails now, this node cannot take over until it catches up. Check whether it is down, or its disk or network is slow."
-              runbook: docs/runbook.md#holdfastfollowerlags
+              runbook: docs/operate/runbook.md#holdfastfollowerlags
 
   - name: HoldfastNodeSlow fires after a diagnosis has lasted a minute, except for certificates
     interval: 15s
@@ -78,7 +78,7 @@ tests:
             exp_annotations:
               summary: "n1 is slow: check its disk"
               description: "`holdfast status` names the cause. The cluster works around one slow node, but a second would delay every grant."
-              runbook: docs/runbook.md#holdfastnodeslow
+              runbook: docs/operate/runbook.md#holdfastnodeslow
 
   - name: HoldfastSlowFsync fires when syncs take more than 100 ms
     interval: 15s
@@ -97,7 +97,7 @@ tests:
             exp_annotations:
               summary: "n1 takes 247ms to sync its log"
               description: "Every grant waits for a quorum to write it to disk. Sync latency above the minimum election timeout (300 ms) causes leader changes."
-              runbook: docs/runbook.md#holdfastslowfsync
+              runbook: docs/operate/runbook.md#holdfastslowfsync
 
   - name: HoldfastQueueGrows fires after ten minutes of growth above 100 waiters
     interval: 15s
@@ -114,7 +114,7 @@ tests:
             exp_annotations:
               summary: "1000 acquires are waiting, and the number is growing"
               description: "A lock is held too long for the demand on it. `holdfast locks` shows which lock has the queue, and `holdfast explain` shows its holder."
-              runbook: docs/runbook.md#holdfastqueuegrows
+              runbook: docs/operate/runbook.md#holdfastqueuegrows
 
   - name: HoldfastEndsSoon fires seven days before a certificate expires
     interval: 1m
@@ -131,7 +131,7 @@ tests:
             exp_annotations:
               summary: "certificate: expires in 6d 23h 59m 0s"
               description: "Replace the certificate file in place: nodes reload it within ten seconds. For an account, create another key with `holdfast key new`."
-              runbook: docs/runbook.md#holdfastendssoon
+              runbook: docs/operate/runbook.md#holdfastendssoon
 
   - name: HoldfastFilesRefused fires after a minute
     interval: 15s
@@ -148,7 +148,7 @@ tests:
             exp_annotations:
               summary: "n1 cannot use its new files: certificate"
               description: "The node keeps using the previous files, and will fail at its next start. Its log gives the reason."
-              runbook: docs/runbook.md#holdfastfilesrefused
+              runbook: docs/operate/runbook.md#holdfastfilesrefused
 
   - name: HoldfastIssuerKeysStale fires while the keys are still usable, and HoldfastIssuerKeysMissing afterward
     interval: 1m
@@ -167,7 +167,7 @@ tests:
             exp_annotations:
               summary: "n1 has not reached the issuer kubernetes for 16m 0s"
               description: "Identity tokens work until the keys reach their maximum age. The node's log gives the reason."
-              runbook: docs/runbook.md#holdfastissuerkeysstale
+              runbook: docs/operate/runbook.md#holdfastissuerkeysstale
       - eval_time: 60m
         alertname: HoldfastIssuerKeysMissing
       - eval_time: 62m
@@ -179,7 +179,7 @@ tests:
             exp_annotations:
               summary: "n1 has no usable keys of the issuer kubernetes"
               description: "The node rejects that issuer's identity tokens. Its log gives the reason."
-              runbook: docs/runbook.md#holdfastissuerkeysmissing
+              runbook: docs/operate/runbook.md#holdfastissuerkeysmissing
 
   - name: HoldfastCallersRefused fires for a missing permission, but not for a missing key
     interval: 15s
@@ -198,7 +198,7 @@ tests:
             exp_annotations:
               summary: "Requests are being denied: no-right for acquire"
               description: "A client's key is no longer valid, or lacks a permission. `Denied a request` in the node logs identifies the key and says what to do."
-              runbook: docs/runbook.md#holdfastcallersrefused
+              runbook: docs/operate/runbook.md#holdfastcallersrefused
 
   - name: HoldfastMemoryFills fires above 80% of the limit
     interval: 15s
@@ -219,7 +219,7 @@ tests:
             exp_annotations:
               summary: "Locks and sessions use 90% of their memory limit"
               description: "At the limit, new locks are rejected with 429, and holders keep theirs. Release unneeded locks and sessions, or give the nodes more memory."
-              runbook: docs/runbook.md#holdfastmemoryfills
+              runbook: docs/operate/runbook.md#holdfastmemoryfills
 
   - name: HoldfastQuorumLost fires 30 s after the second of three nodes fails, and also when all have failed
     interval: 15s
@@ -240,7 +240,7 @@ tests:
             exp_annotations:
               summary: "The cluster has lost quorum (nodes up: 1)"
               description: "No lock can be granted, renewed or released. Start the nodes that are down. If they are running, Prometheus cannot scrape them."
-              runbook: docs/runbook.md#holdfastquorumlost
+              runbook: docs/operate/runbook.md#holdfastquorumlost
       - eval_time: 6m
         alertname: HoldfastQuorumLost
         exp_alerts:
@@ -248,7 +248,7 @@ tests:
             exp_annotations:
               summary: "The cluster has lost quorum (nodes up: 0)"
               description: "No lock can be granted, renewed or released. Start the nodes that are down. If they are running, Prometheus cannot scrape them."
-              runbook: docs/runbook.md#holdfastquorumlost
+              runbook: docs/operate/runbook.md#holdfastquorumlost
 
   - name: HoldfastTargetsMissing fires two minutes after the last target disappears
     interval: 15s
@@ -265,7 +265,7 @@ tests:
             exp_annotations:
               summary: "Prometheus has no Holdfast targets"
               description: "All nodes are gone, or service discovery does not find them. No other Holdfast alert can fire."
-              runbook: docs/runbook.md#holdfasttargetsmissing
+              runbook: docs/operate/runbook.md#holdfasttargetsmissing
 
   - name: HoldfastNodeDown fires after a minute
     interval: 15s
@@ -282,7 +282,7 @@ tests:
             exp_annotations:
               summary: "n1 is not responding"
               description: "A three-node cluster tolerates one failed node, but not two. Check the node's log."
-              runbook: docs/runbook.md#holdfastnodedown
+              runbook: docs/operate/runbook.md#holdfastnodedown
 
   - name: HoldfastLockStuck fires once for all nodes, with the account and a link, and ignores elections
     interval: 15s
@@ -309,7 +309,7 @@ tests:
             exp_annotations:
               summary: "billing has held a lock in billing/* for 12m 0s while others wait"
               description: "The dashboard shows the holder and can force-release the lock."
-              runbook: docs/runbook.md#holdfastlockstuck
+              runbook: docs/operate/runbook.md#holdfastlockstuck
               dashboard: "https://n1:8081/#/locks?order=waited&prefix=billing%2F"
       - eval_time: 20m
         alertname: HoldfastLockStuck
@@ -318,13 +318,13 @@ tests:
             exp_annotations:
               summary: "billing has held a lock in billing/* for 20m 0s while others wait"
               description: "The dashboard shows the holder and can force-release the lock."
-              runbook: docs/runbook.md#holdfastlockstuck
+              runbook: docs/operate/runbook.md#holdfastlockstuck
               dashboard: "https://n1:8081/#/locks?order=waited&prefix=billing%2F"
           - exp_labels: { severity: warning, job: holdfast, account: ci }
             exp_annotations:
               summary: "ci has held a lock for 15m 0s while others wait"
               description: "The dashboard shows the holder and can force-release the lock."
-              runbook: docs/runbook.md#holdfastlockstuck
+              runbook: docs/operate/runbook.md#holdfastlockstuck
               dashboard: "https://n1:8081/#/locks?order=waited"
 
   - name: HoldfastLockStuck ignores the outdated locks of a node without a leader
@@ -357,7 +357,7 @@ tests:
             exp_annotations:
               summary: "The last backup is 2d 0h 1m 0s old"
               description: "Check the log of the job that runs `holdfast snapshot save`."
-              runbook: docs/runbook.md#holdfastbackupstale
+              runbook: docs/operate/runbook.md#holdfastbackupstale
 
   - name: HoldfastLeaderChangesOften fires at the fourth change in ten minutes
     interval: 15s
@@ -374,7 +374,7 @@ tests:
             exp_annotations:
               summary: "The leader has changed more than three times in ten minutes"
               description: "Each leader change briefly pauses writes. The usual causes are slow disks, process pauses and an unreliable network."
-              runbook: docs/runbook.md#holdfastleaderchangesoften
+              runbook: docs/operate/runbook.md#holdfastleaderchangesoften
 
   - name: HoldfastPeerNotLinked fires after a minute
     interval: 15s
@@ -391,7 +391,7 @@ tests:
             exp_annotations:
               summary: "n1 is not connected to n2"
               description: "One of the two nodes is down, or the network between their Raft ports has failed."
-              runbook: docs/runbook.md#holdfastpeernotlinked
+              runbook: docs/operate/runbook.md#holdfastpeernotlinked
 
   - name: HoldfastDiskFull fires as soon as writes stall
     interval: 15s
@@ -408,7 +408,7 @@ tests:
             exp_annotations:
               summary: "n1 has suspended writes: its disk is full"
               description: "The node resumes automatically when space is available."
-              runbook: docs/runbook.md#holdfastdiskfull
+              runbook: docs/operate/runbook.md#holdfastdiskfull
 
   - name: HoldfastInboxFills fires after a minute above half of the limit
     interval: 15s
@@ -427,7 +427,7 @@ tests:
             exp_annotations:
               summary: "The inbox of n1 is more than half full"
               description: "When the inbox is full, requests are rejected with 429."
-              runbook: docs/runbook.md#holdfastinboxfills
+              runbook: docs/operate/runbook.md#holdfastinboxfills
 
   - name: HoldfastLocksLost fires above ten expired sessions, and ignores force-releases
     interval: 15s
@@ -446,7 +446,7 @@ tests:
             exp_annotations:
               summary: "20 locks were lost in ten minutes because their sessions expired"
               description: "Clients are crashing, hanging, or unable to reach the cluster. `holdfast watch` shows which clients held the locks."
-              runbook: docs/runbook.md#holdfastlockslost
+              runbook: docs/operate/runbook.md#holdfastlockslost
 
   - name: HoldfastEventLoopLags fires after two minutes above 100 ms
     interval: 15s
@@ -463,4 +463,4 @@ tests:
             exp_annotations:
               summary: "The event loop of n1 lags by 250ms"
               description: "The machine has too little CPU for the node's load, or another process is using it."
-              runbook: docs/runbook.md#holdfasteventlooplags
+              runbook: docs/operate/runbook.md#holdfasteventlooplags

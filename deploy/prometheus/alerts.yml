@@ -1,5 +1,5 @@
 # Alert rules for Holdfast. Scrape /metrics on every node. These rules and the dashboard expect job="holdfast".
-# docs/runbook.md has an entry for each alert.
+# docs/operate/runbook.md has an entry for each alert.
 groups:
   - name: holdfast
     rules:
@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "The cluster has lost quorum (nodes up: {{ $value }})"
           description: "No lock can be granted, renewed or released. Start the nodes that are down. If they are running, Prometheus cannot scrape them."
-          runbook: docs/runbook.md#holdfastquorumlost
+          runbook: docs/operate/runbook.md#holdfastquorumlost
 
       - alert: HoldfastTargetsMissing
         expr: absent(up{job="holdfast"})
@@ -22,7 +22,7 @@ groups:
         annotations:
           summary: "Prometheus has no Holdfast targets"
           description: "All nodes are gone, or service discovery does not find them. No other Holdfast alert can fire."
-          runbook: docs/runbook.md#holdfasttargetsmissing
+          runbook: docs/operate/runbook.md#holdfasttargetsmissing
 
       - alert: HoldfastNodeDown
         expr: up{job="holdfast"} == 0
@@ -32,7 +32,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not responding"
           description: "A three-node cluster tolerates one failed node, but not two. Check the node's log."
-          runbook: docs/runbook.md#holdfastnodedown
+          runbook: docs/operate/runbook.md#holdfastnodedown
 
       - alert: HoldfastNoLeader
         expr: max by (job) (holdfast_raft_has_leader{job="holdfast"}) == 0
@@ -42,7 +42,7 @@ groups:
         annotations:
           summary: "The cluster has no leader"
           description: "No lock can be granted, renewed or released. Too few nodes are running, or they cannot reach each other: check `holdfast status` and holdfast_raft_peer_linked."
-          runbook: docs/runbook.md#holdfastnoleader
+          runbook: docs/operate/runbook.md#holdfastnoleader
 
       - alert: HoldfastLeaderChangesOften
         expr: max by (job) (increase(holdfast_raft_leader_changes_total{job="holdfast"}[10m])) > 3
@@ -51,7 +51,7 @@ groups:
         annotations:
           summary: "The leader has changed more than three times in ten minutes"
           description: "Each leader change briefly pauses writes. The usual causes are slow disks, process pauses and an unreliable network."
-          runbook: docs/runbook.md#holdfastleaderchangesoften
+          runbook: docs/operate/runbook.md#holdfastleaderchangesoften
 
       - alert: HoldfastFollowerLags
         expr: holdfast_raft_follower_lag_entries{job="holdfast"} > 1000
@@ -61,7 +61,7 @@ groups:
         annotations:
           summary: "{{ $labels.peer }} is {{ $value }} entries behind the leader"
           description: "If the leader fails now, this node cannot take over until it catches up. Check whether it is down, or its disk or network is slow."
-          runbook: docs/runbook.md#holdfastfollowerlags
+          runbook: docs/operate/runbook.md#holdfastfollowerlags
 
       - alert: HoldfastPeerNotLinked
         expr: holdfast_raft_peer_linked{job="holdfast"} == 0
@@ -71,7 +71,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not connected to {{ $labels.peer }}"
           description: "One of the two nodes is down, or the network between their Raft ports has failed."
-          runbook: docs/runbook.md#holdfastpeernotlinked
+          runbook: docs/operate/runbook.md#holdfastpeernotlinked
 
       - alert: HoldfastNodeSlow
         expr: holdfast_diagnosis{job="holdfast",cause!="certificate"} == 1
@@ -81,7 +81,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is slow: check its {{ $labels.cause }}"
           description: "`holdfast status` names the cause. The cluster works around one slow node, but a second would delay every grant."
-          runbook: docs/runbook.md#holdfastnodeslow
+          runbook: docs/operate/runbook.md#holdfastnodeslow
 
       - alert: HoldfastSlowFsync
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(holdfast_log_append_duration_seconds_bucket{job="holdfast"}[5m]))) > 0.1
@@ -91,7 +91,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} takes {{ $value | humanizeDuration }} to sync its log"
           description: "Every grant waits for a quorum to write it to disk. Sync latency above the minimum election timeout (300 ms) causes leader changes."
-          runbook: docs/runbook.md#holdfastslowfsync
+          runbook: docs/operate/runbook.md#holdfastslowfsync
 
       - alert: HoldfastDiskFull
         expr: holdfast_writes_stalled{job="holdfast"} == 1
@@ -100,7 +100,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has suspended writes: its disk is full"
           description: "The node resumes automatically when space is available."
-          runbook: docs/runbook.md#holdfastdiskfull
+          runbook: docs/operate/runbook.md#holdfastdiskfull
 
       - alert: HoldfastMemoryFills
         expr: max by (job) (holdfast_state_bytes{job="holdfast"} / holdfast_state_max_bytes{job="holdfast"}) > 0.8
@@ -110,7 +110,7 @@ groups:
         annotations:
           summary: "Locks and sessions use {{ $value | humanizePercentage }} of their memory limit"
           description: "At the limit, new locks are rejected with 429, and holders keep theirs. Release unneeded locks and sessions, or give the nodes more memory."
-          runbook: docs/runbook.md#holdfastmemoryfills
+          runbook: docs/operate/runbook.md#holdfastmemoryfills
 
       - alert: HoldfastQueueGrows
         expr: holdfast_lock_waiters{job="holdfast"} > 100 and deriv(holdfast_lock_waiters{job="holdfast"}[10m]) > 0
@@ -120,7 +120,7 @@ groups:
         annotations:
           summary: "{{ $value }} acquires are waiting, and the number is growing"
           description: "A lock is held too long for the demand on it. `holdfast locks` shows which lock has the queue, and `holdfast explain` shows its holder."
-          runbook: docs/runbook.md#holdfastqueuegrows
+          runbook: docs/operate/runbook.md#holdfastqueuegrows
 
       # Route this alert by `account`, the holder's account, or by `prefix`. A leader election looks like a stuck lock, so
       # add its prefix to the setting `metricsPrefixes` and exclude it here. A node without a leader has outdated locks.
@@ -132,7 +132,7 @@ groups:
         annotations:
           summary: "{{ $labels.account }} has held a lock{{ with $labels.prefix }} in {{ . }}*{{ end }} for {{ $value | humanizeDuration }} while others wait"
           description: "The dashboard shows the holder and can force-release the lock."
-          runbook: docs/runbook.md#holdfastlockstuck
+          runbook: docs/operate/runbook.md#holdfastlockstuck
           dashboard: '{{ with query `holdfast_dashboard_info{job="holdfast"}` }}{{ . | sortByLabel "url" | first | label "url" }}{{ end }}/#/locks?order=waited{{ with $labels.prefix }}&prefix={{ urlquery . }}{{ end }}'
 
       - alert: HoldfastInboxFills
@@ -143,7 +143,7 @@ groups:
         annotations:
           summary: "The inbox of {{ $labels.instance }} is more than half full"
           description: "When the inbox is full, requests are rejected with 429."
-          runbook: docs/runbook.md#holdfastinboxfills
+          runbook: docs/operate/runbook.md#holdfastinboxfills
 
       - alert: HoldfastLocksLost
         expr: max by (job) (increase(holdfast_lock_expiries_total{job="holdfast",reason="session-expired"}[10m])) > 10
@@ -152,7 +152,7 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} locks were lost in ten minutes because their sessions expired"
           description: "Clients are crashing, hanging, or unable to reach the cluster. `holdfast watch` shows which clients held the locks."
-          runbook: docs/runbook.md#holdfastlockslost
+          runbook: docs/operate/runbook.md#holdfastlockslost
 
       - alert: HoldfastEventLoopLags
         expr: holdfast_process_event_loop_lag_p99_seconds{job="holdfast"} > 0.1
@@ -162,7 +162,7 @@ groups:
         annotations:
           summary: "The event loop of {{ $labels.instance }} lags by {{ $value | humanizeDuration }}"
           description: "The machine has too little CPU for the node's load, or another process is using it."
-          runbook: docs/runbook.md#holdfasteventlooplags
+          runbook: docs/operate/runbook.md#holdfasteventlooplags
 
       - alert: HoldfastEndsSoon
         expr: min by (job, what) (holdfast_expiry_timestamp_seconds{job="holdfast"}) - time() < 7 * 86400
@@ -171,7 +171,7 @@ groups:
         annotations:
           summary: "{{ $labels.what }}: expires in {{ $value | humanizeDuration }}"
           description: "Replace the certificate file in place: nodes reload it within ten seconds. For an account, create another key with `holdfast key new`."
-          runbook: docs/runbook.md#holdfastendssoon
+          runbook: docs/operate/runbook.md#holdfastendssoon
 
       - alert: HoldfastFilesRefused
         expr: holdfast_tls_files_refused{job="holdfast"} == 1
@@ -181,7 +181,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its new files: {{ $labels.what }}"
           description: "The node keeps using the previous files, and will fail at its next start. Its log gives the reason."
-          runbook: docs/runbook.md#holdfastfilesrefused
+          runbook: docs/operate/runbook.md#holdfastfilesrefused
 
       # A node downloads the keys every five minutes, or four times within a shorter maximum age.
       - alert: HoldfastIssuerKeysStale
@@ -191,7 +191,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has not reached the issuer {{ $labels.issuer }} for {{ $value | humanizeDuration }}"
           description: "Identity tokens work until the keys reach their maximum age. The node's log gives the reason."
-          runbook: docs/runbook.md#holdfastissuerkeysstale
+          runbook: docs/operate/runbook.md#holdfastissuerkeysstale
 
       - alert: HoldfastIssuerKeysMissing
         expr: holdfast_issuer_keys_age_seconds{job="holdfast"} >= holdfast_issuer_keys_max_age_seconds{job="holdfast"}
@@ -201,7 +201,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no usable keys of the issuer {{ $labels.issuer }}"
           description: "The node rejects that issuer's identity tokens. Its log gives the reason."
-          runbook: docs/runbook.md#holdfastissuerkeysmissing
+          runbook: docs/operate/runbook.md#holdfastissuerkeysmissing
 
       - alert: HoldfastCallersRefused
         expr: sum by (job, right, reason) (increase(holdfast_access_refusals_total{job="holdfast",reason!="no-key"}[5m])) > 0
@@ -211,7 +211,7 @@ groups:
         annotations:
           summary: "Requests are being denied: {{ $labels.reason }} for {{ $labels.right }}"
           description: "A client's key is no longer valid, or lacks a permission. `Denied a request` in the node logs identifies the key and says what to do."
-          runbook: docs/runbook.md#holdfastcallersrefused
+          runbook: docs/operate/runbook.md#holdfastcallersrefused
 
       # 172800 seconds are two days. A restarted node forgets its last backup, so the rule looks back that far.
       - alert: HoldfastBackupStale
@@ -221,7 +221,7 @@ groups:
         annotations:
           summary: "The last backup is {{ $value | humanizeDuration }} old"
           description: "Check the log of the job that runs `holdfast snapshot save`."
-          runbook: docs/runbook.md#holdfastbackupstale
+          runbook: docs/operate/runbook.md#holdfastbackupstale
 
       # Remove this rule if the cluster is not meant to have backups.
       - alert: HoldfastBackupMissing
@@ -231,4 +231,4 @@ groups:
         annotations:
           summary: "No node has reported a recent backup"
           description: "Schedule `holdfast snapshot save`, or check the log of the job that runs it."
-          runbook: docs/runbook.md#holdfastbackupmissing
+          runbook: docs/operate/runbook.md#holdfastbackupmissing

@@ -21,7 +21,7 @@ tests:
             exp_annotations:
               summary: "No node has reported a recent backup"
               description: "Schedule `holdfast snapshot save`, or check the log of the job that runs it."
-              runbook: docs/runbook.md#holdfastbackupmissing
+              runbook: docs/operate/runbook.md#holdfastbackupmissing
 
   - name: HoldfastBackupMissing does not fire while a backup was reported in the last two days
     interval: 1h
@@ -40,4 +40,4 @@ tests:
             exp_annotations:
               summary: "No node has reported a recent backup"
               description: "Schedule `holdfast snapshot save`, or check the log of the job that runs it."
-              runbook: docs/runbook.md#holdfastbackupmissing
+              runbook: docs/operate/runbook.md#holdfastbackupmissing

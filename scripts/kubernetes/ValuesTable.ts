@@ -35,7 +35,7 @@ export const chartReadme = (command: string): string => {
 # Holdfast Helm chart
 
 Runs a cluster of Holdfast, a distributed lock service, on Kubernetes 1.27 or later. The
-[guide](../../../docs/kubernetes.md) explains how to connect pods and operate the cluster, and
+[guide](../../../docs/operate/kubernetes.md) explains how to connect pods and operate the cluster, and
 [values.yaml](values.yaml) has examples.
 
 \`\`\`sh

@@ -4,7 +4,7 @@
  * - `clients`: each lock library must get the same results from a real Redis and from a cluster.
  * - `failover`: sentinel and cluster clients keep their locks when their node is partitioned or killed. This part
  *   runs under `holdfast dev`, so it also checks `FLUSHDB`.
- * - `tls`: the recipe of docs/redis.md for TLS and authentication.
+ * - `tls`: the recipe of docs/reference/redis.md for TLS and authentication.
  * - `upgrade`: during a rolling upgrade, locks survive, and what release 5a4fc2e answered correctly stays accepted.
  * - `differential`: generated command sequences, against `redis-server` and the Redis 8 that `REDIS_8` names. A
  *   tenth as many concurrent sequences must be linearizable on each server.

@@ -1,4 +1,4 @@
-/** The TLS recipe of docs/redis.md for ioredis and node-redis. Usage: `node tls.js PORT`, with `KEY` set. */
+/** The TLS recipe of docs/reference/redis.md for ioredis and node-redis. Usage: `node tls.js PORT`, with `KEY` set. */
 // @ts-nocheck: its libraries are installed only for the check.
 import { strictEqual } from "node:assert"
 import { readFileSync } from "node:fs"

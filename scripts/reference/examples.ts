@@ -25,7 +25,7 @@ const blocksIn = (text: string): ReadonlyArray<string> =>
 
 /** The programs in the manual, except those that import third-party packages. */
 export const programsOfManual = (root: string): ReadonlyArray<Example> =>
-  globSync("docs/*.md", { cwd: root }).flatMap((page) =>
+  globSync("docs/{start,concepts,develop,operate,reference,internals}/*.md", { cwd: root }).flatMap((page) =>
     blocksIn(readFileSync(join(root, page), "utf8")).filter(hasNoThirdPartyImports).map((code, at) => ({
       name: ["manual", basename(page, ".md"), at + 1].join("-"),
       code

@@ -1,8 +1,8 @@
 /**
- * `npm run docs:settings` regenerates `docs/settings.md` from the setting definitions.
+ * `npm run docs:settings` regenerates `docs/reference/settings.md` from the setting definitions.
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { settingsPage } from "./page.ts"
 
-writeFileSync(join(import.meta.dirname, "../../docs/settings.md"), settingsPage())
+writeFileSync(join(import.meta.dirname, "../../docs/reference/settings.md"), settingsPage())

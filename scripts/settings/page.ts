@@ -1,5 +1,5 @@
 /**
- * Generates `docs/settings.md` from the setting definitions.
+ * Generates `docs/reference/settings.md` from the setting definitions.
  */
 import { flagName, type Setting, variableName } from "../../src/config/SettingDefinition.ts"
 import { sections } from "../../src/config/Settings.ts"
@@ -23,7 +23,7 @@ in the file counts as unset. An invalid value prevents the node from starting, a
 value, its source and the allowed values. The file may be encoded in UTF-8 or UTF-16.
 
 Use the same values on all nodes of a cluster, except for names, addresses and directories. Separate environment
-variables enable [tracing](observe.md#traces).
+variables enable [tracing](../operate/monitoring.md#traces).
 `
 
 const tail = `
@@ -34,7 +34,7 @@ const tail = `
 const derived = "; by default "
 
 const rowOf = ({ about, allowed, fallback, key }: Setting<unknown>): string => {
-  const [sentence, otherwise = "must be set, or a profile named"] = about.split(derived)
+  const [sentence, otherwise = "required without a profile"] = about.split(derived)
   const value = fallback === null ? otherwise : `\`${String(fallback)}\``
   return `| \`${key}\` | \`--${flagName(key)}\` | \`${variableName(key)}\` | ${value} | ${allowed} | ${sentence} |`
 }

@@ -1,11 +1,11 @@
 /**
- * `npm run check -- upgrade` verifies the upgrade guarantees of `docs/operate.md` against every release:
+ * `npm run check -- upgrade` verifies the upgrade guarantees of `docs/operate/upgrade.md` against every release:
  *
  * 1. The current code and each release apply the same logs with the same results (`logs/`).
  * 2. A cluster of earlier releases serves clients of all releases. Its nodes are upgraded one by one, then downgraded.
  *    Throughout, holders keep their locks, waiters keep their places, and no lock is granted twice or denied.
  * 3. Backups are restored across releases, in both directions.
- * 4. Authentication is enabled on the running cluster as `docs/security.md` describes, then disabled.
+ * 4. Authentication is enabled on the running cluster as `docs/operate/security.md` describes, then disabled.
  *
  * Exits with 77 if the clone lacks the commit of a release.
  */

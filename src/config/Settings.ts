@@ -1,6 +1,6 @@
 /**
- * Every setting of a node, in the order of the help text and `docs/settings.md`. Adding a setting here gives it a flag,
- * an environment variable, a file key, validation and a row in the documentation.
+ * Every setting of a node, in the order of the help text and `docs/reference/settings.md`. Adding a setting here gives
+ * it a flag, an environment variable, a file key, validation and a row in the documentation.
  */
 import { Schema } from "effect"
 import { defaultLimits as limit } from "../lock/Limits.ts"
@@ -30,12 +30,12 @@ const node = {
   redisPort: port(
     "redisPort",
     null,
-    "The port for Redis lock clients; disabled by default"
+    "The port for Redis lock clients; by default off"
   ),
   etcdPort: port(
     "etcdPort",
     null,
-    "The port for etcd lock clients; disabled by default"
+    "The port for etcd lock clients; by default off"
   ),
   dataDir: text(
     "dataDir",
@@ -131,7 +131,7 @@ const identity = {
     Schema.NonEmptyString,
     "a PEM file with CA certificates",
     null,
-    "The CAs that verify the https:// issuers; Node's trust store is used without this file, or with several issuers"
+    "The CAs for https:// issuers, added to Node's trust store if there are several issuers; by default that store"
   ),
   oidcKeysAgeMillisMax: millis(
     "oidcKeysAgeMillisMax",
@@ -319,7 +319,7 @@ export const settings = {
   readonly [Key in string]: Setting<unknown>
 }
 
-/** The sections of `docs/settings.md`. */
+/** The sections of `docs/reference/settings.md`. */
 export const sections: Readonly<Record<string, Readonly<Record<string, Setting<unknown>>>>> = {
   "The node and its cluster": node,
   "Encryption": encryption,

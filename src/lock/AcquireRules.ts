@@ -1,6 +1,6 @@
 /**
- * Rules for the `Acquire` command (see `docs/semantics.md`). An acquire is first classified as a duplicate, a retry, a
- * conflict or a new request. It is then granted, queued or rejected.
+ * Rules for the `Acquire` command (see `docs/reference/semantics.md`). An acquire is first classified as a duplicate, a
+ * retry, a conflict or a new request. It is then granted, queued or rejected.
  *
  * A new request always joins the lock's queue. Waiters are then granted the lock from the head of the queue, until one
  * conflicts with the holders. A non-blocking request that is still queued is removed. Locks are therefore granted in

@@ -1,6 +1,6 @@
 /**
  * Deadlock detection: determines whether a waiter can ever be granted its lock without a timeout (see
- * `docs/semantics.md`).
+ * `docs/reference/semantics.md`).
  *
  * The search uses two definitions:
  *

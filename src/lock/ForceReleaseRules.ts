@@ -1,5 +1,5 @@
 /**
- * Rules for force-releasing a lock (see `docs/semantics.md`).
+ * Rules for force-releasing a lock (see `docs/reference/semantics.md`).
  *
  * A lock must not be granted again while its holder may still rely on it. The rules depend on the holder:
  *

@@ -1,7 +1,7 @@
 /**
  * Rules for a client's operations on its own grant: setting the value, releasing, and withdrawing. A release is
  * recorded for deduplication. A withdrawal, which cancels an acquire whose client disconnected, leaves no record (see
- * `docs/semantics.md`).
+ * `docs/reference/semantics.md`).
  *
  * Neither a release nor a withdrawal starts a lock-delay. Both end a grant only on an exact match: by session, token,
  * and owner or attempt.

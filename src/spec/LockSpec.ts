@@ -2,7 +2,7 @@
  * An executable specification of the lock service. Execution is sequential, and each log entry supplies the time.
  *
  * It is written for readability and for comparison with the product. It imports nothing from the product, uses linear
- * searches instead of indexes, and stores only what it needs. `docs/semantics.md` explains it step by step.
+ * searches instead of indexes, and stores only what it needs. `docs/reference/semantics.md` explains it step by step.
  */
 import { revoke } from "./Accounts.ts"
 import { acquire } from "./Acquire.ts"

@@ -13,7 +13,7 @@ import { serverDefaults } from "../support/ServerDefaults.ts"
 import { makeLogs } from "../transport/Logs.ts"
 import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
-const recoveryHint = /permanently lost.*, see "A majority is lost" in docs\/operate\.md\.$/
+const recoveryHint = /permanently lost.*, see "A majority is lost" in docs\/operate\/backup\.md\.$/
 
 /** A three-node cluster that has granted a lock and then lost two disks. */
 const lostTwo = Effect.gen(function*() {

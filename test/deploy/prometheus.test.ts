@@ -129,9 +129,9 @@ describe("Prometheus alerts", () => {
   })
 
   it("every alert links to its own entry in the runbook", () => {
-    assert.sameMembers([...read("../docs/runbook.md").match(/(?<=^### ).+/gm) ?? []], names)
+    assert.sameMembers([...read("../docs/operate/runbook.md").match(/(?<=^### ).+/gm) ?? []], names)
     for (const { alert, annotations } of rules) {
-      assert.strictEqual(annotations.runbook, `docs/runbook.md#${alert.toLowerCase()}`)
+      assert.strictEqual(annotations.runbook, `docs/operate/runbook.md#${alert.toLowerCase()}`)
     }
   })
 })

@@ -70,7 +70,7 @@ layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
         const installed = join((yield* Project).directory, "node_modules/holdfast")
         const readme = readFileSync(join(installed, "README.md"), "utf8")
         const links = [...readme.matchAll(/(?:\]\(|src(?:set)?=")(?!https?:|#)([^)"#]+)/g)].map(([, link = ""]) => link)
-        assert.include(links, "docs/client.md")
+        assert.include(links, "docs/develop/client.md")
         assert.deepStrictEqual(links.filter((link) => !existsSync(join(installed, link))), [])
         // As docs/README.md says.
         const pages = globSync("{docs,examples}/**/*.md", { cwd: installed })

@@ -9,12 +9,12 @@ import { postgresqlFence } from "../../src/fencing/PostgreSql.ts"
 import { until } from "../e2e/harness/Until.ts"
 import { isInstalled, PostgreSqlServer } from "./support/PostgreSqlServer.ts"
 
-const manual = readFileSync(join(import.meta.dirname, "../../docs/fencing.md"), "utf8")
+const manual = readFileSync(join(import.meta.dirname, "../../docs/develop/fencing.md"), "utf8")
 
 /** Finds the statement in the manual that starts with this prefix. */
 const documented = (start: string): string => {
   const statement = manual.split("\n").map((line) => line.trim()).find((line) => line.startsWith(start))
-  if (statement === undefined) throw new Error(`docs/fencing.md has no "${start} …"`)
+  if (statement === undefined) throw new Error(`docs/develop/fencing.md has no "${start} …"`)
   return statement
 }
 

@@ -1,6 +1,7 @@
 /**
  * The current code decodes everything that a release wrote, and encodes it to the same bytes. The fixtures contain
- * every field and union member of the released schemas, so renaming any of them fails here. See `docs/protocol.md`.
+ * every field and union member of the released schemas, so renaming any of them fails here. See
+ * `docs/internals/protocol.md`.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Predicate } from "effect"

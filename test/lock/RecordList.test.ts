@@ -85,7 +85,7 @@ describe("The state's memory estimate", () => {
   })
 })
 
-/** Asserts that the estimate is within the tolerance that docs/operate.md documents. */
+/** Asserts that the estimate is within the tolerance that docs/operate/scaling.md documents. */
 const assertClose = (estimate: number, heap: number): void => {
   const ratio = estimate / heap
   assert.isTrue(ratio > 0.85 && ratio < 1.6, `estimated ${estimate}, and V8 has ${heap}: ${ratio.toFixed(2)}`)

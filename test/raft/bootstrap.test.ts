@@ -1,6 +1,6 @@
 /**
- * Bootstrap, an extension to Raft (docs/divergence.md): the first election needs the consent of every listed node, so
- * that neither a longer peer list nor a new disk can bootstrap a second cluster.
+ * Bootstrap, an extension to Raft (docs/internals/divergence.md): the first election needs the consent of every listed
+ * node, so that neither a longer peer list nor a new disk can bootstrap a second cluster.
  */
 import { assert, describe, it } from "@effect/vitest"
 import * as Founding from "../../src/raft/Bootstrap.ts"

@@ -1,6 +1,6 @@
 /**
- * Recorded stores, an extension to Raft (docs/divergence.md): a voter counts only with the disk that the latest
- * membership in the log records for it. A wiped disk has lost its promises, so it must not count.
+ * Recorded stores, an extension to Raft (docs/internals/divergence.md): a voter counts only with the disk that the
+ * latest membership in the log records for it. A wiped disk has lost its promises, so it must not count.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { membersOf, type RaftState } from "../../src/raft/RaftState.ts"

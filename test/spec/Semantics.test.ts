@@ -1,12 +1,12 @@
 /**
- * Checks that `docs/semantics.md` refers only to functions that exist in the lock specification.
+ * Checks that `docs/reference/semantics.md` refers only to functions that exist in the lock specification.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 
 const root = join(import.meta.dirname, "../..")
-const page = readFileSync(join(root, "docs/semantics.md"), "utf8")
+const page = readFileSync(join(root, "docs/reference/semantics.md"), "utf8")
 
 const codeSpansIn = (text: string): ReadonlyArray<string> => [...text.matchAll(/`([^`\n]+)`/g)].map(([, span]) => span!)
 
@@ -18,7 +18,7 @@ const isDeclared = (reference: string): boolean => {
   return module !== undefined && existsSync(path) && declaration.test(readFileSync(path, "utf8"))
 }
 
-describe("docs/semantics.md", () => {
+describe("docs/reference/semantics.md", () => {
   it("every rule lists at least one function, and each listed function exists in src/spec", () => {
     const rules = page.split("\n").filter((line) => line.startsWith("| **"))
     assert.isAbove(rules.length, 20)

@@ -1,5 +1,5 @@
 /**
- * Every public name in `snapshot/` still exists, unchanged. Additions pass. See `docs/protocol.md`.
+ * Every public name in `snapshot/` still exists, unchanged. Additions pass. See `docs/internals/protocol.md`.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"

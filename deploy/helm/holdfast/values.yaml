@@ -1,4 +1,4 @@
-# The guide is docs/kubernetes.md, and the table in README.md is generated from the comments below. values.schema.json
+# The guide is docs/operate/kubernetes.md, and the table in README.md is generated from the comments below. values.schema.json
 # rejects unknown keys, wrong types and common format errors. It does not check the values of `settings`, which a node
 # checks when it starts, or the contents of Kubernetes objects such as `tolerations` and `extraEnv`.
 
@@ -26,7 +26,7 @@ image:
 # 3 or 5. Each node needs its own machine.
 replicas: 3
 
-# Node settings, by their keys in docs/settings.md, except for the addresses, ports and paths that the chart sets.
+# Node settings, by their keys in docs/reference/settings.md, except for the addresses, ports and paths that the chart sets.
 # For example:
 #   metricsPrefixes: [billing/, deploy/]
 settings: {}
@@ -110,7 +110,7 @@ metrics:
   labels: {}
 
 alerts:
-  # Creates a PrometheusRule with the alerts of docs/runbook.md. Requires `metrics.enabled`.
+  # Creates a PrometheusRule with the alerts of docs/operate/runbook.md. Requires `metrics.enabled`.
   enabled: false
   # Labels that your Prometheus selects PrometheusRules by.
   labels: {}
@@ -120,7 +120,7 @@ alerts:
   longHeldPrefixes: [elections/]
   # The maximum age of the last backup. The backup alerts exist only with `backup.enabled`.
   backupAgeSeconds: 172800
-  # The URL of your copy of docs/runbook.md, for the annotation `runbook_url`.
+  # The URL of your copy of docs/operate/runbook.md, for the annotation `runbook_url`.
   runbookUrl: ""
   # Names of alerts to omit.
   disabled: []
@@ -149,7 +149,7 @@ networkPolicy:
   extraIngress: []
 
 persistence:
-  # The size of each node's volume. To enlarge it later, follow docs/kubernetes.md.
+  # The size of each node's volume. To enlarge it later, follow docs/operate/kubernetes.md.
   size: 2Gi
   # The default is the cluster's default class. Prefer local SSDs. It cannot be changed later.
   storageClass: ""

@@ -5,9 +5,9 @@ import { join } from "node:path"
 import { chart, root, run, timeoutSeconds } from "../Commands.ts"
 import type { Cluster } from "./Cluster.ts"
 
-/** The first code block in this language under a heading of a page in docs/. */
+/** The first code block in this language under a heading of a page in docs/operate/. */
 export const codeBlock = (page: string, heading: string, language = "sh"): string => {
-  const sections = readFileSync(join(root, "docs", page), "utf8").split(/^##+ /m)
+  const sections = readFileSync(join(root, "docs/operate", page), "utf8").split(/^##+ /m)
   const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? ""
   const block = new RegExp(`^\`\`\`${language}\n([^]*?)^\`\`\``, "m").exec(section)?.[1]
   return block ?? assert.fail(`${page} has no ${language} block under "${heading}"`)

@@ -60,8 +60,8 @@ interface Template {
 }
 
 /**
- * Starts an application pod from the template in docs/kubernetes.md: with only its token and the cluster's certificate.
- * A claim is mounted at its own name.
+ * Starts an application pod from the template in docs/operate/kubernetes.md: with only its token and the cluster's
+ * certificate. A claim is mounted at its own name.
  */
 export const startClient = async ({ api }: Cluster, name: string, script: string, claim?: string): Promise<void> => {
   const { metadata, spec }: Template = parse(codeBlock("kubernetes.md", "Connect a pod", "yaml"))

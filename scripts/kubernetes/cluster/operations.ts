@@ -119,7 +119,7 @@ const checkVolumes = async (cluster: Cluster, expectIntact: ExpectIntact): Promi
     const node = `${cluster.kubelet.address("holdfast-0")}:7081`
     await eventually(() => shell(cluster, `HOLDFAST_CLUSTER_KEY_FILE=cluster.pem ${save} ${node}`))
     await eventually(() => asOperator(cluster, "POST", "/access/keys", { account: "later", may: ["see"] }))
-    await shell(cluster, codeBlock("deploy.md", "Restore a backup").replace("--replicas 3", "--replicas 5"))
+    await shell(cluster, codeBlock("kubernetes.md", "Restore a backup").replace("--replicas 3", "--replicas 5"))
     await awaitVoters(cluster, 5)
     assert.deepEqual(await accountNames(cluster), accounts)
   })

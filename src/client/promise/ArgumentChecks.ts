@@ -43,7 +43,7 @@ export const lockOptionNames: Known<WorkOptions> = {
 
 export const freeOptionNames: Known<FreeOptions> = { token: true, within: true, reason: true, scope: true }
 
-/** Option names from other libraries and their equivalents, as in docs/migrate.md. */
+/** Option names from other libraries and their equivalents, as in docs/develop/migrate.md. */
 const equivalents: Readonly<Record<string, string>> = {
   retryCount: "wait",
   retryDelay: "wait",

@@ -66,11 +66,11 @@ const messageTemplates = {
     `${missing}. To proceed without them, start it with only itself in peers.`,
   minority: (missing: string, voters: number) =>
     `Missing: ${missing}. A leader needs a majority of the ${voters} voters. If the missing nodes ` +
-    "are permanently lost, see \"A majority is lost\" in docs/operate.md.",
+    "are permanently lost, see \"A majority is lost\" in docs/operate/backup.md.",
   rejected: (by: string) => `Other nodes reject this node, and its log has the details: ${by}.`,
   notAdmitted: (reached: string) =>
     `This node is asking to join the cluster of ${reached}, but no leader has admitted it. If that ` +
-    "cluster has permanently lost its majority, see \"A majority is lost\" in docs/operate.md."
+    "cluster has permanently lost its majority, see \"A majority is lost\" in docs/operate/backup.md."
 }
 
 /**

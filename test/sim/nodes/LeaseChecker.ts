@@ -21,7 +21,7 @@ export interface HeldGrant {
   readonly isHeld: () => boolean
 }
 
-/** The client library's share of the TTL (docs/semantics.md). The rest is the margin for clock drift. */
+/** The client library's share of the TTL (docs/reference/semantics.md). The rest is the margin for clock drift. */
 const clientShare = 0.9
 
 /** A client retries a rejected release after this long. */

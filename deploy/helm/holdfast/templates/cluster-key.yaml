@@ -10,7 +10,7 @@
   {{- range .Values.clusterKey.extraHosts }}
     {{- /* Helm cannot parse a certificate. In its encoding, a name follows its length, which has one byte below 128. */}}
     {{- if not (contains (ternary (printf "%c%s" (len .) .) . (lt (len .) 128)) $certificates) }}
-      {{- fail (printf "clusterKey.extraHosts: the certificate in the Secret %s is not valid for %s, and only the first install generates one. Remove the name, or rotate the cluster key as docs/kubernetes.md describes" $secret .) }}
+      {{- fail (printf "clusterKey.extraHosts: the certificate in the Secret %s is not valid for %s, and only the first install generates one. Remove the name, or rotate the cluster key as docs/operate/kubernetes.md describes" $secret .) }}
     {{- end }}
   {{- end }}
 {{- else }}

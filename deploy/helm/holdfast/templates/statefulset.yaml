@@ -3,7 +3,7 @@
 {{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) -}}
   {{- $size := .spec.resources.requests.storage -}}
   {{- if ne (include "holdfast.bytes" $size) (include "holdfast.bytes" $.Values.persistence.size) -}}
-    {{- fail (printf "persistence.size: the StatefulSet has %v, which an upgrade cannot change. docs/kubernetes.md has the steps to enlarge the volumes" $size) -}}
+    {{- fail (printf "persistence.size: the StatefulSet has %v, which an upgrade cannot change. docs/operate/kubernetes.md has the steps to enlarge the volumes" $size) -}}
   {{- end -}}
 {{- end -}}
 {{- $affinity := .Values.affinity | default dict -}}

@@ -3,7 +3,7 @@
  *
  * Each step goes to Holdfast first. If Holdfast rejects it with an error of its own, etcd does not get it. Otherwise
  * the responses must be equal up to an order-preserving renaming of revisions, apart from the differences that
- * `docs/etcd.md` lists. Every sequence has its own prefix, so many run concurrently on one pair of servers.
+ * `docs/reference/etcd.md` lists. Every sequence has its own prefix, so many run concurrently on one pair of servers.
  */
 /* oxlint-disable no-await-in-loop -- the steps of a sequence depend on each other */
 import { setTimeout } from "node:timers/promises"
