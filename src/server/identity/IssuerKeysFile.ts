@@ -46,8 +46,11 @@ export interface IssuerKeysFile {
 /** How long a starting node waits for the file. Keys that are read later are still used. */
 const readWaitMillis = 1_000
 
-const warn = (message: string) => (reason: unknown) =>
-  Effect.annotateLogs(Effect.logWarning(message), { reason: String(reason).slice(0, 300) })
+const withReason = (log: Effect.Effect<void>) => (reason: unknown) =>
+  Effect.annotateLogs(log, { reason: String(reason).slice(0, 300) })
+
+const warnUnreadable = withReason(Effect.logWarning("Ignoring the saved signing keys of the issuers"))
+const warnUnwritable = withReason(Effect.logWarning("Cannot save the signing keys of the issuers"))
 
 /** Keys of other sources than these are dropped at the next write. */
 export const open = Effect.fnUntraced(function*(
@@ -59,14 +62,14 @@ export const open = Effect.fnUntraced(function*(
   const isDirty = Latch.makeUnsafe(false)
   const load = file.read.pipe(
     Effect.flatMap((text) => Schema.decodeEffect(Content)(text ?? "{}")),
-    Effect.catch((reason) => Effect.as(warn("Ignoring the saved signing keys of the issuers")(reason), {}))
+    Effect.catch((reason) => Effect.as(warnUnreadable(reason), {}))
   )
   const write = Effect.gen(function*() {
     const previous = yield* Deferred.await(loaded)
     yield* isDirty.await
     isDirty.closeUnsafe()
     const latest = Object.fromEntries(sources.map((source) => [source, downloaded.get(source) ?? previous[source]]))
-    yield* file.replace(JSON.stringify(latest)).pipe(Effect.catch(warn("Cannot save the signing keys of the issuers")))
+    yield* file.replace(JSON.stringify(latest)).pipe(Effect.catch(warnUnwritable))
   })
   yield* Effect.forkScoped(Effect.andThen(Deferred.into(load, loaded), Effect.forever(write)))
   yield* Effect.timeoutOption(Deferred.await(loaded), readWaitMillis)
