@@ -106,7 +106,9 @@ const checkVolumes = async (cluster: Cluster, expectIntact: ExpectIntact): Promi
       Boolean
     )
     await shell(cluster, save)
-    await run("helm", ["uninstall", "holdfast", "--namespace=locks", "--cascade=foreground", "--wait", timeout])
+    await run("helm", ["uninstall", "holdfast", "--namespace=locks", "--cascade=foreground"])
+    // Helm's own --wait sometimes gives up while the StatefulSet is still terminating.
+    await kubectl("wait", "--for=delete", "statefulset/holdfast", "--namespace=locks", timeout)
     await kubectl("delete", "secret", "holdfast-cluster-key", "--namespace=locks")
     await shell(cluster, restore)
     const clusterKey = { existingSecret: "holdfast-cluster-key" }
