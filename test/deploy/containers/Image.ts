@@ -14,7 +14,7 @@ export const image = "localhost/holdfast"
 
 const base = "localhost/holdfast-test-base"
 
-const programs = "cat env grep gzip id install ln mkdir mv rm seq sleep tar timeout touch".split(" ")
+const programs = "cat env find getent grep gzip id install ln mkdir mv rm sed seq sleep tar timeout touch wc".split(" ")
 
 const makeBase = Effect.gen(function*() {
   const directory = yield* tempDir
