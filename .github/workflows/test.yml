@@ -46,7 +46,7 @@ jobs:
   # As on any other machine: with chaos, the package in a project, and an upgrade from the last release.
   everything:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
