@@ -26,9 +26,9 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         cpSync(damaged.dataDir, copy, { recursive: true })
         yield* damaged.start
         yield* acquire(leader, "more", { ttlMs: 600_000 })
-        const { commitIndex } = yield* leader.status
-        const hasMore = Effect.map(damaged.status, (status) => status.commitIndex >= commitIndex ? true : null)
-        yield* until("the node is ahead of the copy", hasMore)
+        const noLag = new RegExp(`^holdfast_raft_follower_lag_entries\\{.*"${damaged.nodeId}".*\\} 0$`, "m")
+        const hasMore = Effect.map(leader.request("GET", "/metrics"), ({ body }) => noLag.exec(String(body["text"])))
+        yield* until("the node has acknowledged more than the copy has", hasMore)
         yield* damaged.kill("SIGKILL")
         rmSync(damaged.dataDir, { recursive: true })
         cpSync(copy, damaged.dataDir, { recursive: true })
@@ -92,6 +92,8 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         })
         yield* foreignNode.start
         yield* settled([foreignNode])
+        // A sole voter leads before its first entry is durable.
+        yield* acquire(foreignNode, "durable", { ttlMs: 1_000 })
         yield* foreignNode.kill("SIGKILL")
         const { code, stderr } = yield* runToEnd(argsOf({ ...ended, dataDir: foreignNode.dataDir }))
         assert.strictEqual(code, 1)
