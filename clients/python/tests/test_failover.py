@@ -1,6 +1,7 @@
 """Retries, failover and waits, in virtual time."""
 
 import asyncio
+from unittest.mock import patch
 
 import pytest
 
@@ -41,8 +42,8 @@ async def test_response_arrives_although_it_is_slower_than_all_attempts_in_fligh
     async def reject(*_: object) -> Response:
         return Response(400, {"type": "/problems/invalid-request"})
 
-    sim.latency, sim.server.send = 2.5, reject
-    with pytest.raises(InvalidRequest):
+    sim.latency = 2.5
+    with patch.object(sim.server, "send", reject), pytest.raises(InvalidRequest):
         await asyncio.wait_for(sim.acquire(ttl=0.015), 3)
 
 
