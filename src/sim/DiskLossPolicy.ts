@@ -15,8 +15,9 @@ export const mayLose = (world: World, node: ObservedNode): boolean => {
   const memberships = effectiveMemberships(world)
   const isSurvivable = (membership: Membership): boolean =>
     keepsMajority(membership, others) &&
-    // A paused leader may promote a learner based on stale progress. Only learners are ever promoted.
-    (!includes(membership, node) || keepsMajority(withAllVoting(membership), others))
+    // A paused leader may promote this learner based on stale progress, before or after the other learners.
+    (!includes(membership, node) ||
+      [[node], world.nodes].every((promoted) => keepsMajority(withVoters(membership, promoted), others)))
   // A store counts as soon as a membership includes it, even while it is empty.
   const counts = hasRaftState(node) || memberships.some((membership) => includes(membership, node))
   return !counts || (memberships.length > 0 && memberships.every(isSurvivable))
@@ -36,9 +37,11 @@ export const hasAllStores = (world: World, but: NodeId): boolean =>
 const includes = ({ members }: Membership, { disk, id }: ObservedNode): boolean =>
   members.some(({ nodeId, storeId }) => nodeId === id && storeId === disk.storeId)
 
-const withAllVoting = (membership: Membership): Membership => ({
+const withVoters = (membership: Membership, nodes: ReadonlyArray<ObservedNode>): Membership => ({
   ...membership,
-  members: membership.members.map((member) => ({ ...member, voter: true }))
+  members: membership.members.map((member) =>
+    nodes.some(({ id }) => id === member.nodeId) ? { ...member, voter: true } : member
+  )
 })
 
 /** The memberships that may be in effect: the latest committed one, and all later ones in any node's log. */
