@@ -31,7 +31,7 @@ export interface Taken<Result> {
   readonly command: string
   readonly machine: Machine
   /** The one-minute load average. */
-  readonly load: { readonly before: number; readonly after: number }
+  readonly load: { readonly before?: number; readonly after: number }
   readonly at: string
   readonly commit: string
   readonly seconds: number

@@ -17,6 +17,5 @@ export const number = (value: number, digits: number): string =>
 /** The command, commit, time and machine of a measurement. */
 export const source = ({ at, command, commit, load, machine }: Taken<unknown>): string =>
   `\`${command}\` at ${commit}, ${at.slice(0, 16).replace("T", " ")} UTC: ${machine.cores} cores of ${machine.cpu}, ` +
-  `${machine.memoryGiB} GiB, Node ${machine.node}; load average ${number(load.before, 1)} before, ${
-    number(load.after, 1)
-  } after.`
+  `${machine.memoryGiB} GiB, Node ${machine.node}; load average ` +
+  `${load.before === undefined ? "" : `${number(load.before, 1)} before, `}${number(load.after, 1)} after.`

@@ -1,7 +1,7 @@
 /**
  * Implements etcd's KV service. Each request becomes one transaction, which the state machine evaluates atomically.
  *
- * Two extensions protect clients of etcd's mutex recipe. First, the response that confirms a lock acquisition carries
+ * Two extensions protect users of etcd's mutex recipe. First, the response that confirms a lock acquisition carries
  * the fencing token as its revision. Second, a waiter whose key has been deleted gets an error, whereas etcd would
  * report that the waiter is first in the queue.
  */
