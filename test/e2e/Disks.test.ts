@@ -126,7 +126,9 @@ describe.skipIf(SlowDisk.obstacle() !== null)("A hung disk", { concurrent: true 
     yield* settled([node])
     assert.strictEqual((yield* acquire(node, "kept", { ttlMs: 600_000 })).status, 200)
     yield* disk.delay({ sync: Infinity, write: Infinity, read: Infinity })
-    yield* until("a call hangs", Effect.map(disk.delayedCalls, ({ sync, write }) => sync + write > 0 ? true : null))
+    // An idle node does not use its disk.
+    yield* Effect.forkChild(Effect.ignoreCause(acquire(node, "pending", { ttlMs: 600_000 })))
+    yield* until("a call hangs", Effect.map(disk.delayedCalls, (calls) => Object.values(calls).some(Boolean) || null))
     for (const path of ["/healthz", "/metrics", "/v1/locks/kept"]) {
       assert.strictEqual((yield* node.request("GET", path)).status, 200, path)
     }
