@@ -69,7 +69,12 @@ const cable = Effect.fnUntraced(function*(bridge: string, net: number, at: numbe
       ip("-n", name, "link", "set", "lo", "up")
       ip("link", "set", name, "master", bridge, "up")
     }),
-    () => Effect.sync(() => ip("netns", "del", name))
+    () =>
+      Effect.sync(() => {
+        // Lingering sockets keep a deleted namespace alive, and with it the link, whose name the next cluster needs.
+        ip("link", "del", name)
+        ip("netns", "del", name)
+      })
   )
   return {
     site: { host, within: ["nsenter", `--net=/var/run/netns/${name}`] },
