@@ -7,12 +7,15 @@ import { Cause, Console, Effect, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
 import { execFileSync } from "node:child_process"
 import type { NoAnswer } from "../../test/e2e/harness/Http.ts"
+import * as Failover from "../failover/Failover.ts"
 import * as Gray from "../gray/Gray.ts"
 import * as Stability from "../gray/Stability.ts"
 import * as Http from "../http/Http.ts"
+import type { Distribution } from "../lib/Distribution.ts"
 import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
 import * as Peers from "../peers/Peers.ts"
+import * as Pipeline from "../peers/Pipeline.ts"
 import * as Page from "../report/Page.ts"
 import * as Scale from "../scale/Scale.ts"
 import * as Sweep from "../sweep/Sweep.ts"
@@ -42,11 +45,21 @@ interface Measurement<P extends Figures.Part> {
   readonly measure: (options: Options, seconds: number) => Effect.Effect<Figures.Results[P], NoAnswer, Scope.Scope>
 }
 
-/** Excludes the reconnect storms, whose clients need more cores than the nodes. */
-const sizes = Scale.parts.filter((part) => !part.startsWith("crowd"))
+const sizes = ["held", "renewals"] as const
+
+const peerLoads = ["fleet", "contended", "single", "shared"] as const
 
 /** The loads that are repeated with the round-trip time between availability zones. */
 const zoneLoads = ["fleet", "contended", "single"] as const
+
+const faults: Failover.Counts = { kills: 20, freezes: 4, cuts: 4, transfers: 10 }
+
+const faultNames = { kill: "Leader killed with SIGKILL", freeze: "Leader frozen", cut: "Leader partitioned" }
+
+const outage = (event: string, runs: number, { max, p50 }: Distribution): Figures.Outage => ({ event, runs, p50, max })
+
+/** The parts that ignore `--runs`. */
+const fixedParts: ReadonlySet<Figures.Part> = new Set(["pipeline", "failover", "gray", "stability"])
 
 const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
   throughput: {
@@ -70,10 +83,11 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     measure: ({ runs }, seconds) => Http.measure({ connections: 32, seconds, runs })
   },
   peers: {
-    command: "npm run bench -- peers --seconds 2",
+    command: `npm run bench -- peers --seconds 2 --load ${peerLoads.join(" --load ")}`,
     seconds: 2,
-    measure: ({ runs }, seconds) => Peers.measure({ loads: Peers.loadKeys, roundTripMillis: 0, seconds, runs })
+    measure: ({ runs }, seconds) => Peers.measure({ loads: peerLoads, roundTripMillis: 0, seconds, runs })
   },
+  pipeline: { command: "npm run bench -- all --part pipeline", seconds: 0, measure: () => Pipeline.measure },
   zones: {
     command: `npm run bench -- peers --seconds 2 --round-trip 1 --load ${zoneLoads.join(" --load ")}`,
     seconds: 2,
@@ -83,6 +97,20 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     command: `npm run bench -- scale --seconds 2${sizes.map((part) => ` --part ${part}`).join("")}`,
     seconds: 2,
     measure: ({ percent, runs }, seconds) => Scale.measure({ parts: sizes, share: percent / 100, seconds, runs })
+  },
+  failover: {
+    command: `npm run bench -- failover${
+      Object.entries(faults).map(([name, count]) => ` --${name} ${count}`).join("")
+    }`,
+    seconds: 0,
+    measure: () =>
+      Effect.map(Effect.orDie(Failover.measure(faults)), ({ handovers, results }) => [
+        ...results.map(({ fault, first, trials }) => outage(faultNames[fault], trials.length, first)),
+        ...handovers.flatMap(({ pause, trials, usual }) => [
+          outage("Leadership transfer (longest gap between the writes of three clients)", trials.length, pause),
+          outage("No fault (the same gap)", trials.length, usual)
+        ])
+      ])
   },
   sweep: {
     command: "npm run bench -- sweep --seconds 1",
@@ -110,7 +138,7 @@ const take = Effect.fnUntraced(function*<P extends Figures.Part>(part: P, option
   const results = yield* Effect.scoped(measure(options, seconds))
   yield* Console.error(`${part} took ${((performance.now() - since) / 1000).toFixed(0)} s`)
   const taken: Figures.Taken<Figures.Results[P]> = {
-    command: `${command}${runs === 5 || part === "gray" || part === "stability" ? "" : ` --runs ${runs}`}${
+    command: `${command}${runs === 5 || fixedParts.has(part) ? "" : ` --runs ${runs}`}${
       part !== "scale" || percent === 100 ? "" : ` --percent ${percent}`
     }`,
     machine: Machine.machine(),

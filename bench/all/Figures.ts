@@ -12,11 +12,21 @@ import type * as Scale from "../scale/Scale.ts"
 import type { Point } from "../sweep/Sweep.ts"
 import type { PairedRuns } from "../throughput/Targets.ts"
 
+/** The time without writes after one kind of event, in milliseconds. */
+export interface Outage {
+  readonly event: string
+  readonly runs: number
+  readonly p50: number
+  readonly max: number
+}
+
 /** The results by part. */
 export interface Results {
   readonly throughput: ReadonlyArray<{ readonly load: string } & PairedRuns>
   readonly http: Http.Results
   readonly peers: ReadonlyArray<Row>
+  readonly pipeline: { readonly commits: number }
+  readonly failover: ReadonlyArray<Outage>
   readonly zones: ReadonlyArray<Row>
   readonly scale: Scale.Results
   readonly sweep: ReadonlyArray<Point>
@@ -24,7 +34,18 @@ export interface Results {
   readonly stability: ReadonlyArray<Stability>
 }
 
-export const parts = ["throughput", "peers", "zones", "http", "scale", "sweep", "gray", "stability"] as const
+export const parts = [
+  "throughput",
+  "peers",
+  "pipeline",
+  "zones",
+  "http",
+  "scale",
+  "failover",
+  "sweep",
+  "gray",
+  "stability"
+] as const
 export type Part = typeof parts[number]
 
 export interface Taken<Result> {

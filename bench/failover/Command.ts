@@ -5,13 +5,9 @@
  */
 import { Console, Effect } from "effect"
 import { Command, Flag } from "effect/cli"
-import * as BenchCluster from "../lib/BenchCluster.ts"
-import * as Machine from "../lib/Machine.ts"
-import { obstacle } from "../lib/Namespaces.ts"
+import { measure } from "./Failover.ts"
 import * as Handover from "./Handover.ts"
-import * as LeaderFault from "./LeaderFault.ts"
-import { type Bound, format, type Result, summarize } from "./Report.ts"
-import * as Trial from "./Trial.ts"
+import { format } from "./Report.ts"
 
 const times = (name: string, count: number, what: string) =>
   Flag.Int(name).pipe(
@@ -28,56 +24,14 @@ const flags = {
   json: Flag.Boolean("json").pipe(Flag.withDescription("Print all figures as JSON"), Flag.withDefault(false))
 }
 
-const killBound: Bound = { of: "p99", millis: 150, why: "the target" }
-
-/** The default maximum election timeout. */
-const electionMillisMax = 600
-const unresponsiveBound: Bound = { of: "max", millis: 2 * electionMillisMax, why: "twice electionMillisMax" }
-
-/** Runs `count` trials of one fault on a new cluster. */
-const measure = Effect.fnUntraced(function*(fault: LeaderFault.LeaderFault, count: number) {
-  const nodes = yield* BenchCluster.make(fault.sites)
-  const before = Machine.load()
-  const trials = yield* Effect.forEach(
-    Array.from({ length: count }, (_, at) => at + 1),
-    (number) => Effect.tap(Trial.run(nodes, fault), (trial) => Console.error(progress(number, count, trial)))
-  )
-  return summarize({
-    fault: fault.name,
-    description: fault.description,
-    machine: Machine.machine(),
-    load: { before, after: Machine.load() },
-    bound: fault.name === "kill" ? killBound : unresponsiveBound,
-    trials
-  })
-}, Effect.scoped)
-
-const measurePartitions = Effect.fnUntraced(function*(count: number) {
-  return yield* measure(yield* LeaderFault.cut, count)
-}, Effect.scoped)
-
 export const failover = Command.make(
   "failover",
   flags,
-  ({ cuts, freezes, json, kills, transfers }) =>
+  ({ json, ...counts }) =>
     Effect.gen(function*() {
-      const results: Array<Result> = []
-      if (kills > 0) results.push(yield* measure(LeaderFault.kill, kills))
-      if (freezes > 0) results.push(yield* measure(LeaderFault.freeze, freezes))
-      const partitionSkipReason = cuts > 0 ? obstacle() : "not requested"
-      if (partitionSkipReason === null) results.push(yield* measurePartitions(cuts))
-      const handovers = transfers > 0 ? [yield* Handover.measure(transfers)] : []
+      const { handovers, results } = yield* measure(counts)
       const texts = [...results.map(format), ...handovers.map(Handover.format)]
       yield* Console.log(json ? JSON.stringify([...results, ...handovers], null, 2) : texts.join("\n\n\n"))
-      if (partitionSkipReason !== null) yield* Console.error(`\nNo partition was tested: ${partitionSkipReason}.`)
       if ([...results, ...handovers].some(({ isMet }) => !isMet)) process.exitCode = 1
     })
 ).pipe(Command.withDescription("Measure how long writes are unavailable after a leader failure"))
-
-const progress = (number: number, count: number, { firstMillis, goneMillis, next, stages, oldLeader }: Trial.Trial) => {
-  const { asked, candidacies, led, noticed } = stages
-  const known = Object.entries({ gone: goneMillis, noticed, asked, led, candidacies })
-  const details = known.map(([name, value]) => `${name} ${value?.toFixed(0) ?? "-"}`).join(", ")
-  const who = `${String(number).padStart(4)}/${count} ${oldLeader} -> ${next}`
-  return `${who} ${firstMillis.toFixed(1).padStart(7)} ms (${details})`
-}

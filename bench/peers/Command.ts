@@ -7,8 +7,10 @@ import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { loadKeys, measure } from "./Peers.ts"
+import { loadKeys, measure, versionsOf } from "./Peers.ts"
+import * as Pipeline from "./Pipeline.ts"
 import { cellsOf, head } from "./Ratios.ts"
+import * as Targets from "./Targets.ts"
 
 const flags = {
   load: Flag.Literals("load", loadKeys).pipe(
@@ -31,6 +33,12 @@ export const peers = Command.make(
   ({ json, load, roundTripMillis, runs, seconds }) =>
     Effect.gen(function*() {
       const rows = yield* measure({ loads: load.length === 0 ? loadKeys : load, roundTripMillis, seconds, runs })
-      yield* printResults(json, Table.table([head, ...rows.map((row) => cellsOf(row, rows))]), { seconds, rows })
+      const { commits } = yield* Pipeline.measure
+      const text = [
+        Table.table([head, ...rows.map((row) => cellsOf(row, rows))]),
+        versionsOf(rows),
+        Table.table([Targets.head, ...Targets.cellsOf(rows, commits)])
+      ].join("\n\n")
+      yield* printResults(json, text, { seconds, rows, extensionCommits: commits })
     })
 ).pipe(Command.withDescription("Compare with etcd, ZooKeeper and Redlock, interleaved on this machine"))

@@ -35,6 +35,7 @@ export interface Options {
 export interface Row {
   readonly load: string
   readonly system: string
+  readonly version?: string | undefined
   readonly runs: ReadonlyArray<Figures & { readonly cpuMicros: number | null }>
 }
 
@@ -60,12 +61,23 @@ export const measure = Effect.fnUntraced(function*({ loads: keys, roundTripMilli
         if (figures === null) continue
         yield* Console.error(`${run}/${runs} ${load}, ${system.name}: ${figures.perSecond.toFixed(0)}/s`)
         const key = `${load} ${system.name}`
-        rows.set(key, { load, system: system.name, runs: [...rows.get(key)?.runs ?? [], figures] })
+        rows.set(key, {
+          load,
+          system: system.name,
+          version: system.version,
+          runs: [...rows.get(key)?.runs ?? [], figures]
+        })
       }
     }
   }
   return [...rows.values()]
 }, Effect.scoped)
+
+/** A sentence that names the measured versions. */
+export const versionsOf = (rows: ReadonlyArray<Row>): string => {
+  const versions = new Set(rows.flatMap(({ version }) => version ?? []))
+  return versions.size === 0 ? "No other system was measured." : `Compared with ${[...versions].join(", ")}.`
+}
 
 const jitWarmUpSeconds = 4
 

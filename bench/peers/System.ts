@@ -37,6 +37,8 @@ export interface RunRequest {
 
 export interface System {
   readonly name: string
+  /** The product and version of another system, such as `etcd 3.7.4`. */
+  readonly version?: string
   /** The server processes whose CPU time is measured. */
   readonly pids: ReadonlyArray<number>
   /** Returns null for an unsupported load, such as a hot lock in a system whose waiters poll. */
@@ -106,6 +108,10 @@ export const lineServer = Effect.fnUntraced(function*(command: string, args: Rea
       return nextLine
     })
 })
+
+/** Returns the first version number in a program's `--version` output. */
+export const versionOf = (command: string): Effect.Effect<string> =>
+  Effect.map(output(command, ["--version"]), (text) => /\d+\.\d+\.\d+/.exec(text)![0])
 
 /** Runs a program to completion and returns its output. */
 export const output = (command: string, args: ReadonlyArray<string>, env: NodeJS.ProcessEnv = {}) =>

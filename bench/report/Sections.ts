@@ -7,16 +7,14 @@ import * as Gray from "../gray/Targets.ts"
 import { loads as httpLoads } from "../http/Http.ts"
 import { spread } from "../lib/Measured.ts"
 import { own } from "../peers/holdfast/Holdfast.ts"
+import { versionsOf } from "../peers/Peers.ts"
 import { ratioTo } from "../peers/Ratios.ts"
+import * as PeerTargets from "../peers/Targets.ts"
 import { rowsOf, startRows } from "../scale/Text.ts"
 import { figure, number, source, table } from "./Markdown.ts"
 
 /** The comparison on the summary page. */
-export const summary = ({ peers, zones }: Figures): string =>
-  summaryTable([
-    ...peers?.results ?? [],
-    ...zones?.results.map((row) => ({ ...row, load: `${row.load}, 1 ms round trip` })) ?? []
-  ])
+export const summary = ({ peers }: Figures): string => summaryTable(peers?.results ?? [])
 
 const summaryTable = (rows: Results["peers"]): string =>
   table(
@@ -48,7 +46,13 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
   ...section("throughput", figures.throughput, throughput),
   ...section("http", figures.http, http),
   ...section("peers", figures.peers, peers),
+  ...section(
+    "targets",
+    figures.pipeline,
+    ({ commits }) => table(PeerTargets.head, PeerTargets.cellsOf(figures.peers?.results ?? [], commits))
+  ),
   ...section("zones", figures.zones, peersTable),
+  ...section("failover", figures.failover, failover),
   ...section("scale", figures.scale, scale),
   ...section("sweep", figures.sweep, sweep),
   ...section("gray", figures.gray, (rows) => table(Gray.head, rows.map(Gray.cellsOf))),
@@ -57,6 +61,12 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
 
 const section = <R>(name: string, taken: Taken<R> | undefined, of: (results: R) => string) =>
   taken === undefined ? [] : [[name, `${of(taken.results)}\n\n${source(taken)}`] as const]
+
+const failover = (events: Results["failover"]): string =>
+  table(
+    ["event", "runs", "p50 ms", "max ms"],
+    events.map(({ event, max, p50, runs }) => [event, `${runs}`, number(p50, 1), number(max, 1)])
+  )
 
 const scale = (results: Results["scale"]): string => {
   const [head = [], ...starts] = startRows(results)
@@ -92,8 +102,16 @@ const cells = (runs: ReadonlyArray<Run>): ReadonlyArray<string> => {
 
 const picture = (name: string, shows: string) => `![${shows}](${name}.svg)`
 
+// The throughput, HTTP and sweep sections include their headings, so the report can omit them while unmeasured.
 const throughput = (loads: Results["throughput"]): string =>
-  [throughputTable(loads), picture("open", "Acquire latency percentiles under open-loop load")].join("\n\n")
+  [
+    "## Throughput and latency",
+    "All workers share one client. The *floor* is raw TCP and `fdatasync` between three processes, per operation.",
+    "An *open* load starts cycles on a random schedule, at a percentage of the highest closed-loop throughput.\n" +
+    "Latency is measured from the scheduled start, which avoids coordinated omission.",
+    throughputTable(loads),
+    picture("open", "Acquire latency percentiles under open-loop load")
+  ].join("\n\n")
 
 const throughputTable = (loads: Results["throughput"]): string =>
   table(
@@ -105,13 +123,17 @@ const throughputTable = (loads: Results["throughput"]): string =>
   )
 
 const http = (results: Results["http"]): string =>
-  table(["requests to", ...head], httpLoads.map((name) => [name, ...cells(results[name])]))
+  [
+    "## HTTP",
+    "The load is 32 keep-alive connections. The reference is a single-process echo server on the same HTTP library.",
+    table(["requests to", ...head], httpLoads.map((name) => [name, ...cells(results[name])]))
+  ].join("\n\n")
 
 const peers = (rows: Results["peers"]): string =>
   [picture("peers", "Throughput of Holdfast, etcd, ZooKeeper and Redlock"), peersTable(rows)].join("\n\n")
 
 const peersTable = (rows: Results["peers"]): string =>
-  table(
+  `${versionsOf(rows)}\n\n` + table(
     ["load", "system", ...head, "Holdfast's relative throughput"],
     rows.map((row) => {
       const times = ratioTo(row, rows)
@@ -121,6 +143,7 @@ const peersTable = (rows: Results["peers"]): string =>
 
 const sweep = (points: Results["sweep"]): string =>
   [
+    "## Cluster size and concurrency",
     picture("cycles", "Throughput by number of workers, for 3, 5 and 7 nodes"),
     picture("latency", "Median acquire latency by number of workers, for 3, 5 and 7 nodes and the floor"),
     picture("cpu", "CPU time per cycle by number of workers, for 3, 5 and 7 nodes"),

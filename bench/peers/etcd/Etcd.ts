@@ -10,7 +10,7 @@ import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
 import { until } from "../../../test/e2e/harness/Until.ts"
 import { loopback, type Site } from "../../lib/BenchCluster.ts"
 import type { Network } from "../Network.ts"
-import { daemon, leaderFirst, output, type Peer, type System } from "../System.ts"
+import { daemon, leaderFirst, output, type Peer, type System, versionOf } from "../System.ts"
 
 const Report = Schema.fromJsonString(
   Schema.Struct({ perSecond: Schema.Number, p50Ms: Schema.Number, p99Ms: Schema.Number, p999Ms: Schema.Number })
@@ -98,7 +98,8 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   const site = { ...loopback, advertisedHost: host }
   const { addresses, leader, pids } = yield* start([site, site, site], expose)
   const system = yield* loadOn(pids, leaderFirst(addresses, yield* leader))
-  return [system("etcd, concurrency.Mutex"), system("etcd, a transaction", ["-txn"])]
+  const version = `etcd ${yield* versionOf("etcd")}`
+  return [{ ...system("etcd, concurrency.Mutex"), version }, { ...system("etcd, a transaction", ["-txn"]), version }]
 })
 
 /** The requirements of the Go load generator. */

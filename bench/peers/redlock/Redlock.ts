@@ -9,7 +9,16 @@ import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
 import type { PortAddress } from "../../lib/BenchCluster.ts"
 import { RedisConnection } from "../../lib/RedisConnection.ts"
 import { bindHost } from "../Network.ts"
-import { daemon, type Figures, figuresOf, type Peer, type RunRequest, type System, warmUpMillis } from "../System.ts"
+import {
+  daemon,
+  type Figures,
+  figuresOf,
+  type Peer,
+  type RunRequest,
+  type System,
+  versionOf,
+  warmUpMillis
+} from "../System.ts"
 
 const releaseScript = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end"
 
@@ -53,7 +62,7 @@ const cycles = (clients: ReadonlyArray<Servers>, { seconds, workers }: RunReques
   for (let worker = 0; worker < workers; worker++) work(`bench/${worker}`, clients[worker % clients.length]!)
 }
 
-const connect = (address: PortAddress) =>
+export const connect = (address: PortAddress) =>
   Effect.acquireRelease(
     Effect.callback<Net.Socket>((resume) => {
       const socket = Net.connect({ ...address, noDelay: true }, () => resume(Effect.succeed(socket)))
@@ -98,10 +107,11 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   }
   yield* Effect.sleep("1 second")
   const addresses = ports.map((port): PortAddress => ({ host, port }))
+  const version = `Redis ${yield* versionOf("redis-server")}`
   return [
-    redlockOn("Redlock over 3 Redis", pids, [addresses]),
-    redlockOn("Redlock on one Redis", pids.slice(0, 1), [addresses.slice(0, 1)])
+    { ...redlockOn("Redlock over 3 Redis", pids, [addresses]), version },
+    { ...redlockOn("Redlock on one Redis", pids.slice(0, 1), [addresses.slice(0, 1)]), version }
   ]
 })
 
-export const Redlock: Peer = { needs: ["redis-server"], hint: "apt-get install redis-server", make }
+export const Redlock: Peer = { needs: ["redis-server"], hint: "install redis-server from conda-forge or Debian", make }

@@ -3,16 +3,29 @@
  * Curator's lock recipe, and with the creation and deletion of an ephemeral node.
  */
 import { Effect, Schema } from "effect"
-import { mkdirSync, writeFileSync } from "node:fs"
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { freePorts } from "../../../test/e2e/harness/FreePorts.ts"
 import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
 import { bindHost } from "../Network.ts"
-import { daemon, lineServer, type Peer, type System } from "../System.ts"
+import { daemon, lineServer, output, type Peer, type System } from "../System.ts"
 
-/** The locations in Debian's packages. Each jar references its own dependencies. */
-const jars = ["zookeeper", "curator-recipes", "slf4j-nop"].map((name) => `/usr/share/java/${name}.jar`)
+/** Fetches the libraries of `pom.xml`, and returns their class path. */
+const fetchLibraries = (directory: string) =>
+  Effect.as(
+    output("mvn", [
+      "--quiet",
+      "--batch-mode",
+      `--file=${fileURLToPath(new URL("pom.xml", import.meta.url))}`,
+      "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies",
+      `-DoutputDirectory=${directory}`
+    ]),
+    `${directory}/*`
+  )
+
+const jarVersion = (directory: string, artifact: string): string =>
+  new RegExp(`^${artifact}-([\\d.]+)\\.jar$`, "m").exec(readdirSync(directory).join("\n"))![1]!
 
 const Report = Schema.fromJsonString(
   Schema.Struct({ perSecond: Schema.Number, p50Ms: Schema.Number, p99Ms: Schema.Number, p999Ms: Schema.Number })
@@ -32,6 +45,8 @@ const settingsOf = (dataDir: string, client: number, quorum: ReadonlyArray<strin
 
 const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   const directory = yield* tempDir
+  const libraries = join(directory, "jars")
+  const jars = yield* fetchLibraries(libraries)
   const ports = yield* freePorts(9)
   yield* expose(ports)
   const servers = [0, 1, 2].map((at) => ({
@@ -48,18 +63,19 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
     const addresses = servers.map(({ quorum }, other) => `${other === at ? bindHost : host}:${quorum}`)
     writeFileSync(config, `${settingsOf(dataDir, client, addresses).join("\n")}\n`)
     const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-    const { pid } = yield* daemon("java", ["-Dzookeeper.jmx.log4j.disable=true", "-cp", jars.join(":"), main, config])
+    const { pid } = yield* daemon("java", ["-Dzookeeper.jmx.log4j.disable=true", "-cp", jars, main, config])
     pids.push(pid)
   }
   const load = fileURLToPath(new URL("Load.java", import.meta.url))
   const request = yield* lineServer("java", [
     "-cp",
-    jars.join(":"),
+    jars,
     load,
     servers.map(({ client }) => `${host}:${client}`).join(",")
   ])
   const system = (kind: "recipe" | "node", name: string): System => ({
     name,
+    version: `ZooKeeper ${jarVersion(libraries, "zookeeper")} with Curator ${jarVersion(libraries, "curator-recipes")}`,
     pids,
     run: ({ connections, hot, seconds, workers }) =>
       // Creating an existing node fails instead of waiting.
@@ -74,7 +90,7 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
 })
 
 export const ZooKeeper: Peer = {
-  needs: ["java", "javac", ...jars],
-  hint: "apt-get install zookeeper libcurator-recipes-java openjdk-17-jdk-headless",
+  needs: ["java", "javac", "mvn"],
+  hint: "apt-get install maven default-jdk-headless",
   make
 }
