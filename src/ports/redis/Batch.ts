@@ -27,6 +27,8 @@ const limits = { locks: 256, valueBytes: 256 * 1024, steps: 200_000 } as const
 
 export interface BatchContext extends Pick<Executor, "pacer"> {
   readonly backend: Backend
+  /** Called when a member's release does not support batches, or may not. */
+  readonly onUnsupported: () => void
 }
 
 interface Planned {
@@ -47,18 +49,22 @@ export const transactBatch = Effect.fnUntraced(function*(
   programs: ReadonlyArray<Program>
 ): Effect.fn.Return<ReadonlyArray<Reply>> {
   const { backend } = context
+  const afterFailure = (commands: ReadonlyArray<Planned>, isPending: (one: Planned) => boolean, failure: Rejection) => {
+    if (failure.reason === "NodeTooOld") context.onUnsupported()
+    return repliesAfterFailure(commands, isPending, failure)
+  }
   const surveyed = yield* survey(context, programs)
   if (surveyed.filter(accessesLocks).length < 2) return repliesBefore(surveyed, accessesLocks)
   const names = new Set(surveyed.flatMap(({ ifUnavailable, run }) => ifUnavailable ? [] : run.view.names))
   const states = names.size === 0 ? nothingKnown : yield* orRejection(backend.readBatch([...names]))
-  if (states instanceof Rejection) return repliesAfterFailure(surveyed, accessesLocks, states)
+  if (states instanceof Rejection) return afterFailure(surveyed, accessesLocks, states)
   const planned = yield* plan(backend, surveyed, new Map(states))
   const steps = planned.flatMap(({ step }) => step ?? [])
   // A single change needs no new log format, so it does not prevent a downgrade.
   if (steps.length < 2) return repliesBefore(planned, hasStep)
   const results = yield* orRejection(backend.commitBatch(steps))
   return results instanceof Rejection
-    ? repliesAfterFailure(planned, hasStep, results)
+    ? afterFailure(planned, hasStep, results)
     : yield* repliesAfterCommit(planned, results)
 })
 

@@ -179,6 +179,25 @@ describe("A batch that fails", () => {
       assert.lengthOf(operations.filter((tag) => tag === "Acquire"), 300)
     }).pipe(Effect.provide(cluster)))
 
+  it.effect("with an older member, a batch is attempted once in 256 commands, and is used after the upgrade", () =>
+    Effect.gen(function*() {
+      let isOld = true
+      const tooOld = new NodeTooOld({ node: "n2", detail: "" })
+      const { operations, pipeline } = yield* connect({
+        locks: (locks) => ({
+          perform: (operation, inSession, settle) =>
+            isOld && operation._tag === "TransactBatch"
+              ? (settle(tooOld), () => {})
+              : locks.perform(operation, inSession, settle)
+        })
+      })
+      yield* pipeline(...acquires(300))
+      assert.lengthOf(operations.splice(0).filter((tag) => tag === "TransactBatch"), 2)
+      isOld = false
+      yield* pipeline(...times(300, (at) => `DEL ${at}`))
+      assert.strictEqual(operations.at(-1), "TransactBatch")
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("after an unknown outcome, every command from the first change on is UNCERTAIN and is not retried", () =>
     Effect.gen(function*() {
       const { operations, pipeline } = yield* connect(failingBatches(new OutcomeUnknown({})))
