@@ -38,13 +38,14 @@ export interface LockClient {
 export interface Protocol {
   /** The locks of a sequence, without its prefix. */
   readonly locks: ReadonlyArray<string>
+  /** The number of clients in a sequence; 4 by default. */
+  readonly clientCount?: number
   /** Opens the clients of one sequence. */
   readonly connect: (count: number) => { readonly clients: ReadonlyArray<LockClient>; readonly close: () => void }
   /** Whether a client's error means that the server was unavailable. The sequence is then repeated on new locks. */
   readonly isUnavailable?: (error: unknown) => boolean
 }
 
-const clientCount = 4
 const rounds = 5
 
 const now = (): number => Math.round(performance.now() * 1e6)
@@ -174,7 +175,7 @@ export const runConcurrently = async (
   let [started, repeats] = [0, 0]
   const onRepeat = () => repeats++
   await Promise.all(Array.from({ length: options.concurrency }, async () => {
-    const { clients, close } = protocol.connect(clientCount)
+    const { clients, close } = protocol.connect(protocol.clientCount ?? 4)
     while (started < options.sequences && failures.length < failuresMax) {
       const seed = options.seed + started++
       const history = await historyOf(protocol, clients, seed, onRepeat)

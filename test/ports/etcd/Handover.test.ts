@@ -2,7 +2,7 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { SecureRandom } from "effect/crypto"
-import { holdMillisMax, holdUntilFirst } from "../../../src/ports/etcd/HeldPredecessorRead.ts"
+import { holdMillisMax, holdUntilFirst, progressMillis } from "../../../src/ports/etcd/HeldPredecessorRead.ts"
 import * as Kv from "../../../src/ports/etcd/Kv.ts"
 import { queueKey } from "../../../src/ports/etcd/LeaseIds.ts"
 import { Watcher } from "../../../src/ports/etcd/WatchHub.ts"
@@ -19,15 +19,16 @@ const portAt = ({ locks, node }: Running) =>
     Effect.provide(SecureRandom.layerWebCrypto)
   )
 
-/** One client holds the mutex through the leader, and another one has entered its queue. */
-const contended = Effect.gen(function*() {
+/** One client holds the mutex through the leader. Another one has entered its queue, behind `othersCount` waiters. */
+const queuedBehind = Effect.fnUntraced(function*(othersCount: number) {
   const timings = { heartbeatMillis: 1_000, clockTickMillis: 1_000, electionMillisMin: 3_000, electionMillisMax: 4_000 }
   const cluster = yield* makeCluster(3, undefined, { timings: { ...timings, clockStepMillisMax: 3_000 } })
   const leaderId = yield* cluster.elect
   const [followerId] = cluster.others(leaderId)
   const [leader, follower] = [yield* portAt(cluster.at(leaderId)), yield* portAt(cluster.at(followerId!))]
   const [holder, waiter] = [yield* during(leader.lease), yield* during(leader.lease)]
-  yield* during(leader.txn(enqueueRequest("job", holder)))
+  const others = yield* during(Effect.replicateEffect(leader.lease, othersCount))
+  yield* during(Effect.forEach([holder, ...others], (lease) => leader.txn(enqueueRequest("job", lease))))
   const revision = (yield* during(leader.txn(enqueueRequest("job", waiter)))).header!.revision!
   const read = (timeoutMillis = Infinity, node = follower.context.node) => {
     const hold = holdUntilFirst({ ...follower.context, node }, { ...client, timeoutMillis })
@@ -38,8 +39,10 @@ const contended = Effect.gen(function*() {
       Effect.flip(follower.context.hub.follow(client, { start }, new Watcher(Number(revision) + 1), Effect.fail))
     )
   const remove = (lease: bigint) => during(leader.remove(queueKey("job", lease)))
-  return { leader, follower, locks: cluster.at(leaderId).locks, holder, waiter, read, watch, remove }
+  return { leader, follower, locks: cluster.at(leaderId).locks, holder, others, waiter, read, watch, remove }
 })
+
+const contended = queuedBehind(0)
 
 describe("A watch at a follower", () => {
   clusterTest("a watch at a follower gets a deletion before the next heartbeat", function*() {
@@ -62,7 +65,7 @@ describe("A waiter's read of its predecessor", () => {
     assert.deepStrictEqual([kvs, yield* during(locks.check("job", Number(header!.revision)))], [[], true])
   })
 
-  for (const [timeoutMillis, heldMillis] of [[Infinity, holdMillisMax], [400, 100]] as const) {
+  for (const [timeoutMillis, heldMillis] of [[Infinity, progressMillis], [400, 100]] as const) {
     clusterTest(`with a timeout of ${timeoutMillis}, the read returns the holder after ${heldMillis} ms`, function*() {
       const { holder, read } = yield* contended
       const response = yield* read(timeoutMillis)
@@ -74,12 +77,34 @@ describe("A waiter's read of its predecessor", () => {
     })
   }
 
+  for (
+    const [outcome, othersCount, handovers, heldMillis] of [
+      ["until its own grant", 5, 6, 6 * 200],
+      ["until the holder stops changing", 5, 3, 4 * progressMillis],
+      ["for at most five seconds", 30, 30, holdMillisMax]
+    ] as const
+  ) {
+    clusterTest(`while the queue advances, the read is held ${outcome}`, function*() {
+      const { holder, leader, others, read } = yield* queuedBehind(othersCount)
+      const unlock = (lease: bigint) => Effect.delay(leader.remove(queueKey("job", lease)), 200)
+      yield* Effect.forkChild(Effect.forEach([holder, ...others].slice(0, handovers), unlock))
+      const response = yield* read()
+      yield* pass(heldMillis - 1)
+      assert.isUndefined(response.pollUnsafe())
+      yield* pass(20)
+      assert.isDefined(response.pollUnsafe())
+      assert.lengthOf((yield* Fiber.join(response)).kvs!, outcome === "until its own grant" ? 0 : 1)
+    })
+  }
+
   clusterTest("the read ignores a local state from before the holder acquired the lock", function*() {
     const { follower, holder, read } = yield* contended
     const empty = { revision: 1, count: 0, kvs: [] }
     const outcome = { _tag: "Done", succeeded: true, revision: 1, results: [empty, empty] }
-    const queryStale = () => Effect.succeed({ _tag: "KeyRead", outcome } as never)
-    const response = yield* read(Infinity, { ...follower.context.node, queryStale })
+    const { node } = follower.context
+    const queryStale: typeof node.queryStale = (query) =>
+      query._tag === "KeyRead" ? Effect.succeed({ _tag: "KeyRead", outcome } as never) : node.queryStale(query)
+    const response = yield* read(Infinity, { ...node, queryStale })
     const { kvs } = yield* during(Effect.orElseSucceed(Fiber.join(response), () => ({ kvs: [] })))
     assert.deepStrictEqual(kvs!.map(({ key }) => key), [queueKey("job", holder)])
   })

@@ -147,9 +147,10 @@ class EtcdClient implements LockClient {
   }
 }
 
-/** The clients of a sequence use different connections. */
+/** Two clients of a sequence share each connection, so every connection has overlapping calls on the same locks. */
 export const etcdProtocol = (connections: ReadonlyArray<GrpcClient>): Protocol => ({
   locks: ["plain", "queue"],
+  clientCount: 2 * connections.length,
   isUnavailable: (error) => error instanceof Unavailable,
   connect: (count) => {
     const keys = new Map<string, Key>()
