@@ -89,7 +89,7 @@ const command = (at: number): LockCommand => {
   const cycle = Math.floor((at - 1) / 2)
   const lock = LockName.make(`jobs/nightly/${cycle % 1000}`)
   return at % 2 === 1
-    ? { _tag: "Acquire", request: requestOf(at), lock, session, owner: "", wish: plain, waitMs: 0 }
+    ? { _tag: "Acquire", request: requestOf(at), lock, session, owner: "", params: plain, waitMs: 0 }
     : { _tag: "Release", request: requestOf(at), lock, session, token: FencingToken.make(cycle + 1) }
 }
 

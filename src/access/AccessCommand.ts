@@ -100,5 +100,5 @@ export type AccessReply = typeof AccessReply.Type
 export const AccessQuery = Schema.TaggedUnion({ AccessChanges: {} })
 export type AccessQuery = typeof AccessQuery.Type
 
-export const AccessAnswer = Schema.TaggedUnion({ AccessChanges: { changes: Schema.Number } })
-export type AccessAnswer = typeof AccessAnswer.Type
+export const AccessQueryResult = Schema.TaggedUnion({ AccessChanges: { changes: Schema.Number } })
+export type AccessQueryResult = typeof AccessQueryResult.Type

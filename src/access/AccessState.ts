@@ -82,7 +82,7 @@ export const DeclaredAccount = Schema.Struct({
 export type DeclaredAccount = typeof DeclaredAccount.Type
 
 /** An entry of the access log: one change by an administrator. */
-export const Act = Schema.Struct({
+export const AccessLogEntry = Schema.Struct({
   at: Schema.Number,
   by: Schema.String,
   from: Schema.String,
@@ -96,9 +96,9 @@ export const Act = Schema.Struct({
   /** The account's identities after the change. Absent if the account had no identities before or after. */
   identities
 })
-export type Act = typeof Act.Type
+export type AccessLogEntry = typeof AccessLogEntry.Type
 
-/** A snapshot of the access table. */
+/** A snapshot of the access table. The field names are stored, and are part of the table's digest. */
 export const AccessState = Schema.Struct({
   /** Whether authentication is enabled. */
   isClosed: Schema.Boolean,
@@ -108,7 +108,7 @@ export const AccessState = Schema.Struct({
   changes: Schema.Number,
   accounts: Schema.Array(Account),
   /** The most recent entries of the access log, oldest first. */
-  acts: Schema.Array(Act)
+  acts: Schema.Array(AccessLogEntry)
 })
 export type AccessState = typeof AccessState.Type
 

@@ -7,11 +7,11 @@
 import type { AccessCommand, AccessRejectionReason, AccessReply } from "./AccessCommand.ts"
 import {
   accessLogEntriesMax,
+  type AccessLogEntry,
   type AccessState,
   type Account,
   type AccountLimits,
   accountsMax,
-  type Act,
   anonymous,
   type DeclaredAccount,
   empty,
@@ -39,28 +39,28 @@ export class AccessTable {
   readonly #holders = new Map<string, Holder>()
   readonly #byIdentity = new Map<string, Account>()
   readonly #permissions = new WeakMap<Account, Permissions>()
-  #acts: ReadonlyArray<Act>
-  #isClosed: boolean
+  #accessLog: ReadonlyArray<AccessLogEntry>
+  #requiresAuthentication: boolean
   #needsKey: boolean
   #changes: number
 
   /** The default state is that of a cluster without keys. */
   constructor(state: AccessState = empty) {
-    this.#isClosed = state.isClosed
+    this.#requiresAuthentication = state.isClosed
     this.#needsKey = state.needsKey
     this.#changes = state.changes
-    this.#acts = state.acts
+    this.#accessLog = state.acts
     for (const account of state.accounts) this.#put(account)
   }
 
   /** An immutable snapshot of the table. */
   get state(): AccessState {
     return {
-      isClosed: this.#isClosed,
+      isClosed: this.#requiresAuthentication,
       needsKey: this.#needsKey,
       changes: this.#changes,
       accounts: [...this.#accounts.values()],
-      acts: this.#acts
+      acts: this.#accessLog
     }
   }
 
@@ -69,12 +69,12 @@ export class AccessTable {
   }
 
   /** Whether the table differs from that of a cluster without keys, and must therefore be persisted. */
-  get isKept(): boolean {
-    return this.#changes > 0 || this.#isClosed
+  get needsPersisting(): boolean {
+    return this.#changes > 0 || this.#requiresAuthentication
   }
 
-  get isClosed(): boolean {
-    return this.#isClosed
+  get requiresAuthentication(): boolean {
+    return this.#requiresAuthentication
   }
 
   get needsKey(): boolean {
@@ -100,8 +100,8 @@ export class AccessTable {
   }
 
   /** The access log entry that revoked a key, if the log still contains that entry. */
-  revocationOf(hash: string): Act | undefined {
-    return this.#acts.findLast(({ does, keys }) => does === "revoke" && keys.includes(hash))
+  revocationOf(hash: string): AccessLogEntry | undefined {
+    return this.#accessLog.findLast(({ does, keys }) => does === "revoke" && keys.includes(hash))
   }
 
   permissionsOf(account: Account): Permissions {
@@ -160,11 +160,11 @@ export class AccessTable {
       case "MakeKey":
         return this.#makeKey(command, now)
       case "SetRights":
-        return this.#setRights(command, now)
+        return this.#setPermissions(command, now)
       case "Revoke":
         return this.#revoke(command, now)
       case "RequireKey":
-        this.#needsKey = command.isRequired || this.#isClosed
+        this.#needsKey = command.isRequired || this.#requiresAuthentication
         return null
       case "Close":
       case "Open":
@@ -196,7 +196,7 @@ export class AccessTable {
     return null
   }
 
-  #setRights(command: Of<"SetRights">, now: number): AccessRejectionReason | null {
+  #setPermissions(command: Of<"SetRights">, now: number): AccessRejectionReason | null {
     const { account: name, limits, may } = command
     const account = this.#accounts.get(name) ?? (name === anonymous ? { name, madeAt: now, keys: [] } : undefined)
     if (account === undefined) return "no-such-account"
@@ -244,9 +244,14 @@ export class AccessTable {
   // The permissions of `anonymous` are reset whenever authentication is enabled or disabled.
   #setAuthentication(command: Of<"Close" | "Open">, now: number): null {
     this.#drop(this.#accounts.get(anonymous))
-    this.#isClosed = command._tag === "Close"
-    this.#needsKey = this.#isClosed
-    this.#record(command, now, { does: this.#isClosed ? "close" : "open", account: null, may: null, keys: [] })
+    this.#requiresAuthentication = command._tag === "Close"
+    this.#needsKey = this.#requiresAuthentication
+    this.#record(command, now, {
+      does: this.#requiresAuthentication ? "close" : "open",
+      account: null,
+      may: null,
+      keys: []
+    })
     return null
   }
 
@@ -266,12 +271,12 @@ export class AccessTable {
     if (account !== undefined && !isReplaced) this.#accounts.delete(account.name)
   }
 
-  #record({ by, from }: AccessCommand, at: number, done: Omit<Act, "at" | "by" | "from">): void {
-    this.#acts = [...this.#acts.slice(1 - accessLogEntriesMax), { at, by, from, ...done }]
+  #record({ by, from }: AccessCommand, at: number, done: Omit<AccessLogEntry, "at" | "by" | "from">): void {
+    this.#accessLog = [...this.#accessLog.slice(1 - accessLogEntriesMax), { at, by, from, ...done }]
   }
 }
 
-const limitsForLog = ({ limits, showsLimits }: Of<"MakeKey" | "SetRights">): Pick<Act, "limits"> =>
+const limitsForLog = ({ limits, showsLimits }: Of<"MakeKey" | "SetRights">): Pick<AccessLogEntry, "limits"> =>
   limits === undefined || showsLimits !== true ? {} : { limits }
 
 const withLimits = ({ limits: before, ...account }: Account, changed: AccountLimits = {}): Account => {

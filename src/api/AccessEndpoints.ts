@@ -3,7 +3,13 @@
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
-import { AccountLimits, Act, DeclaredAccount, identitiesMax, IdentityMapping } from "../access/AccessState.ts"
+import {
+  AccessLogEntry,
+  AccountLimits,
+  DeclaredAccount,
+  identitiesMax,
+  IdentityMapping
+} from "../access/AccessState.ts"
 import type { Fields } from "./FieldSchemas.ts"
 import { openEnum } from "./OpenEnum.ts"
 import { bodyErrors, InvalidRequest, NodeTooOld, NotFound, unavailable, writeErrors } from "./Problems.ts"
@@ -124,7 +130,7 @@ const ActView = Schema.Struct({
   at: Schema.NullOr(Schema.String),
   by: Schema.String,
   from: Schema.String,
-  does: openEnum(Act.fields.does.literals),
+  does: openEnum(AccessLogEntry.fields.does.literals),
   account: Schema.NullOr(Schema.String),
   may: Schema.NullOr(Schema.Array(Schema.String)),
   keys: Schema.Array(Schema.String),

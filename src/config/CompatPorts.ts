@@ -8,7 +8,7 @@ export const compatPortSettings = [{ setting: "redisPort", name: "Redis" }, {
   name: "etcd"
 }] as const
 
-export type CompatPortConfig = { readonly [Door in (typeof compatPortSettings)[number]["setting"]]: number | null }
+export type CompatPortConfig = { readonly [Setting in (typeof compatPortSettings)[number]["setting"]]: number | null }
 
 export interface EnabledCompatPort {
   readonly setting: keyof CompatPortConfig
@@ -20,7 +20,7 @@ export interface EnabledCompatPort {
 export const enabledCompatPorts = (
   config: CompatPortConfig & { readonly host: string }
 ): ReadonlyArray<EnabledCompatPort> =>
-  compatPortSettings.flatMap((door) => {
-    const port = config[door.setting]
-    return port === null ? [] : [{ ...door, port, address: formatAddress({ host: config.host, port }) }]
+  compatPortSettings.flatMap((compatPort) => {
+    const port = config[compatPort.setting]
+    return port === null ? [] : [{ ...compatPort, port, address: formatAddress({ host: config.host, port }) }]
   })

@@ -60,7 +60,7 @@ const commandsFor = (message: ClientRequest, client: string, request: RequestId)
           session,
           lock: LockName.make(lockName),
           owner: "",
-          wish: plain,
+          params: plain,
           waitMs: 1_000_000
         }
       ]

@@ -28,11 +28,11 @@ export const checkClaimLimits = (
   state: LockState,
   use: AccountUsage,
   lock: Lock | undefined,
-  { waitMs, wish }: Acquire
+  { waitMs, params }: Acquire
 ): Reached | undefined => {
   const limits = state.accounts.limitsOf(use.name)
   if (limits === undefined) return undefined
-  const { mode, take = 1 } = wish
+  const { mode, take = 1 } = params
   const isFree = state.time >= state.grantsAfter &&
     (lock === undefined || (lock.firstWaiting === undefined && lock.admits({ mode, take })))
   return reached(use.name, "locks", use.holds + use.waits, limits.locks) ??
@@ -74,7 +74,7 @@ export const revoke = (state: LockState, revoked: ReadonlyArray<Revoked>): void 
     for (const session of sessionsByAccount.get(account) ?? []) {
       // An earlier revocation in the same entry may have ended the session.
       if (state.sessions.get(session.hash) !== session) continue
-      state.changing(session).takenBack = { by, reason: "revoked", until: 0 }
+      state.changing(session).revocation = { by, reason: "revoked", until: 0 }
       state.sessionsToNotify.add(session.hash)
       if (isNow) state.endSession(session, "expired")
       else leaveQueues(state, session)

@@ -81,10 +81,10 @@ const isPlain = (flags: DefaultFlags): boolean => {
  * The state machine cannot simply ignore the 0. In logs written by earlier releases, 0 means an immediate
  * force-release, and a replay must have the same result. Clients now use `free` for an immediate force-release.
  */
-export const dropZeroGracePeriod = <Asked extends AcquireInput>(asked: Asked): Asked => {
-  if (asked.takeBackMs !== 0) return asked
-  const { takeBackMs: _, ...rest } = asked
-  return rest as Asked
+export const dropZeroGracePeriod = <Input extends AcquireInput>(input: Input): Input => {
+  if (input.takeBackMs !== 0) return input
+  const { takeBackMs: _, ...rest } = input
+  return rest as Input
 }
 
 export const acquireParamsOf = (input: AcquireInput): AcquireParams => {
@@ -100,5 +100,5 @@ export const acquireParamsOf = (input: AcquireInput): AcquireParams => {
  * Whether the acquire parameters fit the compact binary encoding. Parameters that include newer fields use the schema
  * encoding instead, which nodes of the first release reject.
  */
-export const fitsCompactEncoding = (wish: AcquireParams): boolean =>
-  wish === plain || Object.keys(wish).every((field) => field in originalFields)
+export const fitsCompactEncoding = (params: AcquireParams): boolean =>
+  params === plain || Object.keys(params).every((field) => field in originalFields)

@@ -13,7 +13,7 @@ import { findDeadlock } from "./Deadlock.ts"
 import { forceReleaseBlockers } from "./ForceReleaseRules.ts"
 import type { LockMode } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
-import type { Acquire, Mint } from "./LockCommand.ts"
+import type { Acquire, SessionSettings } from "./LockCommand.ts"
 import type { LockReply } from "./LockReply.ts"
 import type { LockState } from "./LockState.ts"
 import { bytesOfParams } from "./RecordList.ts"
@@ -27,18 +27,18 @@ interface Conflict {
 }
 
 export const acquire = (state: LockState, command: Acquire): void => {
-  const account = command.mint?.account
+  const account = command.implicitSession?.account
   const rejection = account !== undefined && !state.sessions.get(command.session) && checkSessionLimit(state, account)
   if (rejection) return state.reply(command.request, rejection)
-  const session = command.mint === undefined
+  const session = command.implicitSession === undefined
     ? usableSession(state, command)
-    : openImplicitSession(state, command, command.mint)
-  if (session === undefined || session.isLeft || session.isOver(state.time)) {
+    : openImplicitSession(state, command, command.implicitSession)
+  if (session === undefined || session.hasClientLeft || session.isOver(state.time)) {
     return state.reply(command.request, expiredReply(state, command.session))
   }
   acquireIn(state, session, command)
   // An implicit session without a grant or a waiter is useless: its client never learns the ID.
-  if (command.mint !== undefined && session.firstClaim === undefined) state.endSession(session, "closed")
+  if (command.implicitSession !== undefined && session.firstClaim === undefined) state.endSession(session, "closed")
 }
 
 /** Returns the command's session, unless it is an implicit session that was created for a different lock. */
@@ -51,9 +51,13 @@ const usableSession = (state: LockState, command: Acquire): Session | undefined 
  * Creates the implicit session of an acquire. If the session already exists, the acquire is a duplicate. A duplicate
  * may use the session only while the original acquire still holds or waits for the lock.
  */
-const openImplicitSession = (state: LockState, command: Acquire, mint: Mint): Session | undefined => {
+const openImplicitSession = (
+  state: LockState,
+  command: Acquire,
+  implicitSession: SessionSettings
+): Session | undefined => {
   const session = state.sessions.get(command.session)
-  if (session === undefined) return state.openSession(command.session, mint, command)
+  if (session === undefined) return state.openSession(command.session, implicitSession, command)
   const claim = state.locks.get(command.lock)?.find(session, command.owner)
   return claim?.attempt === command.request ? session : undefined
 }
@@ -77,7 +81,7 @@ const acquireIn = (state: LockState, session: Session, command: Acquire): void =
   }
   const rejection = claim === undefined && session.use && checkClaimLimits(state, session.use, current, command)
   if (rejection) return state.reply(command.request, rejection)
-  if (current !== undefined && limit !== undefined && command.wish.resize === true) resize(state, current, limit)
+  if (current !== undefined && limit !== undefined && command.params.resize === true) resize(state, current, limit)
   if (claim !== undefined) return retry(state, claim, command)
   enter(state, session, command)
 }
@@ -139,12 +143,12 @@ const retry = (state: LockState, claim: Claim, command: Acquire): void => {
   if (claim.attempt !== command.request) state.adopt(claim, command)
   else if (claim.phase === "waiting") return
   if (claim.phase === "held") return state.reply(command.request, grantedReply(claim, state.time))
-  const { holding } = command.wish
+  const { holding } = command.params
   if (holding !== undefined) {
     state.waitFor.remove(state.changing(claim))
-    const before = bytesOfParams(claim.wish)
-    claim.wish = { ...claim.wish, holding }
-    state.records.growClaim(claim, bytesOfParams(claim.wish) - before)
+    const before = bytesOfParams(claim.params)
+    claim.params = { ...claim.params, holding }
+    state.records.growClaim(claim, bytesOfParams(claim.params) - before)
     state.waitFor.add(claim)
   }
   waitOrLeave(state, claim, command)
@@ -153,7 +157,7 @@ const retry = (state: LockState, claim: Claim, command: Acquire): void => {
 const enter = (state: LockState, session: Session, command: Acquire): void => {
   const permits = permitsOf(command)
   const claim = state.enqueue(session, command, permits)
-  if (command.wish.resize === true && permits > 1) state.changing(claim.lock).resize(claim.lock.permits)
+  if (command.params.resize === true && permits > 1) state.changing(claim.lock).resize(claim.lock.permits)
   state.grantWaiters(claim.lock)
   if (claim.phase === "waiting" && !forceReleaseBlockers(state, claim, command)) {
     state.leave(claim, { kind: "LockHeld" })
@@ -164,7 +168,7 @@ const enter = (state: LockState, session: Session, command: Acquire): void => {
 }
 
 const waitOrLeave = (state: LockState, claim: Claim, command: Acquire): void => {
-  const holdsOtherLocks = command.waitMs > 0 && command.wish.holding !== undefined
+  const holdsOtherLocks = command.waitMs > 0 && command.params.holding !== undefined
   const circle = holdsOtherLocks ? findDeadlock(claim, (holder) => state.waitFor.of(holder)) : undefined
   if (command.waitMs > 0 && circle === undefined) return state.waitUntil(claim, state.time + command.waitMs)
   state.leave(claim, circle === undefined ? { kind: "LockHeld" } : { kind: "Deadlock", circle })
@@ -179,7 +183,7 @@ const waitOrLeave = (state: LockState, claim: Claim, command: Acquire): void => 
  * Returns the permit limit that an acquire requests. For `shared` mode, which has no permit limit, returns 1: the limit
  * of an ordinary exclusive lock.
  */
-const permitsOf = ({ wish }: Acquire): number => wish.mode === "shared" ? 1 : wish.permits
+const permitsOf = ({ params }: Acquire): number => params.mode === "shared" ? 1 : params.permits
 
 /**
  * Returns the permit limit that applies to this acquire, or undefined if the requested limit conflicts with the lock's.
@@ -187,11 +191,11 @@ const permitsOf = ({ wish }: Acquire): number => wish.mode === "shared" ? 1 : wi
  * changed.
  */
 const limitFor = (lock: Lock | undefined, claim: Claim | undefined, command: Acquire): number | undefined => {
-  const asked = permitsOf(command)
-  if (lock === undefined || lock.permits === asked) return asked
-  if (lock.permits === 1 || asked === 1) return undefined
+  const requested = permitsOf(command)
+  if (lock === undefined || lock.permits === requested) return requested
+  if (lock.permits === 1 || requested === 1) return undefined
   // A duplicate of an applied command must not undo later resizes.
-  if (command.wish.resize === true && claim?.attempt !== command.request) return asked
+  if (command.params.resize === true && claim?.attempt !== command.request) return requested
   return lock.isResized ? lock.permits : undefined
 }
 
@@ -199,7 +203,7 @@ const limitFor = (lock: Lock | undefined, claim: Claim | undefined, command: Acq
 const conflictOf = (
   lock: Lock | undefined,
   claim: Claim | undefined,
-  { wish: { mode, take = 1 } }: Acquire,
+  { params: { mode, take = 1 } }: Acquire,
   limit: number | undefined
 ): Conflict | undefined => {
   const isSame = claim === undefined || (claim.mode === mode && claim.take === take)

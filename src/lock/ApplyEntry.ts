@@ -57,7 +57,7 @@ const expireDue = (state: LockState): void => {
   for (let due = state.deadlines.first; due !== undefined && due.deadline < state.time; due = state.deadlines.first) {
     if (due instanceof Claim) endClaim(state, due)
     // The end of a minimum hold was requested by the client, so it does not count as a loss.
-    else state.endSession(due, due.isLeft ? "closed" : "expired")
+    else state.endSession(due, due.hasClientLeft ? "closed" : "expired")
   }
   state.wake()
   if (state.heldBack.first !== undefined) grantAfterRestoreDelay(state)

@@ -22,7 +22,7 @@ export type Phase = "waiting" | "held" | "delayed"
 export interface ClaimRequest {
   readonly request: RequestId
   readonly owner: Owner
-  readonly wish: AcquireParams
+  readonly params: AcquireParams
   readonly seq?: number | undefined
 }
 
@@ -34,7 +34,7 @@ export interface Notice {
    * If true, the revocation notice is repeated until the client acknowledges it, even after the grant has ended (see
    * `LockCommand`).
    */
-  readonly tells?: boolean | undefined
+  readonly repeatsNotice?: boolean | undefined
 }
 
 /** Returns only the human-readable fields of a revocation notice. */
@@ -44,7 +44,7 @@ export const noticeOf = ({ by, reason }: Notice): Notice => reason === undefined
 class RareFields {
   notice: Notice | undefined = undefined
   key: ClaimKey | undefined = undefined
-  olderTold: Array<RequestId> | undefined = undefined
+  olderAttempts: Array<RequestId> | undefined = undefined
   olderSeqs: Array<number> | undefined = undefined
 }
 
@@ -59,7 +59,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
    * The parameters of the original acquire. A retry updates only the `holding` list. Snapshots store only the
    * parameters that are still needed in the claim's phase, so the others are missing after a snapshot is loaded.
    */
-  wish: AcquireParams
+  params: AcquireParams
   readonly order: number
 
   phase: Phase = "waiting"
@@ -90,7 +90,7 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
     this.lock = lock
     this.session = session
     this.owner = acquire.owner
-    this.wish = acquire.wish
+    this.params = acquire.params
     this.order = order
     this.since = time
     this.attempt = acquire.request
@@ -98,12 +98,12 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   }
 
   get mode(): LockMode {
-    return this.wish.mode
+    return this.params.mode
   }
 
   /** The number of permits that the claim takes. */
   get take(): number {
-    return this.wish.take ?? 1
+    return this.params.take ?? 1
   }
 
   /**
@@ -137,12 +137,12 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
   }
 
   /** The request IDs of earlier acquire attempts that also received this grant. Almost always absent. */
-  get olderTold(): Array<RequestId> | undefined {
-    return this.#rare.olderTold
+  get olderAttempts(): Array<RequestId> | undefined {
+    return this.#rare.olderAttempts
   }
 
-  set olderTold(olderTold: Array<RequestId> | undefined) {
-    if (olderTold !== this.olderTold) this.#mutableRare().olderTold = olderTold
+  set olderAttempts(olderAttempts: Array<RequestId> | undefined) {
+    if (olderAttempts !== this.olderAttempts) this.#mutableRare().olderAttempts = olderAttempts
   }
 
   /** The sequence numbers of the earlier acquire attempts for this claim. */
@@ -163,8 +163,8 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
    * Whether the latest acquire attempt created this claim's session. If so, the client does not know the session ID
    * yet.
    */
-  get isMinting(): boolean {
-    return this.session.mintedBy === this.attempt
+  get isOpeningSession(): boolean {
+    return this.session.openedBy === this.attempt
   }
 
   /** The sequence numbers of all acquire attempts for this claim. Attempts without a sequence number are omitted. */
@@ -175,9 +175,9 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
 
   /** Records that another acquire attempt has received this grant. */
   addAttempt(attempt: RequestId): void {
-    const attempts = (this.olderTold ?? []).filter((older) => older !== attempt)
+    const attempts = (this.olderAttempts ?? []).filter((older) => older !== attempt)
     attempts.push(this.attempt)
-    this.olderTold = attempts.length > olderAttemptsMax ? [droppedAttempts] : attempts
+    this.olderAttempts = attempts.length > olderAttemptsMax ? [droppedAttempts] : attempts
     this.attempt = attempt
   }
 
@@ -187,10 +187,10 @@ export class Claim implements Due, Created<Session | Lock | Claim> {
    */
   removeAttempt(attempt: RequestId): boolean {
     if (this.attempt !== attempt) {
-      this.olderTold = this.olderTold?.filter((older) => older !== attempt)
+      this.olderAttempts = this.olderAttempts?.filter((older) => older !== attempt)
       return false
     }
-    const older = this.olderTold?.pop()
+    const older = this.olderAttempts?.pop()
     if (older === undefined) return true
     this.attempt = older
     return false

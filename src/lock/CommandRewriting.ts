@@ -16,12 +16,12 @@ import { accountOf } from "./MemoryQuota.ts"
  * Rewrites a command into the form that the leader logs. With authentication enabled, it also prevents an account from
  * interfering with the locks of other accounts.
  */
-export const prepareForLog = (state: LockState, command: LockCommand, isClosed: boolean): LockCommand => {
+export const prepareForLog = (state: LockState, command: LockCommand, requiresAuthentication: boolean): LockCommand => {
   switch (command._tag) {
     case "RenewSession":
       return renewalOf(state, command)
     case "Acquire":
-      return acquireOf(state, isClosed ? restrictHolding(state, command) : command)
+      return acquireOf(state, requiresAuthentication ? restrictHolding(state, command) : command)
     case "Free":
       return freeOf(state, command)
     case "Release":
@@ -45,10 +45,10 @@ const renewalOf = (state: LockState, command: RenewSession): RenewSession => {
  * forward the field unchanged from the client.
  */
 const acquireOf = (state: LockState, command: Acquire): Acquire => {
-  const { takeBackMs } = command.wish
+  const { takeBackMs } = command.params
   if (takeBackMs === undefined) return command
   return takeBackMs === 0
-    ? { ...command, wish: acquireParamsOf(dropZeroGracePeriod(command.wish)) }
+    ? { ...command, params: acquireParamsOf(dropZeroGracePeriod(command.params)) }
     : { ...command, ...noticeFields(holdersOf(state, command)) }
 }
 
@@ -58,7 +58,7 @@ const acquireOf = (state: LockState, command: Acquire): Acquire => {
  * count as one account.
  */
 const restrictHolding = (state: LockState, command: Acquire): Acquire => {
-  const { holding } = command.wish
+  const { holding } = command.params
   if (holding === undefined) return command
   const account = accountOf(state, command)
   const isOwn = ({ name, token }: typeof holding[number]): boolean => {
@@ -67,7 +67,7 @@ const restrictHolding = (state: LockState, command: Acquire): Acquire => {
   }
   return holding.every(isOwn)
     ? command
-    : { ...command, wish: acquireParamsOf({ ...command.wish, holding: holding.filter(isOwn) }) }
+    : { ...command, params: acquireParamsOf({ ...command.params, holding: holding.filter(isOwn) }) }
 }
 
 /**
@@ -104,12 +104,12 @@ const holdersOf = (state: LockState, { lock }: Acquire | Free): ReadonlyArray<Cl
 }
 
 /**
- * Returns the command fields that control revocation notices. The `hearing` list has the tokens of the holders that are
- * known to support notices. The `tells` flag makes each notice repeat until the client acknowledges it.
+ * Returns the command fields that control revocation notices. `notifiableTokens` lists the holders that are known to
+ * support notices. `repeatsNotice` makes each notice repeat until the client acknowledges it.
  */
 const noticeFields = (
   holders: ReadonlyArray<Claim>
-): { readonly hearing: Array<FencingToken>; readonly tells: true } => ({
-  hearing: holders.filter(({ session }) => session.supportsNotices).map(({ token }) => token!),
-  tells: true
+): { readonly notifiableTokens: Array<FencingToken>; readonly repeatsNotice: true } => ({
+  notifiableTokens: holders.filter(({ session }) => session.supportsNotices).map(({ token }) => token!),
+  repeatsNotice: true
 })

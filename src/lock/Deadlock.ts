@@ -45,7 +45,7 @@ const scanMax = 1_000
 /** Yields the grants that last until their holders release them, skipping those that are being force-released. */
 function* unrevokedGrants(first: Claim | undefined, end: Claim | undefined): Generator<Claim> {
   for (let claim = first; claim !== end && claim !== undefined; claim = claim.next) {
-    if (claim.phase === "held" && claim.notice === undefined && claim.session.takenBack === undefined) yield claim
+    if (claim.phase === "held" && claim.notice === undefined && claim.session.revocation === undefined) yield claim
   }
 }
 

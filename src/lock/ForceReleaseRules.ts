@@ -28,9 +28,9 @@ export const free = (state: LockState, command: Free): void => {
   if (token === undefined && holders.length > 1) {
     return state.reply(request, { _tag: "TokenNeeded", holders: holders.length })
   }
-  const taking = adjustForHolder(holder, command)
-  if (command.dryRun !== true && !mayForceRelease(holder, taking)) return state.reply(request, { _tag: "EndsOthers" })
-  const outcome = command.dryRun === true ? preview(state, holder, taking) : forceRelease(state, holder, taking)
+  const options = adjustForHolder(holder, command)
+  if (command.dryRun !== true && !mayForceRelease(holder, options)) return state.reply(request, { _tag: "EndsOthers" })
+  const outcome = command.dryRun === true ? preview(state, holder, options) : forceRelease(state, holder, options)
   state.reply(request, { _tag: "Freed", ...outcome })
 }
 
@@ -38,43 +38,44 @@ export const free = (state: LockState, command: Free): void => {
  * Removes the grace period and the notice from a force-release if the lock is kept only for its minimum hold. The
  * client has already finished with such a lock, so the session's other locks are unaffected.
  */
-const adjustForHolder = (holder: Claim, taking: ForceRelease): ForceRelease =>
-  holder.session.isLeft ? { ...taking, withinMs: 0, tells: false } : taking
+const adjustForHolder = (holder: Claim, options: ForceRelease): ForceRelease =>
+  holder.session.hasClientLeft ? { ...options, withinMs: 0, repeatsNotice: false } : options
 
 /** Performs a dry run of a force-release: returns when the grant would end, and which other locks would end with it. */
-const preview = (state: LockState, holder: Claim, taking: ForceRelease) => {
-  const { withinMs } = taking
+const preview = (state: LockState, holder: Claim, options: ForceRelease) => {
+  const { withinMs } = options
   const { deadline, lock, session } = holder
-  const isAlone = endsAlone(holder, taking)
+  const isAlone = endsAlone(holder, options)
   const alsoEnds = isAlone ? [] : otherLocksOf(session, lock.name)
   if (withinMs === 0) return { endsInMs: 0, alsoEnds }
   const until = state.time + withinMs
   if (isAlone) return { endsInMs: Math.min(deadline, Math.max(until, leaseEndOf(session))) - state.time, alsoEnds }
   if (session.isEndless) return { endsInMs: withinMs, alsoEnds }
-  const last = Math.min(until, session.takenBack?.until ?? Infinity) + session.ttlMs
+  const last = Math.min(until, session.revocation?.until ?? Infinity) + session.ttlMs
   return { endsInMs: Math.max(session.deadline, last) - state.time, alsoEnds }
 }
 
-const endsAlone = (holder: Claim, taking: ForceRelease): boolean =>
-  taking.wholeSession !== true && (endsWithoutNotice(taking) || supportsNotices(holder, taking))
+const endsAlone = (holder: Claim, options: ForceRelease): boolean =>
+  options.wholeSession !== true && (endsWithoutNotice(options) || supportsNotices(holder, options))
 
 /** Whether a force-release ends the grant immediately and without a notice, as in log entries of earlier releases. */
-const endsWithoutNotice = ({ tells, withinMs }: ForceRelease): boolean => withinMs === 0 && tells !== true
+const endsWithoutNotice = ({ repeatsNotice, withinMs }: ForceRelease): boolean =>
+  withinMs === 0 && repeatsNotice !== true
 
 /** Whether the caller has permission to force-release every other lock that would end together with this grant. */
-export const mayForceRelease = (holder: Claim, taking: ForceRelease): boolean => {
-  const { mayEnd, wholeSession, withinMs } = taking
+export const mayForceRelease = (holder: Claim, options: ForceRelease): boolean => {
+  const { mayEnd, wholeSession, withinMs } = options
   // The leader has already checked an immediate force-release: see `prepareForLog`.
   const isDecided = withinMs === 0 && wholeSession !== true
-  if (mayEnd === undefined || isDecided || endsAlone(holder, taking)) return true
+  if (mayEnd === undefined || isDecided || endsAlone(holder, options)) return true
   return grantsIn(holder.session, Infinity).every(({ lock }) =>
     lock === holder.lock ||
     mayEnd.some((one) => one.endsWith("*") ? lock.name.startsWith(one.slice(0, -1)) : lock.name === one)
   )
 }
 
-const supportsNotices = ({ session, token }: Claim, { hearing }: ForceRelease): boolean =>
-  hearing?.includes(token!) ?? session.supportsNotices
+const supportsNotices = ({ session, token }: Claim, { notifiableTokens }: ForceRelease): boolean =>
+  notifiableTokens?.includes(token!) ?? session.supportsNotices
 
 export const grantsOf = (lock: Lock): Array<Claim> => {
   const held: Array<Claim> = []
@@ -93,15 +94,21 @@ export const grantsOf = (lock: Lock): Array<Claim> => {
 export const forceReleaseBlockers = (
   state: LockState,
   claim: Claim,
-  { hearing, mayEnd, tells, waitMs, wish }: Acquire
+  { notifiableTokens, mayEnd, repeatsNotice, waitMs, params }: Acquire
 ): boolean => {
-  const { takeBackMs: withinMs } = wish
+  const { takeBackMs: withinMs } = params
   if (withinMs === undefined || (waitMs === 0 && withinMs > 0)) return true
-  const taking = { withinMs, by: claim.session.account ?? claim.session.label, hearing, mayEnd, tells }
+  const options = {
+    withinMs,
+    by: claim.session.account ?? claim.session.label,
+    notifiableTokens,
+    mayEnd,
+    repeatsNotice
+  }
   const blocking = blockersOf(claim)
-  if (!blocking.every((holder) => mayForceRelease(holder, adjustForHolder(holder, taking)))) return false
+  if (!blocking.every((holder) => mayForceRelease(holder, adjustForHolder(holder, options)))) return false
   for (const holder of blocking) {
-    if (holder.phase === "held") forceRelease(state, holder, adjustForHolder(holder, taking))
+    if (holder.phase === "held") forceRelease(state, holder, adjustForHolder(holder, options))
   }
   state.wake()
   return true
@@ -126,60 +133,60 @@ interface ForceRelease extends Notice {
    * The tokens of the holders that support revocation notices, as recorded by the leader. If this list is absent, the
    * flag stored in each holder's session is used instead.
    */
-  readonly hearing?: ReadonlyArray<FencingToken> | undefined
+  readonly notifiableTokens?: ReadonlyArray<FencingToken> | undefined
   /** The other locks that the force-release may end as a side effect. If absent, there is no restriction. */
   readonly mayEnd?: ReadonlyArray<string> | undefined
 }
 
-const forceRelease = (state: LockState, holder: Claim, taking: ForceRelease) => {
-  const { wholeSession = false, withinMs } = taking
-  if (withinMs === 0 && !wholeSession) return revokeImmediately(state, holder, taking)
-  return !wholeSession && supportsNotices(holder, taking)
-    ? takeGrant(state, holder, taking)
-    : takeSession(state, holder, taking)
+const forceRelease = (state: LockState, holder: Claim, options: ForceRelease) => {
+  const { wholeSession = false, withinMs } = options
+  if (withinMs === 0 && !wholeSession) return revokeImmediately(state, holder, options)
+  return !wholeSession && supportsNotices(holder, options)
+    ? revokeGrant(state, holder, options)
+    : revokeSession(state, holder, options)
 }
 
-const revokeImmediately = (state: LockState, holder: Claim, taking: ForceRelease) => {
+const revokeImmediately = (state: LockState, holder: Claim, options: ForceRelease) => {
   const { lock, session } = holder
-  const alsoEnds = endsAlone(holder, taking) ? [] : otherLocksOf(session, lock.name)
-  state.changing(holder).notice = noticeFor(taking)
+  const alsoEnds = endsAlone(holder, options) ? [] : otherLocksOf(session, lock.name)
+  state.changing(holder).notice = noticeFor(options)
   state.expire(holder, "freed")
-  if (taking.tells === true) state.sessionsToNotify.add(session.hash)
+  if (options.repeatsNotice === true) state.sessionsToNotify.add(session.hash)
   return { endsInMs: 0, alsoEnds }
 }
 
-const noticeFor = (taking: ForceRelease): Notice =>
-  taking.tells === true ? { ...noticeOf(taking), tells: true } : noticeOf(taking)
+const noticeFor = (options: ForceRelease): Notice =>
+  options.repeatsNotice === true ? { ...noticeOf(options), repeatsNotice: true } : noticeOf(options)
 
 /**
  * Sends a revocation notice for one grant and schedules its end. A later notice can shorten the remaining time, but
  * never extend it.
  */
-const takeGrant = (state: LockState, holder: Claim, taking: ForceRelease) => {
-  const ends = Math.max(state.time + taking.withinMs, leaseEndOf(holder.session))
+const revokeGrant = (state: LockState, holder: Claim, options: ForceRelease) => {
+  const ends = Math.max(state.time + options.withinMs, leaseEndOf(holder.session))
   if (ends < holder.deadline) {
-    state.changing(holder).notice = noticeFor(taking)
+    state.changing(holder).notice = noticeFor(options)
     state.noticed.add(holder)
     state.deadlines.schedule(holder, ends)
-    state.recorder.noticed(holder, noticeOf(taking), ends - state.time)
+    state.recorder.noticed(holder, noticeOf(options), ends - state.time)
   }
   state.sessionsToNotify.add(holder.session.hash)
   return { endsInMs: holder.deadline - state.time, alsoEnds: [] }
 }
 
-const takeSession = (state: LockState, { lock, session }: Claim, taking: ForceRelease) => {
+const revokeSession = (state: LockState, { lock, session }: Claim, options: ForceRelease) => {
   const alsoEnds = otherLocksOf(session, lock.name)
-  if (taking.withinMs === 0) {
-    state.changing(session).takenBack = { ...noticeOf(taking), until: -Infinity }
+  if (options.withinMs === 0) {
+    state.changing(session).revocation = { ...noticeOf(options), until: -Infinity }
     state.endSession(session, "expired")
     return { endsInMs: 0, alsoEnds }
   }
-  const until = state.time + (session.isEndless ? 0 : taking.withinMs)
-  if (session.isEndless) setFinalTtl(state, session, taking.withinMs)
-  if (until < (session.takenBack?.until ?? Infinity)) {
-    state.changing(session).takenBack = { ...noticeOf(taking), until }
+  const until = state.time + (session.isEndless ? 0 : options.withinMs)
+  if (session.isEndless) setFinalTtl(state, session, options.withinMs)
+  if (until < (session.revocation?.until ?? Infinity)) {
+    state.changing(session).revocation = { ...noticeOf(options), until }
     for (const claim of grantsIn(session)) {
-      state.recorder.noticed(claim, noticeOf(taking), Math.min(claim.deadline, lastEndOf(session)) - state.time)
+      state.recorder.noticed(claim, noticeOf(options), Math.min(claim.deadline, lastEndOf(session)) - state.time)
     }
   }
   state.sessionsToNotify.add(session.hash)
@@ -196,8 +203,8 @@ const setFinalTtl = (state: LockState, session: Session, ttlMs: number): void =>
 const leaseEndOf = ({ deadline, isEndless }: Session): number => isEndless ? 0 : deadline
 
 /** Returns the latest time at which a revoked session can expire: one TTL after the end of its grace period. */
-const lastEndOf = ({ deadline, takenBack, ttlMs }: Session): number =>
-  takenBack === undefined ? Infinity : Math.max(deadline, takenBack.until + ttlMs)
+const lastEndOf = ({ deadline, revocation, ttlMs }: Session): number =>
+  revocation === undefined ? Infinity : Math.max(deadline, revocation.until + ttlMs)
 
 const otherLocksOf = (session: Session, name: LockName): ReadonlyArray<LockName> => {
   const others = new Set(grantsIn(session).map(({ lock }) => lock.name))
@@ -216,11 +223,13 @@ export const noticesForSession = (
   state: LockState,
   session: Session
 ): { readonly notices?: ReadonlyArray<ReplyNotice> } | undefined => {
-  const { lost, takenBack } = session
+  const { lost, revocation } = session
   const over = lost.map((one) => ({ ...one, endsInMs: 0 }) as ReplyNotice)
-  if (takenBack !== undefined) {
-    const endsInMs = ({ deadline }: Claim) => Math.max(0, Math.min(deadline, takenBack.until) - state.time)
-    return { notices: [...grantsIn(session).map((claim) => toReplyNotice(claim, takenBack, endsInMs(claim))), ...over] }
+  if (revocation !== undefined) {
+    const endsInMs = ({ deadline }: Claim) => Math.max(0, Math.min(deadline, revocation.until) - state.time)
+    return {
+      notices: [...grantsIn(session).map((claim) => toReplyNotice(claim, revocation, endsInMs(claim))), ...over]
+    }
   }
   const noticed = state.noticed.of(session) ?? []
   if (noticed.length + over.length === 0) return undefined
@@ -231,7 +240,7 @@ export const noticesForSession = (
 /** Returns a lock's grants that are being force-released, each with the latest time at which it will end. */
 export const noticesForLock = (lock: Lock, now: number): ReadonlyArray<ReplyNotice> =>
   grantsOf(lock).flatMap((claim) => {
-    const notice = claim.notice ?? claim.session.takenBack
+    const notice = claim.notice ?? claim.session.revocation
     const ends = Math.min(claim.deadline, lastEndOf(claim.session))
     // A revoked account's grant without expiry remains until it is force-released.
     return notice === undefined || ends === Infinity ? [] : [toReplyNotice(claim, notice, Math.max(0, ends - now))]

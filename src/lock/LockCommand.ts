@@ -6,7 +6,17 @@
  */
 import { Schema } from "effect"
 import { AcquireParams, acquireParamsOf, newerParamNames, plain } from "./AcquireParams.ts"
-import { FencingToken, LockName, Ms, msWithWireName, Owner, RequestId, Seq, SessionHash } from "./Identifiers.ts"
+import {
+  FencingToken,
+  LockName,
+  Ms,
+  msWithWireName,
+  Owner,
+  RequestId,
+  Seq,
+  SessionHash,
+  withWireName
+} from "./Identifiers.ts"
 import { KeyTxn } from "./keys/EtcdTxnSchemas.ts"
 import { type FormatVersion, newerFormat } from "./snapshot/Format.ts"
 
@@ -16,15 +26,15 @@ import { type FormatVersion, newerFormat } from "./snapshot/Format.ts"
  */
 const account = Schema.optionalKey(Schema.String)
 
-/** The implicit session that an acquire creates (the `mint` field of `Acquire`). A TTL of Infinity means no expiry. */
-export const Mint = Schema.Struct({ ttlMs: msWithWireName("ttlMillis"), label: Schema.String, account })
-export type Mint = typeof Mint.Type
+/** The settings of a new session. A TTL of Infinity means no expiry. */
+export const SessionSettings = Schema.Struct({ ttlMs: msWithWireName("ttlMillis"), label: Schema.String, account })
+export type SessionSettings = typeof SessionSettings.Type
 
 /**
  * The tokens of the holders that support revocation notices. A node that once ran an older release may not know which
  * holders these are. The leader therefore lists them in the command, and all nodes apply the command identically.
  */
-const hearing = Schema.optionalKey(Schema.Array(FencingToken))
+const notifiableTokens = Schema.optionalKey(Schema.Array(FencingToken).pipe(withWireName("hearing")))
 
 /**
  * The other locks that a force-release may end as a side effect, as names or as prefixes ending in `*`. The node that
@@ -37,7 +47,7 @@ const mayEnd = Schema.optionalKey(Schema.Array(Schema.String))
  * sets the flag. Log entries of earlier releases lack it, so they end grants without a notice. Nodes of those releases
  * can safely ignore the flag, because it never affects who holds a lock.
  */
-const tells = Schema.optionalKey(Schema.Boolean)
+const repeatsNotice = Schema.optionalKey(Schema.Boolean.pipe(withWireName("tells")))
 
 /**
  * A precondition of a transaction on one lock.
@@ -115,7 +125,7 @@ export const FlatCommand = Schema.TaggedUnion({
   EndSession: { request: RequestId, session: SessionHash },
   /**
    * Requests a lock. The `request` ID identifies this attempt. If `waitMs` is 0, the acquire is non-blocking. If the
-   * `mint` field is set, the acquire also creates an implicit session that is valid only for this lock.
+   * `implicitSession` field is set, the acquire also creates an implicit session that is valid only for this lock.
    */
   Acquire: {
     request: RequestId,
@@ -126,10 +136,10 @@ export const FlatCommand = Schema.TaggedUnion({
     waitMs: msWithWireName("waitMillis"),
     seq: Schema.optionalKey(Seq),
     seqDone: Schema.optionalKey(Seq),
-    mint: Schema.optionalKey(Mint),
-    hearing,
+    implicitSession: Schema.optionalKey(SessionSettings.pipe(withWireName("mint"))),
+    notifiableTokens,
     mayEnd,
-    tells
+    repeatsNotice
   },
   /** Releases one grant. If `owner` is absent, the session and the token identify the grant. */
   Release: {
@@ -165,9 +175,9 @@ export const FlatCommand = Schema.TaggedUnion({
     wholeSession: Schema.optionalKey(Schema.Boolean),
     /** Reports what the command would do, without doing it. */
     dryRun: Schema.optionalKey(Schema.Boolean),
-    hearing,
+    notifiableTokens,
     mayEnd,
-    tells
+    repeatsNotice
   },
   /** Atomically changes several distinct locks if all preconditions hold (see `TransactRules`). */
   Transact: { request: RequestId, expect: Schema.Array(Expectation), changes: Schema.Array(LockChange) },
@@ -181,7 +191,7 @@ export const FlatCommand = Schema.TaggedUnion({
 export type FlatCommand = typeof FlatCommand.Type
 
 type FlatAcquire = typeof FlatCommand.cases.Acquire.Type
-export type Acquire = Omit<FlatAcquire, keyof AcquireParams> & { readonly wish: AcquireParams }
+export type Acquire = Omit<FlatAcquire, keyof AcquireParams> & { readonly params: AcquireParams }
 
 export type LockCommand = Exclude<FlatCommand, FlatAcquire> | Acquire
 
@@ -198,8 +208,8 @@ export type KeyTxnCommand = typeof FlatCommand.cases.KeyTxn.Type
 
 export const flatten = (command: LockCommand): FlatCommand => {
   if (command._tag !== "Acquire") return command
-  const { wish, ...acquire } = command
-  return { ...acquire, ...wish }
+  const { params, ...acquire } = command
+  return { ...acquire, ...params }
 }
 
 export const gather = (command: FlatCommand): LockCommand =>
@@ -207,7 +217,7 @@ export const gather = (command: FlatCommand): LockCommand =>
 
 export const unflattenAcquire = (flat: FlatAcquire): Acquire => {
   const others = Object.entries(flat).filter(([field]) => !(field in AcquireParams.fields))
-  return { ...Object.fromEntries(others) as Omit<FlatAcquire, keyof AcquireParams>, wish: acquireParamsOf(flat) }
+  return { ...Object.fromEntries(others) as Omit<FlatAcquire, keyof AcquireParams>, params: acquireParamsOf(flat) }
 }
 
 /**
@@ -219,7 +229,7 @@ export const formatFor = (command: LockCommand): FormatVersion => {
     case "RenewSession":
       return isPlainRenewal(command) ? 2 : 4
     case "Acquire":
-      return newerFormat(formatForParams(command.wish), command.mint?.ttlMs === Infinity ? 4 : 2)
+      return newerFormat(formatForParams(command.params), command.implicitSession?.ttlMs === Infinity ? 4 : 2)
     case "Free":
       return 3
     case "SetValue":
@@ -276,4 +286,4 @@ export const renewalsFirst = (commands: ReadonlyArray<LockCommand>): ReadonlyArr
 }
 
 const makesSession = (command: LockCommand): command is OpenSession | Acquire =>
-  command._tag === "OpenSession" || (command._tag === "Acquire" && command.mint !== undefined)
+  command._tag === "OpenSession" || (command._tag === "Acquire" && command.implicitSession !== undefined)

@@ -66,7 +66,7 @@ export const claim = (state: LockState, name: LockName, hash: SessionHash, owner
   const session = state.sessions.get(hash)
   const found = session && state.locks.get(name)?.find(session, owner)
   if (found === undefined) return null
-  const { token = null, wish: { value } } = found
+  const { token = null, params: { value } } = found
   return value === undefined ? { token } : { token, value }
 }
 
@@ -103,7 +103,7 @@ export const place = (
     position,
     waitedMs: Math.max(0, now - claim.since),
     ...lease(session, now),
-    isMinted: session.boundTo !== undefined
+    isImplicit: session.boundTo !== undefined
   }
 }
 

@@ -5,7 +5,17 @@
  * request. Replies do not identify the session, because the node that received the call already knows it.
  */
 import { Schema } from "effect"
-import { Count, FencingToken, LockMode, LockName, Ms, msWithWireName, Owner, RequestId } from "./Identifiers.ts"
+import {
+  Count,
+  FencingToken,
+  LockMode,
+  LockName,
+  Ms,
+  msWithWireName,
+  Owner,
+  RequestId,
+  withWireName
+} from "./Identifiers.ts"
 import { KeyOutcome } from "./keys/EtcdTxnSchemas.ts"
 
 /** The client's authenticated account. Absent if the client presented no key. */
@@ -153,10 +163,10 @@ export const LockReply = Schema.TaggedUnion({
   /** The account has reached a limit. Nothing was changed. */
   LimitReached: { account: Schema.String, limit: Schema.Literals(["sessions", "locks", "waiters"]), max: Count },
   /**
-   * The named member runs a release that is too old to apply the command. If the `unheard` flag is set, the member's
+   * The named member runs a release that is too old to apply the command. With `versionUnknown`, the member's
    * release is unknown and is assumed to be too old. Nothing was changed.
    */
-  NodeTooOld: { node: Schema.String, unheard: Schema.optionalKey(Schema.Boolean) }
+  NodeTooOld: { node: Schema.String, versionUnknown: Schema.optionalKey(Schema.Boolean.pipe(withWireName("unheard"))) }
 })
 export type LockReply = typeof LockReply.Type
 

@@ -22,7 +22,7 @@ import { FirstWaiterIndex } from "./FirstWaiterIndex.ts"
 import type { FencingToken, LockName, RequestId, SessionHash } from "./Identifiers.ts"
 import { Revisions } from "./keys/Revisions.ts"
 import { Lock } from "./Lock.ts"
-import type { Acquire, Mint } from "./LockCommand.ts"
+import type { Acquire, SessionSettings } from "./LockCommand.ts"
 import type { LockReply, Settled } from "./LockReply.ts"
 import { recordLoss } from "./LossNotifications.ts"
 import { PendingRevocations } from "./PendingRevocations.ts"
@@ -91,8 +91,8 @@ export class LockState {
     return record
   }
 
-  openSession(hash: SessionHash, { account, label, ttlMs }: Mint, mint?: Acquire): Session {
-    const session = new Session(hash, ttlMs, label, ++this.created, mint)
+  openSession(hash: SessionHash, { account, label, ttlMs }: SessionSettings, origin?: Acquire): Session {
+    const session = new Session(hash, ttlMs, label, ++this.created, origin)
     addSession(this, session, account)
     this.restartTtl(session)
     return session
@@ -179,9 +179,9 @@ export class LockState {
   }
 
   setValue(claim: Claim, value: string): void {
-    const before = bytesOfParams(claim.wish)
-    this.revisions.modify(claim, () => this.changing(claim).wish = acquireParamsOf({ ...claim.wish, value }))
-    this.records.growClaim(claim, bytesOfParams(claim.wish) - before)
+    const before = bytesOfParams(claim.params)
+    this.revisions.modify(claim, () => this.changing(claim).params = acquireParamsOf({ ...claim.params, value }))
+    this.records.growClaim(claim, bytesOfParams(claim.params) - before)
     this.recorder.changed(claim)
   }
 
@@ -212,8 +212,8 @@ export class LockState {
    */
   expire(claim: Claim, reason: EndReason): void {
     recordLoss(this, claim)
-    const { lockDelayMs } = claim.wish
-    if (lockDelayMs <= 0 || claim.session.isLeft) return this.end(claim, reason)
+    const { lockDelayMs } = claim.params
+    if (lockDelayMs <= 0 || claim.session.hasClientLeft) return this.end(claim, reason)
     this.recorder.ended(claim, reason, this.time)
     const ends = this.time + lockDelayMs
     this.revisions.modify(claim, () => claim.lock.delay(this.changing(claim), ends))
@@ -282,11 +282,11 @@ export class LockState {
     claim.since = this.time
     this.count(claim.session, "waiting", -1)
     this.count(claim.session, "held", 1)
-    const { maxHoldMs } = claim.wish
+    const { maxHoldMs } = claim.params
     if (maxHoldMs === undefined) this.deadlines.cancel(claim)
     else this.deadlines.schedule(claim, this.time + maxHoldMs)
     // The client only now learns of its implicit session, so the TTL starts now.
-    if (claim.isMinting) this.restartTtl(claim.session)
+    if (claim.isOpeningSession) this.restartTtl(claim.session)
     this.#settleSeqs(claim, grantOutcome(claim))
     this.reply(claim.attempt, grantedReply(claim, this.time))
     this.recorder.granted(claim, waitedSince)
@@ -296,7 +296,7 @@ export class LockState {
   // If the withdrawn attempt created the session, the session ends too: its client never learns the ID.
   #withdraw(claim: Claim, reason: EndReason): void {
     this.end(claim, reason)
-    if (claim.isMinting) this.endSession(claim.session, "closed")
+    if (claim.isOpeningSession) this.endSession(claim.session, "closed")
   }
 
   #detach(claim: Claim): void {
@@ -305,7 +305,7 @@ export class LockState {
     else if (claim.notice !== undefined) this.noticed.remove(claim)
     claim.session.detach(claim)
     // Such a session exists only for its locks, and no client would close it.
-    if ((claim.session.isEndless || claim.session.isLeft) && claim.session.firstClaim === undefined) {
+    if ((claim.session.isEndless || claim.session.hasClientLeft) && claim.session.firstClaim === undefined) {
       this.endSession(claim.session, "closed")
     }
   }

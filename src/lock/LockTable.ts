@@ -72,7 +72,7 @@ export interface LockTable {
   /** The sessions that have a pending revocation notice. Their clients should renew immediately to receive it. */
   readonly takeSessionsToNotify: () => ReadonlyArray<SessionHash>
   /** Rewrites a command into the form that the leader must append to the log. */
-  readonly prepareForLog: (command: LockCommand, isClosed: boolean) => LockCommand
+  readonly prepareForLog: (command: LockCommand, requiresAuthentication: boolean) => LockCommand
   /** The timestamp of the latest entry. */
   readonly time: number
   readonly hasSessions: boolean
@@ -188,7 +188,7 @@ const tableOf = (initial: LockState): LockTable => {
     },
     apply: (time, commands, note, revoked) => applyEntry(state, { time, commands, note, revoked }),
     takeEvents: () => state.recorder.takeEvents(),
-    prepareForLog: (command, isClosed) => prepareForLog(state, command, isClosed),
+    prepareForLog: (command, requiresAuthentication) => prepareForLog(state, command, requiresAuthentication),
     takeSessionsToNotify: () => {
       if (state.sessionsToNotify.size === 0) return noSessions
       const hashes = [...state.sessionsToNotify]

@@ -72,7 +72,7 @@ export interface Place {
   /** The time until the session expires unless renewed. */
   readonly expiresInMs: number
   /** Whether the session is implicit: created by an acquire, for this lock only. */
-  readonly isMinted: boolean
+  readonly isImplicit: boolean
 }
 
 export interface LockPage {

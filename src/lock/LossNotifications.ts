@@ -22,7 +22,7 @@ const lossesMax = 1_000
  * A grant that simply reached its `maxHold` is not recorded, because the client knew that deadline in advance.
  */
 export const recordLoss = (state: LockState, { lock, notice, session, token }: Claim): void => {
-  if (notice?.tells !== true || state.sessions.get(session.hash) !== session) return
+  if (notice?.repeatsNotice !== true || state.sessions.get(session.hash) !== session) return
   if (session.lost.length > lossesMax) return
   state.changing(session).lost = [...session.lost, { lock: lock.name, token: token!, ...noticeOf(notice) }]
 }

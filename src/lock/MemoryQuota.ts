@@ -27,8 +27,8 @@ export const bytesAddedBy = (command: LockCommand): number => {
   if (isTransaction(command)) return changesOf(command).reduce((bytes, change) => bytes + bytesOfChange(change), 0)
   if (command._tag === "KeyTxn") return Math.max(0, ...[...command.txn.success, ...command.txn.failure].map(bytesOfPut))
   if (command._tag !== "Acquire") return 0
-  const { lock, mint } = command
-  return bytesOfClaim(lock, command) + (mint === undefined ? 0 : bytesOfSession(mint.label))
+  const { lock, implicitSession } = command
+  return bytesOfClaim(lock, command) + (implicitSession === undefined ? 0 : bytesOfSession(implicitSession.label))
 }
 
 const isTransaction = (command: LockCommand): command is Transact | TransactBatch =>
@@ -39,15 +39,15 @@ const changesOf = (command: Transact | TransactBatch): ReadonlyArray<LockChange>
 
 const bytesOfChange = (change: LockChange): number => {
   if (change._tag === "Release" || change.value === undefined) return 0
-  const wish = { ...plain, value: change.value }
-  if (change._tag === "Update") return bytesOfParams(wish)
-  return bytesOfClaim(change.lock, { owner: "", wish }) + bytesOfSession(change.label)
+  const params = { ...plain, value: change.value }
+  if (change._tag === "Update") return bytesOfParams(params)
+  return bytesOfClaim(change.lock, { owner: "", params }) + bytesOfSession(change.label)
 }
 
 const bytesOfPut = (operation: KeyOperation): number => {
   if (operation._tag !== "Put") return 0
   const { lease, range: { start }, value = "" } = operation
-  return bytesOfClaim(start, { owner: lease?.owner ?? "", wish: { ...plain, value } }) + bytesOfKey({ name: start })
+  return bytesOfClaim(start, { owner: lease?.owner ?? "", params: { ...plain, value } }) + bytesOfKey({ name: start })
 }
 
 /**
@@ -75,7 +75,7 @@ const isNew = (state: LockState, command: LockCommand): boolean => {
   if (isTransaction(command) || command._tag === "KeyTxn") return bytesAddedBy(command) > 0
   if (command._tag !== "OpenSession" && command._tag !== "Acquire") return false
   const session = state.sessions.get(command.session)
-  if (session === undefined) return command._tag === "OpenSession" || command.mint !== undefined
+  if (session === undefined) return command._tag === "OpenSession" || command.implicitSession !== undefined
   if (command._tag === "OpenSession" || session.memory?.has(command.seq) === true) return false
   return state.locks.get(command.lock)?.find(session, command.owner) === undefined
 }
@@ -90,7 +90,9 @@ export const accountOf = (state: LockState, command: LockCommand): string | unde
     return change?._tag === "Take" ? change.account : change && state.sessions.get(change.session)?.account
   }
   if (command._tag !== "Acquire") return undefined
-  return command.mint === undefined ? state.sessions.get(command.session)?.account : command.mint.account
+  return command.implicitSession === undefined
+    ? state.sessions.get(command.session)?.account
+    : command.implicitSession.account
 }
 
 /**

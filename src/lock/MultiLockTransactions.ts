@@ -130,7 +130,7 @@ const checkRevocation = (state: LockState, changes: ReadonlyArray<LockChange>): 
   const isRevoked = changes.some((change) => {
     if (change._tag !== "Update" || change.ttlMs === undefined) return false
     const session = state.sessions.get(change.session)!
-    return session.isLeft || session.isOver(state.time) || mustExpireToNotify(session) ||
+    return session.hasClientLeft || session.isOver(state.time) || mustExpireToNotify(session) ||
       ttlFor(session, change.ttlMs) < change.ttlMs
   })
   return isRevoked ? { _tag: "SessionExpired", lives: "taken-back" } : undefined
@@ -139,16 +139,16 @@ const checkRevocation = (state: LockState, changes: ReadonlyArray<LockChange>): 
 /** Applies one change of a transaction. Returns the new fencing token for a `Take`, and otherwise an empty list. */
 const apply = (state: LockState, change: LockChange, request: RequestId): ReadonlyArray<number> => {
   if (change._tag === "Take") {
-    const { _tag, lock, session, value, ...mint } = change
+    const { _tag, lock, session, value, ...implicitSession } = change
     acquire(state, {
       _tag: "Acquire",
       request,
       lock,
       session,
       owner: "",
-      wish: acquireParamsOf({ value }),
+      params: acquireParamsOf({ value }),
       waitMs: 0,
-      mint
+      implicitSession
     })
     return [state.lastToken]
   }

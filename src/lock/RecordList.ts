@@ -48,12 +48,12 @@ export const bytesOfSession = (label: string): number => sessionBytes + bytesOf(
 
 export const bytesOfClaim = (
   lock: string,
-  { owner, wish }: { readonly owner: string; readonly wish: AcquireParams }
-): number => claimBytes + bytesOf(lock) + bytesOf(owner) + bytesOfParams(wish)
+  { owner, params }: { readonly owner: string; readonly params: AcquireParams }
+): number => claimBytes + bytesOf(lock) + bytesOf(owner) + bytesOfParams(params)
 
-export const bytesOfParams = (wish: AcquireParams): number => {
-  if (wish === plain) return 0
-  const { holding = nothing, value = "" } = wish
+export const bytesOfParams = (params: AcquireParams): number => {
+  if (params === plain) return 0
+  const { holding = nothing, value = "" } = params
   return holding.reduce((bytes, { name }) => bytes + keptBytes + bytesOf(name), paramsBytes + bytesOf(value))
 }
 

@@ -18,8 +18,8 @@ export const accountField = ({ use }: Session): { readonly account?: string } | 
   use && { account: use.name }
 
 /** Marks a session whose client has left, so that its locks are kept only for their minimum hold. */
-export const minimumHoldField = ({ isLeft }: Session): { readonly kept?: true } | undefined =>
-  isLeft ? { kept: true } : undefined
+export const minimumHoldField = ({ hasClientLeft }: Session): { readonly kept?: true } | undefined =>
+  hasClientLeft ? { kept: true } : undefined
 
 /** Represents "no expiry" where a number is required: the longest delay of a JavaScript timer. */
 const endlessMs = 2 ** 31 - 1
@@ -45,7 +45,7 @@ export const lease = (session: Session, now: number) => ({ ttlMs: ttlOf(session)
  */
 export const expiredReply = ({ sessions, time }: LockState, hash: SessionHash): LockReply => {
   const existing = sessions.get(hash)
-  if (existing === undefined || existing.isLeft) return { _tag: "SessionExpired" }
+  if (existing === undefined || existing.hasClientLeft) return { _tag: "SessionExpired" }
   return { _tag: "SessionExpired", lives: existing.isOver(time) ? "taken-back" : "for-another-lock" }
 }
 
@@ -115,7 +115,7 @@ const holderOf = (claim: Claim, now: number): Holder => ({
   token: claim.token!,
   heldMs: Math.max(0, now - claim.since),
   ...holdLeft(claim, now),
-  ...(claim.wish.value === undefined ? undefined : { value: claim.wish.value }),
+  ...(claim.params.value === undefined ? undefined : { value: claim.params.value }),
   ...(claim.take === 1 ? undefined : { take: claim.take }),
   ...minimumHoldField(claim.session),
   ...accountField(claim.session)

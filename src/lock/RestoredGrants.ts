@@ -22,18 +22,29 @@ export const copySurvivingGrants = (from: LockState, to: LockState): void => {
 }
 
 /** Whether the session's grants survive a restore. If so, the new cluster does not wait for the session to expire. */
-export const survivesRestore = ({ isEndless, isLeft }: Session): boolean => isEndless || isLeft
+export const survivesRestore = ({ isEndless, hasClientLeft }: Session): boolean => isEndless || hasClientLeft
 
 const isKept = ({ phase, session }: Claim): boolean => phase === "held" && survivesRestore(session)
 
 const keepSession = (to: LockState, session: Session): void => {
-  const { account, boundTo, deadline, hash, supportsNotices, isLeft, label, mintedBy, order, takenBack, ttlMs } =
-    session
-  const mint = boundTo === undefined || mintedBy === undefined ? undefined : { lock: boundTo, request: mintedBy }
-  const copy = new Session(hash, ttlMs, label, order, mint)
+  const {
+    account,
+    boundTo,
+    deadline,
+    hash,
+    supportsNotices,
+    hasClientLeft,
+    label,
+    openedBy,
+    order,
+    revocation,
+    ttlMs
+  } = session
+  const origin = boundTo === undefined || openedBy === undefined ? undefined : { lock: boundTo, request: openedBy }
+  const copy = new Session(hash, ttlMs, label, order, origin)
   copy.supportsNotices = supportsNotices
-  copy.takenBack = takenBack
-  copy.isLeft = isLeft
+  copy.revocation = revocation
+  copy.hasClientLeft = hasClientLeft
   addSession(to, copy, account)
   if (deadline !== Infinity) to.deadlines.schedule(copy, deadline)
 }
@@ -50,11 +61,11 @@ const keepLock = (to: LockState, lock: Lock): void => {
 
 const keepClaim = (to: LockState, claim: Claim): void => {
   if (!isKept(claim)) return
-  const { attempt: request, deadline, grantedWall, lock, order, owner, session, since, token, wish } = claim
+  const { attempt: request, deadline, grantedWall, lock, order, owner, session, since, token, params } = claim
   const copy = new Claim(
     to.locks.get(lock.name)!,
     to.sessions.get(session.hash)!,
-    { request, owner, wish },
+    { request, owner, params },
     order,
     since
   )

@@ -44,15 +44,15 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   readonly order: number
   /** For an implicit session: the only lock that the session may use, and the acquire attempt that created it. */
   readonly boundTo: LockName | undefined
-  readonly mintedBy: RequestId | undefined
+  readonly openedBy: RequestId | undefined
 
   /** The usage record of the owning account; undefined if the client is unauthenticated. */
   use: AccountUsage | undefined = undefined
   /** Whether the client supports revocation notices. */
   supportsNotices = false
-  takenBack: SessionRevocation | undefined = undefined
+  revocation: SessionRevocation | undefined = undefined
   /** Whether the client has finished using its locks. The locks stay taken until the session ends (minimum hold). */
-  isLeft = false
+  hasClientLeft = false
   /** Lost grants that the client has not acknowledged, oldest first: see `LossNotifications`. */
   lost: ReadonlyArray<Lost> = noLosses
   holds = 0
@@ -68,13 +68,13 @@ export class Session implements Due, Created<Session | Lock | Claim> {
   newer: Session | Lock | Claim | undefined = undefined
   #memory: SessionDedup | undefined = undefined
 
-  constructor(hash: SessionHash, ttlMs: number, label: string, order: number, mint: SessionOrigin | undefined) {
+  constructor(hash: SessionHash, ttlMs: number, label: string, order: number, origin: SessionOrigin | undefined) {
     this.hash = hash
     this.ttlMs = ttlMs
     this.label = label
     this.order = order
-    this.boundTo = mint?.lock
-    this.mintedBy = mint?.request
+    this.boundTo = origin?.lock
+    this.openedBy = origin?.request
   }
 
   /** The client's authenticated account. */
@@ -94,7 +94,7 @@ export class Session implements Due, Created<Session | Lock | Claim> {
 
   /** Whether renewals are rejected because the grace period of a revocation has fully elapsed. */
   isOver(time: number): boolean {
-    return this.takenBack !== undefined && this.takenBack.until < time
+    return this.revocation !== undefined && this.revocation.until < time
   }
 
   /** The end reason to report for this session's locks if the session expires now. */

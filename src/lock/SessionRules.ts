@@ -24,12 +24,14 @@ export const renewSession = (state: LockState, command: RenewSession): void => {
   const { account, leaves = false, request, session } = command
   const living = state.sessions.get(session)
   // Only a copy of the renewal that started the minimum hold is accepted after the client has left.
-  if (living === undefined || living.isOver(state.time) || (living.isLeft && !leaves)) {
+  if (living === undefined || living.isOver(state.time) || (living.hasClientLeft && !leaves)) {
     return state.reply(request, expiredReply(state, session))
   }
   if (account !== undefined && living.use === undefined) assignAccount(state, living, account)
-  if (!living.isLeft) extend(state, living, command)
-  if (living.isLeft && !retainOnlyGrants(state, living)) return state.reply(request, expiredReply(state, session))
+  if (!living.hasClientLeft) extend(state, living, command)
+  if (living.hasClientLeft && !retainOnlyGrants(state, living)) {
+    return state.reply(request, expiredReply(state, session))
+  }
   if (mustExpireToNotify(living)) return state.reply(request, { _tag: "SessionExpired", lives: "taken-back" })
   state.reply(request, {
     _tag: "SessionRenewed",
@@ -53,7 +55,7 @@ const extend = (state: LockState, session: Session, command: RenewSession): void
   // A delayed duplicate must not undo the client's later changes.
   if (!isPlainRenewal(command) && state.recall(session, command) !== "Stale") {
     if (ttlMs !== undefined) state.changing(session).ttlMs = ttlFor(session, ttlMs)
-    state.changing(session).isLeft = leaves
+    state.changing(session).hasClientLeft = leaves
   }
   state.restartTtl(session)
 }
@@ -64,11 +66,11 @@ const extend = (state: LockState, session: Session, command: RenewSession): void
  * - A session with several grants or waiters cannot shorten its TTL, because its other locks rely on the current TTL.
  * - A revoked session cannot extend its TTL, because the caller that revoked it was promised a latest end time.
  */
-export const ttlFor = ({ firstClaim, lastClaim, takenBack, ttlMs }: Session, asked: number): number => {
+export const ttlFor = ({ firstClaim, lastClaim, revocation, ttlMs }: Session, requested: number): number => {
   // A session without locks must keep an expiry.
-  if (asked === Infinity && firstClaim === undefined) return ttlMs
-  const ttl = firstClaim === lastClaim ? asked : Math.max(ttlMs, asked)
-  return takenBack === undefined ? ttl : Math.min(ttlMs, ttl)
+  if (requested === Infinity && firstClaim === undefined) return ttlMs
+  const ttl = firstClaim === lastClaim ? requested : Math.max(ttlMs, requested)
+  return revocation === undefined ? ttl : Math.min(ttlMs, ttl)
 }
 
 // Idempotent: the reply is the same if the session has already ended.

@@ -3,6 +3,8 @@
  *
  * Tables with equal lines behave identically, which is how replicas are compared. Derived data (counts, indexes, the
  * heap) is omitted. The lines contain session hashes, so they must not be shown to users.
+ *
+ * The upgrade check compares these lines with those of earlier releases, so the keys keep their released names.
  */
 import { Claim } from "./Claim.ts"
 import type { Lock } from "./Lock.ts"
@@ -30,14 +32,14 @@ const sessionFields = (
     boundTo,
     deadline,
     hash,
-    isLeft,
+    hasClientLeft,
     label,
     lost,
     memory,
-    mintedBy,
+    openedBy,
     order,
+    revocation,
     supportsNotices,
-    takenBack,
     ttlMs
   }: Session
 ) => ({
@@ -48,11 +50,10 @@ const sessionFields = (
   ttlMs,
   deadline,
   boundTo,
-  mintedBy,
-  // The upgrade check compares this key with the dumps of earlier releases.
+  mintedBy: openedBy,
   hears: supportsNotices || undefined,
-  isLeft: isLeft || undefined,
-  takenBack: takenBack && [takenBack.until, takenBack.by, takenBack.reason],
+  isLeft: hasClientLeft || undefined,
+  takenBack: revocation && [revocation.until, revocation.by, revocation.reason],
   lost: lost.length === 0 ? undefined : lost.map(({ by, lock, reason, token }) => [lock, token, by, reason]),
   ...(memory === undefined ? undefined : memoryFields(memory.contents()))
 })
@@ -77,10 +78,10 @@ const claimFields = (claim: Claim) => {
   const key = claim.key && [claim.key.name, claim.key.lease, claim.key.queuedAt, claim.key.changedAt, claim.key.changes]
   // For a lock-delay, only the position, mode and deadline matter.
   if (phase === "delayed") return { order, phase, mode, deadline, key }
-  const { attempt, grantedWall, olderSeqs, olderTold, owner, seq, session, wish } = claim
+  const { attempt, grantedWall, olderAttempts, olderSeqs, owner, params, seq, session } = claim
   // The permits are stored on the lock, and a grant's deadline already includes its `maxHold`.
-  const kept = { ...wish, permits: undefined, maxHoldMs: phase === "waiting" ? wish.maxHoldMs : undefined }
-  const asked = { session: session.order, owner, attempt, olderTold, seq, olderSeqs, wish: kept }
-  const notice = claim.notice && [claim.notice.by, claim.notice.reason, claim.notice.tells]
-  return { order, phase, token, since, grantedWall, deadline, notice, key, ...asked }
+  const kept = { ...params, permits: undefined, maxHoldMs: phase === "waiting" ? params.maxHoldMs : undefined }
+  const request = { session: session.order, owner, attempt, olderTold: olderAttempts, seq, olderSeqs, wish: kept }
+  const notice = claim.notice && [claim.notice.by, claim.notice.reason, claim.notice.repeatsNotice]
+  return { order, phase, token, since, grantedWall, deadline, notice, key, ...request }
 }

@@ -32,11 +32,11 @@ type HoldOf = (claim: Claim) => number
  */
 export const typicalHold = (lengths: ReadonlyArray<number>, now: number): HoldOf => (claim) => {
   if (claim.phase === "delayed") return left(claim.deadline, now)
-  if (claim.session.isLeft) return untilEnd(claim, now)
+  if (claim.session.hasClientLeft) return untilEnd(claim, now)
   const held = claim.phase === "held" ? now - claim.since : 0
   const usual = medianOf(claim.phase === "held" ? lengths.filter((length) => length > held) : lengths)
   if (usual === null) return Infinity
-  const end = claim.phase === "held" ? left(claim.deadline, now) : claim.wish.maxHoldMs ?? Infinity
+  const end = claim.phase === "held" ? left(claim.deadline, now) : claim.params.maxHoldMs ?? Infinity
   return Math.max(0, Math.min(usual - held, end))
 }
 
@@ -51,9 +51,9 @@ const untilEnd = ({ deadline, session }: Claim, now: number): number => left(Mat
  */
 export const maximumHold = (now: number): HoldOf => (claim) => {
   if (claim.phase === "delayed") return left(claim.deadline, now)
-  if (claim.session.isLeft) return untilEnd(claim, now)
-  const hold = claim.phase === "held" ? left(claim.deadline, now) : elapsedAt(claim.wish.maxHoldMs ?? Infinity)
-  return claim.wish.lockDelayMs === 0 ? hold : hold + elapsedAt(claim.wish.lockDelayMs)
+  if (claim.session.hasClientLeft) return untilEnd(claim, now)
+  const hold = claim.phase === "held" ? left(claim.deadline, now) : elapsedAt(claim.params.maxHoldMs ?? Infinity)
+  return claim.params.lockDelayMs === 0 ? hold : hold + elapsedAt(claim.params.lockDelayMs)
 }
 
 /** The estimated time until each waiter is granted the lock, and the same estimate for a new acquire. */

@@ -9,7 +9,7 @@ export class WaitForIndex {
 
   /** Indexes a waiter. Call it when the acquire starts waiting, or after its `holding` list has changed. */
   add(claim: Claim): void {
-    for (const { token } of claim.wish.holding ?? noLocks) {
+    for (const { token } of claim.params.holding ?? noLocks) {
       const others = this.#byToken.get(token) ?? noWaiters
       if (!others.includes(claim)) this.#byToken.set(token, [...others, claim])
     }
@@ -17,7 +17,7 @@ export class WaitForIndex {
 
   /** Removes a waiter from the index. Call it when the acquire stops waiting. */
   remove(claim: Claim): void {
-    for (const { token } of claim.wish.holding ?? noLocks) {
+    for (const { token } of claim.params.holding ?? noLocks) {
       const others = this.#byToken.get(token)?.filter((other) => other !== claim) ?? noWaiters
       if (others.length === 0) this.#byToken.delete(token)
       else this.#byToken.set(token, others)
@@ -28,10 +28,11 @@ export class WaitForIndex {
   of({ lock, token }: Claim): ReadonlyArray<Claim> {
     const waiting = this.#byToken.get(token!)
     if (waiting === undefined) return noWaiters
-    const keeps = (claim: Claim) => claim.wish.holding!.some((kept) => kept.token === token && kept.name === lock.name)
+    const keeps = (claim: Claim) =>
+      claim.params.holding!.some((kept) => kept.token === token && kept.name === lock.name)
     return waiting.filter(keeps).toSorted((left, right) => left.order - right.order)
   }
 }
 
-const noLocks: NonNullable<Claim["wish"]["holding"]> = []
+const noLocks: NonNullable<Claim["params"]["holding"]> = []
 const noWaiters: ReadonlyArray<Claim> = []

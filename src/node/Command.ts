@@ -2,7 +2,7 @@
  * The commands in the log and the queries to a node, for both the lock table and the access table.
  */
 import { Schema } from "effect"
-import { type AccessAnswer, AccessCommand, type AccessQuery, type AccessReply } from "../access/AccessCommand.ts"
+import { AccessCommand, type AccessQuery, type AccessQueryResult, type AccessReply } from "../access/AccessCommand.ts"
 import { FlatCommand, flatten, type LockCommand, unflattenAcquire } from "../lock/LockCommand.ts"
 import type { LockQuery, LockQueryResult } from "../lock/LockQuery.ts"
 import type { LockReply } from "../lock/LockReply.ts"
@@ -10,7 +10,7 @@ import type { LockReply } from "../lock/LockReply.ts"
 export type Command = LockCommand | AccessCommand
 export type Reply = LockReply | AccessReply
 export type Query = LockQuery | AccessQuery
-export type Answer = LockQueryResult | AccessAnswer
+export type Answer = LockQueryResult | AccessQueryResult
 
 /** The schema of all commands as they are encoded, with the options of an acquire flattened. */
 export const WireCommand = Schema.Union([FlatCommand, AccessCommand])

@@ -86,7 +86,7 @@ export class LockStore extends Context.Service<LockStore, {
         const access = commands.filter(isAccess)
         const rest = access.length === 0 ? commands as ReadonlyArray<LockCommand> : commands.filter(isLockCommand)
         const batch = {
-          commands: renewalsFirst(rest).map((command) => table.prepareForLog(command, accessTable.isClosed)),
+          commands: renewalsFirst(rest).map((one) => table.prepareForLog(one, accessTable.requiresAuthentication)),
           note,
           ...(access.length > 0 && { access })
         }
@@ -114,7 +114,7 @@ export class LockStore extends Context.Service<LockStore, {
       nextDeadline: () => table.nextDeadline(),
       hasSessions: () => table.hasSessions,
       heldBackMillis: () => table.heldBackMillis,
-      format: () => table.format === 2 && accessTable.isKept ? 3 : table.format,
+      format: () => table.format === 2 && accessTable.needsPersisting ? 3 : table.format,
       totals: () => table.totals(),
       latestKeyChanges: () => table.latestKeyChanges(),
       summaries: (after, now) => table.summaries(after, now),
@@ -162,7 +162,7 @@ const accessPart = "access"
  * first release cannot read a snapshot with extra sections.
  */
 export const partsOf = (access: AccessTable): ReadonlyArray<Part> =>
-  !access.isKept ? [] : [{ name: accessPart, bytes: Codec.accessState.encode(access.state) }]
+  !access.needsPersisting ? [] : [{ name: accessPart, bytes: Codec.accessState.encode(access.state) }]
 
 export const accessIn = (parts: ReadonlyArray<Part>): AccessTable => {
   const part = parts.find(({ name }) => name === accessPart)

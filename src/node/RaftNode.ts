@@ -8,7 +8,7 @@
 import { Cause, Clock, Context, Effect, Fiber, Layer, Option, Queue, Random, Stream, Tracer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Hex } from "effect/encoding"
-import type { AccessAnswer, AccessCommand, AccessReply } from "../access/AccessCommand.ts"
+import type { AccessCommand, AccessQueryResult, AccessReply } from "../access/AccessCommand.ts"
 import type { AccessTable } from "../access/AccessTable.ts"
 import { ownAddresses, ownCompatAddresses } from "../config/AdvertisedAddresses.ts"
 import { NodeConfig } from "../config/NodeConfig.ts"
@@ -49,7 +49,7 @@ import * as ReplicaAssembly from "./ReplicaAssembly.ts"
 import type { Outcome } from "./requests/PendingRequests.ts"
 import * as Submitter from "./requests/Submitter.ts"
 import * as Role from "./Role.ts"
-import { mint } from "./SecureBootstrap.ts"
+import { newClusterIdOf } from "./SecureBootstrap.ts"
 import * as Recovery from "./snapshots/StartupRecovery.ts"
 import { RequestTraces } from "./tracing/RequestTraces.ts"
 import { Tracing } from "./tracing/Tracing.ts"
@@ -194,7 +194,7 @@ const makeOperations = (
     changeAccess: (commandOf) =>
       Effect.flatMap(nextRequest, (id) => submitter.run<AccessReply | NodeTooOld>(id, { command: commandOf(id) }, 0)),
     keyHolders: () => KeyHolders.list(replica.state, replica.peers, replica.staleStores),
-    accessChanges: Effect.map(read<AccessAnswer>({ _tag: "AccessChanges" }), ({ changes }) => changes),
+    accessChanges: Effect.map(read<AccessQueryResult>({ _tag: "AccessChanges" }), ({ changes }) => changes),
     status: Effect.sync(() => statusOf(replica)),
     readings: Effect.sync(() => readingsOf(replica)),
     lockSummaries: (after) => lockStore.summaries(after, applier.time),
@@ -215,7 +215,7 @@ const initialState = Effect.fnUntraced(function*({ entries, hardState, snapshot,
     .filter(([id]) => !joins || id !== self)
     .map(([nodeId, address]): Member => ({ nodeId, raft: formatAddress(address), voter: true, storeId: null }))
   const settings = { ...defaultSettings, retainedEntries }
-  const newClusterId = mint(yield* randomHex(16), (yield* ClusterKeys) !== null)
+  const newClusterId = newClusterIdOf(yield* randomHex(16), (yield* ClusterKeys) !== null)
   return initial({ self, storeId, newClusterId, initialMembers, hardState, snapshot, start, entries, settings })
 })
 

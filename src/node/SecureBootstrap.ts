@@ -8,7 +8,7 @@ import { ClusterId } from "../raft/Membership.ts"
 const prefix = "closed-"
 
 /** The cluster id to use if this node bootstraps a cluster. */
-export const mint = (randomId: string, hasKey: boolean): ClusterId =>
+export const newClusterIdOf = (randomId: string, hasKey: boolean): ClusterId =>
   ClusterId.make(hasKey ? prefix + randomId : randomId)
 
 /** Whether this entry bootstraps a cluster that requires authentication. */

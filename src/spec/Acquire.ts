@@ -27,8 +27,8 @@ import {
 import { expiredGrantReply, grantedReply, lockHeldReply } from "./Views.ts"
 
 export const acquire = (state: State, command: Acquire): void => {
-  const isNew = command.mint !== undefined && !state.sessions.has(command.session)
-  const rejection = isNew ? checkSessionLimit(state, command.mint!.account) : undefined
+  const isNew = command.implicitSession !== undefined && !state.sessions.has(command.session)
+  const rejection = isNew ? checkSessionLimit(state, command.implicitSession!.account) : undefined
   if (rejection !== undefined) return settle(state, command.request, rejection)
   const session = sessionFor(state, command)
   if (session === undefined || session.hasClientLeft || hasGraceElapsed(state, session)) {
@@ -36,16 +36,16 @@ export const acquire = (state: State, command: Acquire): void => {
   }
   acquireIn(state, session, command)
   // If the session has neither a grant nor a waiter, the client never learns its ID, so it ends.
-  if (command.mint !== undefined && session.claims.length === 0) endSession(state, session, "closed")
+  if (command.implicitSession !== undefined && session.claims.length === 0) endSession(state, session, "closed")
 }
 
 /** Returns the acquire's session, or undefined if the session has ended or is an implicit session of another lock. */
 const sessionFor = (state: State, command: Acquire): Session | undefined => {
   const session = state.sessions.get(command.session)
-  if (command.mint === undefined) {
-    return session?.mint === undefined || session.mint.lock === command.lock ? session : undefined
+  if (command.implicitSession === undefined) {
+    return session?.origin === undefined || session.origin.lock === command.lock ? session : undefined
   }
-  if (session === undefined) return openSession(state, command.session, command.mint, command)
+  if (session === undefined) return openSession(state, command.session, command.implicitSession, command)
   // A duplicate may only join the claim that the original command created.
   const claim = claimOf(session, command.lock, command.owner)
   return claim !== undefined && latestAttempt(claim) === command.request ? session : undefined
@@ -64,10 +64,10 @@ const acquireIn = (state: State, session: Session, command: Acquire): void => {
   }
   const rejection = claim === undefined ? checkClaimLimits(state, session, command) : undefined
   if (rejection !== undefined) return settle(state, command.request, rejection)
-  if (command.wish.resize === true) resize(state, command.lock, limit!)
+  if (command.params.resize === true) resize(state, command.lock, limit!)
   if (claim !== undefined) return retry(state, claim, command)
   const entered = enqueue(state, session, command)
-  if (command.wish.resize === true && limit! > 1) entered.lock.isResized = true
+  if (command.params.resize === true && limit! > 1) entered.lock.isResized = true
   grant(state, entered.lock)
   if (entered.phase === "waiting" && !forceReleaseBlockers(state, entered)) {
     leave(state, entered, "LockHeld")
@@ -96,11 +96,11 @@ const replayOutcome = (state: State, { claim, outcome }: RequestRecord, command:
  */
 const limitFor = (state: State, claim: Claim | undefined, command: Acquire): number | undefined => {
   const lock = state.locks.get(command.lock)
-  const own = limitOf(command.wish)
+  const own = limitOf(command.params)
   const isDuplicate = claim !== undefined && latestAttempt(claim) === command.request
   if (lock === undefined || lock.permits === own) return own
   if (lock.permits === 1 || own === 1) return undefined
-  if (command.wish.resize === true && !isDuplicate) return own
+  if (command.params.resize === true && !isDuplicate) return own
   return lock.isResized ? lock.permits : undefined
 }
 
@@ -114,12 +114,12 @@ const conflictOf = (
   command: Acquire,
   limit: number | undefined
 ): ModeConflict | undefined => {
-  const { mode, take = 1 } = command.wish
-  const isSame = claim === undefined || (claim.command.wish.mode === mode && permitsOf(claim) === take)
+  const { mode, take = 1 } = command.params
+  const isSame = claim === undefined || (claim.command.params.mode === mode && permitsOf(claim) === take)
   if (limit !== undefined && take <= limit && isSame) return undefined
   const lock = state.locks.get(command.lock)
   const current = claim ?? lock?.claims[0] ?? { command }
-  return { _tag: "ModeConflict", mode: current.command.wish.mode, permits: lock?.permits ?? limit! }
+  return { _tag: "ModeConflict", mode: current.command.params.mode, permits: lock?.permits ?? limit! }
 }
 
 /** Changes a semaphore's limit. Holders keep their permits, and waiters that need more than the limit are rejected. */
@@ -130,7 +130,7 @@ const resize = (state: State, name: string, permits: number): void => {
   for (const claim of lock.claims.filter(({ phase }) => phase === "waiting")) {
     // Removing an earlier waiter may have ended this waiter's session.
     if (claim.phase !== "waiting" || permitsOf(claim) <= permits) continue
-    const conflict: ModeConflict = { _tag: "ModeConflict", mode: claim.command.wish.mode, permits }
+    const conflict: ModeConflict = { _tag: "ModeConflict", mode: claim.command.params.mode, permits }
     settle(state, latestAttempt(claim), conflict)
     leave(state, claim, conflict)
   }
@@ -147,7 +147,7 @@ const retry = (state: State, claim: Claim, command: Acquire): void => {
   if (isDuplicate && claim.phase === "waiting") return
   if (!isDuplicate) join(state, claim, command)
   if (claim.phase === "held") return settle(state, command.request, grantedReply(claim, state.time))
-  claim.holding = command.wish.holding ?? claim.holding
+  claim.holding = command.params.holding ?? claim.holding
   waitOrLeave(state, claim, command)
 }
 
@@ -173,7 +173,7 @@ const attemptsMax = 9
 
 const waitOrLeave = (state: State, claim: Claim, command: Acquire): void => {
   claim.deadline = state.time + command.waitMs
-  const circle = command.waitMs > 0 && command.wish.holding !== undefined ? findCycle(state, claim) : undefined
+  const circle = command.waitMs > 0 && command.params.holding !== undefined ? findCycle(state, claim) : undefined
   if (circle !== undefined) {
     const deadlock: Deadlock = { _tag: "Deadlock", circle }
     leave(state, claim, deadlock)

@@ -52,7 +52,7 @@ export interface AcquireParams {
 }
 
 /**
- * An acquire command. The `request` ID uniquely identifies this attempt. If the `mint` field is set, the acquire
+ * An acquire command. The `request` ID uniquely identifies this attempt. With `implicitSession`, the acquire
  * creates an implicit session that is valid only for this lock. A TTL of Infinity means that the grant never expires.
  */
 export interface Acquire {
@@ -61,17 +61,17 @@ export interface Acquire {
   readonly lock: string
   readonly session: string
   readonly owner: string
-  readonly wish: AcquireParams
+  readonly params: AcquireParams
   readonly waitMs: number
   readonly seq?: number
   readonly seqDone?: number
-  readonly mint?: { readonly ttlMs: number; readonly label: string; readonly account?: string }
+  readonly implicitSession?: { readonly ttlMs: number; readonly label: string; readonly account?: string }
   /** The tokens of the holders that support revocation notices. Only the leader sets this list. */
-  readonly hearing?: ReadonlyArray<number>
+  readonly notifiableTokens?: ReadonlyArray<number>
   /** The other locks that a force-release may end, as names or as prefixes ending in `*`. */
   readonly mayEnd?: ReadonlyArray<string>
   /** If true, a holder that loses its lock to this command is notified on every renewal until it acknowledges. */
-  readonly tells?: boolean
+  readonly repeatsNotice?: boolean
 }
 
 export interface Release {
@@ -118,10 +118,10 @@ export interface Free {
   /** Reports what the command would do, without doing it. */
   readonly dryRun?: boolean
   /** The tokens of the holders that support revocation notices. Only the leader sets this list. */
-  readonly hearing?: ReadonlyArray<number>
+  readonly notifiableTokens?: ReadonlyArray<number>
   readonly mayEnd?: ReadonlyArray<string>
   /** If true, a holder that loses its lock to this command is notified on every renewal until it acknowledges. */
-  readonly tells?: boolean
+  readonly repeatsNotice?: boolean
 }
 
 export type LockChange =

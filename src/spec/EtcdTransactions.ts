@@ -60,8 +60,16 @@ const put = (state: State, { lease, range, updateOnly, value }: KeyPut, request:
   }
   if (state.time < state.grantsAfter || (lock && takenOf(lock).length === 0)) return rejected("held-back")
   if (lock !== undefined && lock.permits !== 1) return rejected("semaphore")
-  const wish = { mode: "exclusive", permits: 1, lockDelayMs: 0, ...(value ? { value } : {}) } as const
-  const command: Acquire = { _tag: "Acquire", request: `${request}/key`, lock: name, session: id, owner, wish, waitMs }
+  const params = { mode: "exclusive", permits: 1, lockDelayMs: 0, ...(value ? { value } : {}) } as const
+  const command: Acquire = {
+    _tag: "Acquire",
+    request: `${request}/key`,
+    lock: name,
+    session: id,
+    owner,
+    params,
+    waitMs
+  }
   const limit = checkClaimLimits(state, session, command)
   if (limit !== undefined) return limit
   const claim = enqueue(state, session, command)

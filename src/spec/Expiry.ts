@@ -66,11 +66,11 @@ const endClaim = (state: State, claim: Claim): void => {
  */
 export const expire = (state: State, claim: Claim): void => {
   recordLoss(state, claim)
-  if (claim.command.wish.lockDelayMs <= 0 || claim.session.hasClientLeft) return free(state, claim)
+  if (claim.command.params.lockDelayMs <= 0 || claim.session.hasClientLeft) return free(state, claim)
   detach(state, claim)
   consumeChangeRevision(state)
   claim.phase = "delayed"
-  claim.deadline = state.time + claim.command.wish.lockDelayMs
+  claim.deadline = state.time + claim.command.params.lockDelayMs
 }
 
 /** Removes a holder, waiter or lock-delay from its lock. A later call of `wake` grants the lock to its waiters. */

@@ -33,17 +33,17 @@ export const free = (state: State, command: Free): void => {
 }
 
 const skipGraceIfClientLeft = <T extends ForceReleaseOptions>({ session }: Claim, options: T): T =>
-  session.hasClientLeft ? { ...options, withinMs: 0, tells: false } : options
+  session.hasClientLeft ? { ...options, withinMs: 0, repeatsNotice: false } : options
 
 const immediateOutcome = (holder: Claim, options: ForceReleaseOptions) => ({
   endsInMs: 0,
-  alsoEnds: options.wholeSession === true || (options.tells === true && !canBeNotified(holder, options))
+  alsoEnds: options.wholeSession === true || (options.repeatsNotice === true && !canBeNotified(holder, options))
     ? otherLocksOf(holder.session, holder.lock.name)
     : []
 })
 
-const canBeNotified = ({ session, token }: Claim, { hearing }: ForceReleaseOptions): boolean =>
-  hearing?.includes(token) ?? session.supportsNotices
+const canBeNotified = ({ session, token }: Claim, { notifiableTokens }: ForceReleaseOptions): boolean =>
+  notifiableTokens?.includes(token) ?? session.supportsNotices
 
 const holdersOf = (state: State, name: string): ReadonlyArray<Claim> =>
   state.locks.get(name)?.claims.filter(({ phase }) => phase === "held") ?? []
@@ -62,12 +62,15 @@ const isPermitted = (holder: Claim, options: ForceReleaseOptions): boolean => {
  * non-blocking acquire with a grace period. Returns false if the caller lacks permission.
  */
 export const forceReleaseBlockers = (state: State, claim: Claim): boolean => {
-  const { command: { hearing, mayEnd, tells = false, waitMs, wish: { mode, takeBackMs: withinMs } }, lock, session } =
-    claim
+  const {
+    command: { notifiableTokens, mayEnd, repeatsNotice = false, waitMs, params: { mode, takeBackMs: withinMs } },
+    lock,
+    session
+  } = claim
   const by = session.account ?? session.label
   if (withinMs === undefined || (waitMs === 0 && withinMs > 0)) return true
   const taken = takenOf(lock)
-  const isOtherMode = taken[0]?.command.wish.mode !== mode
+  const isOtherMode = taken[0]?.command.params.mode !== mode
   let missing = permitsOf(claim) - lock.permits + taken.reduce((sum, other) => sum + permitsOf(other), 0)
   const blocking: Array<Claim> = []
   for (const holder of holdersOf(state, lock.name)) {
@@ -75,7 +78,13 @@ export const forceReleaseBlockers = (state: State, claim: Claim): boolean => {
     missing -= permitsOf(holder)
     blocking.push(holder)
   }
-  const options = { withinMs, by, tells, ...(hearing && { hearing }), ...(mayEnd && { mayEnd }) }
+  const options = {
+    withinMs,
+    by,
+    repeatsNotice,
+    ...(notifiableTokens && { notifiableTokens }),
+    ...(mayEnd && { mayEnd })
+  }
   if (!blocking.every((holder) => isPermitted(holder, skipGraceIfClientLeft(holder, options)))) return false
   for (const holder of blocking) {
     if (holder.phase === "held") revokeGrant(state, holder, skipGraceIfClientLeft(holder, options))
@@ -84,22 +93,25 @@ export const forceReleaseBlockers = (state: State, claim: Claim): boolean => {
   return true
 }
 
-type ForceReleaseOptions = Pick<Free, "by" | "hearing" | "mayEnd" | "reason" | "tells" | "wholeSession" | "withinMs">
+type ForceReleaseOptions = Pick<
+  Free,
+  "by" | "notifiableTokens" | "mayEnd" | "reason" | "repeatsNotice" | "wholeSession" | "withinMs"
+>
 
 const revokeGrant = (state: State, holder: Claim, options: ForceReleaseOptions) => {
-  const { by, reason, tells = false, wholeSession = false, withinMs } = options
+  const { by, reason, repeatsNotice = false, wholeSession = false, withinMs } = options
   const { session } = holder
   const revoker: Revoker = reason === undefined ? { by } : { by, reason }
   if (wholeSession) return revokeSession(state, holder, revoker, withinMs)
   if (withinMs === 0) {
     const outcome = immediateOutcome(holder, options)
-    Object.assign(holder, { notice: revoker, tells })
+    Object.assign(holder, { notice: revoker, repeatsNotice })
     expire(state, holder)
     return outcome
   }
   if (!canBeNotified(holder, options)) return revokeSession(state, holder, revoker, withinMs)
   const end = Math.max(state.time + withinMs, session.deadline === Infinity ? 0 : session.deadline)
-  if (end < holder.deadline) Object.assign(holder, { deadline: end, notice: revoker, tells })
+  if (end < holder.deadline) Object.assign(holder, { deadline: end, notice: revoker, repeatsNotice })
   return { endsInMs: holder.deadline - state.time, alsoEnds: [] }
 }
 

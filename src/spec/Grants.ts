@@ -33,10 +33,10 @@ export const enqueue = (state: State, session: Session, command: Acquire): Claim
     since: state.time,
     deadline: Infinity,
     token: 0,
-    value: command.wish.value,
+    value: command.params.value,
     notice: undefined,
-    tells: false,
-    holding: command.wish.holding ?? []
+    repeatsNotice: false,
+    holding: command.params.holding ?? []
   }
   lock.claims.push(claim)
   session.claims.push(claim)
@@ -45,7 +45,7 @@ export const enqueue = (state: State, session: Session, command: Acquire): Claim
 }
 
 const newLock = (state: State, command: Acquire): Lock => {
-  const permits = limitOf(command.wish)
+  const permits = limitOf(command.params)
   const lock: Lock = { name: command.lock, permits, isResized: false, claims: [], lastToken: undefined }
   state.locks.set(lock.name, lock)
   return lock
@@ -67,8 +67,8 @@ const admits = (lock: Lock, claim: Claim): boolean => fits(lock, takenOf(lock), 
  * holders whose permits add up to at most the limit. Lock-delays count as holders.
  */
 export const fits = ({ permits }: Lock, taken: ReadonlyArray<Claim>, claim: Pick<Claim, "command">): boolean => {
-  const { command: { wish: { mode } } } = claim
-  const isOfOneMode = taken.every((other) => other.command.wish.mode === mode)
+  const { command: { params: { mode } } } = claim
+  const isOfOneMode = taken.every((other) => other.command.params.mode === mode)
   const permitsTaken = taken.reduce((sum, other) => sum + permitsOf(other), 0)
   return isOfOneMode && (taken.length === 0 || mode === "shared" || permitsTaken + permitsOf(claim) <= permits)
 }
@@ -79,7 +79,7 @@ const hold = (state: State, claim: Claim): void => {
   claim.token = ++state.lastToken
   claim.lock.lastToken = claim.token
   claim.since = state.time
-  claim.deadline = state.time + (claim.command.wish.maxHoldMs ?? Infinity)
+  claim.deadline = state.time + (claim.command.params.maxHoldMs ?? Infinity)
   // The client only now learns of its implicit session, so the TTL starts now.
   if (isOpeningSession(claim)) claim.session.deadline = state.time + claim.session.ttlMs
   recordOutcome(claim, "Granted")

@@ -10,8 +10,10 @@ const lossesMax = 1_000
  * Records that a session lost a grant to a force-release. Once a session has too many unacknowledged losses, no more
  * are recorded, and the session must expire.
  */
-export const recordLoss = (state: State, { lock, notice, session, tells, token }: Claim): void => {
-  if (!tells || notice === undefined || !state.sessions.has(session.id) || session.lost.length > lossesMax) return
+export const recordLoss = (state: State, { lock, notice, session, repeatsNotice, token }: Claim): void => {
+  if (!repeatsNotice || notice === undefined || !state.sessions.has(session.id) || session.lost.length > lossesMax) {
+    return
+  }
   session.lost.push({ lock: lock.name, token, ...notice })
 }
 

@@ -18,7 +18,7 @@ export const openSession = (
   state: State,
   id: string,
   { account, label, notices = false, ttlMs }: Pick<OpenSession, "account" | "label" | "notices" | "ttlMs">,
-  mint: Acquire | undefined
+  origin: Acquire | undefined
 ): Session => {
   const session: Session = {
     id,
@@ -30,7 +30,7 @@ export const openSession = (
     revocation: undefined,
     hasClientLeft: false,
     lost: [],
-    mint,
+    origin,
     deadline: state.time + ttlMs,
     claims: [],
     dedup: { seqDone: -1, requests: new Map(), released: [] }

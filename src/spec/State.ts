@@ -44,7 +44,7 @@ export interface Session {
   /** Lost grants that the client has not acknowledged, oldest first. */
   lost: Array<Lost>
   /** The acquire that created this session, if it is implicit. The session is then valid only for that lock. */
-  readonly mint: Acquire | undefined
+  readonly origin: Acquire | undefined
   deadline: number
   /** The session's holders and waiters, oldest first. */
   claims: Array<Claim>
@@ -111,7 +111,7 @@ export interface Claim {
   /** The caller and reason of a pending force-release. If set, the grant ends at `deadline`. */
   notice: Revoker | undefined
   /** Whether the revocation notice is repeated until the client acknowledges it, even after the grant has ended. */
-  tells: boolean
+  repeatsNotice: boolean
   /** The other locks that the caller holds while it waits, as declared in its latest acquire attempt. */
   holding: NonNullable<AcquireParams["holding"]>
   /** The etcd key that created this claim. `queuedAt` is the create revision of that key. */
@@ -155,9 +155,9 @@ export const claimOf = (session: Session, lock: string, owner: string): Claim | 
 export const latestAttempt = ({ attempts }: Claim): string => attempts.at(-1)!
 
 /** Whether the claim's latest acquire attempt created the session. If so, the client does not know its ID yet. */
-export const isOpeningSession = (claim: Claim): boolean => claim.session.mint?.request === latestAttempt(claim)
+export const isOpeningSession = (claim: Claim): boolean => claim.session.origin?.request === latestAttempt(claim)
 
-export const permitsOf = ({ command: { wish: { take = 1 } } }: Pick<Claim, "command">): number => take
+export const permitsOf = ({ command: { params: { take = 1 } } }: Pick<Claim, "command">): number => take
 
 /** The permit limit that an acquire requests. Shared mode has no limit and uses 1, the limit of an exclusive lock. */
 export const limitOf = ({ mode, permits }: AcquireParams): number => mode === "shared" ? 1 : permits

@@ -86,9 +86,9 @@ const isRevoked = (state: State, change: LockChange): boolean => {
 /** Applies one change of a transaction. Returns the new fencing token for a `Take`, and an empty array otherwise. */
 const apply = (state: State, change: LockChange, request: string): ReadonlyArray<number> => {
   if (change._tag === "Take") {
-    const { _tag, lock, session, value, ...mint } = change
-    const wish = { mode: "exclusive", permits: 1, lockDelayMs: 0, value } as const
-    acquire(state, { _tag: "Acquire", request, lock, session, owner: "", wish, waitMs: 0, mint })
+    const { _tag, lock, session, value, ...implicitSession } = change
+    const params = { mode: "exclusive", permits: 1, lockDelayMs: 0, value } as const
+    acquire(state, { _tag: "Acquire", request, lock, session, owner: "", params, waitMs: 0, implicitSession })
     return [state.lastToken]
   }
   const holder = firstHolder(state, change.lock)!

@@ -32,7 +32,7 @@ const holdOf = (claim: Claim, now: number) => ({
 
 export const grantedReply = (claim: Claim, now: number): Granted => ({
   _tag: "Granted",
-  mode: claim.command.wish.mode,
+  mode: claim.command.params.mode,
   owner: claim.command.owner,
   token: claim.token,
   ttlMs: ttlOf(claim.session),
@@ -40,7 +40,7 @@ export const grantedReply = (claim: Claim, now: number): Granted => ({
 })
 
 /** The reply to a duplicate acquire whose grant has already ended: the original grant, with `expiresInMs` 0. */
-export const expiredGrantReply = ({ command: { owner, wish: { mode } }, session, token }: Claim): Granted => ({
+export const expiredGrantReply = ({ command: { owner, params: { mode } }, session, token }: Claim): Granted => ({
   _tag: "Granted",
   mode,
   owner,
@@ -61,7 +61,7 @@ export const viewLock = (state: State, name: string, now: number): LockView => {
   const taken = lock === undefined ? [] : takenOf(lock)
   return {
     name,
-    mode: taken[0]?.command.wish.mode ?? null,
+    mode: taken[0]?.command.params.mode ?? null,
     permits: lock?.permits ?? 1,
     holders: taken.filter(({ phase }) => phase === "held").map((claim) => holderOf(claim, now)),
     queueLength: (lock?.claims.length ?? 0) - taken.length,
@@ -74,7 +74,7 @@ const holderOf = (claim: Claim, now: number): Holder => ({
   label: claim.session.label,
   ...accountFields(claim.session),
   owner: claim.command.owner,
-  mode: claim.command.wish.mode,
+  mode: claim.command.params.mode,
   token: claim.token,
   heldMs: Math.max(0, now - claim.since),
   ...holdOf(claim, now),

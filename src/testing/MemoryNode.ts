@@ -42,7 +42,7 @@ const make = Effect.gen(function*() {
   const propose: RaftNode["Service"]["propose"] = (commandOf, _, settle) => {
     const command = commandOf(RequestId.make(`test/${requests += 1}`))
     waiting.set(command.request, settle)
-    apply([table.prepareForLog(command, access.isClosed)])
+    apply([table.prepareForLog(command, access.requiresAuthentication)])
     return () => waiting.delete(command.request)
   }
   const query: RaftNode["Service"]["queryStale"] = (query) =>

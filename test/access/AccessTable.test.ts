@@ -100,11 +100,11 @@ describe("The access table", () => {
   it("the access table resets the permissions of `anonymous` when authentication is enabled or disabled", () => {
     const table = new AccessTable()
     outcomes(table, setRights("anonymous", "look:*"), { _tag: "Close", ...asked })
-    assert.deepStrictEqual([table.isClosed, table.account("anonymous")], [true, undefined])
+    assert.deepStrictEqual([table.requiresAuthentication, table.account("anonymous")], [true, undefined])
     outcomes(table, setRights("anonymous", "see"))
     assert.deepStrictEqual(table.account("anonymous")?.may, ["see"])
     outcomes(table, { _tag: "Open", ...asked })
-    assert.deepStrictEqual([table.isClosed, table.account("anonymous")], [false, undefined])
+    assert.deepStrictEqual([table.requiresAuthentication, table.account("anonymous")], [false, undefined])
   })
 
   it("the access table enforces its size limits", () => {

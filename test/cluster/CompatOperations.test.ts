@@ -25,7 +25,7 @@ const withoutExpiry = {
   owner: "",
   waitMs: 0,
   value: "1",
-  mint: { ttlMs: Infinity, label: "redis" }
+  implicitSession: { ttlMs: Infinity, label: "redis" }
 } as const
 
 describe("A compatibility port", () => {

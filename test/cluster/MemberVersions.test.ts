@@ -17,7 +17,7 @@ const oldVersions = { oldest: 2, newest: 4 }
 
 const accepted = { _tag: "Transacted" }
 const old = { _tag: "NodeTooOld", node: "node3" }
-const unknown = { ...old, unheard: true }
+const unknown = { ...old, versionUnknown: true }
 
 const assertTransaction = Effect.fnUntraced(function*(cluster: Cluster, expected: object) {
   const { node } = cluster.at(yield* cluster.elect)

@@ -38,16 +38,21 @@ export interface Subject {
 export const renamedProperties: Readonly<Record<string, ReadonlyArray<string>>> = {
   atMostMillis: ["atMostMs"],
   expiresInMillis: ["expiresInMs"],
+  hearing: ["notifiableTokens"],
   heldMillis: ["heldMs"],
   holdEndsInMillis: ["holdEndsInMs"],
   lockDelayLeftMillis: ["lockDelayLeftMs"],
   lockDelayMillis: ["lockDelayMs"],
   maxHoldMillis: ["maxHoldMs"],
+  mint: ["implicitSession"],
+  tells: ["repeatsNotice"],
   ttlMillis: ["ttlMs"],
   typicalHoldMillis: ["typicalHoldMs"],
+  unheard: ["versionUnknown"],
   waitEndsInMillis: ["waitEndsInMs"],
   waitMillis: ["waitMs"],
   waitedMillis: ["waitedMs"],
+  wish: ["params"],
   estimateMillis: ["estimatedWaitMs", "waitMs"]
 }
 
@@ -96,7 +101,7 @@ export const derivations: Readonly<Record<string, (...input: Array<string>) => s
   "session hash": (id, account) => SessionIds.hashOf(Redacted.make(id), account || null),
   "access key": (secret, pin) => AccessKeyFormat.format({ secret, pin: pin || null }),
   "access key hash": (key) => AccessKeyFormat.hashOf(Result.getOrThrow(AccessKeyFormat.parse(key))),
-  "id of a cluster bootstrapped with a key": (random) => SecureBootstrap.mint(random, true),
+  "id of a cluster bootstrapped with a key": (random) => SecureBootstrap.newClusterIdOf(random, true),
   "lock value": (bytes) => encodeValue(Buffer.from(bytes, "hex")),
   "redis lock name": redisLockName,
   "redis session prefix": () => sessionPrefix,

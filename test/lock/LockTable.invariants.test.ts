@@ -45,7 +45,7 @@ describe("Lock table invariants over random histories", () => {
       const resized = new Set<string>()
       play(history, ({ commands, table, time }) => {
         for (const command of commands) {
-          if (command._tag === "Acquire" && command.wish.resize === true) resized.add(command.lock)
+          if (command._tag === "Acquire" && command.params.resize === true) resized.add(command.lock)
         }
         for (const { holders, mode, name, permits } of lockNames.map((name) => table.lock(name, time))) {
           assert.isTrue(holders.every((holder) => holder.mode === mode))

@@ -7,7 +7,7 @@ import type { AcquireInput } from "../../src/lock/AcquireParams.ts"
 import type { LockCommand } from "../../src/lock/LockCommand.ts"
 import { type LockTable, makeLockTable } from "../../src/lock/LockTable.ts"
 import * as Codec from "../../src/node/codec/Codec.ts"
-import { acquire, mint, open, queue, release } from "./support/commands.ts"
+import { acquire, acquireImplicit, open, queue, release } from "./support/commands.ts"
 import { heapBytes } from "./support/heap.ts"
 import { restored, snapshotChunksOf } from "./support/snapshots.ts"
 
@@ -34,7 +34,11 @@ const shapes: Readonly<Record<string, readonly [number, (at: number) => Readonly
   ],
   "implicit sessions": [
     5_000,
-    (at) => [mint(`r${at}`, long(64, at), { lock: `jobs/${at}`, mint: { ttlMs: hour, label: "worker" } })]
+    (
+      at
+    ) => [
+      acquireImplicit(`r${at}`, long(64, at), { lock: `jobs/${at}`, implicitSession: { ttlMs: hour, label: "worker" } })
+    ]
   ],
   "sessions without locks": [10_000, (at) => [open(long(64, at), hour)]],
   "long names and owners": [5_000, (at) => [held(at, { lock: long(500, at), owner: long(120, at) })]],

@@ -44,7 +44,7 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   {
     name: "a cluster with authentication enabled serves clients without a key",
     file: "server/access/AuthorizationGuard.ts",
-    from: "const isOpen = !table.isClosed && ",
+    from: "const isOpen = !table.requiresAuthentication && ",
     to: "const isOpen = ",
     drive: "node",
     needsAccounts: true
@@ -52,8 +52,8 @@ export const accessMutants: ReadonlyArray<Mutant> = [
   {
     name: "an account whose keys were revoked gets one more lock",
     file: "lock/AcquireRules.ts",
-    from: "session === undefined || session.isLeft || session.isOver(state.time)",
-    to: "session === undefined || session.isLeft",
+    from: "session === undefined || session.hasClientLeft || session.isOver(state.time)",
+    to: "session === undefined || session.hasClientLeft",
     drive: "node",
     needsAccounts: true
   },

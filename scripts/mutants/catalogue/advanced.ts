@@ -7,14 +7,14 @@ export const advancedMutants: ReadonlyArray<Mutant> = [
   {
     name: "a takeBackMs of 0 force-releases the lock",
     file: "lock/AcquireParams.ts",
-    from: "if (asked.takeBackMs !== 0) return asked",
-    to: "if (asked.takeBackMs !== -1) return asked"
+    from: "if (input.takeBackMs !== 0) return input",
+    to: "if (input.takeBackMs !== -1) return input"
   },
   {
     name: "a force-released lock ends before its holder's lease",
     file: "lock/ForceReleaseRules.ts",
-    from: "const ends = Math.max(state.time + taking.withinMs, leaseEndOf(holder.session))",
-    to: "const ends = state.time + taking.withinMs"
+    from: "const ends = Math.max(state.time + options.withinMs, leaseEndOf(holder.session))",
+    to: "const ends = state.time + options.withinMs"
   },
   {
     name: "a second force-release extends the grace period",
@@ -25,13 +25,13 @@ export const advancedMutants: ReadonlyArray<Mutant> = [
   {
     name: "a revoked session can be renewed forever",
     file: "lock/Session.ts",
-    from: "this.takenBack !== undefined && this.takenBack.until < time",
-    to: "this.takenBack !== undefined && this.takenBack.until < 0"
+    from: "this.revocation !== undefined && this.revocation.until < time",
+    to: "this.revocation !== undefined && this.revocation.until < 0"
   },
   {
     name: "a holder without revocation notices loses one lock instead of its session",
     file: "lock/ForceReleaseRules.ts",
-    from: "return !wholeSession && supportsNotices(holder, taking)",
+    from: "return !wholeSession && supportsNotices(holder, options)",
     to: "return !wholeSession"
   },
   {
@@ -55,8 +55,8 @@ export const advancedMutants: ReadonlyArray<Mutant> = [
   {
     name: "a mutex can be resized into a semaphore",
     file: "lock/AcquireRules.ts",
-    from: "if (lock.permits === 1 || asked === 1) return undefined",
-    to: "if (asked === 1) return undefined"
+    from: "if (lock.permits === 1 || requested === 1) return undefined",
+    to: "if (requested === 1) return undefined"
   },
   {
     name: "a waiter stays queued after the limit drops below its permits",

@@ -38,8 +38,8 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   {
     name: "a shorter TTL shortens the session's other locks",
     file: "lock/SessionRules.ts",
-    from: "firstClaim === lastClaim ? asked",
-    to: "firstClaim !== undefined ? asked"
+    from: "firstClaim === lastClaim ? requested",
+    to: "firstClaim !== undefined ? requested"
   },
   {
     name: "a log entry omits the TTL of a renewal",
@@ -58,8 +58,8 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   {
     name: "the holder is not notified of an immediate force-release",
     file: "lock/LossNotifications.ts",
-    from: "  if (notice?.tells !== true || ",
-    to: "  if (notice?.tells !== true || state.time > 0 || "
+    from: "  if (notice?.repeatsNotice !== true || ",
+    to: "  if (notice?.repeatsNotice !== true || state.time > 0 || "
   },
   {
     name: "a client ignores the notice of a lock that has already ended",
@@ -186,8 +186,8 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   {
     name: "locks are granted between simultaneous expirations",
     file: "lock/ApplyEntry.ts",
-    from: "    else state.endSession(due, due.isLeft ? \"closed\" : \"expired\")\n",
-    to: "    else state.endSession(due, due.isLeft ? \"closed\" : \"expired\")\n    state.wake()\n"
+    from: "    else state.endSession(due, due.hasClientLeft ? \"closed\" : \"expired\")\n",
+    to: "    else state.endSession(due, due.hasClientLeft ? \"closed\" : \"expired\")\n    state.wake()\n"
   },
   {
     name: "the deadline heap loses its order",

@@ -217,7 +217,7 @@ const preparePut = ({ account, scan, state }: Context, put: KeyPut, request: Req
   if (found === undefined && put.updateOnly && lease !== undefined) throw new Rejection("may-not-acquire", lease.lock)
   if (found === undefined && (lease === undefined || value === undefined)) throw new Rejection("key-not-found")
   const session = lease && state.sessions.get(lease.session)
-  if (lease !== undefined && (session === undefined || session.isLeft || session.isOver(state.time))) {
+  if (lease !== undefined && (session === undefined || session.hasClientLeft || session.isOver(state.time))) {
     throw new Rejection("lease-not-found")
   }
   if (found === undefined) return prepareCreate(state, put, request)
@@ -238,8 +238,8 @@ const prepareCreate = (state: LockState, { lease, range, value }: KeyPut, reques
   if (lock?.find(session, owner) !== undefined) throw new Rejection("several-keys")
   // The grant's own reply must not settle the transaction's request.
   const attempt = `${request}/key` as RequestId
-  const wish = acquireParamsOf({ value: value || undefined })
-  const acquire: Acquire = { _tag: "Acquire", request: attempt, lock: name, session: hash, owner, wish, waitMs }
+  const params = acquireParamsOf({ value: value || undefined })
+  const acquire: Acquire = { _tag: "Acquire", request: attempt, lock: name, session: hash, owner, params, waitMs }
   const limit = session.use && checkClaimLimits(state, session.use, lock, acquire)
   if (limit !== undefined) throw new LimitReached(limit)
   const apply = (): void => {

@@ -44,7 +44,7 @@ const noKey: ClaimKey = {}
  * empty value, because snapshots do not store that claim's own token and value.
  */
 export const imageOf = (claim: Claim): ClaimImage => {
-  const { key = noKey, lock, phase, session, token, wish } = claim
+  const { key = noKey, lock, phase, session, token, params } = claim
   const isDelayed = phase === "delayed"
   return {
     lock: lock.name,
@@ -52,7 +52,7 @@ export const imageOf = (claim: Claim): ClaimImage => {
     session: session.hash,
     account: session.account,
     token: isDelayed ? lock.lastToken : token,
-    value: isDelayed ? "" : wish.value ?? "",
+    value: isDelayed ? "" : params.value ?? "",
     isFirst: lock.first === claim
   }
 }

@@ -22,7 +22,7 @@ import type { ByteWriter } from "../../data/ByteWriter.ts"
 import { bySchema } from "../../data/EmbeddedSchemaCodec.ts"
 import { AcquireParams } from "../AcquireParams.ts"
 import type { Phase } from "../Claim.ts"
-import { FencingToken, LockName } from "../Identifiers.ts"
+import { FencingToken, LockName, withWireName } from "../Identifiers.ts"
 import type { Outcome } from "../SessionDedup.ts"
 
 /** The snapshot format version. Every layout change needs a new version, so that no release misreads a snapshot. */
@@ -109,6 +109,7 @@ export const readHeader = (from: ByteReader): SnapshotHeader => ({
 export const recordKinds = { session: 1, lock: 2, claim: 3 } as const
 
 const notice = { by: Schema.String, reason: Schema.optionalKey(Schema.String) }
+const repeatsNotice = Schema.optionalKey(Schema.Boolean.pipe(withWireName("tells")))
 
 /**
  * Extension fields that do not fit a record's fixed layout. In formats 3 and later, they precede the record. Older
@@ -116,8 +117,8 @@ const notice = { by: Schema.String, reason: Schema.optionalKey(Schema.String) }
  */
 const Extensions = Schema.Struct({
   /** For a claim: its complete acquire parameters. */
-  wish: Schema.optionalKey(AcquireParams),
-  notice: Schema.optionalKey(Schema.Struct({ ...notice, tells: Schema.optionalKey(Schema.Boolean) })),
+  params: Schema.optionalKey(AcquireParams.pipe(withWireName("wish"))),
+  notice: Schema.optionalKey(Schema.Struct({ ...notice, repeatsNotice })),
   /** The etcd key data of a holder or waiter, since format 5 (see `ClaimKey`). */
   key: Schema.optionalKey(Schema.Struct({
     name: Schema.optionalKey(Schema.String),
@@ -127,7 +128,7 @@ const Extensions = Schema.Struct({
     changes: Schema.optionalKey(Schema.Number)
   })),
   /** For a revoked session: how much longer renewals are accepted. */
-  takenBack: Schema.optionalKey(Schema.Struct({ ...notice, forMs: Schema.Number })),
+  revocation: Schema.optionalKey(Schema.Struct({ ...notice, forMs: Schema.Number }).pipe(withWireName("takenBack"))),
   /** For a lock: whether its permit limit was changed while it was in use. */
   isResized: Schema.optionalKey(Schema.Boolean),
   /** For a session: the lost grants that its client has not acknowledged. */
@@ -149,7 +150,7 @@ export const pastFlags = { shared: 8, account: 16 } as const
  * The flag bits of a session record. The `supportsNotices` flag is ignored and dropped by the first release. The
  * `account` flag was added in format 3, and the `left` flag in format 4.
  */
-export const sessionFlags = { minted: 1, memory: 2, supportsNotices: 4, account: 8, left: 16 } as const
+export const sessionFlags = { implicit: 1, memory: 2, supportsNotices: 4, account: 8, left: 16 } as const
 
 /** The three lowest bits of an outcome's flags are its kind. */
 export const outcomeKinds: ReadonlyArray<Outcome["kind"]> = [

@@ -71,7 +71,7 @@ export class RecordReader {
     this.#idle++
   }
 
-  #readSession(from: ByteReader, order: number, { lost = [], takenBack }: Extensions): void {
+  #readSession(from: ByteReader, order: number, { lost = [], revocation }: Extensions): void {
     const flags = from.byte()
     const hash = from.text() as SessionHash
     const label = from.text()
@@ -80,16 +80,16 @@ export class RecordReader {
     if (left === Infinity && ttlMs !== Infinity) {
       throw new MalformedSnapshot("a session with a finite TTL has no deadline")
     }
-    const mint = flags & sessionFlags.minted
+    const origin = flags & sessionFlags.implicit
       ? { lock: from.text() as LockName, request: from.text() as RequestId }
       : undefined
-    const session = new Session(hash, ttlMs, label, order, mint)
+    const session = new Session(hash, ttlMs, label, order, origin)
     session.supportsNotices = (flags & sessionFlags.supportsNotices) !== 0
-    session.isLeft = (flags & sessionFlags.left) !== 0
+    session.hasClientLeft = (flags & sessionFlags.left) !== 0
     session.lost = lost
-    if (takenBack !== undefined) {
-      const { forMs, ...notice } = takenBack
-      session.takenBack = { ...notice, until: this.#time(forMs) }
+    if (revocation !== undefined) {
+      const { forMs, ...notice } = revocation
+      session.revocation = { ...notice, until: this.#time(forMs) }
     }
     addSession(this.#state, session, flags & sessionFlags.account ? from.text() : undefined)
     if (left !== Infinity) this.#state.deadlines.schedule(session, this.#time(left))
@@ -104,8 +104,8 @@ export class RecordReader {
     for (let left = from.count(); left > 0; left--) this.#state.noteRelease(session, readRelease(from))
   }
 
-  #readClaim(from: ByteReader, order: number, { key, notice, wish }: Extensions): void {
-    const long = wish && acquireParamsOf(wish)
+  #readClaim(from: ByteReader, order: number, { key, notice, params }: Extensions): void {
+    const long = params && acquireParamsOf(params)
     const flags = from.byte()
     const phase = phases[flags & phaseMask]
     if (phase === undefined) throw new MalformedSnapshot("a claim has an unknown phase")
@@ -113,7 +113,7 @@ export class RecordReader {
     const deadline = flags & claimFlags.deadline ? this.#time(from.number()) : Infinity
     if (phase === "delayed" && deadline === Infinity) throw new MalformedSnapshot("a lock-delay has no deadline")
     const claim = phase === "delayed"
-      ? new Claim(lock, ended, { ...noRequest, wish: long ?? acquireParamsOf({ mode: modeOf(flags) }) }, order, 0)
+      ? new Claim(lock, ended, { ...noRequest, params: long ?? acquireParamsOf({ mode: modeOf(flags) }) }, order, 0)
       : this.#readActiveClaim(from, lock, order, flags, phase, long)
     claim.phase = phase
     claim.notice = notice
@@ -143,7 +143,7 @@ export class RecordReader {
       maxHoldMs: flags & claimFlags.maxHold ? from.number() : undefined
     }
     const seq = flags & claimFlags.seq ? from.count() : undefined
-    const acquire = { owner, request, wish: long ?? acquireParamsOf(short), seq }
+    const acquire = { owner, request, params: long ?? acquireParamsOf(short), seq }
     const claim = new Claim(lock, session, acquire, order, since)
     claim.token = token
     claim.grantedWall = grantedWall
@@ -214,7 +214,7 @@ const readExtensions = (from: ByteReader): Extensions => {
 
 const readOlder = (from: ByteReader, claim: Claim): void => {
   claim.olderSeqs = readList(from, () => from.count())
-  claim.olderTold = readList(from, () => from.text() as RequestId)
+  claim.olderAttempts = readList(from, () => from.text() as RequestId)
 }
 
 /** Reads an optional list. The encoding distinguishes an empty list from a missing list. */

@@ -35,22 +35,22 @@ export const writeRecord = (to: ByteWriter, record: Session | Lock | Claim, mome
 const extensionsOf = (record: Session | Lock | Claim, moment: SnapshotHeader): Extensions | undefined => {
   if (record instanceof Lock) return record.isResized ? { isResized: true } : undefined
   if (record instanceof Session) return sessionExtensionsOf(record, moment)
-  const { key, notice, phase, wish } = record
+  const { key, notice, phase, params } = record
   const isNoticed = notice !== undefined && phase === "held"
-  if (!isNoticed && fitsCompactEncoding(wish) && key === undefined) return undefined
+  if (!isNoticed && fitsCompactEncoding(params) && key === undefined) return undefined
   return {
-    ...(fitsCompactEncoding(wish) ? undefined : { wish }),
+    ...(fitsCompactEncoding(params) ? undefined : { params }),
     ...(isNoticed ? { notice: notice as Notice } : undefined),
     ...(key && { key })
   }
 }
 
-const sessionExtensionsOf = ({ lost, takenBack }: Session, moment: SnapshotHeader): Extensions | undefined => {
-  if (takenBack === undefined && lost.length === 0) return undefined
+const sessionExtensionsOf = ({ lost, revocation }: Session, moment: SnapshotHeader): Extensions | undefined => {
+  if (revocation === undefined && lost.length === 0) return undefined
   const losses = lost.length === 0 ? undefined : { lost: lost as NonNullable<Extensions["lost"]> }
-  if (takenBack === undefined) return losses
-  const { until, ...notice } = takenBack
-  return { takenBack: { ...notice as Notice, forMs: until - moment.time }, ...losses }
+  if (revocation === undefined) return losses
+  const { until, ...notice } = revocation
+  return { revocation: { ...notice as Notice, forMs: until - moment.time }, ...losses }
 }
 
 type Notice = NonNullable<Extensions["notice"]>
@@ -76,9 +76,9 @@ const writeClaim = (to: ByteWriter, claim: Claim, moment: SnapshotHeader): void 
   if (claim.phase === "held") to.number(moment.wallMillis - claim.grantedWall)
   to.text(claim.owner)
   to.text(claim.attempt)
-  to.number(claim.wish.lockDelayMs)
-  if (flags & claimFlags.value) to.text(claim.wish.value!)
-  if (flags & claimFlags.maxHold) to.number(claim.wish.maxHoldMs!)
+  to.number(claim.params.lockDelayMs)
+  if (flags & claimFlags.value) to.text(claim.params.value!)
+  if (flags & claimFlags.maxHold) to.number(claim.params.maxHoldMs!)
   if (flags & claimFlags.seq) to.number(claim.seq!)
   if (flags & claimFlags.older) writeOlder(to, claim)
 }
@@ -88,38 +88,38 @@ const flagsOf = (claim: Claim): number => {
   if (claim.mode === "shared") flags |= claimFlags.shared
   if (claim.deadline !== Infinity) flags |= claimFlags.deadline
   if (claim.phase === "delayed") return flags
-  if (claim.wish.value !== undefined) flags |= claimFlags.value
+  if (claim.params.value !== undefined) flags |= claimFlags.value
   // The deadline of a grant includes its maxHold.
-  if (claim.wish.maxHoldMs !== undefined && claim.phase === "waiting") flags |= claimFlags.maxHold
+  if (claim.params.maxHoldMs !== undefined && claim.phase === "waiting") flags |= claimFlags.maxHold
   if (claim.seq !== undefined) flags |= claimFlags.seq
-  if (claim.olderSeqs !== undefined || claim.olderTold !== undefined) flags |= claimFlags.older
+  if (claim.olderSeqs !== undefined || claim.olderAttempts !== undefined) flags |= claimFlags.older
   return flags
 }
 
-const writeOlder = (to: ByteWriter, { olderSeqs, olderTold }: Claim): void => {
+const writeOlder = (to: ByteWriter, { olderSeqs, olderAttempts }: Claim): void => {
   to.number(olderSeqs === undefined ? 0 : olderSeqs.length + 1)
   for (const seq of olderSeqs ?? []) to.number(seq)
-  to.number(olderTold === undefined ? 0 : olderTold.length + 1)
-  for (const attempt of olderTold ?? []) to.text(attempt)
+  to.number(olderAttempts === undefined ? 0 : olderAttempts.length + 1)
+  for (const attempt of olderAttempts ?? []) to.text(attempt)
 }
 
 const writeSession = (to: ByteWriter, session: Session, moment: SnapshotHeader): void => {
-  const { account, boundTo, mintedBy } = session
-  const isMinted = boundTo !== undefined && mintedBy !== undefined
+  const { account, boundTo, openedBy } = session
+  const isImplicit = boundTo !== undefined && openedBy !== undefined
   to.byte(recordKinds.session)
   to.byte(
-    (isMinted ? sessionFlags.minted : 0) | (session.memory === undefined ? 0 : sessionFlags.memory) |
+    (isImplicit ? sessionFlags.implicit : 0) | (session.memory === undefined ? 0 : sessionFlags.memory) |
       (session.supportsNotices ? sessionFlags.supportsNotices : 0) |
       (account === undefined ? 0 : sessionFlags.account) |
-      (session.isLeft ? sessionFlags.left : 0)
+      (session.hasClientLeft ? sessionFlags.left : 0)
   )
   to.text(session.hash)
   to.text(session.label)
   to.number(session.ttlMs)
   to.number(session.deadline - moment.time)
-  if (isMinted) {
+  if (isImplicit) {
     to.text(boundTo)
-    to.text(mintedBy)
+    to.text(openedBy)
   }
   if (account !== undefined) to.text(account)
   if (session.memory !== undefined) writeMemory(to, session.memory)

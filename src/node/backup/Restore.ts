@@ -49,7 +49,7 @@ export const restore = Effect.fnUntraced(function*(backup: Backup, options: Opti
   const clusterId = yield* newClusterId
   yield* attempt(dataDir, () => IncompleteRestoreMarker.mark(dataDir))
   yield* Effect.provide(write(backup, clusterId, options), storesIn(options))
-  return { ...facts, clusterId, isClosed: backup.access.isClosed } satisfies Restored
+  return { ...facts, clusterId, isClosed: backup.access.requiresAuthentication } satisfies Restored
 })
 
 const noNames: Array<string> = []
@@ -92,7 +92,7 @@ const write = Effect.fnUntraced(function*(backup: Backup, clusterId: ClusterId, 
   const snapshots = yield* SnapshotStore
   const { snapshot: { index, term }, table } = backup
   const access = forgetKeys
-    ? new AccessTable(backup.access.isClosed ? initialWithAuthentication : empty)
+    ? new AccessTable(backup.access.requiresAuthentication ? initialWithAuthentication : empty)
     : backup.access
   const members = [{ nodeId, raft, voter: true, storeId: log.recovered.storeId }]
   const position = { index, term, time: table.time }

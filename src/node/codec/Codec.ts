@@ -6,7 +6,13 @@
  */
 import { Schema } from "effect"
 import { SchemaBinary } from "effect/encoding"
-import { AccessAnswer, AccessCommand, accessFormatFor, AccessQuery, AccessReply } from "../../access/AccessCommand.ts"
+import {
+  AccessCommand,
+  accessFormatFor,
+  AccessQuery,
+  AccessQueryResult,
+  AccessReply
+} from "../../access/AccessCommand.ts"
 import { AccessState } from "../../access/AccessState.ts"
 import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
@@ -41,7 +47,7 @@ export const command: Codec<Command> = {
 export const query = make(Schema.Union([LockQuery, AccessQuery]))
 
 /** The outcome of a request: a state machine reply or a query result. */
-export const outcome = make(Schema.Union([LockReply, LockQueryResult, AccessReply, AccessAnswer]))
+export const outcome = make(Schema.Union([LockReply, LockQueryResult, AccessReply, AccessQueryResult]))
 
 const flatCommands = make(Schema.Array(FlatCommand))
 const accessCommands = make(Schema.Array(AccessCommand))

@@ -26,7 +26,7 @@ import {
  *
  *     commands      count, commands
  *     Acquire       1, request, flags, lock, session, owner, permits, waitMs, lockDelayMs,
- *                   [maxHoldMs], [value], [seq], [seqDone], [mint: ttlMs, label]; flag 32 is shared
+ *                   [maxHoldMs], [value], [seq], [seqDone], [implicitSession: ttlMs, label]; flag 32 is shared
  *     Release       2, request, flags, lock, session, token, [owner], [seq], [seqDone]
  *     RenewSession  3, request, session
  *     others        0, length, bytes of the schema
@@ -52,7 +52,7 @@ export const readCommands = (from: ByteReader): ReadonlyArray<LockCommand> => {
 const writeCommand = (to: ByteWriter, interned: Map<string, number>, command: LockCommand): void => {
   switch (command._tag) {
     case "Acquire":
-      return fitsCompactEncoding(command.wish) && command.mint?.account === undefined
+      return fitsCompactEncoding(command.params) && command.implicitSession?.account === undefined
         ? writeAcquire(to, interned, command)
         : commandBySchema.write(to, flatten(command))
     case "Release":
@@ -136,12 +136,12 @@ const readRequest = (from: ByteReader, interned: Array<string>): RequestId => {
 }
 
 const writeAcquire = (to: ByteWriter, interned: Map<string, number>, acquire: Acquire): void => {
-  const { mint, seq, seqDone, wish: { lockDelayMs, maxHoldMs, mode, permits, value } } = acquire
+  const { implicitSession, seq, seqDone, params: { lockDelayMs, maxHoldMs, mode, permits, value } } = acquire
   to.byte(kinds.acquire)
   writeRequest(to, interned, acquire.request)
   to.byte(
     (maxHoldMs === undefined ? 0 : 1) | (value === undefined ? 0 : 2) | (seq === undefined ? 0 : 4) |
-      (seqDone === undefined ? 0 : 8) | (mint === undefined ? 0 : 16) | (mode === "shared" ? 32 : 0)
+      (seqDone === undefined ? 0 : 8) | (implicitSession === undefined ? 0 : 16) | (mode === "shared" ? 32 : 0)
   )
   to.text(acquire.lock)
   writeInterned(to, interned, acquire.session)
@@ -153,9 +153,9 @@ const writeAcquire = (to: ByteWriter, interned: Map<string, number>, acquire: Ac
   if (value !== undefined) to.text(value)
   if (seq !== undefined) to.number(seq)
   if (seqDone !== undefined) to.number(seqDone)
-  if (mint === undefined) return
-  to.number(mint.ttlMs)
-  to.text(mint.label)
+  if (implicitSession === undefined) return
+  to.number(implicitSession.ttlMs)
+  to.text(implicitSession.label)
 }
 
 const readAcquire = (from: ByteReader, interned: Array<string>): Acquire => {
@@ -166,15 +166,15 @@ const readAcquire = (from: ByteReader, interned: Array<string>): Acquire => {
   const owner = from.text()
   const permits = from.number()
   const waitMs = from.number()
-  const wish = readWish(from, flags, permits)
-  const acquire: Mutable<Acquire> = { _tag: "Acquire", request, lock, session, owner, wish, waitMs }
+  const params = readParams(from, flags, permits)
+  const acquire: Mutable<Acquire> = { _tag: "Acquire", request, lock, session, owner, params, waitMs }
   if ((flags & 4) !== 0) acquire.seq = from.number()
   if ((flags & 8) !== 0) acquire.seqDone = from.number()
-  if ((flags & 16) !== 0) acquire.mint = { ttlMs: from.number(), label: from.text() }
+  if ((flags & 16) !== 0) acquire.implicitSession = { ttlMs: from.number(), label: from.text() }
   return acquire
 }
 
-const readWish = (from: ByteReader, flags: number, permits: number): AcquireParams => {
+const readParams = (from: ByteReader, flags: number, permits: number): AcquireParams => {
   const lockDelayMs = from.number()
   if ((flags & (1 | 2 | 32)) === 0 && permits === 1 && lockDelayMs === 0) return plain
   return acquireParamsOf({

@@ -245,7 +245,7 @@ const bytesOf = ({ operation }: Pending): number => "query" in operation ? 0 : v
 
 const valueOf = (command: Command): string | undefined => {
   if (command._tag === "SetValue") return command.value
-  return command._tag === "Acquire" ? command.wish.value : undefined
+  return command._tag === "Acquire" ? command.params.value : undefined
 }
 
 const expiryBatchSize = 256

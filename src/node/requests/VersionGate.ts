@@ -94,7 +94,7 @@ export const rejectionOf = (
     else if (protocol < oldest) return { _tag: "NodeTooOld", node: member.nodeId }
   }
   if (unknown === undefined || oldestByFormat[cluster.lockStore.format()] >= oldest) return null
-  return { _tag: "NodeTooOld", node: unknown, unheard: true }
+  return { _tag: "NodeTooOld", node: unknown, versionUnknown: true }
 }
 
 /** Returns the command in a form that all members can read or, if no such form exists, its rejection. */
@@ -116,6 +116,6 @@ export const readable = (
  * uses no new option, even if the member's version is merely unknown: the list never affects who holds a lock.
  */
 const withoutHint = (command: Command): Command | null =>
-  command._tag === "Acquire" && command.wish.holding !== undefined
-    ? { ...command, wish: acquireParamsOf({ ...command.wish, holding: undefined }) }
+  command._tag === "Acquire" && command.params.holding !== undefined
+    ? { ...command, params: acquireParamsOf({ ...command.params, holding: undefined }) }
     : null

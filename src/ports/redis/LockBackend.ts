@@ -226,7 +226,7 @@ class ClusterBackend implements Backend {
 
   #take(take: Take, session: string): Effect.Effect<Tokens | null, Failure> {
     return Effect.tap(
-      this.#acquire(take, session, { waitMs: 0, mint: this.#implicitSession(take) }),
+      this.#acquire(take, session, { waitMs: 0, implicitSession: this.#implicitSession(take) }),
       (tokens) => this.#detectRedlock(take, tokens)
     )
   }
@@ -239,7 +239,7 @@ class ClusterBackend implements Backend {
   #acquire(
     { name, value }: Take,
     session: string,
-    options: { readonly waitMs: number; readonly mint?: { readonly ttlMs: number; readonly label: string } }
+    options: { readonly waitMs: number; readonly implicitSession?: { readonly ttlMs: number; readonly label: string } }
   ): Effect.Effect<Tokens | null, Failure> {
     const acquire = { _tag: "Acquire", lock: name, owner: "", value: storedValue(value), ...options } as const
     return this.#perform(acquire, session).pipe(
@@ -255,9 +255,10 @@ class ClusterBackend implements Backend {
   #wait(take: Take, session: string, until: Effect.Effect<void>): Effect.Effect<Tokens | null, Failure> {
     return Effect.gen({ self: this }, function*() {
       // The lock is known to be held, so reply "held" if the account has reached its limit of waiters.
-      const acquire = this.#acquire(take, session, { waitMs: waitMillis, mint: this.#implicitSession(take) }).pipe(
-        Effect.catchTag("Overloaded", () => Effect.succeed(null))
-      )
+      const acquire = this.#acquire(take, session, { waitMs: waitMillis, implicitSession: this.#implicitSession(take) })
+        .pipe(
+          Effect.catchTag("Overloaded", () => Effect.succeed(null))
+        )
       const waiter = yield* Effect.forkChild(acquire, { startImmediately: true })
       yield* Effect.raceFirst(Fiber.await(waiter), until)
       if (waiter.pollUnsafe() !== undefined) return yield* Fiber.join(waiter)

@@ -119,8 +119,8 @@ export class ClientStream {
 
   #startInSession({ seqDone, session }: CheckedGroup, operation: Extract<Operation, SessionOperation>): void {
     let isSettled = false
-    const { former, heir, session: hash } = this.#hashesOf(session!)
-    const inSession = { session: hash, former, heir, seqDone, caller: this.#options.caller }
+    const { fallback, adoptingAccount, session: hash } = this.#hashesOf(session!)
+    const inSession = { session: hash, fallback, adoptingAccount, seqDone, caller: this.#options.caller }
     const unsubscribe = this.#options.locks.perform(operation, inSession, (reply) => {
       isSettled = true
       this.#inFlight.delete(operation.id)
@@ -133,7 +133,7 @@ export class ClientStream {
     const known = this.#hashes.get(id)
     if (known !== undefined) return known
     const hashes = this.#options.locks.sessionOf(Redacted.make(id), this.#options.caller)
-    if (hashes.former !== undefined) return hashes
+    if (hashes.fallback !== undefined) return hashes
     if (this.#hashes.size >= hashesMax) this.#hashes.clear()
     this.#hashes.set(id, hashes)
     return hashes

@@ -6,7 +6,7 @@ import { Clock, Context, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import type { AccessCommand, AccessRejectionReason } from "../../access/AccessCommand.ts"
 import { type AccessKey, format, hashOf, make as makeKey } from "../../access/AccessKeyFormat.ts"
-import { type Account, type AccountLimits, type Act, anonymous, idOf } from "../../access/AccessState.ts"
+import { type AccessLogEntry, type Account, type AccountLimits, anonymous, idOf } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type {
   AccessView,
@@ -120,7 +120,7 @@ const make = Effect.gen(function*() {
     makeKey: yield* makeKeyIssuer(node, keys, (command) => withoutNotFound(change(command))),
     // Restricting `anonymous` while authentication is disabled would break programs without a key.
     setRights: ({ account, limits, may }) =>
-      account === anonymous && !node.access().isClosed
+      account === anonymous && !node.access().requiresAuthentication
         ? Effect.fail(new AccessRefused({ reason: "other-rights", detail: anonymousIsUnrestricted }))
         : Effect.map(
           change({ _tag: "SetRights", account, may, ...loggedLimits(limits) }),
@@ -129,7 +129,8 @@ const make = Effect.gen(function*() {
     strangers: Effect.zipWith(
       node.status,
       keys,
-      ({ nodeId }, keys) => authStatusView(nodeId, node.access().isClosed, guard.strangers(), keys, issuers)
+      ({ nodeId }, keys) =>
+        authStatusView(nodeId, node.access().requiresAuthentication, guard.strangers(), keys, issuers)
     ),
     acts: Effect.sync(() => ({ acts: node.access().state.acts.map(accessLogEntryView) })),
     closeAccess: withoutNotFound(enableAuthentication(node, clusterKeys !== null, change)),
@@ -218,8 +219,8 @@ const authStatusView = (
   issuers: issuers.map(({ isFresh, name }) => ({ issuer: name, hasKeys: isFresh }))
 })
 
-const accessLogEntryView = ({ at, keys, ...act }: Act): ActView => ({
-  ...act,
+const accessLogEntryView = ({ at, keys, ...entry }: AccessLogEntry): ActView => ({
+  ...entry,
   at: wallTime(at),
   keys: keys.map((hash) => idOf({ hash }))
 })

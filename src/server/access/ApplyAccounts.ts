@@ -82,7 +82,9 @@ const obstacleTo = (
   const [conflict] = conflictsIn(declared, unlisted)
   if (conflict !== undefined) return `Account ${conflict.account}: ${conflict.message}.`
   if (declared.length + unlisted.length > accountsMax) return tooManyAccounts
-  if (!table.isClosed && declared.some(({ account }) => account === anonymous)) return `${anonymousIsUnrestricted}.`
+  if (!table.requiresAuthentication && declared.some(({ account }) => account === anonymous)) {
+    return `${anonymousIsUnrestricted}.`
+  }
   return changes.flatMap(({ account, before }) => before === null ? confusableName(account) ?? [] : [])[0]
 }
 

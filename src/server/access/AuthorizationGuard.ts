@@ -76,7 +76,7 @@ const make = Effect.gen(function*() {
   const run = yield* FiberSet.makeRuntime()
   const resolve = (caller: Caller): Principal => {
     const table = access()
-    const isOpen = !table.isClosed && (hasKey ? isCurrent() : !needsKey())
+    const isOpen = !table.requiresAuthentication && (hasKey ? isCurrent() : !needsKey())
     return principalOf(caller, { table, isOpen, now })
   }
   const recordUse = (key: string): void => {

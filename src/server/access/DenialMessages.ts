@@ -1,7 +1,7 @@
 /**
  * The messages for denied requests. Each gives the cause and the remedy.
  */
-import { type Act, anonymous } from "../../access/AccessState.ts"
+import { type AccessLogEntry, anonymous } from "../../access/AccessState.ts"
 import { permissionFor, placeholderPermission, quoted } from "../../access/PermissionHints.ts"
 import { type ClusterPermission, includes, type LockPermission } from "../../access/Permissions.ts"
 import { wallTime } from "../TimestampFormat.ts"
@@ -42,7 +42,7 @@ export const tokenInPlaintext = "this identity token was sent over an unencrypte
 
 export const unknownKey = "the cluster does not know this key. holdfast key list shows the valid keys"
 
-export const revoked = ({ account, at, by }: Act): string =>
+export const revoked = ({ account, at, by }: AccessLogEntry): string =>
   `this key of ${account ?? "nobody"} was revoked on ${dayOf(at)} by ${by}`
 
 export const expired = (account: string, at: number): string =>

@@ -19,7 +19,7 @@ export const enableAuthentication = Effect.fnUntraced(function*<E>(
   hasKey: boolean,
   change: (step: Step) => Effect.Effect<void, E>
 ) {
-  if (node.access().isClosed) return
+  if (node.access().requiresAuthentication) return
   if (!hasKey) {
     const { nodeId } = yield* node.status
     return yield* notReady([`${nodeId} ${noKey}`])

@@ -131,7 +131,7 @@ const whilePermitted = (
  */
 const leaveQueue = Effect.fnUntraced(
   function*(locks: LockPrimitives, denied: AcquireOperation, inSession: SessionContext) {
-    const { mint: _, takeBackMs: __, ...acquire } = denied
+    const { implicitSession: _, takeBackMs: __, ...acquire } = denied
     if ((yield* locks.queuePosition(acquire.lock, inSession.session, acquire.owner)) === null) return
     // A non-blocking retry leaves the queue. If the lock was granted in the meantime, the withdrawal releases it,
     // unless the client may know of that grant.

@@ -165,7 +165,9 @@ const scopesOf = (guard: Guard["Service"], caller: Caller, prefix: string): Watc
  */
 const quotaOf = (access: AccessTable, caller: Caller): WatcherQuota => {
   const name = accountOf(access, caller)
-  if (name === null && !access.isClosed) return { account: null, mayUseReserve: isOnThisMachine(caller.from) }
+  if (name === null && !access.requiresAuthentication) {
+    return { account: null, mayUseReserve: isOnThisMachine(caller.from) }
+  }
   const account = access.account(name ?? "anonymous")
   return {
     account: name ?? "anonymous",

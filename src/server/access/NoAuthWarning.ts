@@ -21,7 +21,7 @@ export const layer = Layer.effectDiscard(Effect.gen(function*() {
     // A lagging node may not know yet that authentication is enabled. A new node is ready before it applies entry 1.
     if (reason !== null || lastApplied === 0) return false
     const hadWarned = hasWarned
-    hasWarned = !access().isClosed
+    hasWarned = !access().requiresAuthentication
     return hasWarned && !hadWarned
   })
   const warning = Effect.logWarning(

@@ -46,7 +46,7 @@ const make = Effect.gen(function*() {
       const all = yield* keys
       const at = (scheme: string) => Request.prependUrl(request, `${scheme}://${http}`)
       // Before authentication is enabled, a peer may have no key.
-      if (all.length === 0 || (!node.access().isClosed && (yield* isKnownKeyless(http)))) {
+      if (all.length === 0 || (!node.access().requiresAuthentication && (yield* isKnownKeyless(http)))) {
         return yield* plain.execute(at("http"))
       }
       // During a key rotation, a peer may have only the old key.

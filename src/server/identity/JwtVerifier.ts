@@ -54,7 +54,7 @@ export const make = Effect.fnUntraced(function*(
   const kubernetes = issuers.find((_, at) => settings.issuers[at]!._tag === "Kubernetes")
   const cache = new Map<string, { readonly verified: Verified; readonly issuer: IssuerKeys }>()
 
-  const verifyAnew = Effect.fnUntraced(function*(token: string, id: string) {
+  const verifyUncached = Effect.fnUntraced(function*(token: string, id: string) {
     const claimed = claimsOf(token)
     if (claimed === null) return foreign(claimed)
     const named = issuers.find((issuer) => (issuer === kubernetes ? issuer.iss : issuer.name) === claimed.iss)
@@ -76,7 +76,7 @@ export const make = Effect.fnUntraced(function*(
         const id = hash("sha256", token, "base64url")
         const known = cache.get(id)
         const isUsable = known !== undefined && known.issuer.isFresh && !known.verified.signingKey.isWithdrawn
-        return isUsable ? Effect.succeed(known.verified) : verifyAnew(token, id)
+        return isUsable ? Effect.succeed(known.verified) : verifyUncached(token, id)
       })
   }
 })

@@ -57,11 +57,13 @@ export const withDiagnosis = <A, E, R>(
       : Effect.fail(error)
   ))
 
-export const nodeTooOld = ({ node, unheard = false }: { readonly node: string; readonly unheard?: boolean }) =>
+export const nodeTooOld = (
+  { node, versionUnknown = false }: { readonly node: string; readonly versionUnknown?: boolean }
+) =>
   new Problems.NodeTooOld({
     node,
-    ...unheard && { versionUnknown: true },
-    detail: unheard
+    ...versionUnknown && { versionUnknown },
+    detail: versionUnknown
       ? `${node} is not connected and its release is unknown, so it may not support this. ` +
         `Start it, or if it is permanently gone, run: holdfast members remove ${node}. Nothing was done.`
       : `${node} runs a release that does not support this: upgrade it first. Nothing was done.`

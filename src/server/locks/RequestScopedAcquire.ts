@@ -83,7 +83,7 @@ const toOperation = (lock: string, request: Acquire, waitMs: number): SessionOpe
   const { session: _, ...options } = request
   const operation = { ...options, _tag: "Acquire", lock, waitMs } as const
   return request.session === undefined
-    ? { ...operation, mint: { ttlMs: request.ttlMs, label: request.label } }
+    ? { ...operation, implicitSession: { ttlMs: request.ttlMs, label: request.label } }
     : operation
 }
 
@@ -93,10 +93,10 @@ type Position = Effect.Effect<Place | null>
  * Looks up the queue position under both possible session hashes. A node that has not yet applied the session's
  * creation cannot know which hash is in use.
  */
-const findPosition = (positionOf: (session: SessionHash) => Position, { former, session }: SessionContext): Position =>
-  former === undefined
+const findPosition = (positionOf: (session: SessionHash) => Position, { fallback, session }: SessionContext): Position =>
+  fallback === undefined
     ? positionOf(session)
-    : Effect.flatMap(positionOf(session), (found) => found === null ? positionOf(former) : Effect.succeed(found))
+    : Effect.flatMap(positionOf(session), (found) => found === null ? positionOf(fallback) : Effect.succeed(found))
 
 const positionPollMillis = 100
 
@@ -125,7 +125,7 @@ const keepAlive = (
   return ttlMillis === null
     ? Effect.flatMap(
       awaitPosition(position),
-      ({ isMinted, ttlMs }) => isMinted ? Effect.andThen(renew, renewEvery(ttlMs)) : Effect.never
+      ({ isImplicit, ttlMs }) => isImplicit ? Effect.andThen(renew, renewEvery(ttlMs)) : Effect.never
     )
     : renewEvery(ttlMillis)
 }

@@ -33,9 +33,9 @@ export interface SessionHashes {
    * is stored under this hash. The fallback lets a running program keep that session after it obtains a key. Absent if
    * this node knows which hash is in use.
    */
-  readonly former?: SessionHash | undefined
+  readonly fallback?: SessionHash | undefined
   /** The account that takes ownership of the session at its next renewal, if the session was opened without a key. */
-  readonly heir?: string | undefined
+  readonly adoptingAccount?: string | undefined
 }
 
 export type NewSession = (caller: Caller) => Effect.Effect<{ readonly id: SessionId; readonly hashes: SessionHashes }>
@@ -58,9 +58,12 @@ export const makeSessionOf = (node: Pick<RaftNode["Service"], "access" | "hasSes
   const account = accountOf(node.access(), caller)
   const session = hashOf(id, account)
   if (account === null || node.hasSession(session)) return { session }
-  const former = hashOf(id, null)
-  const heir = account === "" ? undefined : recorded(node, account)?.account
-  return { ...node.hasSession(former) ? { session: former } : { session, former }, ...heir !== undefined && { heir } }
+  const fallback = hashOf(id, null)
+  const adoptingAccount = account === "" ? undefined : recorded(node, account)?.account
+  return {
+    ...node.hasSession(fallback) ? { session: fallback } : { session, fallback },
+    ...adoptingAccount !== undefined && { adoptingAccount }
+  }
 }
 
 /**
@@ -73,7 +76,7 @@ const recorded = (
   account: string | null
 ): { readonly account: string } | undefined => {
   const access = node.access()
-  if (account !== null) return access.isKept ? { account } : undefined
+  if (account !== null) return access.needsPersisting ? { account } : undefined
   return access.account(anonymous)?.limits === undefined ? undefined : { account: anonymous }
 }
 

@@ -42,7 +42,7 @@ export interface AcquireOperation extends AcquireInput, MayEnd {
   readonly waitMs: number
   readonly seq?: number
   /** If set, opens an implicit session in the same log entry. The session is valid only for this lock. */
-  readonly mint?: SessionSettings
+  readonly implicitSession?: SessionSettings
   /** The client's W3C Trace Context. */
   readonly traceparent?: string
 }
@@ -127,35 +127,35 @@ type Withdraw = (attempt: Acquire) => void
  * has no TTL, the withdrawal is retried until there is a leader.
  */
 export const makeWithdraw = (node: Pick<RaftNode["Service"], "nextRequest" | "submit">) =>
-  Effect.map(FiberSet.makeRuntime(), (run): Withdraw => ({ lock, mint, owner, request: attempt, session }) => {
+  Effect.map(FiberSet.makeRuntime(), (run): Withdraw => ({ lock, implicitSession, owner, request: attempt, session }) => {
     const abandon = Effect.flatMap(
       node.nextRequest,
       (request) => node.submit({ _tag: "Abandon", request, lock, session, owner, attempt })
     )
-    const times = mint?.ttlMs === Infinity ? Infinity : 30
+    const times = implicitSession?.ttlMs === Infinity ? Infinity : 30
     run(Effect.ignore(Effect.retry(abandon, { schedule: Schedule.spaced("1 second"), times })))
   })
 
 export const makePerform =
   (node: Node, draining: Draining, withdraw: Withdraw): Perform => (operation, inSession, settle) => {
     const waitMs = operation._tag === "Acquire" ? operation.waitMs : 0
-    const { former, parent, session } = inSession
+    const { fallback, parent, session } = inSession
     const start = (hash: SessionHash, settle: Settle): Unsubscribe => {
       let sent: Request | undefined
       const commandFor = (request: RequestId) => sent = commandOf(node, request, hash, operation, inSession)
       const unsubscribe = propose(node, draining, commandFor, waitMs, settle, parent)
       return (then) => {
         unsubscribe()
-        if (then === "withdraw" && sent?._tag === "Acquire" && (sent.mint || !draining.isDone)) withdraw(sent)
+        if (then === "withdraw" && sent?._tag === "Acquire" && (sent.implicitSession || !draining.isDone)) withdraw(sent)
       }
     }
-    if (operation._tag === "Acquire" && operation.mint !== undefined && inSession.keepsGrant !== true) {
+    if (operation._tag === "Acquire" && operation.implicitSession !== undefined && inSession.keepsGrant !== true) {
       return startInImplicitSession(start, session, settle)
     }
-    if (former === undefined) return start(session, settle)
+    if (fallback === undefined) return start(session, settle)
     let unsubscribe: Unsubscribe = () => {}
     const first = start(session, (result) => {
-      if (unknownSessionReplies.has(result._tag)) unsubscribe = start(former, settle)
+      if (unknownSessionReplies.has(result._tag)) unsubscribe = start(fallback, settle)
       else settle(result)
     })
     return (then) => {
@@ -209,8 +209,8 @@ const commandOf = (
       return { _tag: "EndSession", request, session }
     case "Acquire": {
       const acquire = acquireOf(request, session, operation, seqDone)
-      const { mint } = operation
-      return mint === undefined ? acquire : { ...acquire, mint: { ...mint, ...sessionAccountOf(node, caller) } }
+      const { implicitSession } = operation
+      return implicitSession === undefined ? acquire : { ...acquire, implicitSession: { ...implicitSession, ...sessionAccountOf(node, caller) } }
     }
     case "SetValue": {
       const { lock, token, value } = operation
@@ -238,10 +238,10 @@ const renewalOf = (
   request: RequestId,
   session: SessionHash,
   { leaves, seq, ttlMs }: RenewOperation,
-  { heir, seqDone }: SessionContext
+  { adoptingAccount, seqDone }: SessionContext
 ): RenewSession => {
   const renewal: Mutable<RenewSession> = { _tag: "RenewSession", request, session }
-  if (heir !== undefined) renewal.account = heir
+  if (adoptingAccount !== undefined) renewal.account = adoptingAccount
   if (ttlMs !== undefined) renewal.ttlMs = ttlMs
   if (leaves === true) renewal.leaves = true
   if (isPlainRenewal(renewal)) return renewal
@@ -257,8 +257,8 @@ const acquireOf = (
   seqDone: number | undefined
 ): Acquire => {
   const { lock, mayEnd, owner, seq, waitMs } = operation
-  const wish = acquireParamsOf(operation)
-  const acquire: Mutable<Acquire> = { _tag: "Acquire", request, lock: lock as LockName, session, owner, wish, waitMs }
+  const params = acquireParamsOf(operation)
+  const acquire: Mutable<Acquire> = { _tag: "Acquire", request, lock: lock as LockName, session, owner, params, waitMs }
   if (seq !== undefined) acquire.seq = seq
   if (seqDone !== undefined) acquire.seqDone = seqDone
   if (mayEnd !== undefined) acquire.mayEnd = mayEnd

@@ -3,7 +3,7 @@
  * releases locks. Occasionally it cancels, pauses, force-releases, ends its session, or crashes. A client relies on its
  * locks until its local deadline, so the service must honor its guarantees until then.
  */
-import { type AcquireParams as Asked, acquireParamsOf } from "../../lock/AcquireParams.ts"
+import { type AcquireParams, acquireParamsOf } from "../../lock/AcquireParams.ts"
 import { FencingToken, LockName, type SessionHash } from "../../lock/Identifiers.ts"
 import type { Free } from "../../lock/LockCommand.ts"
 import type { Deadlock, Granted, LockReply, Notice } from "../../lock/LockReply.ts"
@@ -34,7 +34,7 @@ export interface ClientContext {
   readonly isClosing: () => boolean
 }
 
-type HeldLocks = NonNullable<Asked["holding"]>
+type HeldLocks = NonNullable<AcquireParams["holding"]>
 
 export class SimClient {
   readonly id: string
@@ -198,7 +198,7 @@ export class SimClient {
         request,
         lock,
         owner,
-        wish: acquireParamsOf(
+        params: acquireParamsOf(
           this.#now() - requestedAt < clients.patienceMillis / 2 ? requested : { ...requested, holding }
         ),
         // The remaining wait, so that a retry does not extend the timeout.

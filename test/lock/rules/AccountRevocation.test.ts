@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import { makeLockTable } from "../../../src/lock/LockTable.ts"
-import { acquire, mint, open, queue } from "../support/commands.ts"
+import { acquire, acquireImplicit, open, queue } from "../support/commands.ts"
 import { account, withAccounts } from "../support/History.ts"
 
 const revoked = [{ account, by: "operator", isNow: false }]
@@ -26,14 +26,14 @@ describe("A revoked account", () => {
   })
 
   it("revoking an account fails all its waiters, even if several share one implicit session", () => {
-    const minted = { mint: { ttlMs: 500, label: "m", account } }
-    const waiting = [queue("first", "m", minted), queue("second", "m", { owner: "another" })]
+    const implicit = { implicitSession: { ttlMs: 500, label: "m", account } }
+    const waiting = [queue("first", "m", implicit), queue("second", "m", { owner: "another" })]
     const table = tableWith(open("bob", 1_000), acquire("held", "bob"), ...waiting)
     assert.sameMembers([...summarize(table.apply(1, [], undefined, revoked))], [
       "first: SessionExpired",
       "second: SessionExpired"
     ])
-    assert.deepStrictEqual(summarize(table.apply(2, [mint("next", "n")])), ["next: LockHeld"])
+    assert.deepStrictEqual(summarize(table.apply(2, [acquireImplicit("next", "n")])), ["next: LockHeld"])
     assert.strictEqual(table.totals().waiting, 0)
   })
 })

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { RestoreOptions } from "../../../src/lock/StateAfterRestore.ts"
-import { acquire, end, mint, name, open, queue, release, renew, token } from "../support/commands.ts"
+import { acquire, acquireImplicit, end, name, open, queue, release, renew, token } from "../support/commands.ts"
 import { bytesOf, restored as restoredTable } from "../support/snapshots.ts"
 import { Story } from "../support/Story.ts"
 
@@ -55,7 +55,7 @@ describe("A restore from a backup", () => {
 
   it("a restore keeps grants that have no expiry, and frees all other locks", () => {
     const story = new Story({ ann: 15_000, bob: ttl })
-    story.at(1_000, mint("a", "redis", { mint: { ttlMs: Infinity, label: "redis" }, value: "v" }))
+    story.at(1_000, acquireImplicit("a", "redis", { implicitSession: { ttlMs: Infinity, label: "redis" }, value: "v" }))
     story.at(1_000, queue("b", "bob"), acquire("c", "ann", { lock: "other" }))
     const facts = story.table.afterRestore({ time: 5_000, tokensAbove: 0, grantNow: false })
     assert.deepInclude(facts, { sessionsEnded: 2, locksFreed: 1, locksKept: 1, grantsAfterMillis: ttl })
@@ -73,7 +73,11 @@ describe("A restore from a backup", () => {
 
   it("waiters for a semaphore with a surviving holder are granted when the post-restore delay ends", () => {
     const story = new Story()
-    story.at(1_000, mint("a", "redis", { mint: { ttlMs: Infinity, label: "redis" }, permits: 3 }), open("ann", ttl))
+    story.at(
+      1_000,
+      acquireImplicit("a", "redis", { implicitSession: { ttlMs: Infinity, label: "redis" }, permits: 3 }),
+      open("ann", ttl)
+    )
     story.table.afterRestore({ time: 0, tokensAbove: 0, grantNow: false })
     const asked = { permits: 3, waitMs: 2 * ttl }
     story.at(2_000, open("cy", 2 * ttl), queue("b", "cy", asked), open("dan", 2 * ttl), queue("c", "dan", asked))

@@ -4,7 +4,18 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { LockEvent } from "../../../src/lock/LockEvent.ts"
-import { abandon, acquire, end, free, mint, queue, release, setValue, tick, token } from "../support/commands.ts"
+import {
+  abandon,
+  acquire,
+  acquireImplicit,
+  end,
+  free,
+  queue,
+  release,
+  setValue,
+  tick,
+  token
+} from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
 const formatEvent = ({ kind, label, lock, millis, queueLength, reason, token }: LockEvent): string =>
@@ -67,7 +78,7 @@ describe("Lock events", () => {
   it("lock events report a revocation notice only when it shortens the holder's remaining time", () => {
     const story = new Story(sessions)
     at(story, 1, acquire("a", "ann"), acquire("m", "bob", { lock: "m" }), acquire("n", "bob", { lock: "n" }))
-    const ask = (request: string, withinMs: number) => free(request, "l", { withinMs, hearing: [token(1)] })
+    const ask = (request: string, withinMs: number) => free(request, "l", { withinMs, notifiableTokens: [token(1)] })
     assert.deepStrictEqual(at(story, 2, ask("f", 5_000), ask("g", 6_000), ask("h", 4_000)), [
       "notice l#1 ann 5000 0 wait",
       "notice l#1 ann 4000 0 wait"
@@ -104,7 +115,7 @@ describe("Lock events", () => {
     assert.deepStrictEqual(at(story, 501), ["expired l#2 bob session-expired 501 1 wait"])
     assert.deepStrictEqual(at(story, 552), ["granted l#3 cy 552 0 wait"])
     assert.deepStrictEqual(at(story, 600, end("cy")), ["released l#3 cy session-ended 48 0 wait"])
-    const made = mint("m", "eve")
+    const made = acquireImplicit("m", "eve")
     at(story, 700, made)
     assert.deepStrictEqual(at(story, 710, abandon("x", made)), ["released l#4 eve withdrawn 10 0 wait"])
   })

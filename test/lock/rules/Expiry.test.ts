@@ -1,7 +1,7 @@
 /** Tests when sessions, waits and grants expire, and in which order. */
 import { assert, describe, it } from "@effect/vitest"
 import { renewalsFirst } from "../../../src/lock/LockCommand.ts"
-import { acquire, end, mint, open, queue, release, renew, tick } from "../support/commands.ts"
+import { acquire, acquireImplicit, end, open, queue, release, renew, tick } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
 describe("A session's lock", () => {
@@ -168,7 +168,7 @@ describe("renewalsFirst", () => {
 
   it.each([
     ["is opened", open("ann", 100)],
-    ["is created implicitly", mint("a", "ann")]
+    ["is created implicitly", acquireImplicit("a", "ann")]
   ])("renewalsFirst keeps a renewal behind the command in which its session %s", (_, making) => {
     const batch = [making, renew("ann"), renew("bob")]
     assert.deepStrictEqual(renewalsFirst(batch), [renew("bob"), making, renew("ann")])

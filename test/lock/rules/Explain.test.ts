@@ -50,7 +50,7 @@ describe("explain", () => {
     assert.notProperty(explain(story), "notices")
     story.at(
       2,
-      free("f", "l", { token: 1, withinMs: 5_000, reason: "new", hearing: [token(1)] }),
+      free("f", "l", { token: 1, withinMs: 5_000, reason: "new", notifiableTokens: [token(1)] }),
       free("g", "l", { token: 2 })
     )
     assert.deepStrictEqual(explain(story, 12).notices, [

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import type { AccountLimits } from "../../../src/lock/AccountUsage.ts"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
 import { type LockTable, makeLockTable } from "../../../src/lock/LockTable.ts"
-import { abandon, acquire, end, free, mint, open, queue, release, renew, tick } from "../support/commands.ts"
+import { abandon, acquire, acquireImplicit, end, free, open, queue, release, renew, tick } from "../support/commands.ts"
 
 const hour = 3_600_000
 
@@ -25,7 +25,7 @@ describe("An exhausted memory quota", () => {
   it.each<[string, LockCommand]>([
     ["a new session", open("cy", hour)],
     ["an acquire of a new lock", acquire("r", "ann", { lock: "new" })],
-    ["an acquire that creates an implicit session", mint("r", "new")],
+    ["an acquire that creates an implicit session", acquireImplicit("r", "new")],
     ["a further waiter", queue("r", "ann", { owner: "another" })]
   ])("%s is rejected when the memory quota is exhausted", (_name, command) => {
     const table = tableOfTwo()

@@ -97,7 +97,7 @@ describe("A minimum hold", () => {
     const story = left({ lockDelayMs: 60_000 })
     const dry = story.table.apply(5_000, [free("dry", "l", { dryRun: true })])
     assert.deepInclude(dry[0]?.reply, { _tag: "Freed", endsInMs: 0, alsoEnds: [] })
-    const noticeOptions = { tells: true, hearing: [] }
+    const noticeOptions = { repeatsNotice: true, notifiableTokens: [] }
     assert.deepStrictEqual(story.at(5_000, free("f", "l", noticeOptions)), [
       "f: Freed",
       `b: granted #2 for ${2 * hour - 5_000}`

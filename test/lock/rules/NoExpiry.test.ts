@@ -2,16 +2,16 @@
  * Grants without expiry last until they are released or force-released, or their session is ended.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { acquire, end, free, mint, name, queue, release, renew } from "../support/commands.ts"
+import { acquire, acquireImplicit, end, free, name, queue, release, renew } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
-const endless = { mint: { ttlMs: Infinity, label: "cron" } }
+const endless = { implicitSession: { ttlMs: Infinity, label: "cron" } }
 const years = 300 * 365 * 86_400_000
 
 /** Returns a table in which, at time 0, `cron` holds `l` without expiry and `bob` waits for it. */
 const held = (): Story => {
   const story = new Story({ bob: 2 * years })
-  story.at(0, mint("a", "cron", endless), queue("b", "bob", { waitMs: 2 * years }))
+  story.at(0, acquireImplicit("a", "cron", endless), queue("b", "bob", { waitMs: 2 * years }))
   return story
 }
 
@@ -37,7 +37,7 @@ describe("A grant without expiry", () => {
 
   it("a grant without expiry leaves no session behind when its acquire is rejected", () => {
     const story = held()
-    assert.deepStrictEqual(story.at(5, mint("c", "other", endless)), ["c: held by cron#1, 1 wait"])
+    assert.deepStrictEqual(story.at(5, acquireImplicit("c", "other", endless)), ["c: held by cron#1, 1 wait"])
     assert.strictEqual(story.table.totals().sessions, 2)
   })
 
@@ -68,9 +68,9 @@ describe("A grant without expiry", () => {
   it("a grant without expiry counts toward account limits, and survives the account's revocation", () => {
     const story = new Story()
     story.table.limit(() => ({ locks: 1, sessions: 1 }))
-    const ofAnn = { mint: { ttlMs: Infinity, label: "cron", account: "ann" } }
-    story.at(0, mint("a", "cron", ofAnn))
-    assert.deepStrictEqual(story.at(0, mint("b", "more", { ...ofAnn, lock: "other" })), ["b: LimitReached"])
+    const ofAnn = { implicitSession: { ttlMs: Infinity, label: "cron", account: "ann" } }
+    story.at(0, acquireImplicit("a", "cron", ofAnn))
+    assert.deepStrictEqual(story.at(0, acquireImplicit("b", "more", { ...ofAnn, lock: "other" })), ["b: LimitReached"])
     story.table.apply(1, [], undefined, [{ account: "ann", by: "ops", isNow: false }])
     assert.deepStrictEqual([story.at(years), story.look()], [[], "held by cron#1"])
     assert.notProperty(story.table.explain(name("l"), years), "notices")

@@ -2,7 +2,7 @@
  * Mutual exclusion: a lock has one exclusive holder, only shared holders, or at most `permits` holders.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { acquire, end, mint, name, queue, release } from "../support/commands.ts"
+import { acquire, acquireImplicit, end, name, queue, release } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
 const sessions = { ann: 9_000, bob: 9_000, cy: 9_000, dee: 9_000 }
@@ -42,7 +42,7 @@ describe("The permit limit", () => {
   it("lowering the permit limit fails both waiters of an implicit session that ends with the first", () => {
     const story = new Story({ bob: 9_000 })
     const crowd = { permits: 4, take: 3 }
-    story.at(1, acquire("a", "bob", crowd), mint("b", "m", { ...crowd, waitMs: 900 }))
+    story.at(1, acquire("a", "bob", crowd), acquireImplicit("b", "m", { ...crowd, waitMs: 900 }))
     story.at(2, queue("c", "m", { ...crowd, owner: "other" }))
     assert.deepStrictEqual(story.at(3, acquire("d", "bob", { owner: "other", permits: 2, resize: true })), [
       "b: conflict with exclusive 2",

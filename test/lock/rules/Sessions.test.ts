@@ -2,7 +2,7 @@
  * Explicit sessions, and implicit sessions created by an acquire.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { abandon, acquire, free, mint, open, queue, release, renew } from "../support/commands.ts"
+import { abandon, acquire, acquireImplicit, free, open, queue, release, renew } from "../support/commands.ts"
 import { Story } from "../support/Story.ts"
 
 describe("A session", () => {
@@ -73,9 +73,9 @@ describe("A session", () => {
 describe("An implicit session", () => {
   it("an implicit session restarts its TTL when the lock is granted", () => {
     const story = new Story({ bob: 9_000 })
-    assert.deepStrictEqual(story.at(1, mint("a", "m")), ["a: granted #1 for 1000"])
+    assert.deepStrictEqual(story.at(1, acquireImplicit("a", "m")), ["a: granted #1 for 1000"])
     assert.deepStrictEqual(
-      story.at(2, queue("b", "bob"), queue("c", "n", { mint: { ttlMs: 2_000, label: "n" } })),
+      story.at(2, queue("b", "bob"), queue("c", "n", { implicitSession: { ttlMs: 2_000, label: "n" } })),
       []
     )
     assert.deepStrictEqual(story.at(500, release("r", "m", 1)), ["r: Released", "b: granted #2 for 8500"])
@@ -84,7 +84,7 @@ describe("An implicit session", () => {
 
   it("an implicit session is not renewed by a later acquire", () => {
     const story = new Story()
-    story.at(1, mint("a", "m"))
+    story.at(1, acquireImplicit("a", "m"))
     assert.deepStrictEqual(story.at(500, release("r", "m", 1), acquire("a2", "m")), [
       "r: Released",
       "a2: granted #2 for 501"
@@ -93,7 +93,7 @@ describe("An implicit session", () => {
 
   it("an implicit session can be renewed while its acquire waits", () => {
     const story = new Story({ bob: 9_000 })
-    story.at(1, acquire("b", "bob"), queue("a", "m", { mint: { ttlMs: 100, label: "m" } }))
+    story.at(1, acquire("b", "bob"), queue("a", "m", { implicitSession: { ttlMs: 100, label: "m" } }))
     assert.deepStrictEqual(story.at(90, renew("m")), ["renew m: SessionRenewed for 100"])
     assert.deepStrictEqual(story.at(190), [])
     assert.deepStrictEqual(story.at(191), ["a: SessionExpired"])
@@ -105,7 +105,7 @@ describe("An implicit session", () => {
 
   it("an implicit session ends when its acquire fails with LockHeld", () => {
     const story = new Story({ bob: 9_000 })
-    assert.deepStrictEqual(story.at(1, acquire("b", "bob"), mint("a", "m")), [
+    assert.deepStrictEqual(story.at(1, acquire("b", "bob"), acquireImplicit("a", "m")), [
       "b: granted #1 for 8999",
       "a: held by bob#1"
     ])
@@ -114,7 +114,7 @@ describe("An implicit session", () => {
 
   it("an implicit session ends when its acquire fails with WaitTimedOut", () => {
     const story = new Story({ bob: 9_000 })
-    story.at(1, acquire("b", "bob"), mint("a", "m", { waitMs: 10 }))
+    story.at(1, acquire("b", "bob"), acquireImplicit("a", "m", { waitMs: 10 }))
     assert.deepStrictEqual(story.at(12), ["a: WaitTimedOut"])
     gone(story)
   })
@@ -122,13 +122,13 @@ describe("An implicit session", () => {
   it("an implicit session ends when its acquire fails with ModeConflict", () => {
     const story = new Story({ bob: 9_000 })
     story.at(1, acquire("b", "bob"))
-    assert.deepStrictEqual(story.at(2, mint("a", "m", { permits: 3 })), ["a: conflict with exclusive 1"])
+    assert.deepStrictEqual(story.at(2, acquireImplicit("a", "m", { permits: 3 })), ["a: conflict with exclusive 1"])
     gone(story)
   })
 
   it("an implicit session ends when its acquire fails with RequestStale", () => {
     const story = new Story()
-    assert.deepStrictEqual(story.at(1, mint("a", "m", { seq: 1, seqDone: 1 })), ["a: RequestStale"])
+    assert.deepStrictEqual(story.at(1, acquireImplicit("a", "m", { seq: 1, seqDone: 1 })), ["a: RequestStale"])
     gone(story)
   })
 
@@ -136,7 +136,7 @@ describe("An implicit session", () => {
     "an implicit session ends when its attempt is abandoned while it %s",
     (state) => {
       const story = new Story({ bob: 9_000 })
-      const attempt = mint("a", "m", { waitMs: 500 })
+      const attempt = acquireImplicit("a", "m", { waitMs: 500 })
       story.at(1, ...(state === "waits" ? [acquire("b", "bob")] : []), attempt)
       assert.deepStrictEqual(story.at(2, abandon("x", attempt)), [
         ...(state === "waits" ? ["a: withdrawn"] : []),
@@ -148,7 +148,7 @@ describe("An implicit session", () => {
 
   it("an implicit session survives when a later attempt is abandoned, because the client knows its ID", () => {
     const story = new Story()
-    story.at(1, mint("a", "m"))
+    story.at(1, acquireImplicit("a", "m"))
     const later = acquire("a2", "m")
     story.at(2, later)
     assert.deepStrictEqual(story.at(3, abandon("x", later), renew("m")), [
@@ -159,14 +159,14 @@ describe("An implicit session", () => {
 
   it("an implicit session cannot acquire a second lock", () => {
     const story = new Story()
-    story.at(1, mint("a", "m"))
+    story.at(1, acquireImplicit("a", "m"))
     assert.deepStrictEqual(story.at(2, acquire("b", "m", { lock: "other" })), ["b: SessionExpired"])
     assert.deepStrictEqual(story.look("other"), "free")
   })
 
   it("an implicit session outlives its release until the TTL elapses, so a retried release succeeds", () => {
     const story = new Story()
-    story.at(1, mint("a", "m"))
+    story.at(1, acquireImplicit("a", "m"))
     assert.deepStrictEqual(story.at(2, release("r", "m", 1)), ["r: Released"])
     assert.deepStrictEqual(story.at(1_001, release("r", "m", 1)), ["r: was over"])
     assert.deepStrictEqual(story.at(1_002, release("r", "m", 1)), ["r: NotHolder"])
@@ -174,17 +174,17 @@ describe("An implicit session", () => {
 
   it("an implicit session returns the same grant to a duplicate acquire while it holds the lock", () => {
     const story = new Story()
-    assert.deepStrictEqual(story.at(1, mint("a", "m"), mint("a", "m")), [
+    assert.deepStrictEqual(story.at(1, acquireImplicit("a", "m"), acquireImplicit("a", "m")), [
       "a: granted #1 for 1000",
       "a: granted #1 for 1000"
     ])
-    assert.deepStrictEqual(story.at(2, mint("a", "m")), ["a: granted #1 for 999"])
+    assert.deepStrictEqual(story.at(2, acquireImplicit("a", "m")), ["a: granted #1 for 999"])
   })
 
   it("an implicit session ignores a duplicate acquire while it waits", () => {
     const story = new Story({ bob: 9_000 })
-    story.at(1, acquire("b", "bob"), mint("a", "m", { waitMs: 100 }))
-    assert.deepStrictEqual(story.at(50, mint("a", "m", { waitMs: 100 })), [])
+    story.at(1, acquire("b", "bob"), acquireImplicit("a", "m", { waitMs: 100 }))
+    assert.deepStrictEqual(story.at(50, acquireImplicit("a", "m", { waitMs: 100 })), [])
     assert.deepStrictEqual(story.at(102), ["a: WaitTimedOut"])
   })
 
@@ -193,10 +193,10 @@ describe("An implicit session", () => {
     ["after a later attempt", (story: Story) => story.at(2, acquire("a2", "m"))]
   ])("an implicit session grants nothing to a duplicate acquire that arrives %s", (_, happens) => {
     const story = new Story()
-    story.at(1, mint("a", "m"))
+    story.at(1, acquireImplicit("a", "m"))
     happens(story)
     const before = story.look()
-    assert.deepStrictEqual(story.at(3, mint("a", "m")), ["a: SessionExpired"])
+    assert.deepStrictEqual(story.at(3, acquireImplicit("a", "m")), ["a: SessionExpired"])
     assert.deepStrictEqual(story.look(), before)
     assert.deepStrictEqual(story.at(4, renew("m")), ["renew m: SessionRenewed for 1000"])
   })

@@ -69,7 +69,7 @@ describe("Snapshot format 2", () => {
     const more = { take: 2, holding: [{ name: "b", token: 7 }] }
     const asking = (request: string, options: Parameters<typeof acquire>[2]) => {
       const command = acquire(request, "ann", { lockDelayMs: 9, waitMs: 99, owner: request, ...options })
-      return { ...command, wish: { ...command.wish, permits: 3, ...more } }
+      return { ...command, params: { ...command.params, permits: 3, ...more } }
     }
     const table = makeLockTable()
     const delayed = asking("d", { lock: "d", maxHoldMs: 1 })

@@ -65,8 +65,8 @@ const revokedBy = ([first]: ReadonlyArray<LockCommand>) =>
 /** Assigns an account to some clients. */
 const withAccount = (command: LockCommand): LockCommand => {
   if (command._tag === "OpenSession") return command.session === "ann" ? { ...command, account: "worker" } : command
-  if (command._tag !== "Acquire" || command.mint === undefined) return command
-  return { ...command, mint: { ...command.mint, account: command.session.slice(-1) } }
+  if (command._tag !== "Acquire" || command.implicitSession === undefined) return command
+  return { ...command, implicitSession: { ...command.implicitSession, account: command.session.slice(-1) } }
 }
 
 /** Applies a history entry by entry to the table, and to any other table that `step` chooses. */

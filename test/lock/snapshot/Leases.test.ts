@@ -41,7 +41,7 @@ interface Lease {
  */
 const sessionsOf = (table: LockTable, now: number): ReadonlyArray<Lease> =>
   table.sessions({ limit: 1_000 }, now).sessions
-    .filter(({ expires, kept, label, waits }) => !expires && !kept && (waits === 0 || !label.startsWith("minted")))
+    .filter(({ expires, kept, label, waits }) => !expires && !kept && (waits === 0 || !label.startsWith("implicit")))
     .map(({ expiresInMs, label }) => ({ name: label, deadline: now + expiresInMs }))
 
 const grantsOf = (table: LockTable, now: number): ReadonlyArray<Lease> =>

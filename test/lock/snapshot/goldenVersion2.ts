@@ -5,7 +5,7 @@
  */
 import type { Note } from "../../../src/lock/EventRecorder.ts"
 import type { LockCommand } from "../../../src/lock/LockCommand.ts"
-import { abandon, acquire, end, mint, open, queue, release } from "../support/commands.ts"
+import { abandon, acquire, acquireImplicit, end, open, queue, release } from "../support/commands.ts"
 
 /** These entries produce a record of every kind, with every field. */
 const firstEntries: ReadonlyArray<readonly [time: number, ...commands: ReadonlyArray<LockCommand>]> = [
@@ -31,7 +31,7 @@ const firstEntries: ReadonlyArray<readonly [time: number, ...commands: ReadonlyA
     acquire("p2", "ann", { lock: "permits", owner: "2", permits: 3, seq: 2 ** 53 - 1 }),
     release("r1", "ann", 5, { lock: "permits", seq: 5 }),
     release("r2", "ann", 77, { lock: "permits", seq: 6 }),
-    mint("m1", "minted", { lock: "minted" })
+    acquireImplicit("m1", "minted", { lock: "minted" })
   ],
   [1_020]
 ]
@@ -43,14 +43,14 @@ type Entry = readonly [time: number, note: Note, ...commands: ReadonlyArray<Lock
  * periods that expire in these entries (`a7` and `cy`) are one millisecond shorter.
  */
 const shortened = (command: LockCommand): LockCommand =>
-  command._tag === "Acquire" && command.wish.maxHoldMs === 20
-    ? { ...command, wish: { ...command.wish, maxHoldMs: 19 } }
+  command._tag === "Acquire" && command.params.maxHoldMs === 20
+    ? { ...command, params: { ...command.params, maxHoldMs: 19 } }
     : command
 
 /** The wall clock moves backward once, as if it had been adjusted. */
 const note = (wallMillis: number): Note => ({ wallMillis, historyMax: 100 })
 
-const hungUp = mint("m2", "gone", { lock: "past" })
+const hungUp = acquireImplicit("m2", "gone", { lock: "past" })
 
 export const entries: ReadonlyArray<Entry> = [
   ...firstEntries.map(([time, ...commands], at): Entry => [

@@ -9,12 +9,24 @@ import { Arbitrary, Schema } from "effect"
 
 import type { Acquire, LockCommand } from "../../../src/lock/LockCommand.ts"
 import type { Settled } from "../../../src/lock/LockReply.ts"
-import { abandon, acquire, end, free, mint, name, open, queue, release, renew, setValue } from "./commands.ts"
+import {
+  abandon,
+  acquire,
+  acquireImplicit,
+  end,
+  free,
+  name,
+  open,
+  queue,
+  release,
+  renew,
+  setValue
+} from "./commands.ts"
 
 export const lockNames = ["a", "\ufb01", "\u{1f600}"].map(name)
 
 const Lock = Schema.Literals(["a", "\ufb01", "\u{1f600}"])
-const Who = Schema.Literals(["ann", "bob", "cy", "the latest minted"])
+const Who = Schema.Literals(["ann", "bob", "cy", "the latest implicit"])
 const Mode = Schema.Literals(["exclusive", "shared"])
 const Permits = Schema.Literals([1, 2])
 /** The TTLs of generated sessions, where 0 means no expiry. */
@@ -44,7 +56,7 @@ const Move = Schema.TaggedUnion({
   Queue: { who: Who, owner: Schema.Literals(["", "o", "p", "q", "r"]), seq: Seq },
   /** Enough owners request one lock that its claims are indexed rather than scanned. */
   Crowd: { who: Who, mode: Mode, wait: Wait, delay: LockDelay, hold: MaxHold },
-  Mint: { ttl: Ttl, ...asked },
+  AcquireImplicit: { ttl: Ttl, ...asked },
   Retry: { nth: Nth, wait: Wait, seq: Seq, holding: Holding },
   /** A long wait that declares all of the session's grants in `holding`. */
   Cling: { who: Who, owner: Schema.Literals(["o", "p"]), lock: Lock },
@@ -96,8 +108,8 @@ export const withAccounts = (commands: ReadonlyArray<LockCommand>): ReadonlyArra
     if (command._tag === "RenewSession") return { ...command, account: command.session === "cy" ? "late" : account }
     if (command._tag === "Free") return { ...command, mayEnd }
     if (command._tag !== "Acquire") return command
-    const limited = command.wish.takeBackMs === undefined ? command : { ...command, mayEnd }
-    return command.mint ? { ...limited, mint: { ...command.mint, account } } : limited
+    const limited = command.params.takeBackMs === undefined ? command : { ...command, mayEnd }
+    return command.implicitSession ? { ...limited, implicitSession: { ...command.implicitSession, account } } : limited
   })
 
 export class Player {
@@ -105,7 +117,7 @@ export class Player {
   readonly #sent: Array<LockCommand> = []
   readonly #acquires = new Map<string, Acquire>()
   readonly #grants: Array<{ readonly acquire: Acquire; readonly token: number }> = []
-  #minted = 0
+  #implicitSessions = 0
   #requests = 0
 
   /** The commands that precede all entries, at time 0. */
@@ -158,16 +170,16 @@ export class Player {
         })
       case "Queue":
         return queue(request, this.#session(move.who), { owner: move.owner, lock: "a", ...seq(move) })
-      case "Mint":
-        this.#minted++
-        return mint(request, `minted ${this.#minted}`, {
+      case "AcquireImplicit":
+        this.#implicitSessions++
+        return acquireImplicit(request, `implicit ${this.#implicitSessions}`, {
           ...options(move),
-          mint: { ttlMs: move.ttl || Infinity, label: `minted ${this.#minted}` }
+          implicitSession: { ttlMs: move.ttl || Infinity, label: `implicit ${this.#implicitSessions}` }
         })
       case "Retry": {
         const earlier = back([...this.#acquires.values()], move.nth)
         if (earlier === undefined) return undefined
-        const { mint: _, seq: __, ...same } = earlier
+        const { implicitSession: _, seq: __, ...same } = earlier
         const again = { ...same, waitMs: move.wait, ...seq(move), ...this.#holding(earlier.session, move.holding) }
         return { ...same, ...acquire(request, earlier.session, again) }
       }
@@ -205,7 +217,7 @@ export class Player {
     const grant = back(this.#grants, nth)
     const named = grant === undefined ? {} : { token: grant.token }
     // Entries of earlier releases end a grant without a notice.
-    const noticeOptions = nth === 0.2 ? {} : { tells: true }
+    const noticeOptions = nth === 0.2 ? {} : { repeatsNotice: true }
     const options = { withinMs: within, wholeSession: whole, dryRun: dry, ...named, ...noticeOptions }
     return free(request, grant?.acquire.lock ?? lock, options)
   }
@@ -221,7 +233,7 @@ export class Player {
   }
 
   #session(who: typeof Who.Type): string {
-    return who === "the latest minted" ? `minted ${this.#minted}` : who
+    return who === "the latest implicit" ? `implicit ${this.#implicitSessions}` : who
   }
 }
 
@@ -249,7 +261,7 @@ const numbersFor = (count: number) => count % 8 < 5 ? { seq: count % 8 } : { seq
 const powerOf = (move: { readonly [K in keyof typeof power]: (typeof power)[K]["Type"] }) => ({
   ...(move.take === 2 ? { take: 2 } : {}),
   ...(move.resize === 1 ? { resize: true } : {}),
-  ...(Number.isInteger(move.back) ? { takeBackMs: move.back, tells: true } : {})
+  ...(Number.isInteger(move.back) ? { takeBackMs: move.back, repeatsNotice: true } : {})
 })
 
 const options = (move: { readonly [K in keyof typeof asked]: (typeof asked)[K]["Type"] }) => ({

@@ -60,14 +60,14 @@ type AcquireOptions = Partial<Omit<Acquire, "_tag" | "request" | "session" | "lo
   readonly lock?: string
 }
 
-export const acquire = (request: string, session: string, { lock = "l", wish, ...options }: AcquireOptions = {}) =>
+export const acquire = (request: string, session: string, { lock = "l", params, ...options }: AcquireOptions = {}) =>
   unflattenAcquire({
     _tag: "Acquire",
     ...who(request, session),
     owner: "",
     waitMs: 0,
     ...plain,
-    ...wish,
+    ...params,
     ...options as Partial<Acquire & AcquireParams>,
     lock: name(lock)
   })
@@ -77,8 +77,8 @@ export const queue = (request: string, session: string, options: AcquireOptions 
   acquire(request, session, { waitMs: 1_000_000, ...options })
 
 /** An acquire that creates an implicit session. */
-export const mint = (request: string, session: string, options: AcquireOptions = {}): Acquire =>
-  acquire(request, session, { mint: { ttlMs: 1_000, label: session }, ...options })
+export const acquireImplicit = (request: string, session: string, options: AcquireOptions = {}): Acquire =>
+  acquire(request, session, { implicitSession: { ttlMs: 1_000, label: session }, ...options })
 
 type ReleaseOptions = Partial<Pick<Release, "owner" | "seq" | "seqDone">> & { readonly lock?: string }
 

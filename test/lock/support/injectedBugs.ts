@@ -26,8 +26,8 @@ const rewritingReplies =
 const without = (field: keyof AcquireParams): InjectedBug =>
   rewritingCommands((command) => {
     if (command._tag !== "Acquire") return command
-    const others = Object.entries(command.wish).filter(([other]) => other !== field)
-    return { ...command, wish: Object.fromEntries(others) as unknown as AcquireParams }
+    const others = Object.entries(command.params).filter(([other]) => other !== field)
+    return { ...command, params: Object.fromEntries(others) as unknown as AcquireParams }
   })
 
 export const injectedBugs: Readonly<Record<string, InjectedBug>> = {
@@ -61,12 +61,12 @@ export const injectedBugs: Readonly<Record<string, InjectedBug>> = {
     return rest
   }),
   "the lock-delay is ignored": rewritingCommands((command) =>
-    command._tag === "Acquire" ? { ...command, wish: { ...command.wish, lockDelayMs: 0 } } : command
+    command._tag === "Acquire" ? { ...command, params: { ...command.params, lockDelayMs: 0 } } : command
   ),
   "maxHold is ignored": rewritingCommands((command) => {
     if (command._tag !== "Acquire") return command
-    const { maxHoldMs: _, ...wish } = command.wish
-    return { ...command, wish }
+    const { maxHoldMs: _, ...params } = command.params
+    return { ...command, params }
   }),
   "Abandon ends the whole session": rewritingCommands((command) =>
     command._tag === "Abandon" ? { ...command, _tag: "EndSession" } : command
@@ -110,7 +110,7 @@ export const injectedBugs: Readonly<Record<string, InjectedBug>> = {
     command._tag === "OpenSession" ? { ...command, notices: true } : command
   ),
   "an immediate force-release sends no notice": rewritingCommands((command) =>
-    command._tag === "Free" || command._tag === "Acquire" ? { ...command, tells: false } : command
+    command._tag === "Free" || command._tag === "Acquire" ? { ...command, repeatsNotice: false } : command
   ),
   "a release does not acknowledge a loss": rewritingCommands((command) =>
     command._tag === "Release" ? { ...command, lock: name("another") } : command

@@ -25,7 +25,7 @@ const note = { wallMillis: 0, historyMax: 0 }
 
 describe.each(Object.entries(samples))("the acquire parameter %s", (field, [value, format]) => {
   const params = { ...plain, [field]: value }
-  const command = { ...queue("second", "bob"), wish: params }
+  const command = { ...queue("second", "bob"), params }
 
   it("is kept when it is the only parameter that is set", () => {
     assert.deepStrictEqual(acquireParamsOf({ [field]: value }), params)
@@ -46,7 +46,7 @@ describe.each(Object.entries(samples))("the acquire parameter %s", (field, [valu
     const table = makeLockTable()
     table.apply(1, [open("ann", 60_000), open("bob", 60_000), acquire("other", "bob", { lock: "other" })], note)
     table.apply(2, [acquire("first", "ann", { permits, take: permits })], note)
-    table.apply(3, [{ ...command, wish: { ...params, permits } }], note)
+    table.apply(3, [{ ...command, params: { ...params, permits } }], note)
 
     const lines = restored([bytesOf(table)]).digest().split("\n")
     assert.deepStrictEqual(lines, table.digest().split("\n"))

@@ -14,18 +14,18 @@ const bare: Acquire = {
   lock: LockName.make("a/é/\u{1f512}"),
   session: one,
   owner: "",
-  wish: plain,
+  params: plain,
   waitMs: 30_000
 }
 
 const present = [
-  { wish: { ...plain, mode: "shared" } },
-  { wish: { ...plain, maxHoldMs: 86_400_000 } },
-  { wish: { ...plain, value: "" } },
-  { wish: { mode: "shared", permits: 1, lockDelayMs: 1, maxHoldMs: 1, value: "é" } },
+  { params: { ...plain, mode: "shared" } },
+  { params: { ...plain, maxHoldMs: 86_400_000 } },
+  { params: { ...plain, value: "" } },
+  { params: { mode: "shared", permits: 1, lockDelayMs: 1, maxHoldMs: 1, value: "é" } },
   { seq: Number.MAX_SAFE_INTEGER },
   { seqDone: 0 },
-  { mint: { ttlMs: 15_000, label: "worker" } }
+  { implicitSession: { ttlMs: 15_000, label: "worker" } }
 ] as const satisfies ReadonlyArray<Partial<Acquire>>
 
 const release = { _tag: "Release", request: requestOf(2), lock: bare.lock, session: two } as const
@@ -93,8 +93,8 @@ describe("The log entry codec", () => {
 
   it("an entry uses format 4 only if a command needs a feature that release 0.1.0 lacks", () => {
     const newerCommands = [
-      { ...bare, wish: { ...plain, permits: 9, take: 2, resize: true, takeBackMs: 0 } },
-      { ...bare, wish: { ...plain, holding: [{ name: "b", token: 2 ** 40 }] } },
+      { ...bare, params: { ...plain, permits: 9, take: 2, resize: true, takeBackMs: 0 } },
+      { ...bare, params: { ...plain, holding: [{ name: "b", token: 2 ** 40 }] } },
       { _tag: "Free", request: requestOf(7), lock: bare.lock, withinMs: 0, by: "ops" },
       { ...free, token, reason: "é", wholeSession: true }
     ] satisfies ReadonlyArray<LockCommand>

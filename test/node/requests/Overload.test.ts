@@ -18,7 +18,7 @@ it.effect.each([["inbox", 16, 1_000], ["request table", 1_000, 16]] as const)(
         const outcomes: Array<unknown> = []
         let count = 0
         for (; outcomes.length === 0; count++) {
-          start(`${_tag}/${count}`, { command: { _tag, wish: {} } as Command }, 0, (outcome) => outcomes.push(outcome))
+          start(`${_tag}/${count}`, { command: { _tag, params: {} } as Command }, 0, (outcome) => outcomes.push(outcome))
         }
         assert.deepStrictEqual(outcomes, [{ failure: "overloaded" }])
         return count - 1

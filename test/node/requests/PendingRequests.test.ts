@@ -53,7 +53,7 @@ describe("A forwarded request", () => {
       lock: LockName.make("door"),
       session: SessionHash.make("s"),
       owner: "",
-      wish: plain,
+      params: plain,
       waitMs
     }
   })
@@ -154,7 +154,7 @@ const acquiring = (value: string): Pending["operation"] => ({
     lock: LockName.make("lock"),
     session: SessionHash.make("session"),
     owner: "",
-    wish: { ...plain, value },
+    params: { ...plain, value },
     waitMs: 0
   }
 })

@@ -35,7 +35,7 @@ const old: ReadonlyArray<LockCommand> = [
   acquire("a", "ann", { permits: 3, value: "v" }),
   acquire("a", "ann", { take: 1, resize: false, holding: [] })
 ]
-const newerCommands = [free, acquire("a", "ann", { wish: { ...plain, permits: 2, take: 2 } })]
+const newerCommands = [free, acquire("a", "ann", { params: { ...plain, permits: 2, take: 2 } })]
 
 const grantBackup: AccessCommand = {
   _tag: "SetRights",
@@ -77,7 +77,7 @@ describe("A command that was added after release 0.1.0", () => {
     const rejection = (versions: Readonly<Record<string, number>>) =>
       rejectionOf(replicaOf(versions), leader(), free, two)
     assert.deepStrictEqual(rejection({ n3: 2 }), { _tag: "NodeTooOld", node: "n3" })
-    assert.deepStrictEqual(rejection({ n3: 3 }), { _tag: "NodeTooOld", node: "n2", unheard: true })
+    assert.deepStrictEqual(rejection({ n3: 3 }), { _tag: "NodeTooOld", node: "n2", versionUnknown: true })
   })
 
   it("a renewal with a TTL needs protocol version 4 on every member", () => {
@@ -92,12 +92,12 @@ describe("A command that was added after release 0.1.0", () => {
 
   it("an acquire drops `holding` instead of failing when a member may be too old for it", () => {
     const holding = [{ name: "b", token: 1 }]
-    const waiting = acquire("a", "ann", { waitMs: 1_000, wish: { ...plain, holding } })
+    const waiting = acquire("a", "ann", { waitMs: 1_000, params: { ...plain, holding } })
     const asRead = (command: LockCommand, versions: Readonly<Record<string, number>>) =>
       readable(replicaOf(versions), leader(), command, two)
     assert.deepStrictEqual(asRead(waiting, { n2: 3, n3: 3 }), waiting)
-    assert.deepStrictEqual(asRead(waiting, { n2: 3 }), { ...waiting, wish: plain })
-    const taking = acquire("a", "ann", { wish: { ...plain, permits: 2, take: 2, holding } })
+    assert.deepStrictEqual(asRead(waiting, { n2: 3 }), { ...waiting, params: plain })
+    const taking = acquire("a", "ann", { params: { ...plain, permits: 2, take: 2, holding } })
     assert.deepStrictEqual(asRead(taking, { n2: 3, n3: 2 }), { _tag: "NodeTooOld", node: "n3" })
   })
 

@@ -127,7 +127,9 @@ it.effect("A mixed cluster rejects a prefix that contains other locks instead of
 
 it.effect("A member of an unknown release causes an error instead of the legacy behavior", () =>
   Effect.gen(function*() {
-    const { context, lease, range, txn, view } = yield* clusterFailingWith(nodeTooOld({ node: "n3", unheard: true }))
+    const { context, lease, range, txn, view } = yield* clusterFailingWith(
+      nodeTooOld({ node: "n3", versionUnknown: true })
+    )
     const calls: ReadonlyArray<Effect.Effect<unknown, GrpcError>> = [
       txn(enqueueRequest("l", yield* lease)),
       range(queueOf("l")),

@@ -88,12 +88,12 @@ const knownId = Redacted.make(knownSession)
 
 const newSessionHash = SessionHash.make("new session")
 
-const grantOf = ({ lock, maxHoldMs, mint, mode = "exclusive", owner }: AcquireOperation): LockReply => ({
+const grantOf = ({ lock, maxHoldMs, implicitSession, mode = "exclusive", owner }: AcquireOperation): LockReply => ({
   _tag: "Granted",
   mode,
   owner,
   token: FencingToken.make(8),
-  ttlMs: mint?.ttlMs ?? 10_000,
+  ttlMs: implicitSession?.ttlMs ?? 10_000,
   // The API does not allow the fraction, so `half` causes a defect when the response is encoded.
   expiresInMs: lock === "half" ? 0.5 : 5000,
   ...(maxHoldMs === undefined ? {} : { holdEndsInMs: maxHoldMs })
@@ -170,8 +170,8 @@ const makeWaiting = (recorder: Recorder) => {
 
 const makePerform = (recorder: Recorder, wait: (settle: Settle) => Unsubscribe): Perform => {
   const acquire = (operation: AcquireOperation, settle: Settle): Unsubscribe => {
-    const { _tag, lock, mint, ...request } = operation
-    recorder.calls.push(["acquire", lock, mint === undefined ? { ...request, session: knownId } : request])
+    const { _tag, lock, implicitSession, ...request } = operation
+    recorder.calls.push(["acquire", lock, implicitSession === undefined ? { ...request, session: knownId } : request])
     if (lock === "defect") throw new Error("the fake is broken")
     if (lock === "slow") setTimeout(settle, 100, grantOf(operation))
     else if (Object.hasOwn(outcomes, lock)) settle(outcomes[lock as Outcome])
@@ -213,7 +213,7 @@ export const makeLocks = (recorder: Recorder, stubborn: boolean) =>
         ),
       newSession: () => Effect.succeed({ id: knownId, hashes: { session: newSessionHash } }),
       queuePosition: () =>
-        Effect.succeed({ position: 3, waitedMs: 0, ttlMs: 10_000, expiresInMs: 5000, isMinted: false }),
+        Effect.succeed({ position: 3, waitedMs: 0, ttlMs: 10_000, expiresInMs: 5000, isImplicit: false }),
       checkLimits: () => null,
       perform,
       check: (name, token) =>

@@ -34,7 +34,7 @@ const connectGuarded = Effect.fnUntraced(
   }
 )
 
-const place = { position: 1, waitedMs: 0, ttlMs: 5_000, expiresInMs: 5_000, isMinted: true }
+const place = { position: 1, waitedMs: 0, ttlMs: 5_000, expiresInMs: 5_000, isImplicit: true }
 
 describe("An acquire that loses its permission", () => {
   it.effect.each([["has no waiter", null], ["still shows the waiter", place]] as const)(

@@ -14,8 +14,8 @@ import { accountWith, as, change, guarded, live, noWait, withKey } from "./Accou
 
 const worker = withKey("worker")
 const session = SessionHash.make("chosen by the port")
-const mint = { ttlMs: 10_000, label: "a program" }
-const acquire = { _tag: "Acquire", lock: "jobs/a", owner: "", waitMs: 0, mint } as const
+const implicitSession = { ttlMs: 10_000, label: "a program" }
+const acquire = { _tag: "Acquire", lock: "jobs/a", owner: "", waitMs: 0, implicitSession } as const
 
 const ask = ({ perform }: Locks["Service"], caller: Caller, operation: SessionOperation) =>
   Effect.callback<LockReply | Error & { readonly _tag: string }>((resume) => {
@@ -56,11 +56,11 @@ describe("A port that chooses its session hashes", () => {
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* change({ _tag: "Close" })
-      assert.strictEqual(yield* tagOf(locks, noCredentials, { _tag: "OpenSession", ...mint }), "Unauthenticated")
+      assert.strictEqual(yield* tagOf(locks, noCredentials, { _tag: "OpenSession", ...implicitSession }), "Unauthenticated")
       yield* accountWith("worker", "acquire:jobs/*")
-      assert.strictEqual(yield* tagOf(locks, worker, { _tag: "OpenSession", ...mint }), "SessionOpened")
+      assert.strictEqual(yield* tagOf(locks, worker, { _tag: "OpenSession", ...implicitSession }), "SessionOpened")
       for (const lock of ["jobs/a", "jobs/b"]) {
-        const { mint: _, ...inSession } = { ...acquire, lock }
+        const { implicitSession: _, ...inSession } = { ...acquire, lock }
         assert.strictEqual(yield* tagOf(locks, worker, inSession), "Granted")
       }
     }).pipe(Effect.provide(live)))
@@ -87,7 +87,7 @@ describe("A long poll that ends", () => {
       const counted = Layer.provideMerge(ClusterLocks.layer, Layer.succeed(RaftNode, { ...node, propose }))
       const locks = yield* Effect.provide(guarded, counted, { local: true })
       yield* locks.acquire("jobs/a", { ...noWait, ttlMs: 60_000, label: "" })
-      const asked = locks.acquire("jobs/a", { ...noWait, ...mint, waitMs: 30_000, pollMs: 1_000 })
+      const asked = locks.acquire("jobs/a", { ...noWait, ...implicitSession, waitMs: 30_000, pollMs: 1_000 })
       const waiting = yield* Effect.forkChild(Effect.flip(asked))
       yield* TestClock.adjust("500 millis")
       assert.strictEqual(open.size, 1)
@@ -110,10 +110,10 @@ describe("An acquire that force-releases a lock", () => {
         const taking = { ...noWait, waitMs: 60_000, takeBackMs: 30_000 }
         let forget: Unsubscribe = () => {}
         if (how === "over HTTP") {
-          const acquired = as(worker)(locks.acquire("jobs/a", { ...taking, ...mint }))
+          const acquired = as(worker)(locks.acquire("jobs/a", { ...taking, ...implicitSession }))
           yield* Effect.forkChild(Effect.tapError(acquired, ({ _tag }) => Effect.sync(() => answers.push(_tag))))
         } else {
-          const { session } = yield* as(worker)(locks.openSession(mint))
+          const { session } = yield* as(worker)(locks.openSession(implicitSession))
           const inSession = { ...locks.sessionOf(session, worker), seqDone: undefined, caller: worker }
           const asked = { _tag: "Acquire", lock: "jobs/a", ...taking } as const
           forget = locks.perform(asked, inSession, ({ _tag }) => answers.push(_tag))

@@ -13,7 +13,7 @@ describe("An operation in progress", () => {
   it.effect("an operation in progress ends within half a second each time authentication is enabled", () =>
     Effect.gen(function*() {
       const table = new AccessTable()
-      const refusalOf = () => table.isClosed ? new Unauthenticated({ detail: "closed" }) : null
+      const refusalOf = () => table.requiresAuthentication ? new Unauthenticated({ detail: "closed" }) : null
       const watchPermission = yield* makeRevocationWatcher(() => table, refusalOf)
       for (const _ of [1, 2]) {
         const told: Array<string> = []

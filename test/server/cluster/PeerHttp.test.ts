@@ -17,11 +17,11 @@ const nodeWith = ({ certificate, privateKey }: Pair): ReadonlyArray<ClusterKey> 
   Result.getOrThrow(authorityFiles(files).parse(authority, certificate, privateKey))
 
 /** What the sender knows about its cluster, and about the receiver's connection to the Raft port. */
-const closed = { isClosed: true, isLinked: true, hasKey: true }
+const closed = { requiresAuthentication: true, isLinked: true, hasKey: true }
 
-const nodeOf = ({ isClosed, ...peer }: typeof closed, http: string) =>
+const nodeOf = ({ requiresAuthentication, ...peer }: typeof closed, http: string) =>
   Layer.succeed(RaftNode, {
-    access: () => ({ isClosed }),
+    access: () => ({ requiresAuthentication }),
     status: Effect.succeed({ members: [{ nodeId: "peer", http }] }),
     keyHolders: () => [{ nodeId: "peer", ...peer }]
   } as never)
@@ -66,7 +66,7 @@ describe("While authentication is optional", () => {
   it.live("a node with a key uses plaintext only for a peer that is known to have no key, not because TLS failed", () =>
     Effect.gen(function*() {
       const statusWith = (isLinked: boolean, hasKey: boolean) =>
-        statusOf([newKey([])], [], { isClosed: false, isLinked, hasKey })
+        statusOf([newKey([])], [], { requiresAuthentication: false, isLinked, hasKey })
       assert.strictEqual(yield* statusWith(true, false), 200)
       assert.isNull(yield* statusWith(true, true))
       assert.isNull(yield* statusWith(false, false))

@@ -55,7 +55,7 @@ describe("A waiter's implicit session", () => {
   it.effect("the node of the next long poll renews a waiter's implicit session once it has caught up", () =>
     Effect.gen(function*() {
       const { perform, renewedAt } = yield* makeFailing("no-leader")
-      const place = { position: 1, waitedMs: 5000, ttlMs: 3000, expiresInMs: 2000, isMinted: true }
+      const place = { position: 1, waitedMs: 5000, ttlMs: 3000, expiresInMs: 2000, isImplicit: true }
       const now = Effect.clockWith((clock) => clock.currentTimeMillis)
       const behind = { ...primitives, queuePosition: () => Effect.map(now, (millis) => millis < 500 ? null : place) }
       const longPoll = {

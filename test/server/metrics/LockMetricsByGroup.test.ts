@@ -3,17 +3,17 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Exposition } from "../../../src/server/metrics/Exposition.ts"
 import { collectLockGroups, groupLocks, groupsMax } from "../../../src/server/metrics/LockMetricsByGroup.ts"
-import { mint, tick } from "../../lock/support/commands.ts"
+import { acquireImplicit, tick } from "../../lock/support/commands.ts"
 import { Story } from "../../lock/support/Story.ts"
 
 let count = 0
 
 /** An acquire in a new session of this account, which waits if the lock is held. */
 const acquire = (account: string | undefined, lock: string, { ttlMs = 1_000_000, ...options }: Options = {}) =>
-  mint(`request ${++count}`, `session ${count}`, {
+  acquireImplicit(`request ${++count}`, `session ${count}`, {
     lock,
     waitMs: 1_000_000,
-    mint: { ttlMs, label: "", ...account !== undefined && { account } },
+    implicitSession: { ttlMs, label: "", ...account !== undefined && { account } },
     ...options
   })
 

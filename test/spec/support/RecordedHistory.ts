@@ -108,8 +108,8 @@ class Recorder {
     }
     if (held === undefined) {
       const waitMs = this.#numbers.oneOf([0, 0, 20, 100])
-      const wish = { mode: "exclusive", permits: 1, lockDelayMs: 0 } as const
-      const asked = { lock: name, session, owner: request, wish }
+      const params = { mode: "exclusive", permits: 1, lockDelayMs: 0 } as const
+      const asked = { lock: name, session, owner: request, params }
       return {
         operation: { ...operation, op: "acquire", waitMs },
         command: { _tag: "Acquire", request, ...asked, waitMs }

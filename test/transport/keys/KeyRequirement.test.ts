@@ -8,7 +8,7 @@ import { empty, initialWithAuthentication } from "../../../src/access/AccessStat
 import { AccessTable } from "../../../src/access/AccessTable.ts"
 import * as ClusterKeyStartupCheck from "../../../src/node/ClusterKeyStartupCheck.ts"
 import * as Codec from "../../../src/node/codec/Codec.ts"
-import { mint } from "../../../src/node/SecureBootstrap.ts"
+import { newClusterIdOf } from "../../../src/node/SecureBootstrap.ts"
 import { type Entry, LogIndex, Term } from "../../../src/raft/Entry.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import { tlsDefaults } from "../../support/TlsDefaults.ts"
@@ -32,7 +32,7 @@ const entryOf = (command: AccessCommand, index: number) =>
   })
 
 const bootstrapEntry = (hasKey: boolean) =>
-  at(1, { _tag: "Config", membership: { clusterId: mint("1", hasKey), members: [] } })
+  at(1, { _tag: "Config", membership: { clusterId: newClusterIdOf("1", hasKey), members: [] } })
 
 const startsOn = (access: AccessTable, entries: ReadonlyArray<Entry>) =>
   Effect.map(Effect.exit(ClusterKeyStartupCheck.check(access, entries)), Exit.isSuccess).pipe(
