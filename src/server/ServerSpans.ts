@@ -53,13 +53,13 @@ export const aroundPerform = (tracing: Tracing, perform: Perform): Perform => (o
     attributes: { "rpc.system": "holdfast", "rpc.method": method }
   })
   if (span === null) return perform(operation, inSession, settle)
-  const forget = perform(operation, { ...inSession, parent: span }, (response) => {
+  const cancel = perform(operation, { ...inSession, parent: span }, (response) => {
     const outcome = "detail" in response ? problemNames[response._tag] : responseNames[response._tag]
     tracing.end(span, { "holdfast.outcome": outcome })
     settle(response)
   })
-  return (then) => {
+  return (reason) => {
     tracing.end(span, { "holdfast.outcome": noResponseNames.left })
-    forget(then)
+    cancel(reason)
   }
 }

@@ -15,8 +15,8 @@ const session = SessionHash.make("chosen by the port")
 
 const perform = ({ locks }: { readonly locks: Locks["Service"] }, operation: SessionOperation) =>
   during(awaitReply<SessionOperation["_tag"]>((settle) => {
-    const forget = locks.perform(operation, { session, seqDone: undefined }, settle)
-    return () => forget()
+    const cancel = locks.perform(operation, { session, seqDone: undefined }, settle)
+    return () => cancel("detached")
   }))
 
 const withoutExpiry = {

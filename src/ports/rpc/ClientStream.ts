@@ -16,6 +16,7 @@ import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { Granted, LockReply } from "../../lock/LockReply.ts"
 import { type Caller, CurrentCaller } from "../../server/access/Caller.ts"
+import type { Cancel } from "../../server/locks/Cancellation.ts"
 import type { Locks } from "../../server/locks/Locks.ts"
 import { isProblem } from "../../server/locks/Propose.ts"
 import type { SessionHashes } from "../../server/locks/SessionIds.ts"
@@ -47,8 +48,8 @@ export interface ClientStreamOptions {
 export class ClientStream {
   readonly #outcomes: Array<Outcome> = []
   readonly #options: ClientStreamOptions
-  /** For each operation in flight, the function that unsubscribes from its outcome. */
-  readonly #inFlight = new ShortLivedMap<number, () => void>()
+  /** For each operation in flight, the handle that cancels it. */
+  readonly #inFlight = new ShortLivedMap<number, Cancel>()
   /** Most streams have one session, which a `ShortLivedMap` finds without hashing the ID. */
   readonly #hashes = new ShortLivedMap<string, SessionHashes>()
 
@@ -75,9 +76,9 @@ export class ClientStream {
     for (const known of this.#hashes.values()) if (known.session === session) return this.send({ _tag: "RenewNow" })
   }
 
-  /** Unsubscribes from all pending outcomes. */
+  /** Stops waiting for all pending outcomes. Waiters stay queued. */
   close(): void {
-    for (const unsubscribe of this.#inFlight.values()) unsubscribe()
+    for (const cancel of this.#inFlight.values()) cancel("detached")
     this.#inFlight.clear()
   }
 
@@ -121,12 +122,12 @@ export class ClientStream {
     let isSettled = false
     const { fallback, adoptingAccount, session: hash } = this.#hashesOf(session!)
     const inSession = { session: hash, fallback, adoptingAccount, seqDone, caller: this.#options.caller }
-    const unsubscribe = this.#options.locks.perform(operation, inSession, (reply) => {
+    const cancel = this.#options.locks.perform(operation, inSession, (reply) => {
       isSettled = true
       this.#inFlight.delete(operation.id)
       this.send(outcomeOf(operation, reply))
     })
-    if (!isSettled) this.#inFlight.set(operation.id, unsubscribe)
+    if (!isSettled) this.#inFlight.set(operation.id, cancel)
   }
 
   #hashesOf(id: string): SessionHashes {

@@ -9,9 +9,16 @@ import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/ProblemsAfter
 import { compareUtf8 } from "../../data/Utf8Order.ts"
 import { dropZeroGracePeriod } from "../../lock/AcquireParams.ts"
 import type { LockChange } from "../../lock/LockCommand.ts"
+import { type AcquireFacts, type Cancel, cancelActionFor } from "../locks/Cancellation.ts"
 import { type LockPrimitives, Locks, makeLocks } from "../locks/Locks.ts"
 import type { Settle } from "../locks/Propose.ts"
-import type { AcquireOperation, MayEnd, Perform, SessionContext, Unsubscribe } from "../locks/SessionOperations.ts"
+import {
+  acquireFactsOf,
+  type AcquireOperation,
+  type MayEnd,
+  type Perform,
+  type SessionContext
+} from "../locks/SessionOperations.ts"
 import { audited } from "./Audit.ts"
 import { allowed, Guard } from "./AuthorizationGuard.ts"
 import { type Caller, CurrentCaller, noCredentials } from "./Caller.ts"
@@ -32,7 +39,7 @@ export const make = Effect.gen(function*() {
 const guardPerform = (
   guard: Guard["Service"],
   locks: LockPrimitives,
-  onAcquireDenied: (operation: AcquireOperation, inSession: SessionContext) => void
+  dequeue: (operation: AcquireOperation, inSession: SessionContext) => void
 ): Perform =>
 (sent, inSession, settle) => {
   const { caller = noCredentials } = inSession
@@ -45,7 +52,7 @@ const guardPerform = (
     (operation._tag === "Transact" ? checkTakes(guard, caller, operation.changes) : null)
   if (error !== null) {
     settle(error)
-    if (operation._tag === "Acquire" && isNotAllowed(error)) onAcquireDenied(operation, inSession)
+    if (operation._tag === "Acquire" && isNotAllowed(error)) dequeue(operation, inSession)
     return () => {}
   }
   if (operation._tag === "TransactBatch") {
@@ -70,17 +77,14 @@ const guardPerform = (
       stopFree()
     }
   }
-  return whilePermitted(
+  return whilePermitted({
+    facts: acquireFactsOf(operation, inSession),
+    start: (settle) => locks.perform(acquire, inSession, settle),
     watchPermissions,
-    (settle) => locks.perform(acquire, inSession, settle),
-    (result) => settle(result instanceof Deadlock ? redactDeadlock(guard.permissionsOf(caller), result) : result),
-    (unsubscribe) => {
-      if (inSession.keepsGrant !== true) return unsubscribe("withdraw")
-      // The client may already know of a grant through another node, so only a waiter is removed.
-      unsubscribe("ask again")
-      onAcquireDenied(operation, inSession)
-    }
-  )
+    dequeue: () => dequeue(operation, inSession),
+    settle: (result) =>
+      settle(result instanceof Deadlock ? redactDeadlock(guard.permissionsOf(caller), result) : result)
+  })
 }
 
 /** Checks the permission and rate limit for each `Take` change in a transaction, as for an acquire. */
@@ -92,37 +96,44 @@ const checkTakes = (guard: Guard["Service"], caller: Caller, changes: ReadonlyAr
   return null
 }
 
+interface GuardedAcquire {
+  readonly facts: AcquireFacts
+  readonly start: (settle: Settle) => Cancel
+  /** Returns a function that stops watching. */
+  readonly watchPermissions: (onDenied: (denial: NotAllowed) => void) => () => void
+  readonly dequeue: () => void
+  readonly settle: Settle
+}
+
 /**
  * Runs a callback-style acquire, and cancels the acquire if the caller loses permission. The permission is watched
  * until the acquire completes. That can take a while: an acquire can outlive its connection, and even a non-blocking
  * acquire may wait for a leader.
  */
-const whilePermitted = (
-  watchPermissions: (onDenied: (denial: NotAllowed) => void) => () => void,
-  start: (settle: Settle) => Unsubscribe,
-  settle: Settle,
-  cancel: (unsubscribe: Unsubscribe) => void
-): Unsubscribe => {
-  let isSettled = false
-  let onResult: Settle = settle
+const whilePermitted = ({ dequeue, facts, settle, start, watchPermissions }: GuardedAcquire): Cancel => {
+  let awaitsReply = true
   let stopWatching = () => {}
-  const unsubscribe = start((result) => {
-    isSettled = true
+  const cancelStarted = start((result) => {
     stopWatching()
-    onResult(result)
+    if (!awaitsReply) return
+    awaitsReply = false
+    settle(result)
   })
-  if (isSettled) return unsubscribe
-  stopWatching = watchPermissions((denial) => {
+  const cancel: Cancel = (reason) => {
+    awaitsReply = false
+    const action = cancelActionFor(reason, facts)
+    if (action === "watch") return
     stopWatching()
-    cancel(unsubscribe)
-    onResult(denial)
-  })
-  return (then) => {
-    onResult = () => {}
-    if (then === undefined) return
-    stopWatching()
-    unsubscribe(then)
+    cancelStarted(reason)
+    if (action === "dequeue") dequeue()
   }
+  if (!awaitsReply) return cancelStarted
+  stopWatching = watchPermissions((denial) => {
+    const reportsDenial = awaitsReply
+    cancel("denied")
+    if (reportsDenial) settle(denial)
+  })
+  return cancel
 }
 
 /**
@@ -133,14 +144,12 @@ const leaveQueue = Effect.fnUntraced(
   function*(locks: LockPrimitives, denied: AcquireOperation, inSession: SessionContext) {
     const { implicitSession: _, takeBackMs: __, ...acquire } = denied
     if ((yield* locks.queuePosition(acquire.lock, inSession.session, acquire.owner)) === null) return
-    // A non-blocking retry leaves the queue. If the lock was granted in the meantime, the withdrawal releases it,
-    // unless the client may know of that grant.
-    const withdraws = inSession.keepsGrant !== true
+    // A non-blocking retry leaves the queue. If the lock was granted in the meantime, the retry receives the grant.
     yield* Effect.callback<void>((resume) => {
-      const unsubscribe = locks.perform(
+      const cancel = locks.perform(
         { ...acquire, waitMs: 0 },
         inSession,
-        ({ _tag }) => resume(_tag === "Granted" && withdraws ? Effect.sync(() => unsubscribe("withdraw")) : Effect.void)
+        ({ _tag }) => resume(_tag === "Granted" ? Effect.sync(() => cancel("denied")) : Effect.void)
       )
     })
   }

@@ -100,10 +100,7 @@ export interface LockPrimitives extends AcquirePrimitives {
 
 export interface ExecuteOptions extends SessionHashes {
   readonly seqDone?: number | undefined
-  /**
-   * If set, an acquire with an unknown outcome is not withdrawn. For clients that can find out whether they got the
-   * lock, by reading it or by retrying.
-   */
+  /** If set, the acquire is never withdrawn. For clients that can find out whether they got the lock. */
   readonly keepsGrant?: true
 }
 
@@ -132,8 +129,8 @@ export class Locks extends Context.Service<
 export const makeLocks = (primitives: LockPrimitives): Locks["Service"] => {
   const execute: Locks["Service"]["execute"] = (operation, { seqDone, ...session }) =>
     awaitReply((settle, parent, caller) => {
-      const unsubscribe = primitives.perform(operation, { ...session, seqDone, parent, caller }, settle)
-      return () => unsubscribe()
+      const cancel = primitives.perform(operation, { ...session, seqDone, parent, caller }, settle)
+      return () => cancel("detached")
     })
   const openSession = Effect.fnUntraced(function*(request: OpenSession) {
     const { hashes, id } = yield* primitives.newSession(yield* CurrentCaller)

@@ -24,9 +24,10 @@ import type {
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { Place } from "../../lock/LockView.ts"
 import { CurrentCaller } from "../access/Caller.ts"
+import type { Cancel, CancelReason } from "./Cancellation.ts"
 import { awaitReply } from "./Propose.ts"
 import type { NewSession, SessionOf } from "./SessionIds.ts"
-import type { Perform, SessionContext, SessionOperation, Unsubscribe } from "./SessionOperations.ts"
+import type { Perform, SessionContext, SessionOperation } from "./SessionOperations.ts"
 
 export interface AcquirePrimitives {
   /**
@@ -61,21 +62,22 @@ export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: A
       ? { waitMs, respondInMillis: null }
       : planPoll(waitMs, pollMs, isImplicit ? null : yield* position)
     const operation = toOperation(name, request, poll.waitMs)
-    let unsubscribe: Unsubscribe = () => {}
+    let cancel: Cancel | undefined
+    const cancelAs = (reason: CancelReason) => () => Effect.sync(() => cancel?.(reason))
     const reply = awaitReply<"Acquire", AcquireError>((settle, parent) => {
-      unsubscribe = perform(operation, { ...context, parent }, settle)
-      return () => unsubscribe("ask again")
+      cancel = perform(operation, { ...context, parent }, settle)
+      // The reason for an interruption is known only below.
+      return () => {}
     })
     const needsRenewals = waitMs > 0 && (isImplicit || pollMs !== undefined)
     const renewed = needsRenewals
       ? Effect.raceFirst(reply, keepAlive(perform, context, isImplicit ? request.ttlMs : null, position))
       : reply
-    const { _tag, ...grant } = yield* Effect.onInterrupt(
-      poll.respondInMillis === null
-        ? renewed
-        : Effect.raceFirst(renewed, endPoll(poll.respondInMillis, session, owner, position)),
-      () => Effect.sync(() => unsubscribe("withdraw"))
+    const polled = poll.respondInMillis === null ? renewed : Effect.raceFirst(
+      renewed,
+      Effect.tapError(endPoll(poll.respondInMillis, session, owner, position), cancelAs("poll-ended"))
     )
+    const { _tag, ...grant } = yield* Effect.onInterrupt(polled, cancelAs("disconnected"))
     return { name, session, ...grant }
   })
 
@@ -93,7 +95,10 @@ type Position = Effect.Effect<Place | null>
  * Looks up the queue position under both possible session hashes. A node that has not yet applied the session's
  * creation cannot know which hash is in use.
  */
-const findPosition = (positionOf: (session: SessionHash) => Position, { fallback, session }: SessionContext): Position =>
+const findPosition = (
+  positionOf: (session: SessionHash) => Position,
+  { fallback, session }: SessionContext
+): Position =>
   fallback === undefined
     ? positionOf(session)
     : Effect.flatMap(positionOf(session), (found) => found === null ? positionOf(fallback) : Effect.succeed(found))
@@ -120,7 +125,10 @@ const keepAlive = (
   ttlMillis: number | null,
   position: Position
 ): Effect.Effect<never> => {
-  const renew = Effect.ignore(awaitReply((settle) => perform({ _tag: "RenewSession" }, context, settle)))
+  const renew = Effect.ignore(awaitReply((settle) => {
+    const cancel = perform({ _tag: "RenewSession" }, context, settle)
+    return () => cancel("detached")
+  }))
   const renewEvery = (ttlMs: number) => Effect.forever(Effect.andThen(Effect.sleep(Math.floor(ttlMs / 3)), renew))
   return ttlMillis === null
     ? Effect.flatMap(

@@ -1,6 +1,6 @@
 /**
  * Turns session operations from every port into commands, and withdraws acquires that no client is waiting for.
- * `GuardedLocks.ts` has already checked the permissions.
+ * `Cancellation.ts` decides when, and `GuardedLocks.ts` has already checked the permissions.
  *
  * An operation proceeds after its client disconnects, and a waiter keeps its queue position as long as its session is
  * alive. Optional fields are assigned rather than spread, because this is the hot path.
@@ -21,6 +21,7 @@ import {
 } from "../../lock/LockCommand.ts"
 import type { RaftNode, Request } from "../../node/RaftNode.ts"
 import { type Caller, noCredentials } from "../access/Caller.ts"
+import { type AcquireFacts, type Cancel, cancelActionFor, type CancelReason } from "./Cancellation.ts"
 import type { Draining } from "./Drain.ts"
 import { isProblem, propose, type Proposer, type Settle } from "./Propose.ts"
 import { sessionAccountOf, type SessionHashes } from "./SessionIds.ts"
@@ -94,27 +95,14 @@ export interface SessionContext extends SessionHashes {
   readonly seqDone: number | undefined
   /** The caller of the operation. Defaults to an unauthenticated caller. */
   readonly caller?: Caller
-  /**
-   * If set, an acquire with an unknown outcome is not withdrawn. For clients that can find out whether they got the
-   * lock, by reading it or by retrying.
-   */
+  /** If set, the acquire is never withdrawn. For clients that can find out whether they got the lock. */
   readonly keepsGrant?: true
   /** The parent of the spans that the node records. */
   readonly parent?: Tracer.AnySpan | undefined
 }
 
-/**
- * Stops waiting for an operation's reply. The argument decides what happens to a pending acquire:
- *
- * - No argument: the waiter stays queued while its session is alive, and its permission is still checked.
- * - `"withdraw"`: the waiter leaves the queue, or releases the lock if it was granted in the meantime. A node that is
- *   shutting down keeps the waiter queued instead, so that the client can retry on another node.
- * - `"ask again"`: this node drops the request, and the client's next request takes over the queue position.
- */
-export type Unsubscribe = (then?: "withdraw" | "ask again") => void
-
 /** Starts an operation, and calls `settle` once with its result. */
-export type Perform = (operation: SessionOperation, inSession: SessionContext, settle: Settle) => Unsubscribe
+export type Perform = (operation: SessionOperation, inSession: SessionContext, settle: Settle) => Cancel
 
 type Node = Proposer & Pick<RaftNode["Service"], "access">
 
@@ -127,60 +115,90 @@ type Withdraw = (attempt: Acquire) => void
  * has no TTL, the withdrawal is retried until there is a leader.
  */
 export const makeWithdraw = (node: Pick<RaftNode["Service"], "nextRequest" | "submit">) =>
-  Effect.map(FiberSet.makeRuntime(), (run): Withdraw => ({ lock, implicitSession, owner, request: attempt, session }) => {
-    const abandon = Effect.flatMap(
-      node.nextRequest,
-      (request) => node.submit({ _tag: "Abandon", request, lock, session, owner, attempt })
-    )
-    const times = implicitSession?.ttlMs === Infinity ? Infinity : 30
-    run(Effect.ignore(Effect.retry(abandon, { schedule: Schedule.spaced("1 second"), times })))
-  })
+  Effect.map(
+    FiberSet.makeRuntime(),
+    (run): Withdraw => ({ lock, implicitSession, owner, request: attempt, session }) => {
+      const abandon = Effect.flatMap(
+        node.nextRequest,
+        (request) => node.submit({ _tag: "Abandon", request, lock, session, owner, attempt })
+      )
+      const times = implicitSession?.ttlMs === Infinity ? Infinity : 30
+      run(Effect.ignore(Effect.retry(abandon, { schedule: Schedule.spaced("1 second"), times })))
+    }
+  )
 
-export const makePerform =
-  (node: Node, draining: Draining, withdraw: Withdraw): Perform => (operation, inSession, settle) => {
-    const waitMs = operation._tag === "Acquire" ? operation.waitMs : 0
-    const { fallback, parent, session } = inSession
-    const start = (hash: SessionHash, settle: Settle): Unsubscribe => {
-      let sent: Request | undefined
-      const commandFor = (request: RequestId) => sent = commandOf(node, request, hash, operation, inSession)
-      const unsubscribe = propose(node, draining, commandFor, waitMs, settle, parent)
-      return (then) => {
-        unsubscribe()
-        if (then === "withdraw" && sent?._tag === "Acquire" && (sent.implicitSession || !draining.isDone)) withdraw(sent)
-      }
-    }
-    if (operation._tag === "Acquire" && operation.implicitSession !== undefined && inSession.keepsGrant !== true) {
-      return startInImplicitSession(start, session, settle)
-    }
-    if (fallback === undefined) return start(session, settle)
-    let unsubscribe: Unsubscribe = () => {}
-    const first = start(session, (result) => {
-      if (unknownSessionReplies.has(result._tag)) unsubscribe = start(fallback, settle)
-      else settle(result)
-    })
-    return (then) => {
-      first(then)
-      unsubscribe(then)
-    }
+export const acquireFactsOf = (
+  { implicitSession }: AcquireOperation,
+  { keepsGrant }: SessionContext
+): AcquireFacts => ({
+  isImplicit: implicitSession !== undefined,
+  keepsGrant: keepsGrant === true
+})
+
+interface Dependencies {
+  readonly node: Node
+  readonly draining: Draining
+  readonly withdraw: Withdraw
+}
+
+export const makePerform = (node: Node, draining: Draining, withdraw: Withdraw): Perform => {
+  const dependencies = { node, draining, withdraw }
+  return (operation, inSession, settle) => {
+    const started = new StartedOperation(dependencies, operation, inSession, settle)
+    return (reason) => started.cancel(reason)
+  }
+}
+
+/** Proposes an operation under its session's hash and then, if that session is unknown, under the fallback hash. */
+class StartedOperation {
+  readonly #dependencies: Dependencies
+  readonly #operation: SessionOperation
+  readonly #inSession: SessionContext
+  readonly #settle: Settle
+  /** The latest proposed command, unless it has failed or has been withdrawn. */
+  #command: Request | undefined = undefined
+  #stopWaiting: (() => void) | undefined = undefined
+
+  constructor(dependencies: Dependencies, operation: SessionOperation, inSession: SessionContext, settle: Settle) {
+    this.#dependencies = dependencies
+    this.#operation = operation
+    this.#inSession = inSession
+    this.#settle = settle
+    this.#propose(inSession.session, inSession.fallback)
   }
 
-/**
- * Starts an acquire that opens an implicit session. If the outcome is unknown, the acquire is withdrawn. The client
- * never learns the session ID in that case, so it could neither retry nor release the lock.
- */
-const startInImplicitSession = (
-  start: (session: SessionHash, settle: Settle) => Unsubscribe,
-  session: SessionHash,
-  settle: Settle
-): Unsubscribe => {
-  let unsubscribe: Unsubscribe = () => {}
-  unsubscribe = start(session, (result) => {
-    if (result._tag === "OutcomeUnknown") unsubscribe("withdraw")
-    // Any other error leaves nothing to withdraw.
-    if (isProblem(result)) unsubscribe = () => {}
-    settle(result)
-  })
-  return (then) => unsubscribe(then)
+  cancel(reason: CancelReason): void {
+    this.#stopWaiting?.()
+    const [operation, command] = [this.#operation, this.#command]
+    if (operation._tag !== "Acquire" || command?._tag !== "Acquire") return
+    const { draining, withdraw } = this.#dependencies
+    const facts = { ...acquireFactsOf(operation, this.#inSession), isDraining: draining.isDone }
+    // The other actions depend on permissions, so `GuardedLocks.ts` performs them.
+    if (cancelActionFor(reason, facts) !== "withdraw") return
+    this.#command = undefined
+    withdraw(command)
+  }
+
+  #propose(session: SessionHash, fallback: SessionHash | undefined): void {
+    const { draining, node } = this.#dependencies
+    const operation = this.#operation
+    this.#stopWaiting = undefined
+    const stopWaiting = propose(
+      node,
+      draining,
+      (request) => this.#command = commandOf(node, request, session, operation, this.#inSession),
+      operation._tag === "Acquire" ? operation.waitMs : 0,
+      (result) => {
+        if (fallback !== undefined && unknownSessionReplies.has(result._tag)) return this.#propose(fallback, undefined)
+        if (result._tag === "OutcomeUnknown") this.cancel("outcome-unknown")
+        else if (isProblem(result)) this.#command = undefined
+        this.#settle(result)
+      },
+      this.#inSession.parent
+    )
+    // After a synchronous reply, the fallback command may already be pending.
+    this.#stopWaiting ??= stopWaiting
+  }
 }
 
 /**
@@ -210,7 +228,9 @@ const commandOf = (
     case "Acquire": {
       const acquire = acquireOf(request, session, operation, seqDone)
       const { implicitSession } = operation
-      return implicitSession === undefined ? acquire : { ...acquire, implicitSession: { ...implicitSession, ...sessionAccountOf(node, caller) } }
+      return implicitSession === undefined
+        ? acquire
+        : { ...acquire, implicitSession: { ...implicitSession, ...sessionAccountOf(node, caller) } }
     }
     case "SetValue": {
       const { lock, token, value } = operation

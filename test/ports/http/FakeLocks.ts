@@ -8,15 +8,11 @@ import { Forbidden } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
 import { FencingToken, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { LockReply } from "../../../src/lock/LockReply.ts"
+import type { Cancel } from "../../../src/server/locks/Cancellation.ts"
 import * as Locks from "../../../src/server/locks/Locks.ts"
 import type { Settle } from "../../../src/server/locks/Propose.ts"
 import { hashOf } from "../../../src/server/locks/SessionIds.ts"
-import type {
-  AcquireOperation,
-  Perform,
-  SessionOperation,
-  Unsubscribe
-} from "../../../src/server/locks/SessionOperations.ts"
+import type { AcquireOperation, Perform, SessionOperation } from "../../../src/server/locks/SessionOperations.ts"
 
 /** The only session ID that the fake accepts. */
 export const knownSession = "c2VjcmV0LXNlc3Npb24taWQ"
@@ -151,11 +147,11 @@ const hold = {
 /** Waiters stay pending until the fake is drained. */
 const makeWaiting = (recorder: Recorder) => {
   const waiters = new Set<Settle>()
-  const wait = (settle: Settle): Unsubscribe => {
+  const wait = (settle: Settle): Cancel => {
     recorder.waiting++
     waiters.add(settle)
-    return (then) => {
-      if (then !== "withdraw" || !waiters.delete(settle)) return
+    return (reason) => {
+      if (reason !== "disconnected" || !waiters.delete(settle)) return
       recorder.waiting--
       recorder.withdrawn++
     }
@@ -168,8 +164,8 @@ const makeWaiting = (recorder: Recorder) => {
   return { wait, end }
 }
 
-const makePerform = (recorder: Recorder, wait: (settle: Settle) => Unsubscribe): Perform => {
-  const acquire = (operation: AcquireOperation, settle: Settle): Unsubscribe => {
+const makePerform = (recorder: Recorder, wait: (settle: Settle) => Cancel): Perform => {
+  const acquire = (operation: AcquireOperation, settle: Settle): Cancel => {
     const { _tag, lock, implicitSession, ...request } = operation
     recorder.calls.push(["acquire", lock, implicitSession === undefined ? { ...request, session: knownId } : request])
     if (lock === "defect") throw new Error("the fake is broken")

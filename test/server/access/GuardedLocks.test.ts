@@ -7,9 +7,10 @@ import { SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { LockReply } from "../../../src/lock/LockReply.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
+import type { Cancel } from "../../../src/server/locks/Cancellation.ts"
 import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
 import type { Locks } from "../../../src/server/locks/Locks.ts"
-import type { SessionOperation, Unsubscribe } from "../../../src/server/locks/SessionOperations.ts"
+import type { SessionOperation } from "../../../src/server/locks/SessionOperations.ts"
 import { accountWith, as, change, guarded, live, noWait, withKey } from "./Accounts.ts"
 
 const worker = withKey("worker")
@@ -56,7 +57,10 @@ describe("A port that chooses its session hashes", () => {
     Effect.gen(function*() {
       const locks = yield* guarded
       yield* change({ _tag: "Close" })
-      assert.strictEqual(yield* tagOf(locks, noCredentials, { _tag: "OpenSession", ...implicitSession }), "Unauthenticated")
+      assert.strictEqual(
+        yield* tagOf(locks, noCredentials, { _tag: "OpenSession", ...implicitSession }),
+        "Unauthenticated"
+      )
       yield* accountWith("worker", "acquire:jobs/*")
       assert.strictEqual(yield* tagOf(locks, worker, { _tag: "OpenSession", ...implicitSession }), "SessionOpened")
       for (const lock of ["jobs/a", "jobs/b"]) {
@@ -108,7 +112,7 @@ describe("An acquire that force-releases a lock", () => {
         yield* locks.acquire("jobs/a", { ...noWait, ttlMs: 60_000, label: "" })
         const answers: Array<string> = []
         const taking = { ...noWait, waitMs: 60_000, takeBackMs: 30_000 }
-        let forget: Unsubscribe = () => {}
+        let cancel: Cancel = () => {}
         if (how === "over HTTP") {
           const acquired = as(worker)(locks.acquire("jobs/a", { ...taking, ...implicitSession }))
           yield* Effect.forkChild(Effect.tapError(acquired, ({ _tag }) => Effect.sync(() => answers.push(_tag))))
@@ -116,14 +120,14 @@ describe("An acquire that force-releases a lock", () => {
           const { session } = yield* as(worker)(locks.openSession(implicitSession))
           const inSession = { ...locks.sessionOf(session, worker), seqDone: undefined, caller: worker }
           const asked = { _tag: "Acquire", lock: "jobs/a", ...taking } as const
-          forget = locks.perform(asked, inSession, ({ _tag }) => answers.push(_tag))
+          cancel = locks.perform(asked, inSession, ({ _tag }) => answers.push(_tag))
         }
         yield* TestClock.adjust("1 second")
         assert.deepStrictEqual(answers, [])
         yield* change({ _tag: "SetRights", account: "worker", may: ["acquire:jobs/*"] })
         yield* TestClock.adjust("1 second")
         assert.deepStrictEqual(answers, ["Forbidden"])
-        forget()
+        cancel("detached")
       }).pipe(Effect.provide(live))
   )
 })

@@ -44,8 +44,8 @@ describe("An account that loses its permission", () => {
         const answers: Array<string> = []
         const inSession = { ...locks.sessionOf(id, worker), caller: worker, seqDone: undefined }
         const waits = { _tag: "Acquire", lock: "jobs/b", ...noWait, waitMs: 60_000 } as const
-        const forget = locks.perform(waits, inSession, ({ _tag }) => answers.push(_tag))
-        if (!isThere) forget()
+        const cancel = locks.perform(waits, inSession, ({ _tag }) => answers.push(_tag))
+        if (!isThere) cancel("detached")
         yield* TestClock.adjust("1 second")
         assert.strictEqual((yield* locks.get("jobs/b", "linearizable")).queueLength, 1)
         yield* lose
