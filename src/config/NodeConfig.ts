@@ -2,7 +2,7 @@
  * The configuration of one node: its identity, its cluster and its limits. All values in a `NodeConfig` are valid and
  * consistent with each other. It contains no secrets.
  */
-import { Context, Effect, Layer, Result, Struct } from "effect"
+import { Context, Effect, identity, Layer, Result, Struct } from "effect"
 import { defaultLimits, type Limits } from "../lock/Limits.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import { type Cluster, clusterOf } from "./ClusterSettings.ts"
@@ -35,12 +35,21 @@ export interface Logging {
   readonly format: "auto" | "pretty" | "json"
 }
 
-/** The merged and validated settings from all sources. */
-export interface Loaded {
-  readonly config: NodeConfig["Service"]
+/** The part of the settings that concerns the process and not the node. */
+export class ProcessConfig extends Context.Service<ProcessConfig, {
   readonly logging: Logging
-  /** Warnings about settings that are valid but may be a mistake. */
+  /** Warnings about settings that are valid but may be a mistake. They are logged once logging is configured. */
   readonly warnings: ReadonlyArray<string>
+}>()("node/ProcessConfig") {}
+
+/** The merged and validated settings from all sources. */
+export type Loaded = ProcessConfig["Service"] & { readonly config: NodeConfig["Service"] }
+
+interface LayerOptions {
+  /** Whether a node with an empty log joins a cluster instead of bootstrapping one. Default: false. */
+  readonly joins?: boolean
+  /** Maps the `host` setting to an address that this system can listen on. Default: the setting itself. */
+  readonly listenHost?: (host: string) => string
 }
 
 export class NodeConfig extends Context.Service<NodeConfig, {
@@ -111,15 +120,16 @@ export class NodeConfig extends Context.Service<NodeConfig, {
       }
     })
 
-  /** A layer that loads the configuration from the sources and logs any warnings. */
-  static readonly layer = (sources: ReadonlyArray<ConfigSource>): Layer.Layer<NodeConfig, SettingsError> =>
-    Layer.effect(
-      NodeConfig,
-      Effect.gen(function*() {
-        const { config, warnings } = yield* NodeConfig.load(sources)
-        for (const warning of warnings) yield* Effect.logWarning(warning)
-        return config
-      })
+  /** A layer that loads the configuration from the sources. */
+  static readonly layer = (
+    sources: ReadonlyArray<ConfigSource>,
+    { joins = false, listenHost = identity }: LayerOptions = {}
+  ): Layer.Layer<NodeConfig | ProcessConfig, SettingsError> =>
+    Layer.effectContext(
+      Effect.map(NodeConfig.load(sources, joins), ({ config, ...forProcess }) =>
+        Context.make(NodeConfig, { ...config, host: listenHost(config.host) }).pipe(
+          Context.add(ProcessConfig, forProcess)
+        ))
     )
 }
 

@@ -3,11 +3,11 @@
  * and allowed values.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Logger } from "effect"
+import { Effect } from "effect"
 import { defaults as apiDefaults } from "../../src/api/Limits.ts"
 import * as Source from "../../src/config/ConfigSource.ts"
 import { profile, profileNames } from "../../src/config/LocalNodeProfiles.ts"
-import { NodeConfig } from "../../src/config/NodeConfig.ts"
+import { NodeConfig, ProcessConfig } from "../../src/config/NodeConfig.ts"
 import { flagName, type Setting, variableName } from "../../src/config/SettingDefinition.ts"
 import { settings } from "../../src/config/Settings.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
@@ -182,21 +182,18 @@ describe("Configuration errors", () => {
 })
 
 describe("Configuration warnings", () => {
-  it.effect("configuration warnings are logged when the layer is built", () =>
+  it.effect("the layer provides the configuration with the address to listen on, and the warnings", () =>
     Effect.gen(function*() {
-      const logged: Array<unknown> = []
-      const logger = Logger.make(({ logLevel, message }) => logged.push([logLevel, message]))
-      yield* NodeConfig.pipe(
-        Effect.provide(NodeConfig.layer([Source.environment({ HOLDFAST_HOST: "0.0.0.0" }), profile("node1")])),
-        Effect.provide(Logger.layer([logger]))
+      const sources = [Source.environment({ HOLDFAST_HOST: "::" }), profile("node1")]
+      const [{ host, joins }, { warnings }] = yield* Effect.provide(
+        Effect.all([NodeConfig, ProcessConfig]),
+        NodeConfig.layer(sources, { joins: true, listenHost: () => "0.0.0.0" })
       )
-      assert.deepStrictEqual(logged, [[
-        "Warn",
-        [
-          `host is "0.0.0.0" (from HOLDFAST_HOST): anyone who can reach these ports can use the locks. ` +
-          "A cluster key (--cluster-key-file) enables authentication"
-        ]
-      ]])
+      assert.deepStrictEqual([host, joins], ["0.0.0.0", true])
+      assert.deepStrictEqual(warnings, [
+        `host is "::" (from HOLDFAST_HOST): anyone who can reach these ports can use the locks. ` +
+        "A cluster key (--cluster-key-file) enables authentication"
+      ])
     }))
 
   it.effect.each(["127.0.0.1", "127.9.9.9", "localhost", "::1"])(

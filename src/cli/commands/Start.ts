@@ -6,7 +6,7 @@ import { Console, Context, Effect, Layer, Option, Stdio, Stream } from "effect"
 import { Command, Flag } from "effect/cli"
 import { environment, file, flags as flagSource } from "../../config/ConfigSource.ts"
 import { profile, profileNames } from "../../config/LocalNodeProfiles.ts"
-import { NodeConfig } from "../../config/NodeConfig.ts"
+import { NodeConfig, ProcessConfig } from "../../config/NodeConfig.ts"
 import { flagName, type Setting } from "../../config/SettingDefinition.ts"
 import { settings } from "../../config/Settings.ts"
 import * as TraceSettings from "../../config/TraceSettings.ts"
@@ -77,26 +77,31 @@ export const start = Command.make(
   flags,
   ({ config, join, profile: profileName, rejoin, settings: given, untilStdinEnds }) =>
     Effect.gen(function*() {
-      const { config: loaded, logging, warnings } = yield* NodeConfig.load([
+      const sources = [
         flagSource(Object.fromEntries(
           Object.entries(given).flatMap(([key, value]) => Option.toArray(value).map((text) => [key, text]))
         )),
         environment(process.env),
         ...Option.isSome(config) ? [yield* file(config.value)] : [],
         ...Option.toArray(Option.map(profileName, profile))
-      ], join || rejoin)
-      const nodeConfig = { ...loaded, host: listenHost(loaded.host) }
-      const traces = TraceSettings.read(process.env)
-      const prepare = rejoin ? setAsideOnce(nodeConfig.dataDir) : Effect.void
-      yield* Effect.andThen(prepare, serve([...warnings, ...traces.warnings], untilStdinEnds)).pipe(
-        Effect.provideService(NodeConfig, nodeConfig),
-        Effect.provideService(MemoryLimit, LockStateMemoryLimit.forThisProcess(nodeConfig)),
-        Effect.provide(Otlp.layer(traces.settings, nodeConfig.nodeId)),
-        Effect.annotateLogs({ node: nodeConfig.nodeId }),
-        Effect.provide(LogOutput.layer(logging))
-      )
+      ]
+      const configLayer = NodeConfig.layer(sources, { joins: join || rejoin, listenHost })
+      yield* Effect.provide(startNode(rejoin, untilStdinEnds), configLayer)
     })
 ).pipe(Command.withDescription("Start one node"))
+
+const startNode = Effect.fnUntraced(function*(rejoin: boolean, untilStdinEnds: boolean) {
+  const config = yield* NodeConfig
+  const { logging, warnings } = yield* ProcessConfig
+  const traces = TraceSettings.read(process.env)
+  const prepare = rejoin ? setAsideOnce(config.dataDir) : Effect.void
+  yield* Effect.andThen(prepare, serve([...warnings, ...traces.warnings], untilStdinEnds)).pipe(
+    Effect.provideService(MemoryLimit, LockStateMemoryLimit.forThisProcess(config)),
+    Effect.provide(Otlp.layer(traces.settings, config.nodeId)),
+    Effect.annotateLogs({ node: config.nodeId }),
+    Effect.provide(LogOutput.layer(logging))
+  )
+})
 
 /** How long a stopping node may take to respond to pending requests and close its log. */
 const stopMillisMax = 10_000
