@@ -72,9 +72,9 @@ export const propose = (state: RaftState, bytes: Uint8Array<ArrayBuffer>, time: 
 export const moveClock = (state: RaftState, bytes: Uint8Array<ArrayBuffer>, time: number): Step =>
   isLeading(state) ? append(state, { _tag: "Command", bytes }, time) : nothing(state)
 
-/** Whether the leader may append more entries without exceeding the limit on uncommitted bytes. */
-export const hasCapacity = (state: RaftState): boolean =>
-  !isLeading(state) || state.role.uncommittedBytes <= state.settings.uncommittedBytesMax
+/** Whether the leader may append more entries without exceeding the limit on uncommitted bytes, or a lower one. */
+export const hasCapacity = (state: RaftState, bytesMax = state.settings.uncommittedBytesMax): boolean =>
+  !isLeading(state) || state.role.uncommittedBytes <= bytesMax
 
 // The entry is sent to the followers while it is written to the leader's own disk (dissertation §10.2.1).
 const append = (state: Leading, payload: Payload, time: number): Step => {

@@ -70,7 +70,7 @@ export const makePending = (
   isQueued: false
 })
 
-/** The share of the request table and of the inbox that any request may use. */
+/** The share of the request table, the inbox and the leader's uncommitted log that any request may use. */
 const unreservedShare = 7 / 8
 
 /**
@@ -107,7 +107,7 @@ export class Requests {
 
   /** Adds a request. Returns false and changes nothing if the table is full or the request ID is already present. */
   add(pending: Pending): boolean {
-    const bytes = this.#bytes + bytesOf(pending)
+    const bytes = this.#bytes + valueBytesOf(pending)
     const isFull = this.#table.size >= capacityFor(pending, this.#countMax) || bytes > this.#bytesMax
     if (isFull || this.#table.has(pending.request)) return false
     this.#table.set(pending.request, pending)
@@ -220,7 +220,7 @@ export class Requests {
     const pending = this.#table.get(request)
     if (pending === undefined) return undefined
     this.#table.delete(request)
-    this.#bytes -= bytesOf(pending)
+    this.#bytes -= valueBytesOf(pending)
     return pending
   }
 
@@ -241,7 +241,8 @@ const forwardedTimeoutMillis = 3_600_000
  * Returns the size of a request's lock value. Other fields are ignored: they are small, and the limit on the number of
  * requests bounds their total size.
  */
-const bytesOf = ({ operation }: Pending): number => "query" in operation ? 0 : valueOf(operation.command)?.length ?? 0
+export const valueBytesOf = ({ operation }: Pending): number =>
+  "query" in operation ? 0 : valueOf(operation.command)?.length ?? 0
 
 const valueOf = (command: Command): string | undefined => {
   if (command._tag === "SetValue") return command.value

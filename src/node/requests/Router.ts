@@ -22,13 +22,15 @@ import type { Outbox } from "../peers/Outbox.ts"
 import type { Peers } from "../peers/Peers.ts"
 import { parentOf } from "../tracing/Tracing.ts"
 import {
+  capacityFor,
   forwardedDeadline,
   type LeaderOfTerm,
   makePending,
   type Operation,
   type Outcome,
   type Pending,
-  type Requests
+  type Requests,
+  valueBytesOf
 } from "./PendingRequests.ts"
 import { RequestDedup } from "./RequestDedup.ts"
 import { readable, responseForOldLeader } from "./VersionGate.ts"
@@ -53,6 +55,8 @@ interface Dependencies {
 export class Router {
   readonly #deps: Dependencies
   readonly #dedup = new RequestDedup()
+  /** The size of the lock values accepted by the current call of `route`, which are not in the log yet. */
+  #acceptedBytes = 0
 
   constructor(deps: Dependencies) {
     this.#deps = deps
@@ -60,6 +64,7 @@ export class Router {
 
   /** Forwards or rejects each request, and returns those that this node must execute as leader. */
   route(state: RaftState, requests: ReadonlyArray<Pending>): ReadonlyArray<Pending> {
+    this.#acceptedBytes = 0
     if (isLeading(state)) return requests.filter((pending) => this.#accept(state, pending))
     const to = this.#reachableLeader(state)
     for (const pending of requests) {
@@ -173,7 +178,7 @@ export class Router {
     // During a leadership transfer, commands wait for the next leader (dissertation §3.10).
     if ("command" in pending.operation && LeadershipTransfer.isRunning(state)) return false
     this.#markSent(pending, { leader: state.self, term: state.term })
-    if (hasLogCapacity(state, pending)) return this.#reserveMemory(state, pending)
+    if (this.#reserveLogSpace(state, pending)) return this.#reserveMemory(state, pending)
     this.#reject(pending, "overloaded")
     return false
   }
@@ -184,13 +189,22 @@ export class Router {
     const isCommand = "command" in operation
     if (isCommand && (targetTerm !== state.term || LeadershipTransfer.isRunning(state))) {
       this.#reject(pending, "not-leader")
-    } else if (!hasLogCapacity(state, pending)) this.#reject(pending, "overloaded")
+    } else if (!this.#reserveLogSpace(state, pending)) this.#reject(pending, "overloaded")
     else if (isCommand && !this.#dedup.add(request)) this.#deps.requests.remove(request)
     else if (this.#reserveMemory(state, pending)) {
       this.#markSent(pending, { leader: state.self, term: state.term })
       return true
     }
     return false
+  }
+
+  /** Whether the request fits in the uncommitted log. Acquires leave a reserve for renewals and releases. */
+  #reserveLogSpace(state: Leading, pending: Pending): boolean {
+    if ("query" in pending.operation) return true
+    const bytesMax = capacityFor(pending, state.settings.uncommittedBytesMax) - this.#acceptedBytes
+    if (!Leadership.hasCapacity(state, bytesMax)) return false
+    this.#acceptedBytes += valueBytesOf(pending)
+    return true
   }
 
   /** Whether the request fits in the memory quota. If not, settles or rejects the request without executing it. */
@@ -234,9 +248,6 @@ export class Router {
     outbox.post(origin, { _tag: "Refuse", request, reason })
   }
 }
-
-const hasLogCapacity = (state: Leading, { operation }: Pending): boolean =>
-  "query" in operation || Leadership.hasCapacity(state)
 
 const operationOf = (message: PeerMessageOf<"Propose" | "Query">): Operation => {
   if (message._tag === "Query") return { query: Codec.query.decode(message.query) }

@@ -3,8 +3,13 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
 import type { Command } from "../../../src/node/Command.ts"
 import type { Environment } from "../../../src/node/Environment.ts"
-import { capacityFor, type Pending, Requests } from "../../../src/node/requests/PendingRequests.ts"
+import { capacityFor, makePending, type Pending, Requests } from "../../../src/node/requests/PendingRequests.ts"
 import * as Submitter from "../../../src/node/requests/Submitter.ts"
+import { NodeId } from "../../../src/raft/Membership.ts"
+import { defaultSettings } from "../../../src/raft/RaftState.ts"
+import { acquire, release, renew } from "../../lock/support/commands.ts"
+import { leader } from "../../raft/support/build.ts"
+import { makeReplica } from "../support/replica.ts"
 
 it.effect.each([["inbox", 16, 1_000], ["request table", 1_000, 16]] as const)(
   "acquires leave an eighth of the capacity to renewals: %j",
@@ -18,7 +23,12 @@ it.effect.each([["inbox", 16, 1_000], ["request table", 1_000, 16]] as const)(
         const outcomes: Array<unknown> = []
         let count = 0
         for (; outcomes.length === 0; count++) {
-          start(`${_tag}/${count}`, { command: { _tag, params: {} } as Command }, 0, (outcome) => outcomes.push(outcome))
+          start(
+            `${_tag}/${count}`,
+            { command: { _tag, params: {} } as Command },
+            0,
+            (outcome) => outcomes.push(outcome)
+          )
         }
         assert.deepStrictEqual(outcomes, [{ failure: "overloaded" }])
         return count - 1
@@ -35,3 +45,46 @@ it("a Redis transaction or batch may use the reserve only if it acquires no lock
   })
   assert.deepStrictEqual(capacities, [[16, 16], [16, 16], [14, 14]])
 })
+
+/** Routes batches of commands at a leader whose limit is 800 uncommitted bytes. Returns the accepted request IDs. */
+const makeRouting = Effect.fnUntraced(function*(origin: NodeId | null) {
+  const state = leader({ log: [1], settings: { ...defaultSettings, uncommittedBytesMax: 800 } })
+  const { replica: { requests, router } } = yield* makeReplica(state)
+  return (uncommittedBytes: number, ...commands: ReadonlyArray<Command>) => {
+    const defaults = { origin, deadlineMillis: Infinity, settle: () => {}, trace: undefined }
+    const batch = commands.map((command) =>
+      makePending({ ...defaults, request: "request" in command ? command.request : "", operation: { command } }, 0)
+    )
+    for (const pending of batch) requests.add(pending)
+    return router.route({ ...state, role: { ...state.role, uncommittedBytes } }, batch).map(({ request }) => request)
+  }
+})
+
+it.effect.each([null, NodeId.make("n2")])(
+  "acquires leave an eighth of the uncommitted log to renewals and releases, forwarded by %s",
+  (origin) =>
+    Effect.gen(function*() {
+      const route = yield* makeRouting(origin)
+      const acceptedAt = (bytes: number) =>
+        route(
+          bytes,
+          acquire(`acquire ${bytes}`, "s"),
+          renew("s", `renew ${bytes}`),
+          release(`release ${bytes}`, "s", 1)
+        )
+      assert.deepStrictEqual([700, 701, 800, 801].map(acceptedAt), [
+        ["acquire 700", "renew 700", "release 700"],
+        ["renew 701", "release 701"],
+        ["renew 800", "release 800"],
+        []
+      ])
+    })
+)
+
+it.effect("one batch of acquires with large values does not use up the reserve of the uncommitted log", () =>
+  Effect.gen(function*() {
+    const route = yield* makeRouting(null)
+    const large = (request: string) => acquire(request, "s", { value: "v".repeat(60) })
+    assert.deepStrictEqual(route(600, large("a"), large("b"), large("c"), renew("s", "d")), ["a", "b", "d"])
+    assert.deepStrictEqual(route(600, large("e")), ["e"])
+  }))
