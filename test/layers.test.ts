@@ -44,6 +44,7 @@ const forbiddenImports: ReadonlyArray<ForbiddenImport> = [
   { rule: "layer-dashboard", from: "src/dashboard/Up.ts", source: `import "../server/Target.ts"` },
   { rule: "layer-learn", from: "src/learn/Up.ts", source: `import "../server/Target.ts"` },
   { rule: "layer-cli", from: "src/cli/Inside.ts", source: `import { target } from "../server/Target.ts"` },
+  { rule: "one-inbox", from: "src/node/Bypass.ts", source: `import { step } from "../raft/RaftCore.ts"` },
   { rule: "pure-core", from: "src/raft/Disk.ts", source: `import { readFileSync } from "node:fs"` },
   { rule: "pure-core", from: "src/lock/Net.ts", source: `import { Socket } from "effect/socket"` },
   { rule: "pure-core", from: "src/lock/Node.ts", source: `import { NodeSocket } from "@effect/platform-node"` },

@@ -102,6 +102,16 @@ const otherRules: ReadonlyArray<IForbiddenRuleType> = [
     }
   },
   {
+    name: "one-inbox",
+    comment: "only the modules of the node's main loop step the Raft core, so no event bypasses the inbox",
+    severity: "error",
+    from: {
+      path: "^src/(node|older|server|ports|transport|storage)/",
+      pathNot: "^src/node/(Turn|Proposer|Administration|requests/Reads)\\.ts$"
+    },
+    to: { path: "^src/raft/RaftCore\\.ts$" }
+  },
+  {
     name: "pure-core",
     comment: "data, raft, lock and spec reach no disk, clock, randomness or socket",
     severity: "error",

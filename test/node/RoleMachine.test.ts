@@ -1,12 +1,10 @@
 /**
- * Enforces the design of `Role.ts`: the inbox is the only way into the Raft core, only the role fiber steps the core,
- * and each role's fibers end with it.
+ * Enforces the design of `Role.ts`: only the role fiber steps the Raft core, and each role's fibers end with it. The
+ * layer rule `one-inbox` ensures that the inbox is the only way into the core.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Layer } from "effect"
 import { TestClock } from "effect/testing"
-import { globSync, readFileSync } from "node:fs"
-import { join } from "node:path"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import { TaskObserver } from "../../src/node/TurnRunner.ts"
 import { Term } from "../../src/raft/Entry.ts"
@@ -68,18 +66,6 @@ describe("The inbox", () => {
       assert.deepStrictEqual([...roles], ["Follower", "PreCandidate", "Candidate", "Leader"])
       assert.strictEqual(fibers.size, 1)
     }).pipe(Effect.provide(Layer.provide(layer(timings), observer)))
-  })
-
-  it("only the modules of the node's main loop import RaftCore, so nothing bypasses the inbox", () => {
-    const cwd = join(import.meta.dirname, "..", "..", "src")
-    const importers = globSync("{node,older,server}/**/*.ts", { cwd })
-      .filter((path) => readFileSync(join(cwd, path), "utf8").includes("/RaftCore.ts\""))
-    assert.sameMembers(importers, [
-      "node/Turn.ts",
-      "node/Proposer.ts",
-      "node/requests/Reads.ts",
-      "node/Administration.ts"
-    ])
   })
 })
 
