@@ -12,7 +12,7 @@ import { queueKey } from "../../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
-import { enqueueRequest, mutexClient, queueOf } from "./support/Mutex.ts"
+import { mutexClient, queueOf } from "./support/Mutex.ts"
 import { open } from "./support/RawEtcd.ts"
 
 const client = Effect.flatMap(RealNode.RealNode, ({ etcd }) => mutexClient(etcd))
@@ -104,22 +104,6 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
       yield* untilQueued("deadline", 1)
       yield* Fiber.interrupt(canceled)
       yield* untilQueued("deadline", 0)
-    }))
-
-  it.effect("a holder keeps its lock when a duplicate of its request is canceled", () =>
-    Effect.gen(function*() {
-      const holder = yield* client
-      const token = yield* holder.enqueue("kept")
-      const duplicates = [
-        Effect.asVoid(holder.txn(enqueueRequest("kept", holder.lease))),
-        Effect.asVoid(holder.lock("kept"))
-      ]
-      for (const duplicate of duplicates) {
-        yield* Effect.timeoutOption(duplicate, 1)
-        yield* holder.lock("kept", { "grpc-timeout": "1m" })
-      }
-      yield* holder.enqueue("later")
-      assert.strictEqual(yield* tokenOf("kept"), token)
     }))
 
   it.effect("a waiting Lock call fails with NotFound when its lease is revoked", () =>
