@@ -1,7 +1,6 @@
 /**
- * `npm run check`: everything that judges the sources without running them, side by side. What each says comes in one
- * piece, and the command fails if one of them does. `npm run check -- NAME …` runs one of these alone, or one of those
- * that take longer, and ends as it does.
+ * `npm run check` runs all static checks concurrently, prints the output of each when it finishes, and fails if any
+ * check fails. `npm run check -- NAME …` runs one check, including the longer ones, and exits with its exit code.
  */
 import { execFile, spawn } from "node:child_process"
 import { usageError } from "../CommandLine.ts"
@@ -32,7 +31,7 @@ const long: Readonly<Record<string, string>> = {
   upgrade: "node scripts/upgrade/main.ts"
 }
 
-/** What a shell needs to run a command with these arguments, whatever is in them. */
+/** The `sh` arguments that run a command, passing `args` to it without expansion. */
 const shell = (command: string, args: ReadonlyArray<string>) => ["-c", `${command} "$@"`, "sh", ...args]
 
 const [name, ...args] = process.argv.slice(2)

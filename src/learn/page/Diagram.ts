@@ -18,30 +18,19 @@ interface Props {
 
 export const Diagram = ({ act, layout, world }: Props) => {
   const { height, nodeRadius, positions, width } = layout
+  // dprint-ignore
   return html`<svg class="stage" viewBox=${`0 0 ${width} ${height}`} role="img" aria-label=${textAlternative(world)}>
     ${links(world, layout)}
     ${contacts(world, layout)}
-    ${
-    world.clients.filter(({ name }) => positions.has(name)).map((client) =>
+    ${world.clients.filter(({ name }) => positions.has(name)).map((client) =>
       html`<${ClientBox} key=${client.name} client=${client} position=${positions.get(client.name)}
-        hasToken=${positions.has(storageName)} />`
-    )
-  }
+        hasToken=${positions.has(storageName)} />`)}
     ${positions.has(storageName) ? html`<${StorageBox} world=${world} position=${positions.get(storageName)} />` : null}
-    ${
-    world.nodes.map((node) =>
-      html`<${NodeMark} key=${node.id} node=${node} now=${world.now} position=${
-        positions.get(node.id)
-      } radius=${nodeRadius} />`
-    )
-  }
-    ${
-    world.scheduled.map((scheduled) =>
-      scheduled.task._tag === "Arrival"
-        ? html`<${Message} key=${scheduled.order} scheduled=${scheduled} world=${world} layout=${layout} act=${act} />`
-        : null
-    )
-  }
+    ${world.nodes.map((node) =>
+      html`<${NodeMark} key=${node.id} node=${node} now=${world.now} position=${positions.get(node.id)}
+        radius=${nodeRadius} />`)}
+    ${world.scheduled.filter(({ task }) => task._tag === "Arrival").map((scheduled) =>
+      html`<${Message} key=${scheduled.order} scheduled=${scheduled} world=${world} layout=${layout} act=${act} />`)}
   </svg>`
 }
 
@@ -81,16 +70,14 @@ const NodeMark = ({ node, now, position: { x, y }, radius }: NodeProps) => {
   const { from, to } = node.electionTimer
   const left = isWaiting ? Math.max(0, Math.min(1, (to - now) / Math.max(1, to - from))) : 0
   const around = 2 * Math.PI * (radius + 6)
+  // dprint-ignore
   return html`<g class=${`node ${role} ${termClass(node.state.term)}`}
     transform=${`translate(${x} ${y})`}>
     <circle class="track" r=${radius + 6} />
-    ${
-    isWaiting
-      ? html`<circle class="timer" r=${radius + 6} transform="rotate(-90)" stroke-dasharray=${`${
-        left * around
-      } ${around}`} />`
-      : null
-  }
+    ${isWaiting
+      ? html`<circle class="timer" r=${radius + 6} transform="rotate(-90)"
+        stroke-dasharray=${`${left * around} ${around}`} />`
+      : null}
     <circle class=${`body ${node.isUp ? termClass(node.state.term) : ""}`} r=${radius} />
     ${role === "leader" ? html`<path class="crown" d="M-10 -20 l-2 -11 7 5 5 -7 5 7 7 -5 -2 11z" />` : null}
     <text class="name" y="-2">${node.id}</text>
@@ -105,10 +92,10 @@ const Votes = ({ node: { isUp, state }, radius }: { readonly node: Node; readonl
   const { role } = state
   if (!isUp || (role._tag !== "Candidate" && role._tag !== "PreCandidate")) return null
   const voters = membersOf(state).filter(({ voter }) => voter)
+  // dprint-ignore
   return html`<g transform=${`translate(${-(voters.length - 1) * 7} ${-radius - 19})`}>
-    ${
-    voters.map((_, at) => html`<circle class=${`vote ${at < role.votes.size ? "given" : ""}`} cx=${at * 14} r="5" />`)
-  }
+    ${voters.map((_, at) =>
+      html`<circle class=${`vote ${at < role.votes.size ? "given" : ""}`} cx=${at * 14} r="5" />`)}
     <title>${`${role.votes.size} of ${quorumOf(state)} required votes`}</title>
   </g>`
 }
@@ -124,17 +111,16 @@ const ClientBox = ({ client, hasToken, position: { x, y } }: ClientBoxProps) => 
   const { isFrozen, name, token, wantsLock } = client
   const variant = token > 0 ? "holds" : wantsLock ? "waits" : ""
   const text = clientStatus(client)
+  // dprint-ignore
   return html`<g class=${`actor ${variant} ${isFrozen ? "frozen" : ""}`}
     transform=${`translate(${x} ${y})`}>
     <rect x="-54" y="-29" width="108" height="58" rx="12" />
     <text class="name" y=${text === "" ? 5 : -3}>${name}</text>
     <text class="small" y="16">${text}</text>
-    ${
-    hasToken && token > 0
+    ${hasToken && token > 0
       ? html`<g class="token" transform="translate(0 -34)"><rect x="-34" y="-11" width="68" height="22" rx="11" />
         <text y="5">token ${token}</text></g>`
-      : null
-  }
+      : null}
     ${isFrozen ? html`<text class="small" y="47">paused</text>` : null}
   </g>`
 }
@@ -173,14 +159,13 @@ const Message = ({ act, scheduled, layout: { nodeRadius, positions }, world }: M
   const at = between(from, to, progress, nodeRadius + 13)
   const entry = message._tag === "AppendEntries" ? message.entries[0] : undefined
   const term = entry?.term ?? ("term" in message && message._tag !== "NewLeader" ? message.term : null)
+  // dprint-ignore
   return html`<g class=${`message ${kind} ${term === null ? "" : termClass(term)} ${isLost ? "lost" : ""}`}
     transform=${`translate(${at.x} ${at.y})`} onClick=${() => act(["lose", String(scheduled.order)])}>
     <circle class="near" r="17" />
-    ${
-    kind === "entry"
+    ${kind === "entry"
       ? html`<rect class="mark" x="-10" y="-8" width="20" height="16" rx="4" />`
-      : html`<circle class="mark" r=${sign === "" ? 6 : 11} />`
-  }
+      : html`<circle class="mark" r=${sign === "" ? 6 : 11} />`}
     <text y="5">${sign}</text>
     <title>${`${arrival.from} to ${arrival.to}: ${text}. Click to drop it.`}</title>
   </g>`

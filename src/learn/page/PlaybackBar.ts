@@ -15,36 +15,45 @@ interface Props {
   readonly initial: Permalink.Scenario
 }
 
+interface ValueEvent {
+  readonly currentTarget: { readonly value: string }
+}
+
 export const TimeBar = ({ initial, player }: Props) => {
   const { back, end, forward, go, isPlaying, open, play, setSpeed, speed, time } = player
   const stop = (move: () => void) => () => {
     play(false)
     move()
   }
+  const seek = ({ currentTarget }: ValueEvent) => stop(() => go(Number(currentTarget.value)))()
+  const selectSpeed = ({ currentTarget }: ValueEvent) => setSpeed(Number(currentTarget.value))
+  // dprint-ignore
   return html`<footer class="time">
-    <button type="button" class="round" aria-label="Back to the beginning" onClick=${() => open(initial, isPlaying)}>${
-    icon("M8 3a5 5 0 1 1-5 5M8 3 5 1M8 3 5 5")
-  }</button>
-    <button type="button" class="round" aria-label="Step back" onClick=${stop(back)}>${
-    icon("M4 3v10M12 3 6 8l6 5z")
-  }</button>
-    <button type="button" class="round play" aria-label=${isPlaying ? "Pause" : "Play"} onClick=${() =>
-    play(!isPlaying)}>${icon(isPlaying ? "M5 3v10M11 3v10" : "M5 3l8 5-8 5z")}</button>
-    <button type="button" class="round" aria-label="Step forward" onClick=${stop(forward)}>${
-    icon("M12 3v10M4 3l6 5-6 5z")
-  }</button>
-    <div class="slider"><${Marks} player=${player} /><input type="range" aria-label="Time" min="0" max=${
-    Math.ceil(end)
-  } step="1" value=${time}
-      aria-valuetext=${`${Math.round(time)} milliseconds`} onInput=${(
-    { currentTarget }: { readonly currentTarget: HTMLInputElement }
-  ) => stop(() => go(Number(currentTarget.value)))()} /></div>
+    <button type="button" class="round" aria-label="Back to the beginning" onClick=${() => open(initial, isPlaying)}>
+      ${icon("M8 3a5 5 0 1 1-5 5M8 3 5 1M8 3 5 5")}
+    </button>
+    <button type="button" class="round" aria-label="Step back" onClick=${stop(back)}>
+      ${icon("M4 3v10M12 3 6 8l6 5z")}
+    </button>
+    <button type="button" class="round play" aria-label=${isPlaying ? "Pause" : "Play"}
+      onClick=${() => play(!isPlaying)}>
+      ${icon(isPlaying ? "M5 3v10M11 3v10" : "M5 3l8 5-8 5z")}
+    </button>
+    <button type="button" class="round" aria-label="Step forward" onClick=${stop(forward)}>
+      ${icon("M12 3v10M4 3l6 5-6 5z")}
+    </button>
+    <div class="slider">
+      <${Marks} player=${player} />
+      <input type="range" aria-label="Time" min="0" max=${Math.ceil(end)} step="1" value=${time}
+        aria-valuetext=${`${Math.round(time)} milliseconds`} onInput=${seek} />
+    </div>
     <output>${Math.round(time)} ms</output>
-    <label><span class="sr">Speed</span><select value=${String(speed)} onChange=${(
-    { currentTarget }: { readonly currentTarget: HTMLSelectElement }
-  ) => setSpeed(Number(currentTarget.value))}>${
-    speeds.map(([value, name]) => html`<option value=${String(value)}>${name}×</option>`)
-  }</select></label>
+    <label>
+      <span class="sr">Speed</span>
+      <select value=${String(speed)} onChange=${selectSpeed}>
+        ${speeds.map(([value, name]) => html`<option value=${String(value)}>${name}×</option>`)}
+      </select>
+    </label>
     <${Share} player=${player} />
   </footer>`
 }
