@@ -10,7 +10,7 @@ import { Effect, Fiber, Struct } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Base64Url } from "effect/encoding"
 import { Limits } from "../../api/Limits.ts"
-import { OutcomeUnknown } from "../../api/Problems.ts"
+import { OutcomeUnknown, Overloaded } from "../../api/Problems.ts"
 import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { FencingToken, LockName, SessionHash } from "../../lock/Identifiers.ts"
 import type { Expectation, LockChange } from "../../lock/LockCommand.ts"
@@ -254,10 +254,10 @@ class ClusterBackend implements Backend {
    */
   #wait(take: Take, session: string, until: Effect.Effect<void>): Effect.Effect<Tokens | null, Failure> {
     return Effect.gen({ self: this }, function*() {
-      // The lock is known to be held, so reply "held" if the account has reached its limit of waiters.
+      // The lock is known to be held, so an account's limit must not turn this optional wait into an error.
       const acquire = this.#acquire(take, session, { waitMs: waitMillis, implicitSession: this.#implicitSession(take) })
         .pipe(
-          Effect.catchTag("Overloaded", () => Effect.succeed(null))
+          Effect.catchIf(isAccountLimit, () => Effect.succeed(null))
         )
       const waiter = yield* Effect.forkChild(acquire, { startImmediately: true })
       yield* Effect.raceFirst(Fiber.await(waiter), until)
@@ -451,6 +451,10 @@ const isTooOld = (error: Failure): boolean => !(error instanceof Rejection) && e
 /** Detects an acquire that a later acquire replaced: it fails with `OutcomeUnknown` and a non-default detail. */
 const isSuperseded = (error: Failure): boolean =>
   error instanceof OutcomeUnknown && error.detail !== new OutcomeUnknown({}).detail
+
+/** An overloaded node or a full lock table gives the default detail, whereas an account's limit is named. */
+const isAccountLimit = (error: Failure): boolean =>
+  error instanceof Overloaded && error.detail !== new Overloaded({}).detail
 
 interface Used {
   readonly name: string

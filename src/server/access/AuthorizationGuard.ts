@@ -38,6 +38,8 @@ export class Guard extends Context.Service<Guard, {
    * Counts an acquire against the caller's rate limit. Returns an error if the limit is exceeded, and otherwise null.
    */
   readonly checkRate: (caller: Caller) => Overloaded | null
+  /** Reverses `checkRate` for acquires that were not executed. */
+  readonly refundRate: (caller: Caller, count: number) => void
   /** Calls `onDenied` once, when the operation is no longer allowed. Returns a function that stops watching. */
   readonly watchPermission: (
     caller: Caller,
@@ -103,6 +105,10 @@ const make = Effect.gen(function*() {
     checkRate: (caller) => {
       const principal = resolve(caller)
       return "account" in principal && principal.account !== undefined ? rateLimiter.take(principal.account) : null
+    },
+    refundRate: (caller, count) => {
+      const principal = resolve(caller)
+      if ("account" in principal && principal.account !== undefined) rateLimiter.refund(principal.account, count)
     },
     watchPermission: yield* makeRevocationWatcher(access, check),
     audit: (caller, entry) => void run(logAuditEntry(callerFields(access(), caller), entry)),

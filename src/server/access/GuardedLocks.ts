@@ -8,7 +8,7 @@ import type { Freed, LockView } from "../../api/LockEndpoints.ts"
 import { Deadlock, isNotAllowed, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import { compareUtf8 } from "../../data/Utf8Order.ts"
 import { dropZeroGracePeriod } from "../../lock/AcquireParams.ts"
-import type { LockChange } from "../../lock/LockCommand.ts"
+import type { LockChange, TransactStep } from "../../lock/LockCommand.ts"
 import { type AcquireFacts, type Cancel, cancelActionFor } from "../locks/Cancellation.ts"
 import { type LockPrimitives, Locks, makeLocks } from "../locks/Locks.ts"
 import type { Settle } from "../locks/Propose.ts"
@@ -55,14 +55,7 @@ const guardPerform = (
     if (operation._tag === "Acquire" && isNotAllowed(error)) dequeue(operation, inSession)
     return () => {}
   }
-  if (operation._tag === "TransactBatch") {
-    // A denied step ends the batch like a failed one. The caller learns the reason when it sends that step alone.
-    const denied = operation.steps.findIndex(({ changes }) => checkTakes(guard, caller, changes) !== null)
-    const steps = denied < 0 ? operation.steps : operation.steps.slice(0, denied)
-    if (steps.length > 0) return locks.perform({ ...operation, steps }, inSession, settle)
-    settle({ _tag: "BatchTransacted", steps: [] })
-    return () => {}
-  }
+  if (operation._tag === "TransactBatch") return guardBatch(guard, locks, operation.steps, inSession, settle)
   if (operation._tag !== "Acquire") return locks.perform(operation, inSession, settle)
   const { lock, takeBackMs, waitMs } = operation
   // The holder loses the lock even if the caller does not wait for the reply, so this is audited immediately.
@@ -84,6 +77,30 @@ const guardPerform = (
     dequeue: () => dequeue(operation, inSession),
     settle: (result) =>
       settle(result instanceof Deadlock ? redactDeadlock(guard.permissionsOf(caller), result) : result)
+  })
+}
+
+/** A denied step ends the batch like a failed one. The caller learns the reason when it sends that step alone. */
+const guardBatch = (
+  guard: Guard["Service"],
+  locks: LockPrimitives,
+  requested: ReadonlyArray<TransactStep>,
+  inSession: SessionContext,
+  settle: Settle
+): ReturnType<Perform> => {
+  const { caller = noCredentials } = inSession
+  const denied = requested.findIndex(({ changes }) => checkTakes(guard, caller, changes) !== null)
+  const steps = denied < 0 ? requested : requested.slice(0, denied)
+  if (steps.length === 0) {
+    settle({ _tag: "BatchTransacted", steps: [] })
+    return () => {}
+  }
+  return locks.perform({ _tag: "TransactBatch", steps }, inSession, (result) => {
+    // The caller sends the remaining steps again, and their acquires must not count twice.
+    const remaining = steps.slice(result._tag === "BatchTransacted" ? result.steps.length : 0)
+    const takes = remaining.flatMap(({ changes }) => changes.filter(({ _tag }) => _tag === "Take"))
+    if (takes.length > 0 && result._tag !== "OutcomeUnknown") guard.refundRate(caller, takes.length)
+    settle(result)
   })
 }
 

@@ -35,6 +35,12 @@ export class RateLimiter {
     bucket.tokens -= 1
     return null
   }
+
+  /** Returns the tokens of acquires that were not executed. The next `take` limits the total. */
+  refund({ name }: Account, count: number): void {
+    const bucket = this.#byAccount.get(name)
+    if (bucket !== undefined) bucket.tokens += count
+  }
 }
 
 const detailOf = (account: string, max: number): string =>

@@ -11,6 +11,7 @@ import type { Outcome } from "../../../src/node/requests/PendingRequests.ts"
 import { makeFlush } from "../../../src/ports/redis/FlushDb.ts"
 import { LocalNode } from "../../../src/server/LocalNodeState.ts"
 import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
+import { problemOf, unavailable } from "../../../src/server/locks/ErrorMapping.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import * as FakeGuard from "../../server/access/FakeGuard.ts"
 import { cluster, connect, release } from "./support/MemoryPort.ts"
@@ -238,6 +239,29 @@ describe("An acquire of a held lock", () => {
       const { waiter } = yield* holderAndWaiter
       yield* Effect.andThen(waiter.end, waiter.closed)
       assert.strictEqual(yield* queueLength, 0)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect.each(
+    [
+      ["fails with REJECTED if the node is overloaded", unavailable.overloaded(), /^-REJECTED /],
+      [
+        "returns null if its account may not have another waiter",
+        problemOf({ _tag: "LimitReached", account: "a", limit: "waiters", max: 1 })!,
+        /^null$/
+      ]
+    ] as const
+  )("a SET NX that cannot enter the queue %s", ([, problem, reply]) =>
+    Effect.gen(function*() {
+      const { ask } = yield* connect({
+        locks: (locks) => ({
+          perform: (operation, inSession, settle) =>
+            operation._tag === "Acquire" && operation.waitMs > 0
+              ? (settle(problem), () => {})
+              : locks.perform(operation, inSession, settle)
+        })
+      })
+      yield* ask(acquire)
+      assert.match(String(yield* ask(acquire)), reply)
     }).pipe(Effect.provide(cluster)))
 
   it.effect("SETNX without a TTL does not wait, because a node failure could orphan the grant", () =>

@@ -4,10 +4,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
-import { Overloaded } from "../../../src/api/Problems.ts"
+import { NodeTooOld, Overloaded } from "../../../src/api/Problems.ts"
 import { Forbidden, type NotAllowed } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
+import { RateLimiter } from "../../../src/server/access/RateLimiter.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import * as FakeGuard from "../../server/access/FakeGuard.ts"
 import { cluster, connect } from "./support/MemoryPort.ts"
@@ -89,5 +90,23 @@ describe("A batch behind a guard", () => {
       const { pipeline } = yield* connectGuarded({}, { checkRate: () => allowed-- > 0 ? null : new Overloaded({}) })
       const replies = yield* pipeline(..."abcde".split("").map((key) => `SETNX ${key} v`), "DEL a")
       assert.deepStrictEqual(codesOf(replies), ["1", "1", "1", "-REJECTED", "-REJECTED", "1"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect.each(
+    [
+      ["is rejected", new NodeTooOld({ node: "n2", detail: "" })],
+      ["ends after its first step", { _tag: "BatchTransacted", steps: [[1]] }]
+    ] as const
+  )("if a batch %s, each acquire counts once against the rate limit", ([, result]) =>
+    Effect.gen(function*() {
+      const { perform } = yield* Locks
+      const limiter = new RateLimiter(() => 0)
+      const account = { name: "a", madeAt: 0, may: [], keys: [], limits: { rate: 4 } }
+      const { pipeline } = yield* connectGuarded({
+        perform: (operation, inSession, settle) =>
+          operation._tag === "TransactBatch" ? (settle(result), () => {}) : perform(operation, inSession, settle)
+      }, { checkRate: () => limiter.take(account), refundRate: (_, count) => limiter.refund(account, count) })
+      const replies = yield* pipeline(..."abcde".split("").map((key) => `SETNX ${key} v`))
+      assert.deepStrictEqual(codesOf(replies), ["1", "1", "1", "1", "-REJECTED"])
     }).pipe(Effect.provide(cluster)))
 })

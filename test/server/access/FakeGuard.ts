@@ -9,6 +9,7 @@ export const layer = (refuses: NotAllowed | null = null) =>
     isExempt: () => refuses === null,
     permissionsOf: () => null,
     checkRate: () => null,
+    refundRate: () => {},
     audit: () => {},
     lastUseOf: () => null,
     strangers: () => null,
