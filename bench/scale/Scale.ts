@@ -3,13 +3,14 @@
  */
 import { Cause, Console, Effect } from "effect"
 import type { NoAnswer } from "../../test/e2e/harness/Http.ts"
+import * as Comparison from "./Comparison.ts"
 import * as HeldLocks from "./HeldLocks.ts"
 import * as LongLog from "./LongLog.ts"
 import * as ReconnectStorm from "./ReconnectStorm.ts"
 import * as Renewals from "./Renewals.ts"
 import * as Waiters from "./Waiters.ts"
 
-export const parts = ["held", "log", "renewals", "waiters", "crowd", "crowd-with-keys"] as const
+export const parts = ["held", "log", "renewals", "waiters", "crowd", "crowd-with-keys", "comparison"] as const
 
 export interface Options {
   readonly parts: ReadonlyArray<typeof parts[number]>
@@ -27,6 +28,7 @@ export interface Results {
   readonly waiters?: Waiters.Results
   /** The results of the reconnect storm, without TLS and with TLS. */
   readonly crowds?: ReadonlyArray<ReconnectStorm.Results>
+  readonly comparison?: Comparison.Results
 }
 
 export const defaults = { seconds: 3, runs: 5 }
@@ -52,12 +54,14 @@ export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share
     (name) => part(name, ReconnectStorm.measure(of(10_000), name === "crowd-with-keys"))
   )
   const waiters = yield* part("waiters", Waiters.measure({ ...length, seconds, rounds: runs }))
+  const comparison = yield* part("comparison", Comparison.measure(sessions * 100, sessions))
   return {
     ...(held === null ? {} : { held }),
     ...(log === null ? {} : { log }),
     renewals: renewals.filter((each) => each !== null),
     crowds: crowds.filter((each) => each !== null),
-    ...(waiters === null ? {} : { waiters })
+    ...(waiters === null ? {} : { waiters }),
+    ...(comparison === null ? {} : { comparison })
   } satisfies Results as Results
 })
 

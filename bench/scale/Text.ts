@@ -4,6 +4,7 @@
 import { type Spread, spread } from "../lib/Measured.ts"
 import * as Table from "../lib/Table.ts"
 import type { Summary } from "../profile/ProfileSummary.ts"
+import * as Comparison from "./Comparison.ts"
 import type { Start } from "./NodeProbe.ts"
 import type { Results } from "./Scale.ts"
 
@@ -32,12 +33,13 @@ export const startRows = ({ held, log }: Results): ReadonlyArray<ReadonlyArray<s
 const shareMin = 0.02
 
 /** One row per measurement. */
-export const rowsOf = ({ held, log, renewals = [], crowds = [], waiters }: Results): ReadonlyArray<Row> => [
+export const rowsOf = ({ held, log, renewals = [], crowds = [], waiters, comparison }: Results): ReadonlyArray<Row> => [
   ...(held === undefined ? [] : heldRows(held)),
   ...(log === undefined ? [] : logRows(log)),
   ...renewals.flatMap(renewalRows),
   ...(waiters === undefined ? [] : waiterRows(waiters)),
-  ...crowds.flatMap(crowdRows)
+  ...crowds.flatMap(crowdRows),
+  ...(comparison === undefined ? [] : Comparison.rowsOf(comparison))
 ]
 
 const heldRows = (held: NonNullable<Results["held"]>): ReadonlyArray<Row> => {

@@ -80,6 +80,25 @@ tests:
               description: "`holdfast status` names the cause. The cluster works around one slow node, but a second would delay every grant."
               runbook: docs/operate/runbook.md#holdfastnodeslow
 
+  - name: HoldfastReplicaDiverged fires at once, and the node does not count as slow
+    interval: 15s
+    input_series:
+      - series: 'holdfast_diagnosis{job="holdfast",instance="n1",cause="divergence"}'
+        values: "0 1x8"
+    alert_rule_test:
+      - eval_time: 0s
+        alertname: HoldfastReplicaDiverged
+      - eval_time: 2m
+        alertname: HoldfastNodeSlow
+      - eval_time: 1m
+        alertname: HoldfastReplicaDiverged
+        exp_alerts:
+          - exp_labels: { severity: critical, job: holdfast, instance: n1, cause: divergence }
+            exp_annotations:
+              summary: "The state of n1 differs, or differed, from that of its peers"
+              description: "A bug or faulty memory has changed a replica, and its clients may have received wrong responses. `holdfast status` shows whether it was repaired."
+              runbook: docs/operate/runbook.md#holdfastreplicadiverged
+
   - name: HoldfastSlowFsync fires when syncs take more than 100 ms
     interval: 15s
     input_series:

@@ -74,7 +74,7 @@ groups:
           runbook: docs/operate/runbook.md#holdfastpeernotlinked
 
       - alert: HoldfastNodeSlow
-        expr: holdfast_diagnosis{job="holdfast",cause!="certificate"} == 1
+        expr: holdfast_diagnosis{job="holdfast",cause=~"disk|cpu|link"} == 1
         for: 1m
         labels:
           severity: warning
@@ -82,6 +82,16 @@ groups:
           summary: "{{ $labels.instance }} is slow: check its {{ $labels.cause }}"
           description: "`holdfast status` names the cause. The cluster works around one slow node, but a second would delay every grant."
           runbook: docs/operate/runbook.md#holdfastnodeslow
+
+      # The diagnosis lasts for an hour after a repair.
+      - alert: HoldfastReplicaDiverged
+        expr: holdfast_diagnosis{job="holdfast",cause="divergence"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The state of {{ $labels.instance }} differs, or differed, from that of its peers"
+          description: "A bug or faulty memory has changed a replica, and its clients may have received wrong responses. `holdfast status` shows whether it was repaired."
+          runbook: docs/operate/runbook.md#holdfastreplicadiverged
 
       - alert: HoldfastSlowFsync
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(holdfast_log_append_duration_seconds_bucket{job="holdfast"}[5m]))) > 0.1

@@ -19,10 +19,10 @@ export const raftState = {
   lastLogIndex: Schema.Natural
 }
 
-/** A slow node, a faulty link or an expiring certificate. */
+/** A slow node, a faulty link, an expiring certificate or damaged data. */
 export const Diagnosis = Schema.Struct({
   nodeId: Schema.String,
-  cause: openEnum(["disk", "cpu", "link", "certificate"]),
+  cause: openEnum(["disk", "cpu", "link", "certificate", "divergence"]),
   peer: Schema.optionalKey(Schema.String),
   message: Schema.String
 }).annotate({ identifier: "Diagnosis" })

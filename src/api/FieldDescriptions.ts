@@ -225,7 +225,7 @@ const descriptions: Readonly<Record<string, string>> = {
   usedBytes: "The estimated size of all locks and sessions.",
   maxBytes: "The quota of the node with the least memory. Beyond it, new locks and sessions are rejected.",
   waitsFor: "Why the node cannot make progress (no leader, or a full disk), and what to do. Absent otherwise.",
-  diagnoses: "The slow nodes, faulty links and expiring certificates that the node knows of. Absent if there are none.",
+  diagnoses: "The slow nodes, faulty links and other problems that the node knows of. Absent if there are none.",
   "Diagnosis.nodeId": "The node that has the problem.",
   "Diagnosis.cause": "The kind of problem.",
   "Diagnosis.peer": "The other end, if a single link is at fault.",

@@ -82,6 +82,8 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   readonly timings: Timings
   /** Whether a slow or distant leader transfers leadership by itself. Default: auto. */
   readonly leaderPlacement?: "auto" | "off"
+  /** The pause between comparisons of the replicas. With 0 or no value, this node takes no part. */
+  readonly compareIntervalMillis?: number
   readonly snapshots: SnapshotPolicy
   /** How many events this node keeps for watchers that reconnect. */
   readonly eventsKept: number
@@ -152,6 +154,7 @@ const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boole
   joins,
   timings: timingsOf(values),
   leaderPlacement: values.leaderPlacement,
+  compareIntervalMillis: values.compareIntervalMillis,
   snapshots: {
     entries: values.snapshotEntries,
     bytesMin: values.snapshotBytesMin,

@@ -222,6 +222,15 @@ const placement = {
   )
 }
 
+const comparison = {
+  compareIntervalMillis: millis(
+    "compareIntervalMillis",
+    300_000,
+    "The pause between comparisons of the nodes' states; the leader's value applies, and a node with 0 takes no part",
+    0
+  )
+}
+
 const retention = {
   snapshotEntries: count(
     "snapshotEntries",
@@ -312,6 +321,7 @@ export const settings = {
   ...http,
   ...timings,
   ...placement,
+  ...comparison,
   ...retention,
   ...limits,
   ...logs
@@ -325,7 +335,7 @@ export const sections: Readonly<Record<string, Readonly<Record<string, Setting<u
   "Encryption": encryption,
   "Workload identity": identity,
   "HTTP": http,
-  "Timing": { ...timings, ...placement },
+  "Timing": { ...timings, ...placement, ...comparison },
   "Retention": retention,
   "Request limits": limits,
   "Logs": logs

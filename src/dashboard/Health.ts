@@ -232,7 +232,8 @@ const causeLabels: Readonly<Record<string, string>> = {
   disk: "slow disk",
   cpu: "short of CPU",
   link: "slow network",
-  certificate: "certificate needs renewal"
+  certificate: "certificate needs renewal",
+  divergence: "state diverged"
 }
 
 /** The state of a node in a few words. */

@@ -121,5 +121,8 @@ const remedies: Readonly<Record<Fault["kind"], ((node: Member) => ComponentChild
   disk: () => "Move the data directory to a local SSD, or stop other programs that write to the disk.",
   cpu: () => "Give the node a full core, and remove any CPU limit that throttles it.",
   link: () => "Check the node's network for delay and packet loss.",
-  certificate: () => "Replace the certificate files. The node reloads them without a restart."
+  certificate: () => "Replace the certificate files. The node reloads them without a restart.",
+  divergence: () =>
+    "If a majority agrees, the node repairs itself. Check its memory, keep the file snapshots/diverged.state, and " +
+    "report the bug. Without a majority, follow the runbook."
 }

@@ -147,7 +147,8 @@ const retry = (state: LockState, claim: Claim, command: Acquire): void => {
   if (holding !== undefined) {
     state.waitFor.remove(state.changing(claim))
     const before = bytesOfParams(claim.params)
-    claim.params = { ...claim.params, holding }
+    // A snapshot restores the lock's permit limit in place of the requested one, and all nodes must store the same.
+    claim.params = { ...claim.params, holding, permits: claim.lock.permits }
     state.records.growClaim(claim, bytesOfParams(claim.params) - before)
     state.waitFor.add(claim)
   }

@@ -45,8 +45,8 @@ export class LockState {
   grantsAfter = 0
   /** The oldest snapshot format that supports every feature used so far: see `formatFor`. */
   format: FormatVersion = 2
-  /** The snapshot in progress, which must copy each record before it changes. */
-  snapshot: SnapshotEncoder | undefined = undefined
+  /** The snapshots in progress, which must copy each record before it changes. */
+  snapshots: ReadonlyArray<SnapshotEncoder> = []
   readonly records = new RecordList()
   readonly sessions = new ShardedMap<SessionHash, Session>()
   readonly sessionOrder = new OrderedIndex<number, Session>((session) => session.order, (left, right) => left - right)
@@ -87,7 +87,7 @@ export class LockState {
 
   /** Must be called before mutating a record, so that a snapshot in progress can copy the record's current content. */
   changing<R extends Session | Lock | Claim>(record: R): R {
-    this.snapshot?.keep(record)
+    if (this.snapshots.length > 0) { for (const snapshot of this.snapshots) snapshot.keep(record) }
     return record
   }
 

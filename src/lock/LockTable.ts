@@ -130,7 +130,7 @@ export interface LockTable {
   /** The whole state as text. Two tables with equal digests behave identically. */
   readonly digest: () => string
   /**
-   * Starts a snapshot of the current state. Only one snapshot can be in progress. Starting is cheap, because the
+   * Starts a snapshot of the current state. Several snapshots may be in progress. Starting is cheap, because the
    * snapshot is read while later entries are applied (copy-on-write).
    *
    * `blockBytes` is the approximate block size. `parts` is the data of other state machines that share the log. That
@@ -260,7 +260,6 @@ const noSessions: ReadonlyArray<SessionHash> = []
 const noParts: ReadonlyArray<Part> = []
 
 const snapshotOf = (state: LockState, blockBytes: number, parts: ReadonlyArray<Part>): SnapshotReader => {
-  if (state.snapshot !== undefined) throw new Error("OneSnapshotAtATime: another snapshot has not ended")
   const { recorder: { history, wallMillis }, created, grantsAfter, lastToken, time } = state
   const moment = { created, grantsAfter, lastToken, time, wallMillis, historyMax: history.max }
   const snapshot = new SnapshotEncoder({
@@ -272,9 +271,9 @@ const snapshotOf = (state: LockState, blockBytes: number, parts: ReadonlyArray<P
     pasts: history.contents(),
     blockBytes
   })
-  state.snapshot = snapshot
+  state.snapshots = [...state.snapshots, snapshot]
   const end = (): void => {
-    if (state.snapshot === snapshot) state.snapshot = undefined
+    state.snapshots = state.snapshots.filter((other) => other !== snapshot)
   }
   return {
     next: () => {

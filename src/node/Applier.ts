@@ -39,6 +39,7 @@ export class Applier {
   #term: Term
   #time: number
   #bytes = 0
+  #awaited: { readonly index: LogIndex; readonly callback: () => void } | null = null
 
   /** `snapshot` is the snapshot from which the lock store was restored, if any. */
   constructor(deps: Dependencies, snapshot: Snapshot | null) {
@@ -77,11 +78,22 @@ export class Applier {
   }
 
   /**
+   * Calls the callback when the lock store has applied exactly the entries up to `index`, which may be now. Replaces
+   * any earlier callback. There is no call if a snapshot skips the entry. Returns a function that cancels the call.
+   */
+  whenApplied(index: LogIndex, callback: () => void): () => void {
+    this.#awaited = { index, callback }
+    if (index === this.#index) callback()
+    return () => void (this.#awaited = null)
+  }
+
+  /**
    * Applies committed entries until a time limit is reached. The next iteration of the main loop applies the rest. The
-   * limit lets a node keep responding to its peers while it replays a long log at startup.
+   * limit lets a node keep responding to its peers while it replays a long log at startup. A diverged state is left
+   * as it is, so that it produces no more replies or events.
    */
   apply(state: RaftState): void {
-    if (this.#index >= state.commitIndex) return
+    if (this.#index >= state.commitIndex || state.isDiverged) return
     const { env, inbox } = this.#deps
     const deadline = env.now() + applyMillisMax
     while (this.#index < state.commitIndex) {
@@ -122,6 +134,7 @@ export class Applier {
     this.#bytes += entryBytes(entry)
     this.#index = index
     this.#time = entry.time
+    if (this.#awaited?.index === index) this.#awaited.callback()
     const startsTerm = entry.term !== this.#term
     metrics.applied(index, now, settled, events)
     this.events.add(index, startsTerm ? [leaderEvent(state, entry.term), ...events] : events)

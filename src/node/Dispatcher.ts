@@ -7,9 +7,11 @@ import { LogIndex } from "../raft/Entry.ts"
 import { Event } from "../raft/Event.ts"
 import type { NodeId } from "../raft/Membership.ts"
 import type { RaftMessage } from "../raft/RaftMessage.ts"
-import type { PeerMessage } from "../transport/PeerMessage.ts"
+import type { Divergence } from "../storage/SnapshotStore.ts"
+import type { PeerMessage, PeerMessageOf } from "../transport/PeerMessage.ts"
 import type { TransportEvent } from "../transport/Transport.ts"
 import type { NodeEvent } from "./Inbox.ts"
+import { SnapshotRefused } from "./NodeErrors.ts"
 import type { ReceivedRejection } from "./peers/ShutdownOnRejection.ts"
 import type { Replica } from "./ReplicaAssembly.ts"
 import type { Pending } from "./requests/PendingRequests.ts"
@@ -66,7 +68,14 @@ const dispatchEvent = (replica: Replica, batch: Batch, event: NodeEvent): void =
       break
     }
     case "SnapshotRequested":
-      batch.snapshotWork.push(replica.snapshotter.request(event.callback))
+      if (replica.repair.isDiverged) event.callback(new SnapshotRefused({ message: "this node's state has diverged" }))
+      else batch.snapshotWork.push(replica.snapshotter.request(event.callback))
+      break
+    case "ComparisonDue":
+      batch.snapshotWork.push(replica.comparison.start())
+      break
+    case "StateHashed":
+      repairIfDiverged(replica, batch, replica.comparison.hashed(event.message))
       break
     default:
       batch.events.push(event)
@@ -144,7 +153,37 @@ const dispatchMessage = (replica: Replica, batch: Batch, from: NodeId, message: 
     case "SnapshotEnded":
       batch.snapshotWork.push(snapshotSender.receiveAbort(from, message.checksum), snapshotFetcher.cancel(from))
       break
+    default:
+      dispatchComparisonMessage(replica, batch, from, message)
   }
+}
+
+const dispatchComparisonMessage = (
+  replica: Replica,
+  batch: Batch,
+  from: NodeId,
+  message: PeerMessageOf<"CompareAt" | "StateHash" | "RepairWanted" | "RepairOffer">
+): void => {
+  switch (message._tag) {
+    case "CompareAt":
+      batch.snapshotWork.push(replica.comparison.receiveRound(from, message))
+      break
+    case "StateHash":
+      repairIfDiverged(replica, batch, replica.comparison.receiveHash(from, message))
+      break
+    case "RepairWanted":
+      batch.snapshotWork.push(replica.snapshotSender.offerRepair(from, message.index))
+      break
+    case "RepairOffer":
+      batch.snapshotWork.push(replica.repair.receiveOffer(from, message))
+      break
+  }
+}
+
+const repairIfDiverged = (replica: Replica, batch: Batch, divergence: Divergence | null): void => {
+  if (divergence === null) return
+  batch.snapshotWork.push(replica.repair.begin(divergence))
+  batch.events.push(Event.Diverged())
 }
 
 const dispatchRaftMessage = (replica: Replica, batch: Batch, from: NodeId, message: RaftMessage): void => {

@@ -54,6 +54,7 @@ export class EventLog {
   #snapshotEnd: Position
   /** The index of the last log entry whose events have been added. */
   #lastIndex: number
+  #isSuspended = false
 
   constructor(countMax: number, lastIndex: number) {
     this.#countMax = countMax
@@ -66,6 +67,21 @@ export class EventLog {
   /** The position after the newest event. */
   get end(): Position {
     return endOf(this.#lastIndex)
+  }
+
+  /** Whether the events must not be delivered, because they come from a state that has diverged. */
+  get isSuspended(): boolean {
+    return this.#isSuspended
+  }
+
+  suspend(): void {
+    this.#isSuspended = true
+    this.wake()
+  }
+
+  /** Must follow a `jump`, which discards the earlier events. */
+  resume(): void {
+    this.#isSuspended = false
   }
 
   add(index: number, events: ReadonlyArray<ClusterEvent>): void {

@@ -67,7 +67,7 @@ export class Housekeeping {
       if (isRemoved(state)) yield* removedError(state)
       if (replicators) yield* replicators.update(state)
       yield* snapshotSender.withdrawUnneeded(state)
-      yield* snapshotter.takeIfDue(snapshotSender.hasOffers)
+      if (!state.isDiverged) yield* snapshotter.takeIfDue(snapshotSender.hasOffers)
       const { configs, links, role, snapshot, term } = state
       this.#last = { configs, links, snapshot, term, role: role._tag, isStable: this.#isStable(state) }
     })

@@ -10,6 +10,7 @@ import type { Event } from "../raft/Event.ts"
 import type { TransportEvent } from "../transport/Transport.ts"
 import type { AdminSubmitted } from "./Administration.ts"
 import type { ApplyDue } from "./Applier.ts"
+import type { ComparisonDue, StateHashed } from "./comparison/Comparison.ts"
 import type { TickDue } from "./Proposer.ts"
 import type { RetryDue } from "./requests/Router.ts"
 import type { Submitted } from "./requests/Submitter.ts"
@@ -28,6 +29,8 @@ export type NodeEvent =
   | RetryDue
   | SnapshotFetched
   | SnapshotRequested
+  | ComparisonDue
+  | StateHashed
 
 /** The node's event queue. A defect in a background fiber fails the queue, which stops the node. */
 export type Inbox = Queue.Queue<NodeEvent>

@@ -69,7 +69,7 @@ export class LockStore extends Context.Service<LockStore, {
   readonly checkQuota: LockTable["checkQuota"]
   /** The accounts and their permissions in the applied state. Installing a snapshot replaces the object. */
   readonly access: () => AccessTable
-  /** Begins a snapshot of the current state. Entries may be applied meanwhile. Only one snapshot can be open. */
+  /** Begins a snapshot of the current state. Entries may be applied meanwhile. */
   readonly snapshot: () => SnapshotReader
   readonly restoring: () => SnapshotLoader
 }>()("node/LockStore") {

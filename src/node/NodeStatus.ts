@@ -42,13 +42,13 @@ export interface NodeStatus {
   /** Why log writes are suspended; null during normal operation. */
   readonly stalled: string | null
   /**
-   * Explains what the node is waiting for: disk space, or the peers needed to elect a leader. Null if the node has a
-   * leader, or if enough peers are connected for an election.
+   * Explains what the node is waiting for: disk space, a repair, or the peers needed to elect a leader. Null if the
+   * node has a leader, or if enough peers are connected for an election.
    */
   readonly waitsFor: string | null
-  /** The slow nodes, faulty links and expiring certificates that this node knows of. */
+  /** The slow nodes, faulty links and other problems that this node knows of. */
   readonly diagnoses: ReadonlyArray<Diagnosis>
-  /** Why clients should use another node, if this node cannot serve requests in time while others can. */
+  /** Why clients should use another node, if this node is too slow while others are not, or has diverged. */
   readonly tooSlow: string | null
   /** The oldest lock snapshot format that can represent the applied state. Determines which releases can read it. */
   readonly stateFormat: number
@@ -80,9 +80,7 @@ export const statusOf = (replica: Replica): NodeStatus => {
     upMillis: millisSince(replica.startedAtMillis),
     isCaughtUp: isLeading(state) ? applier.index >= state.commitIndex : leaderTracker.isCaughtUp(state.term),
     stalled: logWriter.stallReason,
-    waitsFor: logWriter.stallReason === null
-      ? NoLeaderReason.describe(replica, state) ?? missingLink(replica)
-      : diskFull,
+    waitsFor: waitsFor(replica),
     diagnoses: replica.health.diagnoses,
     tooSlow: tooSlow(replica),
     stateFormat: replica.lockStore.format(),
@@ -93,6 +91,14 @@ export const statusOf = (replica: Replica): NodeStatus => {
 
 const diskFull = "This node's disk is full, so it accepts no writes. It resumes when space is freed."
 
+const diverged =
+  "This node's state has diverged; use another node. It resumes when it has loaded a snapshot of the majority."
+
+const waitsFor = (replica: Replica): string | null => {
+  if (replica.logWriter.stallReason !== null) return diskFull
+  return replica.repair.isDiverged ? diverged : NoLeaderReason.describe(replica, replica.state) ?? missingLink(replica)
+}
+
 /** Explains a missing leader on a node that reaches a quorum, but not the leader. */
 const missingLink = ({ health, peers, state }: Replica): string | null => {
   if (leaderOf(state) !== null) return null
@@ -102,7 +108,8 @@ const missingLink = ({ health, peers, state }: Replica): string | null => {
   return peer === undefined ? null : `This node has no link to ${peer}, and no leader. Check the network between them.`
 }
 
-const tooSlow = ({ health, state }: Replica): string | null => {
+const tooSlow = ({ health, repair, state }: Replica): string | null => {
+  if (repair.isDiverged) return diverged
   if (!health.isTooSlow) return null
   const causes = health.diagnoses.flatMap(({ message, nodeId }) => nodeId === state.self ? `${message}.` : [])
   return ["This node cannot serve requests in time; use another node.", ...causes].join(" ")

@@ -41,7 +41,7 @@ import { LockStore } from "./LockStore.ts"
 import { MemoryLimit } from "./MemoryQuota.ts"
 import { type Readings, readingsOf } from "./metrics/MetricsSample.ts"
 import { NodeMetrics } from "./metrics/NodeMetrics.ts"
-import type { NodeRefused, RequestFailed, SnapshotRefused } from "./NodeErrors.ts"
+import { type NodeRefused, RequestFailed, type SnapshotRefused } from "./NodeErrors.ts"
 import { compatPortsOf, type MemberPorts, type NodeStatus, statusOf } from "./NodeStatus.ts"
 import * as KeyHolders from "./peers/MembersRequiringClusterKey.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
@@ -90,6 +90,12 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly query: (query: LockQuery) => Effect.Effect<LockQueryResult, RequestFailed>
   /** A read of this node's applied state, which may be stale. */
   readonly queryStale: (query: LockQuery) => Effect.Effect<LockQueryResult>
+  /**
+   * Whether this node's applied state differs from that of the majority. Until it is repaired, requests fail with
+   * `no-leader`, and callers must not serve clients from the applied state.
+   */
+  readonly isDiverged: () => boolean
+  readonly untilDiverged: Effect.Effect<void>
   /** Returns a waiter's queue position in this node's applied state, or null if the owner is not waiting. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner) => Effect.Effect<Place | null>
   /** Whether the session exists in this node's applied state. */
@@ -116,7 +122,7 @@ export class RaftNode extends Context.Service<RaftNode, {
   /** The next chunk of locks after this name, in this node's applied state. Empty at the end. */
   readonly lockSummaries: (after: LockName | undefined) => ReadonlyArray<LockSummary>
   /** Lock and leader events, as this node applies them. */
-  readonly events: Pick<EventLog, "read" | "end" | "listen">
+  readonly events: Pick<EventLog, "read" | "end" | "listen" | "isSuspended">
   /** A snapshot that contains everything this node had applied at the time of the call. */
   readonly takeSnapshot: Effect.Effect<StoredSnapshot, SnapshotStoreError | SnapshotRefused>
   /** The bytes of a snapshot file. Fails with `gone` if a newer snapshot has replaced it. */
@@ -144,6 +150,7 @@ const start = Effect.gen(function*() {
   const processId = yield* randomHex(6)
   replica.outbox.attach(yield* openTransport(replica, needsKey, processId))
 
+  yield* replica.repair.resume()
   const roles = yield* Effect.forkScoped(Role.run(replica))
   yield* env.fibers.forkScoped(router.sweep(() => administration.hasPending))
   yield* env.fibers.forkScoped(memoryQuota.monitor(env.now, state))
@@ -161,7 +168,7 @@ const makeOperations = (
   submitter: Submitter.Submitter,
   processId: string
 ): Omit<RaftNode["Service"], "join" | "needsKey"> => {
-  const { administration, applier, env, lockStore } = replica
+  const { administration, applier, env, lockStore, repair } = replica
   let count = 0
   // The process id keeps a restarted node from reusing request ids.
   const prefix = `${env.config.nodeId}/${processId}/`
@@ -186,6 +193,8 @@ const makeOperations = (
     onNotice: (listener) => applier.onNotice(listener),
     query: (query) => read<LockQueryResult>(query),
     queryStale,
+    isDiverged: () => repair.isDiverged,
+    untilDiverged: repair.untilDiverged,
     place: (lock, session, owner) => Effect.sync(() => lockStore.place(lock, session, owner, applier.time)),
     hasSession: (session) => lockStore.hasSession(session),
     heldBackMillis: () => lockStore.heldBackMillis(),
@@ -201,7 +210,12 @@ const makeOperations = (
     events: applier.events,
     takeSnapshot: replica.snapshotter.take(),
     readSnapshot: (stored) => readSnapshot(replica.snapshotStore, stored),
-    administer: (ask) => Effect.flatMap(nextRequest, (request) => administration.submit(request, ask)),
+    administer: (ask) =>
+      Effect.flatMap(
+        nextRequest,
+        (request) =>
+          repair.isDiverged ? new RequestFailed({ reason: "no-leader" }) : administration.submit(request, ask)
+      ),
     handOver: Effect.flatMap(nextRequest, (request) => handOver(replica, request))
   }
 }
@@ -216,7 +230,14 @@ const initialState = Effect.fnUntraced(function*({ entries, hardState, snapshot,
     .map(([nodeId, address]): Member => ({ nodeId, raft: formatAddress(address), voter: true, storeId: null }))
   const settings = { ...defaultSettings, retainedEntries }
   const newClusterId = newClusterIdOf(yield* randomHex(16), (yield* ClusterKeys) !== null)
-  return initial({ self, storeId, newClusterId, initialMembers, hardState, snapshot, start, entries, settings })
+  const stored = {
+    hardState,
+    snapshot,
+    start,
+    entries,
+    isDiverged: (yield* SnapshotStore).divergence.recovered !== null
+  }
+  return initial({ self, storeId, newClusterId, initialMembers, settings, ...stored })
 })
 
 const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snapshot | null) {

@@ -9,6 +9,8 @@ import type { PeerVersionStore } from "../storage/PeerVersionStore.ts"
 import type { SnapshotStore } from "../storage/SnapshotStore.ts"
 import { Administration } from "./Administration.ts"
 import { Applier } from "./Applier.ts"
+import { Comparison } from "./comparison/Comparison.ts"
+import { Repair } from "./comparison/Repair.ts"
 import type { Environment } from "./Environment.ts"
 import { ClusterHealth } from "./health/ClusterHealth.ts"
 import { HealthExchange } from "./health/HealthExchange.ts"
@@ -75,6 +77,8 @@ export interface Replica extends ReplicaOptions {
   readonly snapshotter: Snapshotter
   readonly snapshotSender: SnapshotSender
   readonly snapshotFetcher: SnapshotFetcher
+  readonly comparison: Comparison
+  readonly repair: Repair
   readonly housekeeping: Housekeeping
 }
 
@@ -98,8 +102,9 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
   const administration = new Administration({ env, healthExchange, inbox, outbox, peers, proposer })
   const snapshotter = new Snapshotter({ applier, env, inbox, lockStore, snapshotStore, state, writes })
-  const snapshotSender = new SnapshotSender({ env, inbox, outbox, snapshotStore, snapshotter })
+  const snapshotSender = new SnapshotSender({ applier, env, inbox, outbox, snapshotStore, snapshotter, state })
   const snapshotFetcher = new SnapshotFetcher({ env, inbox, lockStore, outbox, snapshotStore })
+  const repair = new Repair({ applier, env, inbox, lockStore, outbox, peers, snapshotFetcher, snapshotStore, state })
   const electionTimer = new ElectionTimer(env, initial.arming, health)
   const maintained = { administration, dialedPeers, outbox, peers, snapshotSender, snapshotter, staleStores }
   const replica: Replica = {
@@ -122,6 +127,8 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     reads: new Reads({ applier, env, lockStore, requests }),
     memoryQuota,
     snapshotFetcher,
+    comparison: new Comparison({ applier, env, inbox, lockStore, outbox, peers, repair, state }),
+    repair,
     housekeeping: new Housekeeping({ env, ...maintained })
   }
   return replica

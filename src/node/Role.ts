@@ -77,6 +77,7 @@ const leader = Effect.fnUntraced(function*(replica: Replica, role: Role) {
   yield* Effect.logInfo(`became leader of term ${term}`)
   yield* fibers.forkScoped(every(timings.heartbeatMillis, Event.HeartbeatDue({ term })))
   yield* fibers.forkScoped(every(timings.electionMillisMin, Event.QuorumCheckDue({ term })))
+  yield* fibers.forkScoped(replica.comparison.schedule())
   const tickTimer = yield* Timer.make(Queue.offer(inbox, { _tag: "TickDue", term }))
   const replicators = yield* Replicators.make(fibers, outbox.links)
   yield* replicators.update(replica.state)

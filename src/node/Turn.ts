@@ -33,16 +33,13 @@ export type TaskOf<Tag extends Task["_tag"]> = Extract<Task, { readonly _tag: Ta
 type Tasks = Generator<Task, RaftState, void>
 
 export function* turn(replica: Replica, before: RaftState, input: TurnInput): Tasks {
-  const { administration, applier, proposer, reads, router } = replica
+  const { administration, applier, proposer, reads } = replica
   proposer.advanceClock(before)
   const stepped = RaftCore.steps(before, replica.writes.filterEvents(input.events))
   const [state] = stepped
   if (before.role !== state.role) handleLeadershipChange(replica, before, state)
   replica.env.traces?.acknowledged(state)
-  // Older requests go first. The retries can include the new requests, so the set keeps each from being sent twice.
-  const retries = router.retries(before, state, input.isRetryDue, applier.term)
-  const requests = retries.length === 0 ? input.submitted : [...new Set([...retries, ...input.submitted])]
-  const accepted = requests.length === 0 ? [] : router.route(state, requests)
+  const accepted = state.isDiverged ? rejectAll(replica, state, input) : route(replica, before, state, input)
   let after = yield* execute(replica, administration.advance(serve(replica, stepped, accepted, input.isTickDue)))
   while (reads.hasConfirmed) {
     const blocked = reads.answer(proposer.time)
@@ -52,6 +49,29 @@ export function* turn(replica: Replica, before: RaftState, input: TurnInput): Ta
   replica.requests.notifySettled()
   replica.leaderTracker.applied(applier.index)
   return after
+}
+
+/** Routes new requests and retries. Returns those that this node must execute as leader. */
+const route = (
+  { applier, router }: Replica,
+  before: RaftState,
+  state: RaftState,
+  input: TurnInput
+): ReadonlyArray<Pending> => {
+  // Older requests go first. The retries can include the new requests, so the set keeps each from being sent twice.
+  const retries = router.retries(before, state, input.isRetryDue, applier.term)
+  const requests = retries.length === 0 ? input.submitted : [...new Set([...retries, ...input.submitted])]
+  return requests.length === 0 ? requests : router.route(state, requests)
+}
+
+/**
+ * A diverged node does not even forward requests, because it has authorized them with its own state. They fail as if
+ * there were no leader, so that clients move to another node.
+ */
+const rejectAll = ({ requests, router }: Replica, state: RaftState, input: TurnInput): ReadonlyArray<Pending> => {
+  router.route(state, input.submitted.filter(({ origin }) => origin !== null))
+  while (requests.expire(Infinity, null));
+  return []
 }
 
 /**

@@ -115,10 +115,10 @@ const requestVotes = (state: RaftState, kind: CampaignKind): ReadonlyArray<Actio
 /**
  * Whether this node may campaign. The log must list this node as a voter, with its store ID. If the log is empty, this
  * node must be a configured voter. A voter that is being removed may campaign until its removal is committed
- * (dissertation §4.2.2).
+ * (dissertation §4.2.2). A node whose state has diverged never campaigns.
  */
 const mayCampaign = (state: RaftState): boolean =>
-  countsVote(state, state.self, state.storeId) || isRemovalPending(state)
+  !state.isDiverged && (countsVote(state, state.self, state.storeId) || isRemovalPending(state))
 
 /**
  * Whether the entry that removes this node is in its log but not yet committed. Such a node must still campaign: if no

@@ -45,6 +45,12 @@ export type Event = Data.TaggedEnum<{
   SnapshotTaken: { readonly snapshot: Snapshot }
   /** The snapshot up to `index` could not be sent to the peer. */
   SnapshotFailed: { readonly peer: NodeId; readonly index: LogIndex }
+  /** A majority of the voters agrees on a state that differs from this node's. */
+  Diverged: {}
+  /** A snapshot of that majority has been fetched and verified. */
+  RepairFetched: { readonly snapshot: Snapshot }
+  /** That snapshot has durably replaced the diverged state. */
+  Repaired: {}
   /**
    * The connections to the peer are established in both directions. From now on, all messages from this peer's node ID
    * must come from the data directory with this store ID.

@@ -197,7 +197,7 @@ const isRemovalCommitted = (state: Leading): boolean =>
   memberOf(state, state.self) === undefined && (state.configs.at(-1)?.index ?? Infinity) <= state.commitIndex
 
 /** Steps down, and asks another voter to campaign immediately. */
-const resign = (state: Leading): Step =>
+export const resign = (state: Leading): Step =>
   andThen(andThen(Replication.heartbeat(state), LeadershipTransfer.pickSuccessor), stepDown)
 
 /**

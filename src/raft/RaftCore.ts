@@ -7,6 +7,7 @@
  */
 import type { Action } from "./Action.ts"
 import * as AppendEntriesHandler from "./AppendEntriesHandler.ts"
+import * as Divergence from "./Divergence.ts"
 import * as Election from "./Election.ts"
 import type { Event } from "./Event.ts"
 import * as InstallSnapshotHandler from "./InstallSnapshotHandler.ts"
@@ -50,6 +51,12 @@ export const step = (state: RaftState, event: Event): Step => {
       return Leadership.snapshotTaken(state, event.snapshot)
     case "SnapshotFailed":
       return Leadership.snapshotFailed(state, event.peer, event.index)
+    case "Diverged":
+      return Divergence.detected(state)
+    case "RepairFetched":
+      return Divergence.repair(state, event.snapshot)
+    case "Repaired":
+      return Divergence.repaired(state)
     case "PeerConnected":
       return PeerConnectionEvents.connected(state, event.peer, {
         storeId: event.storeId,

@@ -137,6 +137,8 @@ export interface RaftState {
   readonly arming: number
   /** The connected peers. */
   readonly links: ReadonlyMap<NodeId, Link>
+  /** Whether this node's state machine differs from those of the majority: see `Divergence.ts`. */
+  readonly isDiverged: boolean
 }
 
 /** The state of a leader. */
@@ -158,6 +160,7 @@ export interface InitialOptions {
   /** The newest durable snapshot, from which the state machine is restored. */
   readonly snapshot?: Snapshot | null
   readonly settings?: Settings
+  readonly isDiverged?: boolean
 }
 
 /**
@@ -184,7 +187,8 @@ export const initial = (options: InitialOptions): RaftState => {
     configs: recoveredConfigs(options),
     commitIndex: logIndex(snapshot?.index ?? 0),
     arming: 0,
-    links: new Map()
+    links: new Map(),
+    isDiverged: options.isDiverged ?? false
   }
 }
 

@@ -11,7 +11,10 @@ import { sessionAccountOf } from "./locks/SessionIds.ts"
 
 export class LocalNode extends Context.Service<
   LocalNode,
-  Pick<RaftNode["Service"], "compatPorts" | "events" | "heldBackMillis" | "queryStale" | "status"> & {
+  Pick<
+    RaftNode["Service"],
+    "compatPorts" | "events" | "heldBackMillis" | "isDiverged" | "queryStale" | "status" | "untilDiverged"
+  > & {
     /** The caller's account name, or `operator`; null for a caller without a key. */
     readonly accountOf: (caller: Caller) => string | null
     /** Returns the account to record in a new session of this caller, if any. */
@@ -28,6 +31,8 @@ export const localNodeOf = (node: RaftNode["Service"]): LocalNode["Service"] => 
   compatPorts: node.compatPorts,
   heldBackMillis: node.heldBackMillis,
   events: node.events,
+  isDiverged: node.isDiverged,
+  untilDiverged: node.untilDiverged,
   queryStale: node.queryStale,
   accountOf: (caller) => accountOf(node.access(), caller),
   sessionAccount: (caller) => sessionAccountOf(node, caller),

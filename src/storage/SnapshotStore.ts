@@ -5,6 +5,8 @@
  * never guesses.
  */
 import { Context, type Effect, Schema, type Stream } from "effect"
+import { LogIndex } from "../raft/Entry.ts"
+import { NodeId } from "../raft/Membership.ts"
 import { Snapshot } from "../raft/SnapshotMetadata.ts"
 
 export const StoredSnapshot = Schema.Struct({
@@ -36,6 +38,21 @@ export interface IncomingSnapshot {
   readonly adopt: Effect.Effect<void, SnapshotStoreError>
 }
 
+/** At the entry `index`, this node's state differed from the state on which the nodes in `majority` agreed. */
+export const Divergence = Schema.Struct({ index: LogIndex, majority: Schema.Array(NodeId) })
+export type Divergence = typeof Divergence.Type
+
+/** Records that the stored snapshots cannot be trusted, because this node's state has diverged. */
+export interface DivergenceStore {
+  /** The divergence that was marked, and not cleared, when the store was opened. */
+  readonly recovered: Divergence | null
+  readonly mark: (divergence: Divergence) => Effect.Effect<void, SnapshotStoreError>
+  /** Stores a state for diagnosis, replacing any earlier copy. First waits for a snapshot that is being written. */
+  readonly keepCopy: (snapshot: Snapshot, blocks: Stream.Stream<Uint8Array>) => Effect.Effect<void, SnapshotStoreError>
+  /** Durably removes the mark, and all snapshots except the latest one. */
+  readonly clear: Effect.Effect<void, SnapshotStoreError>
+}
+
 export class SnapshotStore extends Context.Service<SnapshotStore, {
   /** The newest durable snapshot; null if there is none. */
   readonly latest: () => StoredSnapshot | null
@@ -62,4 +79,5 @@ export class SnapshotStore extends Context.Service<SnapshotStore, {
   readonly setAside: (stored: StoredSnapshot) => Effect.Effect<void, SnapshotStoreError>
   /** Starts receiving a snapshot, or resumes a partial transfer of the same file. Only one transfer runs at a time. */
   readonly receive: (stored: StoredSnapshot) => Effect.Effect<IncomingSnapshot, SnapshotStoreError>
+  readonly divergence: DivergenceStore
 }>()("node/SnapshotStore") {}

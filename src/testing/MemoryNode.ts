@@ -134,6 +134,8 @@ const absent = (what: string) => Effect.die(new Error(`the in-memory cluster has
 const unsupported = {
   handOver: Effect.void,
   join: Effect.never,
+  isDiverged: () => false,
+  untilDiverged: Effect.never,
   status: absent("status"),
   readings: absent("readings"),
   takeSnapshot: absent("snapshots"),

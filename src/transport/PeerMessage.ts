@@ -1,9 +1,10 @@
 /**
- * The messages between nodes: Raft messages, forwarded requests and their responses, snapshot transfers and health
- * reports. The bodies of requests, responses and snapshots belong to the state machine, and are opaque bytes here.
+ * The messages between nodes: Raft messages, forwarded requests and their responses, snapshot transfers, health
+ * reports and replica comparisons. The bodies of requests, responses and snapshots belong to the state machine, and are
+ * opaque bytes here.
  */
 import { Schema } from "effect"
-import { Term } from "../raft/Entry.ts"
+import { LogIndex, Term } from "../raft/Entry.ts"
 import { StoreId } from "../raft/Membership.ts"
 import { RaftMessage } from "../raft/RaftMessage.ts"
 import { Snapshot } from "../raft/SnapshotMetadata.ts"
@@ -57,7 +58,15 @@ export const PeerMessage = Schema.TaggedUnion({
     echo: Schema.NullOr(Schema.Int),
     /** The latest leadership transfer, if the sender started it. */
     transfer: Schema.NullOr(PastTransfer)
-  }
+  },
+  /** The leader asks each node to hash its state after applying the entry at `index`. Since protocol version 6. */
+  CompareAt: { round: Schema.String, index: LogIndex },
+  /** The result, which each node sends to all its peers. Since protocol version 6. */
+  StateHash: { round: Schema.String, index: LogIndex, hash: Schema.String },
+  /** A diverged node requests a snapshot that covers at least the entry at `index`. Since protocol version 6. */
+  RepairWanted: { index: LogIndex },
+  /** The response, after which the snapshot is transferred as after a `SnapshotOffer`. Since protocol version 6. */
+  RepairOffer: { snapshot: Snapshot, bytes: Schema.Natural, checksum: Schema.String }
 })
 export type PeerMessage = typeof PeerMessage.Type
 

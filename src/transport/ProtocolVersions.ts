@@ -79,7 +79,8 @@ const messageTags: ReadonlySet<string> = new Set([...Object.keys(PeerMessage.cas
 export const messageTag = (message: PeerMessage): Exclude<PeerMessage["_tag"], "Raft"> | RaftMessage["_tag"] =>
   message._tag === "Raft" ? message.message._tag : message._tag
 
-const tagsBefore6 = new Set([...messageTags].filter((tag) => tag !== "Health" && tag !== "MemberVersions"))
+const tagsSince6 = new Set(["Health", "MemberVersions", "CompareAt", "StateHash", "RepairWanted", "RepairOffer"])
+const tagsBefore6 = new Set([...messageTags].filter((tag) => !tagsSince6.has(tag)))
 
 const makeVersion = (bodies: BodyLayouts, tags: ReadonlySet<string> = tagsBefore6): Version => ({
   ...frameCodec(bodies),
@@ -92,7 +93,7 @@ const versions: ReadonlyMap<number, Version> = new Map([
   [4, makeVersion(version4)],
   // The same bytes as version 4. It signals support for entry format 8 and the queries that were added with it.
   [5, makeVersion(version4)],
-  // Adds the `Health` message, and signals support for entry format 9 and lock snapshot format 6.
+  // Adds the messages in `tagsSince6`, and signals support for entry format 9 and lock snapshot format 6.
   [6, makeVersion(version4, messageTags)]
 ])
 
@@ -103,6 +104,9 @@ export const oldestWithKeys = 3
 
 /** The first version that has the `Health` message. */
 export const oldestWithHealth = 6
+
+/** The first version that has the messages for comparing and repairing replicas. */
+export const oldestWithComparison = 6
 
 /** Returns the codec for a protocol version. Throws if the version is outside `ourVersions`. */
 export const versionOf = (number: number): Version => {

@@ -45,6 +45,7 @@ const ports = { httpPort: 8081, raftPort: 9081, redisPort: null, etcdPort: null 
 export interface Running {
   readonly node: RaftNode["Service"]
   readonly locks: Locks["Service"]
+  readonly lockStore: LockStore["Service"]
   readonly stop: Effect.Effect<void>
 }
 
@@ -153,8 +154,8 @@ const nodeLayer = (
 ) =>
   ClusterLocks.layer.pipe(
     Layer.provideMerge(RaftNode.layer),
+    Layer.provideMerge(LockStore.layer),
     Layer.provide([
-      LockStore.layer,
       serverDefaults,
       disk.layer,
       PeerVersionStore.layerMemory(disk.versions),
@@ -170,6 +171,7 @@ const nodeLayer = (
 export interface Settings {
   readonly joins?: boolean
   readonly leaderPlacement?: "auto" | "off"
+  readonly compareIntervalMillis?: number
   /** How late each timer of a node fires, as in a process that is starved of CPU. */
   readonly lagMillis?: (id: NodeId) => number
   readonly timings?: Partial<typeof timings>
@@ -194,6 +196,7 @@ const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], setting
     peers,
     joins: settings.joins ?? false,
     leaderPlacement: settings.leaderPlacement ?? "auto",
+    compareIntervalMillis: settings.compareIntervalMillis ?? 0,
     timings: { ...timings, ...settings.timings },
     snapshots: { entries: 100_000, bytesMin: 64 * 1024 * 1024, retainedEntries: 10_000, ...settings.snapshots },
     eventsKept: 1000,
@@ -213,6 +216,7 @@ const start = Effect.fnUntraced(function*(layer: ReturnType<typeof nodeLayer>, l
   return {
     node: Context.get(context, RaftNode),
     locks: Context.get(context, Locks),
+    lockStore: Context.get(context, LockStore),
     stop: Scope.close(scope, Exit.void)
   } satisfies Running
 })

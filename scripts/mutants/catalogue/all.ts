@@ -4,6 +4,7 @@
 import type { Mutant } from "../Mutant.ts"
 import { accessMutants } from "./access.ts"
 import { advancedMutants } from "./advanced.ts"
+import { comparisonMutants } from "./comparison.ts"
 import { coreMutants } from "./core.ts"
 import { etcdMutants } from "./etcd.ts"
 import { healthMutants } from "./health.ts"
@@ -21,6 +22,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   ...advancedMutants,
   ...snapshotMutants,
   ...nodeMutants,
+  ...comparisonMutants,
   ...healthMutants,
   ...accessMutants,
   ...redisMutants,

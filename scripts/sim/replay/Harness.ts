@@ -6,6 +6,7 @@ import { simulate } from "../../../src/sim/core/Simulation.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import { Violation } from "../../../src/sim/Violation.ts"
+import { simulateDivergence } from "../../../test/sim/divergence/DivergenceSimulation.ts"
 import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
 import { simulateSlowNode } from "../../../test/sim/slow/SlowNodeSimulation.ts"
 import type { Harness } from "../Chunk.ts"
@@ -20,6 +21,7 @@ export const run = async (harness: Harness, scenario: Scenario, note?: Note): Pr
   })
   if (harness === "node") return violationOf(await Effect.runPromiseExit(simulateNodes(scenario, recorder)))
   if (harness === "slow-node") return violationOf(await Effect.runPromiseExit(simulateSlowNode(scenario, recorder)))
+  if (harness === "divergence") return violationOf(await Effect.runPromiseExit(simulateDivergence(scenario, recorder)))
   return violationOf(
     await Effect.runPromiseExit(
       Effect.sync(() => simulate(scenario, { recorder: (schedule) => recorder(() => schedule.now) }))

@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import { parentPort } from "node:worker_threads"
 import { simulate } from "../../../src/sim/core/Simulation.ts"
 import { draw, type Scenario } from "../../../src/sim/Scenario.ts"
+import { simulateDivergence } from "../../../test/sim/divergence/DivergenceSimulation.ts"
 import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
 import { simulateSlowNode } from "../../../test/sim/slow/SlowNodeSimulation.ts"
 import type { Chunk, Report } from "../Chunk.ts"
@@ -31,6 +32,10 @@ const harnesses = {
   },
   "slow-node": async (scenario: Scenario): Promise<RunResult> => {
     const { simulatedMillis, ...counts } = await Effect.runPromise(simulateSlowNode(scenario))
+    return { counts, simulatedMillis }
+  },
+  divergence: async (scenario: Scenario): Promise<RunResult> => {
+    const { simulatedMillis, ...counts } = await Effect.runPromise(simulateDivergence(scenario))
     return { counts, simulatedMillis }
   }
 }

@@ -6,7 +6,7 @@ import type { NodeId } from "../../raft/Membership.ts"
 import type { HealthReport } from "../../transport/HealthReport.ts"
 import { linkBetween, quorumOf, severeLimits, slowLimits, type Survey } from "./Survey.ts"
 
-export const causes = ["disk", "cpu", "link", "certificate"] as const
+export const causes = ["disk", "cpu", "link", "certificate", "divergence"] as const
 
 export interface Diagnosis {
   readonly nodeId: NodeId
@@ -58,7 +58,7 @@ export const shouldReportUnready = (survey: Survey): boolean => {
 export const shouldDelayCandidacy = (survey: Survey): boolean =>
   isSick(survey, survey.self) && survey.voters.some((id) => survey.reports.has(id) && !isSick(survey, id))
 
-const diagnosis = (nodeId: NodeId, cause: Diagnosis["cause"], text: string): Diagnosis => ({
+export const diagnosis = (nodeId: NodeId, cause: Diagnosis["cause"], text: string): Diagnosis => ({
   nodeId,
   cause,
   message: `${nodeId}: ${text}`
@@ -132,7 +132,7 @@ const isRunning = ({ reports, self }: Survey, id: NodeId): boolean => {
 export const expiringCertificate = (id: NodeId, what: string, leftMillis: number): Diagnosis =>
   diagnosis(id, "certificate", `the ${what} ${leftMillis > 0 ? `expires in ${duration(leftMillis)}` : "has expired"}`)
 
-const duration = (millis: number): string => {
+export const duration = (millis: number): string => {
   if (millis < 1_000) return `${Math.floor(millis)} ms`
   if (millis < 10_000) return `${(millis / 1_000).toFixed(1)} s`
   const [size, unit] = largeUnits.find(([size]) => millis >= 2 * size) ?? [1_000, "s"]

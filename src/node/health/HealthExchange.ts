@@ -121,7 +121,8 @@ export class HealthExchange {
       roundTripMillis: this.roundTripMillis(peer)
     }))
     const disk = this.#deps.writes.fullReason === null ? null : { isDiskFull: true as const }
-    return { ...this.vitals.estimate, ...disk, leader: leaderOf(state()), links }
+    const replica = state().isDiverged ? { isDiverged: true as const } : null
+    return { ...this.vitals.estimate, ...disk, ...replica, leader: leaderOf(state()), links }
   }
 
   #send(to: NodeId, report: HealthReport): void {

@@ -20,7 +20,7 @@ const sampleMillis = 250
 const checkMillis = 1_000
 
 export const run = Effect.fnUntraced(function*(replica: Replica): Effect.fn.Return<never> {
-  const { env: { config, now, wallNow }, health, healthExchange, logWriter } = replica
+  const { comparison, env: { config, now, wallNow }, health, healthExchange, logWriter, repair } = replica
   const [cpuMillis, files] = [yield* CpuMillis, yield* FileStates]
   const place = makePlacer(replica)
   let checked = { atMillis: now(), cpuMillis: cpuMillis() }
@@ -34,7 +34,12 @@ export const run = Effect.fnUntraced(function*(replica: Replica): Effect.fn.Retu
     checked = { atMillis: now(), cpuMillis: cpuMillis() }
     healthExchange.vitals.sampleCpu((checked.cpuMillis - previous.cpuMillis) / (checked.atMillis - previous.atMillis))
     const survey = healthExchange.exchange()
-    yield* logChanges(health.check(survey, certificateDiagnoses(config.nodeId, files, wallNow())))
+    const local = [
+      ...certificateDiagnoses(config.nodeId, files, wallNow()),
+      ...repair.diagnoses,
+      ...comparison.diagnoses
+    ]
+    yield* logChanges(health.check(survey, local))
     if (config.leaderPlacement !== "off") yield* place(survey)
   }
 })

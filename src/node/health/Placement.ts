@@ -24,6 +24,7 @@ export const bestMove = (survey: Survey, candidates: ReadonlyArray<NodeId>): Mov
   const { electionMillisMin, self } = survey
   const [best] = candidates
     .filter((id) => !isSick(survey, id))
+    .filter((id) => survey.reports.get(id)?.isDiverged !== true)
     .map((to) => ({ to, toMillis: commitMillis(survey, to, Infinity) }))
     .toSorted((a, b) => a.toMillis - b.toMillis)
   // An election needs the same syncs and round trips as a commit, and would time out.

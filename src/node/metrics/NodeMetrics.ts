@@ -25,6 +25,9 @@ export class NodeMetrics {
   snapshotsTaken = 0
   snapshotsFailed = 0
   snapshotsInstalled = 0
+  comparisons = 0
+  divergences = 0
+  repairs = 0
   sessionsOpened = 0
   sessionsRenewed = 0
   grants = 0

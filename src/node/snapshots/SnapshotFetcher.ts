@@ -2,6 +2,8 @@
  * The follower's side of a snapshot transfer (figure 13). It fetches the chunks into a temporary file, verifies the
  * file, and loads it alongside the current state. Only then does the core see the snapshot; until that point nothing on
  * this node changes. After a disconnect or a crash, the next offer of the same file resumes from the bytes on disk.
+ *
+ * A diverged node fetches its repair in the same way, from any node of the majority.
  */
 import { Effect, Option, Queue, Schedule, Stream } from "effect"
 import { crc32 } from "node:zlib"
@@ -32,8 +34,10 @@ type Chunk = PeerMessageOf<"SnapshotChunk">
 interface Transfer {
   readonly from: NodeId
   readonly stored: StoredSnapshot
-  /** The `InstallSnapshot` message for the latest offer. The same node may offer the same file in a later term. */
-  message: RaftMessage
+  /** The event for the core, for the latest offer. The same node may offer the same file in a later term. */
+  event: Event
+  /** Called once the snapshot has durably replaced this node's state. */
+  readonly onInstalled?: () => void
   readonly chunks: Queue.Queue<Chunk>
 }
 
@@ -57,9 +61,14 @@ export class SnapshotFetcher {
   #transfer: Transfer | null = null
   /** The fetched snapshot that is about to be installed, unless the Raft core declines it. */
   #accepted: Fetched | null = null
+  #isInstalled = false
 
   constructor(deps: Dependencies) {
     this.#deps = deps
+  }
+
+  get isBusy(): boolean {
+    return this.#transfer !== null || this.#accepted !== null
   }
 
   /**
@@ -72,15 +81,20 @@ export class SnapshotFetcher {
       // If this node already has the entries, the leader learns that from its next response.
       if (term < state.term || snapshot.index <= state.commitIndex) return
       const message = RaftMessage.cases.InstallSnapshot.make({ term, round, snapshot })
+      const event = Event.Received({ from, message })
       if (this.#transfer?.from === from && this.#transfer.stored.checksum === checksum) {
-        this.#transfer.message = message
+        this.#transfer.event = event
         return
       }
       if (this.#accepted !== null) return
-      const chunks = yield* Queue.dropping<Chunk>(chunksInFlight)
-      this.#transfer = { from, stored: { snapshot, bytes, checksum }, message, chunks }
-      yield* this.#deps.env.fibers.run(fiberName, this.#fetch(this.#transfer))
+      yield* this.#start({ from, stored: { snapshot, bytes, checksum }, event })
     })
+  }
+
+  /** Fetches a snapshot to replace a diverged state, unless a transfer is running. A leader's offer cancels it. */
+  fetchForRepair(from: NodeId, stored: StoredSnapshot, onInstalled: () => void): Effect.Effect<void> {
+    const event = Event.RepairFetched({ snapshot: stored.snapshot })
+    return Effect.suspend(() => this.isBusy ? Effect.void : this.#start({ from, stored, event, onInstalled }))
   }
 
   receiveChunk(from: NodeId, chunk: Chunk): Effect.Effect<void> {
@@ -110,7 +124,7 @@ export class SnapshotFetcher {
     const { transfer } = fetched
     if (this.#transfer !== transfer) return null
     this.#accepted = fetched
-    return Event.Received({ from: transfer.from, message: transfer.message })
+    return transfer.event
   }
 
   /** Durably makes the accepted file this node's latest snapshot. Retries while the disk is full. */
@@ -129,13 +143,24 @@ export class SnapshotFetcher {
   /** Replaces the state of the lock store with that of the accepted snapshot. */
   replaceState(): void {
     this.#accepted?.loaded.install()
+    this.#isInstalled = true
   }
 
   /** Called once the core has installed or declined the accepted snapshot. */
   release(): void {
     if (this.#accepted === null) return
-    this.#drop(this.#accepted.transfer)
+    const [{ transfer }, isInstalled] = [this.#accepted, this.#isInstalled]
+    this.#drop(transfer)
     this.#accepted = null
+    this.#isInstalled = false
+    if (isInstalled) transfer.onInstalled?.()
+  }
+
+  #start(offered: Omit<Transfer, "chunks">): Effect.Effect<void> {
+    return Effect.flatMap(Queue.dropping<Chunk>(chunksInFlight), (chunks) => {
+      this.#transfer = { ...offered, chunks }
+      return this.#deps.env.fibers.run(fiberName, this.#fetch(this.#transfer))
+    })
   }
 
   #drop(transfer: Transfer): void {

@@ -2,26 +2,32 @@
  * The leader's side of a snapshot transfer (figure 13). The leader offers the snapshot, and the follower pulls chunks
  * at its own pace. The leader therefore keeps only an open offer per follower, a slow follower delays no other, and a
  * transfer resumes after a disconnect.
+ *
+ * Any node offers a snapshot in the same way to a member whose state has diverged.
  */
 import { Effect, Option, Queue } from "effect"
 import { crc32 } from "node:zlib"
+import type { LogIndex } from "../../raft/Entry.ts"
 import { Event } from "../../raft/Event.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
-import type { RaftState } from "../../raft/RaftState.ts"
+import { memberOf, type RaftState } from "../../raft/RaftState.ts"
 import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../../storage/SnapshotStore.ts"
 import type { PeerMessage, PeerMessageOf } from "../../transport/PeerMessage.ts"
+import type { Applier } from "../Applier.ts"
 import type { Environment } from "../Environment.ts"
 import type { Outbox } from "../peers/Outbox.ts"
 import type { Snapshotter } from "./Snapshotter.ts"
 
 interface Dependencies {
+  readonly applier: Pick<Applier, "index">
   readonly env: Pick<Environment, "fibers">
   readonly inbox: Queue.Enqueue<Event>
   readonly outbox: Pick<Outbox, "links" | "post">
   readonly snapshotStore: Pick<SnapshotStore["Service"], "latest" | "read">
-  readonly snapshotter: Pick<Snapshotter, "verifyIfSuspect">
+  readonly snapshotter: Pick<Snapshotter, "take" | "verifyIfSuspect">
+  readonly state: () => RaftState
 }
 
 type ChunkRequest = PeerMessageOf<"SnapshotWanted">
@@ -29,6 +35,8 @@ type ChunkRequest = PeerMessageOf<"SnapshotWanted">
 interface Offer {
   readonly stored: StoredSnapshot
   readonly chunkRequests: Queue.Queue<ChunkRequest>
+  /** Whether the offer repairs a diverged node. The Raft core does not know of such an offer. */
+  readonly isRepair?: true
 }
 
 export class SnapshotSender {
@@ -55,7 +63,36 @@ export class SnapshotSender {
       this.#offers.set(to, offer)
       const message: PeerMessage = { _tag: "SnapshotOffer", term, round, snapshot, bytes, checksum }
       outbox.post(to, message)
-      yield* env.fibers.run(fiberName(to), this.#serve(to, offer, message))
+      yield* env.fibers.run(fiberName(to), this.#serve(to, offer, () => outbox.links.send(to, [message])))
+    })
+  }
+
+  /**
+   * Offers a diverged member a snapshot that covers the entry at `index`, taking one if necessary. The member repeats
+   * its request if it gets no offer, so the offer ends as soon as the member is silent.
+   */
+  offerRepair(to: NodeId, index: LogIndex): Effect.Effect<void> {
+    const { applier, env, outbox, snapshotStore, snapshotter, state } = this.#deps
+    const serve = Effect.gen({ self: this }, function*() {
+      const latest = snapshotStore.latest()
+      const stored = latest !== null && latest.snapshot.index >= index ? latest : yield* snapshotter.take()
+      if (state().isDiverged) return
+      const offer: Offer = {
+        stored,
+        chunkRequests: yield* Queue.sliding<ChunkRequest>(chunkRequestsMax),
+        isRepair: true
+      }
+      this.#offers.set(to, offer)
+      const sent = outbox.links.send(to, [{ _tag: "RepairOffer", ...stored }])
+      const end = Effect.sync(() => this.#offers.get(to) === offer && this.#offers.delete(to))
+      yield* Effect.ensuring(Effect.andThen(sent, this.#serve(to, offer, () => Effect.interrupt)), end)
+    })
+    return Effect.suspend(() => {
+      const { links, isDiverged } = state()
+      const isMember = links.has(to) && memberOf(state(), to)?.storeId === links.get(to)?.storeId
+      const isSendingAsLeader = this.#offers.has(to) && !this.#offers.get(to)?.isRepair
+      if (isDiverged || !isMember || isSendingAsLeader || applier.index < index) return Effect.void
+      return env.fibers.run(fiberName(to), Effect.ignore(serve))
     })
   }
 
@@ -77,10 +114,12 @@ export class SnapshotSender {
   }
 
   /** Withdraws an offer when the follower has installed the snapshot or is gone, or when this node has stepped down. */
-  withdrawUnneeded({ role }: RaftState): Effect.Effect<void> {
+  withdrawUnneeded({ isDiverged, role }: RaftState): Effect.Effect<void> {
     if (!this.hasOffers) return Effect.void
     const isNeeded = (to: NodeId) => role._tag === "Leader" && role.progress.get(to)?.mode === "Snapshot"
-    const unneeded = [...this.#offers.keys()].filter((to) => !isNeeded(to))
+    const unneeded = [...this.#offers].flatMap(([to, { isRepair }]) =>
+      (isRepair ? isDiverged : !isNeeded(to)) ? to : []
+    )
     return Effect.forEach(unneeded, (to) => this.#withdraw(to), { discard: true })
   }
 
@@ -89,14 +128,14 @@ export class SnapshotSender {
   }
 
   /**
-   * Serves a follower's chunk requests, and repeats the offer if the follower stays silent. A full send buffer may have
-   * dropped the offer, and the follower would otherwise wait forever. A duplicate offer is harmless.
+   * Serves a follower's chunk requests. A leader repeats its offer if the follower stays silent. A full send buffer may
+   * have dropped the offer, and the follower would otherwise wait forever. A duplicate offer is harmless.
    */
-  #serve(to: NodeId, { chunkRequests, stored }: Offer, offerMessage: PeerMessage): Effect.Effect<void> {
+  #serve(to: NodeId, { chunkRequests, stored }: Offer, onSilence: () => Effect.Effect<void>): Effect.Effect<void> {
     const { links } = this.#deps.outbox
     return Effect.timeoutOption(Queue.take(chunkRequests), repeatOfferMillis).pipe(
       Effect.flatMap(Option.match({
-        onNone: () => links.send(to, [offerMessage]),
+        onNone: onSilence,
         onSome: (request) => this.#sendChunk(to, stored, request)
       })),
       Effect.forever,

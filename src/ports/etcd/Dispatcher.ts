@@ -105,7 +105,7 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
       if (!admit(stream, method, own)) return finish(call, client, tooManyCalls())
       const served = Effect.andThen(
         method.kind === "public" ? Effect.void : authenticated(guard, client, connection, own.buffers),
-        Effect.suspend(() => method.serve(call, client))
+        Effect.suspend(() => unlessDiverged(node, method, () => method.serve(call, client)))
       )
       const guarded = headers["hasleader"] === "true" ? whileLeaderExists(node.status, status, served) : served
       const fiber = run(Effect.matchCauseEffect(withDeadline(guarded, client.timeoutMillis), {
@@ -170,6 +170,21 @@ const withDeadline = (effect: Effect.Effect<void, GrpcError>, millis: number): E
     duration: millis,
     orElse: () => Effect.fail(new GrpcError("deadlineExceeded", "context deadline exceeded"))
   })
+
+/** Watches and some reads use this node's own state. The error is not "no leader", so that clients resume elsewhere. */
+const unlessDiverged = (
+  node: LocalNode["Service"],
+  { kind }: Method<Client>,
+  serve: () => Effect.Effect<void, GrpcError>
+): Effect.Effect<void, GrpcError> => {
+  if (kind === "public") return serve()
+  if (node.isDiverged()) return diverged
+  return kind === "unary" ? serve() : Effect.raceFirst(serve(), Effect.andThen(node.untilDiverged, diverged))
+}
+
+const diverged = Effect.failSync(() =>
+  new GrpcError("unavailable", "This node's state has diverged. Use another node.")
+)
 
 const statusMillis = 250
 

@@ -46,7 +46,7 @@ export class FanOut {
   request(watcher: Watcher, onBatch: OnBatch): () => void {
     watcher.requestedAt = this.#now()
     this.#waiting.set(watcher, onBatch)
-    if (this.#isStopping) this.#deliver(watcher, disconnect(watcher, "stopping"))
+    if (this.#isStopping || this.#log.isSuspended) this.#deliver(watcher, disconnect(watcher, "stopping"))
     else if (watcher.phase === "new") this.#deliver(watcher, firstBatch(watcher))
     else this.#await(watcher)
     return () => void this.#waiting.delete(watcher)
@@ -55,6 +55,10 @@ export class FanOut {
   /** Notifies all watchers that the node is stopping. */
   end(): void {
     this.#isStopping = true
+    this.#disconnectAll()
+  }
+
+  #disconnectAll(): void {
     for (const watcher of this.#waiting.keys()) this.#deliver(watcher, disconnect(watcher, "stopping"))
   }
 
@@ -62,6 +66,7 @@ export class FanOut {
     // Let the node finish processing the batch that produced the events.
     yield* Effect.yieldNow
     this.#dueAt = Infinity
+    if (this.#log.isSuspended) return this.#disconnectAll()
     this.#release()
     const read = makeBatchReader(this.#log)
     let delivered = 0

@@ -9,7 +9,7 @@ import { compare, type EventLog, type Position } from "../../node/EventLog.ts"
 import type { BatchReader, View } from "./BatchReader.ts"
 import { type Batch, batchOf, idOf } from "./EventBatch.ts"
 
-export type Log = Pick<EventLog, "read" | "end" | "listen">
+export type Log = Pick<EventLog, "read" | "end" | "listen" | "isSuspended">
 
 export interface Watcher {
   /** Returns the watcher's current event filter, which changes with its permissions. */

@@ -1,6 +1,6 @@
 /**
  * Reads of locks and sessions, as API responses. A linearizable read goes through the leader. A stale read uses this
- * node's own state.
+ * node's own state, unless that state has diverged: it then fails as every other request does.
  */
 import { Effect } from "effect"
 import type { Explanation, History, Hold } from "../../api/ExplainAndHistorySchemas.ts"
@@ -28,7 +28,11 @@ type Run<E> = <Query extends LockQuery>(
 export const makeReads = (node: RaftNode["Service"], draining: Draining) => {
   const send = (query: LockQuery, consistency: Consistency): Effect.Effect<{ readonly _tag: string }, Unreadable> =>
     draining.read(
-      consistency === "stale" ? node.queryStale(query) : withDiagnosis(node, orUnreadable(node.query(query)))
+      Effect.suspend(() =>
+        consistency === "stale" && !node.isDiverged()
+          ? node.queryStale(query)
+          : withDiagnosis(node, orUnreadable(node.query(query)))
+      )
     )
   const sendNewer = (query: LockQuery, consistency: Consistency) =>
     Effect.flatMap(

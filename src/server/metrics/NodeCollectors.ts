@@ -70,6 +70,9 @@ export const collectNode = (to: Exposition, readings: Readings): void => {
   to.counter("snapshots_taken_total", "Snapshots that the node has written.", metrics.snapshotsTaken)
   to.counter("snapshots_failed_total", "Snapshots that the node could not write.", metrics.snapshotsFailed)
   to.counter("snapshots_installed_total", "Snapshots installed from a leader.", metrics.snapshotsInstalled)
+  to.counter("replica_comparisons_total", "Comparisons of the node's state with a majority.", metrics.comparisons)
+  to.counter("replica_divergences_total", "Comparisons in which the node's state differed.", metrics.divergences)
+  to.counter("replica_repairs_total", "Diverged states that a snapshot of the majority replaced.", metrics.repairs)
 }
 
 export const collectLocks = (to: Exposition, readings: Readings): void => {

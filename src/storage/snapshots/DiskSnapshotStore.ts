@@ -9,6 +9,7 @@ import { version as release } from "../../config/ReleaseVersion.ts"
 import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
+import { copyName, readMarker, removeMarker, replace, writeMarker } from "./DivergenceFiles.ts"
 import * as SnapshotCatalog from "./SnapshotCatalog.ts"
 import { makeEncoder, readBlocks } from "./SnapshotFile.ts"
 import { receive } from "./SnapshotReceiver.ts"
@@ -38,7 +39,14 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
         const begun = yield* receive(disk, catalog, stored)
         closeReceiving = begun.close
         return begun.receiving
-      }))
+      })),
+    divergence: {
+      recovered: yield* readMarker(disk),
+      mark: (divergence) => writeMarker(disk, divergence),
+      keepCopy: (snapshot, blocks) =>
+        writing.withPermit(replace(disk, copyName, (file) => encode(file, snapshot, blocks))),
+      clear: Effect.andThen(catalog.removeOlder, removeMarker(disk))
+    }
   }
   return store
 })

@@ -127,6 +127,7 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
     /** Renames a complete, synced file to become the latest snapshot, unless there is a newer one. */
     put: (stored: StoredSnapshot, file: DiskFile, name: string) => mutex.withPermit(put(stored, file, name)),
     setAside: (corrupt: StoredSnapshot) => Effect.uninterruptible(mutex.withPermit(setAside(corrupt))),
+    removeOlder: mutex.withPermit(Effect.suspend(removeOlder)),
     read,
     close: Effect.suspend(() => Effect.forEach(all(), ({ file }) => file.close))
   }

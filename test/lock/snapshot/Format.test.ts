@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { MalformedSnapshot } from "../../../src/data/ByteReader.ts"
 import { crc32 } from "../../../src/data/Checksum.ts"
 import { makeLockTable, restoreLockTable } from "../../../src/lock/LockTable.ts"
-import { acquire, open, release } from "../support/commands.ts"
+import { acquire, open, queue, release } from "../support/commands.ts"
 import { bytesOf, restored, snapshotChunksOf } from "../support/snapshots.ts"
 import * as golden from "./goldenVersion2.ts"
 
@@ -216,18 +216,27 @@ const impossible = [
   "duplicate session"
 ]
 
-describe("Starting a second snapshot", () => {
-  it("starting a second snapshot throws until the first has been read completely or ended", () => {
+describe("The snapshots of a restored and an original table", () => {
+  it("both are identical after a retry adds held locks to a waiter of a resized lock", () => {
+    const table = makeLockTable()
+    table.apply(0, ["ann", "bob", "cy"].map((session) => open(session, 1_000)))
+    table.apply(0, [acquire("all", "ann", { permits: 3, take: 3 }), queue("first", "bob", { permits: 3 })])
+    table.apply(0, [queue("resize", "cy", { permits: 2, resize: true })])
+    const copy = restored([bytesOf(table)])
+    for (const each of [table, copy]) {
+      each.apply(1, [queue("retry", "bob", { permits: 2, holding: [{ name: "x", token: 1 }] })])
+    }
+    assert.isTrue(bytesOf(copy).equals(bytesOf(table)))
+  })
+})
+
+describe("Concurrent snapshots", () => {
+  it("each snapshot keeps the state at its start, also after the other has ended", () => {
     const table = goldenTable()
-    const reader = table.snapshot()
-    assert.throws(() => table.snapshot(), "OneSnapshotAtATime")
-    reader.end()
-    assert.strictEqual(snapshotChunksOf(table.snapshot()).length, 1)
-    // A late `end` of the previous snapshot does not end the next one.
-    const next = table.snapshot()
-    reader.end()
-    assert.throws(() => table.snapshot(), "OneSnapshotAtATime")
-    next.end()
-    assert.isTrue(bytesOf(table).equals(golden.bytes))
+    const [first, ended, second] = [table.snapshot(), table.snapshot(), table.snapshot()]
+    ended.end()
+    table.apply(table.time + 86_400_000, [])
+    assert.isFalse(bytesOf(table).equals(golden.bytes))
+    for (const reader of [first, second]) assert.isTrue(Buffer.concat(snapshotChunksOf(reader)).equals(golden.bytes))
   })
 })

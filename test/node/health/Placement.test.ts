@@ -12,6 +12,7 @@ describe("bestMove", () => {
     ["a healthy cluster", {}, null],
     ["a leader with a slow disk", { nodes: { n1: slowDisk } }, "n2 sick"],
     ["targets of different speed", { size: 5, nodes: { n1: slowDisk, n2: { syncMillis: 9 } } }, "n3 sick"],
+    ["a target that has diverged", { nodes: { n1: slowDisk, n2: { isDiverged: true } } }, "n3 sick"],
     ["a leader with a hung disk", { nodes: { n1: hungDisk } }, "n2 too-slow"],
     ["a starved leader", { nodes: { n1: { lagMillis: 45 } } }, "n2 sick"],
     ["a leader with slow links", { links: { n1: 300 } }, "n2 sick"],

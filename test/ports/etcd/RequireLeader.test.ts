@@ -1,6 +1,6 @@
-/** Calls that require a leader, at a node whose status says that it has lost its leader or is too slow. */
+/** Calls at a node that has lost its leader, is too slow, or has diverged. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Logger } from "effect"
+import { Effect, Latch, Layer, Logger } from "effect"
 import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
 import * as EtcdPort from "../../../src/ports/etcd/EtcdPort.ts"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
@@ -46,3 +46,21 @@ it.live.each([
       assert.strictEqual(health.answer!.status, Messages.servingStatuses.notServing)
     }).pipe(Effect.provide([memoryCluster, FakeGuard.layer(), tlsDefaults, Logger.layer([])]))
 )
+
+it.live("a diverged node ends its watches and rejects new calls, even if they require no leader", () =>
+  Effect.gen(function*() {
+    const [port = 0] = yield* freePorts(1)
+    const diverged = yield* Latch.make(false)
+    const node = { ...yield* LocalNode, isDiverged: () => diverged.isOpen(), untilDiverged: diverged.await }
+    yield* Effect.provideService(Layer.build(EtcdPort.layer({ host: "127.0.0.1", port })), LocalNode, node)
+    const { call, client } = yield* open(`127.0.0.1:${port}`)
+    const key = Buffer.from("leader")
+    const watch = client.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse, {}).send({
+      create: { key }
+    })
+    assert.isTrue(yield* Effect.promise(() => watch.until(({ length }) => length > 0)))
+    yield* diverged.open
+    const unavailable = { status: statuses.unavailable, message: "This node's state has diverged. Use another node." }
+    assert.deepStrictEqual(yield* Effect.promise(() => watch.ended), unavailable)
+    assert.deepInclude(yield* call("KV/Range", Messages.RangeRequest, { key }, Messages.RangeResponse), unavailable)
+  }).pipe(Effect.provide([memoryCluster, FakeGuard.layer(), tlsDefaults, Logger.layer([])])))

@@ -38,6 +38,7 @@ const watching = Effect.fnUntraced(function*(after?: string) {
     batches,
     fiber,
     events,
+    log,
     apply: (index: number, ...events: ReadonlyArray<LockEvent>) => {
       log.add(index, events)
       log.wake()
@@ -158,5 +159,19 @@ describe("A watcher that is ahead of this node", () => {
       apply(11, queued("mine/a"))
       yield* TestClock.adjust(50)
       assert.deepStrictEqual(batches, ["11.1 queued"])
+    }))
+})
+
+describe("A watcher of a node whose state has diverged", () => {
+  it.effect("current and new watchers are disconnected, and get no undelivered event", () =>
+    Effect.gen(function*() {
+      const { batches, events, fiber, log } = yield* watching()
+      log.add(10, [queued("mine/a")])
+      log.suspend()
+      yield* TestClock.adjust(50)
+      yield* Fiber.join(fiber)
+      assert.deepStrictEqual(batches, ["10.0 cut-off"])
+      const later = yield* Stream.runCollect(eventsIn(yield* events.watch({ prefix: "", after: "10.0" })))
+      assert.deepStrictEqual(later.map(({ event }) => event), ["cut-off"])
     }))
 })

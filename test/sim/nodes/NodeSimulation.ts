@@ -99,7 +99,8 @@ export const simulateNodes = inVirtualTime(Effect.fnUntraced(function*(scenario,
   Object.assign(stats, {
     commits: harness.oracle.length,
     grants: harness.oracle.grants,
-    elections: turnObserver.elections
+    elections: turnObserver.elections,
+    matchingHashes: turnObserver.comparisons.matches
   })
   Object.assign(stats, {
     crashes: cluster.crashes,

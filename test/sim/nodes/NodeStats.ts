@@ -5,6 +5,7 @@ export class NodeStats {
   commits = 0
   grants = 0
   elections = 0
+  matchingHashes = 0
   visits = 0
   sessionless = 0
   redisLocks = 0

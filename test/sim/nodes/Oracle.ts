@@ -47,6 +47,8 @@ export class Oracle {
   readonly #reads = new ReadChecker()
   /** The result of each applied entry. Entry i + 1 is at position i. */
   readonly #history: Array<Known> = []
+  /** The current lock store of each node. Changes that a harness makes through it bypass the checks. */
+  readonly stores = new Map<string, LockStore["Service"]>()
   grants = 0
 
   constructor({ leases, clock, holdings, violations, world }: OracleContext) {
@@ -65,6 +67,7 @@ export class Oracle {
   /** The lock store of one node, wrapped with the checks. */
   layer(node: string): Layer.Layer<LockStore | MemoryLimit> {
     const watched = Effect.map(LockStore, (store) => {
+      this.stores.set(node, store)
       let last = 0
       return {
         ...store,

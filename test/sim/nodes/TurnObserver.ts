@@ -12,11 +12,13 @@ import type { InvariantChecker } from "../../../src/sim/invariants/all.ts"
 import { recordTurn, type SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import type { PeerMessage } from "../../../src/transport/PeerMessage.ts"
 import { type Links, Transport } from "../../../src/transport/Transport.ts"
+import { ComparisonChecker } from "./ComparisonChecker.ts"
 import type { NodeHost } from "./NodeHost.ts"
 import type { ViolationLog } from "./ViolationLog.ts"
 
 export class TurnObserver {
   elections = 0
+  readonly comparisons = new ComparisonChecker()
   readonly #shared: InvariantChecker<NodeHost>
   readonly #violations: ViolationLog
   readonly #recorder: SimRecorder
@@ -39,6 +41,7 @@ export class TurnObserver {
     const see = (to: NodeId, messages: ReadonlyArray<PeerMessage>): void => {
       for (const message of messages) {
         if (message._tag === "Raft") this.#violations.guard(() => this.#shared.sends(host, to, message.message))
+        else this.#violations.guard(() => this.comparisons.sends(host.id, message))
       }
     }
     const watched = Effect.map(
@@ -68,6 +71,7 @@ export class TurnObserver {
     host.state = after
     const turn = { node: host, before, after, actions }
     this.#shared.turned(turn)
+    this.comparisons.turned(after)
     for (const action of actions) {
       if (action._tag === "SendSnapshot") this.#shared.sends(host, action.to, action.message)
     }

@@ -1,0 +1,73 @@
+/**
+ * Bugs in the comparison of replicas, and in the repair of a diverged node.
+ */
+import type { Mutant } from "../Mutant.ts"
+
+const drive = "divergence"
+const test = "test/cluster/Divergence.test.ts"
+
+export const comparisonMutants: ReadonlyArray<Mutant> = [
+  {
+    name: "a replica is hashed before it has applied the compared entry",
+    file: "node/Applier.ts",
+    from: "if (index === this.#index) callback()",
+    to: "if (index >= this.#index) callback()",
+    drive: "node"
+  },
+  {
+    name: "a diverged replica is not detected",
+    file: "node/comparison/StateHash.ts",
+    from: "hash.update(block)",
+    to: "",
+    drive
+  },
+  {
+    name: "a diverged leader stays in office",
+    file: "raft/Divergence.ts",
+    from: "return Leadership.resign(state)",
+    to: "return nothing(state)",
+    drive
+  },
+  {
+    name: "a diverged node serves stale reads",
+    file: "server/locks/Reads.ts",
+    from: " && !node.isDiverged()",
+    to: "",
+    drive
+  },
+  {
+    name: "a diverged node stores no marker",
+    file: "storage/snapshots/DiskSnapshotStore.ts",
+    from: "writeMarker(disk, divergence)",
+    to: "Effect.void",
+    drive
+  },
+  {
+    name: "a diverged node removes its marker before the repair is durable",
+    file: "node/comparison/Repair.ts",
+    from: "const source = yield* this.#fetch()",
+    to: "yield* Effect.ignore(snapshotStore.divergence.clear)\n      const source = yield* this.#fetch()",
+    drive
+  },
+  {
+    name: "a diverged node campaigns",
+    file: "raft/Election.ts",
+    from: "!state.isDiverged && ",
+    to: "",
+    test
+  },
+  {
+    name: "a diverged node takes snapshots",
+    file: "node/Dispatcher.ts",
+    from: "if (replica.repair.isDiverged)",
+    to: "if (false)",
+    test
+  },
+  {
+    name: "a minority declares a node diverged",
+    file: "node/comparison/Comparison.ts",
+    from: "length >= quorumOf(state)",
+    to: "length >= quorumOf(state) - 1",
+    test
+  }
+]
