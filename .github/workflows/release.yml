@@ -39,7 +39,7 @@ jobs:
       - run: |
           npm view "holdfast@${GITHUB_REF_NAME#v}" version ||
             npx --yes npm@11 publish ./release/*.tgz --provenance --access public
-      - run: gh release create "$GITHUB_REF_NAME" release/*.tgz release/*.whl --verify-tag --title "$GITHUB_REF_NAME" --notes-file release/notes.md
+      - run: gh release create "$GITHUB_REF_NAME" release/*.tgz release/*.whl release/*.jar release/*.pom --verify-tag --title "$GITHUB_REF_NAME" --notes-file release/notes.md
         env:
           GH_TOKEN: ${{ github.token }}
 

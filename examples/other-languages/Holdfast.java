@@ -1,4 +1,6 @@
 // A minimal Holdfast lock that needs only Java's standard library (17 or later). Copy it into your project.
+//
+// For production, use the package in clients/java. It adds bounded waits, semaphores, leader election and more.
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.net.HttpURLConnection;

@@ -23,6 +23,7 @@ const long: Readonly<Record<string, string>> = {
   etcd: "node scripts/etcd/main.ts",
   history: "node scripts/history/main.ts",
   identity: "node scripts/identity/main.ts",
+  java: "node scripts/clients/java/main.ts",
   kubernetes: "node scripts/kubernetes/main.ts",
   package: "node scripts/package/main.ts",
   redis: "node scripts/redis/main.ts",

@@ -1,10 +1,10 @@
 /**
  * `npm run check -- clients`: checks the Python and Go packages. It runs their linters and unit tests, the
- * conformance suite for all three languages, and the README programs from installed packages. `--only TEXT` runs only
+ * conformance suite for all four languages, and the README programs from installed packages. `--only TEXT` runs only
  * the conformance scenarios whose titles contain the text, and `--only applications` runs only the Python
  * applications. Without the tools, which requirements.txt lists for Python, it exits with 77.
  */
-import { Cause, Console, Effect, Fiber, type Scope } from "effect"
+import { Console, Effect, Fiber } from "effect"
 import assert from "node:assert/strict"
 import { join } from "node:path"
 import * as Cluster from "../../test/conformance/Cluster.ts"
@@ -14,6 +14,7 @@ import { apiListers, checkClientsSurface } from "../surface/clients.ts"
 import { applicationSupport, checkApplications, missingForApplications } from "./applications.ts"
 import * as Controllers from "./controllers.ts"
 import { compete, install } from "./installed.ts"
+import { missingJava } from "./maven.ts"
 import { checkSamples } from "./samples.ts"
 import { subjects } from "./subjects.ts"
 import {
@@ -24,25 +25,20 @@ import {
   missingGo,
   missingPython,
   oldestPython,
-  pythonPackage
+  pythonPackage,
+  step
 } from "./tools.ts"
 
 const { only } = optionsOf("npm run check -- clients [--only TEXT]", { options: { only: { type: "string" } } }).values
 
 const modules = ["h11", "pytest", "ruff", "mypy", "flit_core", "pip"]
-const missing = [...missingPython(...modules), ...missingGo()]
+const missing = [...missingPython(...modules), ...missingGo(), ...missingJava()]
 if (missing.length > 0) {
   console.log(`This check needs ${missing.join(", and ")}. PYTHON selects the interpreter.`)
   process.exit(77)
 }
 const python = findPython(...modules)!
 process.env["PYTHON"] = python
-
-const step = (title: string, work: Effect.Effect<unknown, never, Scope.Scope>) =>
-  Effect.matchCauseEffect(work, {
-    onSuccess: () => Effect.as(Console.log(`ok     ${title}`), true),
-    onFailure: (cause) => Effect.as(Console.log(`FAILED ${title}\n${Cause.pretty(cause)}`), false)
-  })
 
 // These run beside the conformance suite, which mostly waits. With a low priority they do not delay its leases.
 const inPython = (...args: ReadonlyArray<string>) => exec(pythonPackage, ["nice", python, "-m", ...args])

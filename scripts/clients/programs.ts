@@ -3,9 +3,10 @@
  */
 import { Effect } from "effect"
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { delimiter, join } from "node:path"
 import type { Program } from "../../test/conformance/Adapter.ts"
 import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
+import { buildClientJar, copyJavaSources, javaPrograms, jvmOptions } from "./maven.ts"
 import { adapters, exec, findPython, goPackage, missingGo, pythonPackage } from "./tools.ts"
 
 /** An injected bug: the text `from` in a source file is replaced with `to`. */
@@ -47,6 +48,16 @@ export const goAdapter = Effect.fnUntraced(function*(bug?: Bug) {
   writeFileSync(overlay, JSON.stringify({ Replace: replacements }))
   yield* exec(join(adapters, "go"), ["go", "build", "-overlay", overlay, "-o", command, "."])
   const program: Program = { command, args: [] }
+  return program
+})
+
+export const javaAdapter = Effect.gen(function*() {
+  const directory = yield* tempDir
+  const jar = yield* buildClientJar(copyJavaSources(directory))
+  const source = join(javaPrograms, "src/main/java/holdfast/conformance/Adapter.java")
+  yield* exec(directory, ["javac", ...jvmOptions.map((option) => `-J${option}`), "-cp", jar, "-d", "classes", source])
+  const classPath = [jar, join(directory, "classes")].join(delimiter)
+  const program: Program = { command: "java", args: [...jvmOptions, "-cp", classPath, "holdfast.conformance.Adapter"] }
   return program
 })
 

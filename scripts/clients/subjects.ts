@@ -6,13 +6,14 @@ import { Effect } from "effect"
 import * as Faults from "../../test/conformance/FaultScenarios.ts"
 import * as Locking from "../../test/conformance/LockingScenarios.ts"
 import type { Subject } from "../../test/conformance/Suite.ts"
-import { goAdapter, pythonAdapter, typescriptAdapter } from "./programs.ts"
+import { goAdapter, javaAdapter, pythonAdapter, typescriptAdapter } from "./programs.ts"
 
 export const subjects: ReadonlyArray<Subject> = [
   { name: "TypeScript", program: Effect.succeed(typescriptAdapter) },
   { name: "Python", program: pythonAdapter("threads") },
   { name: "asyncio", program: pythonAdapter("tasks") },
   { name: "Go", program: goAdapter() },
+  { name: "Java", program: javaAdapter },
   {
     name: "Python that outlives its lease",
     program: pythonAdapter("threads", { file: "_session.py", from: "_LOST_AFTER = 0.9", to: "_LOST_AFTER = 90" }),

@@ -1,7 +1,7 @@
 /**
  * Finds and runs the Python and Go tools. The variable `PYTHON` selects an interpreter.
  */
-import { Effect } from "effect"
+import { Cause, Console, Effect, type Scope } from "effect"
 import { execFile, spawnSync } from "node:child_process"
 import { join } from "node:path"
 
@@ -45,4 +45,11 @@ export const exec = (
     execFile(command, args, options, (error, stdout) => {
       resume(error === null ? Effect.succeed(stdout) : Effect.die(new Error(`${error.message}${stdout}`)))
     })
+  })
+
+/** Runs one part of a check, prints its result, and returns whether it has passed. */
+export const step = (title: string, work: Effect.Effect<unknown, never, Scope.Scope>) =>
+  Effect.matchCauseEffect(work, {
+    onSuccess: () => Effect.as(Console.log(`ok     ${title}`), true),
+    onFailure: (cause) => Effect.as(Console.log(`FAILED ${title}\n${Cause.pretty(cause)}`), false)
   })

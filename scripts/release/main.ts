@@ -1,12 +1,13 @@
 /**
- * `npm run release`: runs all checks, and writes the npm package, the Python wheel and the release notes to `release/`.
- * It publishes nothing. Pushing a tag does, through .github/workflows/release.yml, which runs the checks itself and
- * passes `--checked`.
+ * `npm run release`: runs all checks, and writes the npm package, the Python wheel, the jars and the release notes to
+ * `release/`. It publishes nothing. Pushing a tag does, through .github/workflows/release.yml, which runs the checks
+ * itself and passes `--checked`.
  */
 import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { buildJavaRelease, missingJava, outdatedJavaFiles } from "../clients/maven.ts"
 import { missingPython } from "../clients/tools.ts"
 import { buildWheel } from "../clients/wheel.ts"
 import { optionsOf } from "../CommandLine.ts"
@@ -41,6 +42,10 @@ const releaseBlocker = (): string | null => {
   if (!read("clients/python/pyproject.toml").includes(`\nversion = "${version}"\n`)) {
     return `Set the version in clients/python/pyproject.toml to ${version}.`
   }
+  const outdated = outdatedJavaFiles(version)
+  if (outdated.length > 0) return `Set the version in ${outdated.join(", ")} to ${version}.`
+  const java = missingJava().join(" and ")
+  if (java !== "") return `Building the jars needs ${java}.`
   const [python] = missingPython("pip")
   if (python !== undefined) return `Building the wheel needs ${python}.`
   if (checked) return null
@@ -60,6 +65,7 @@ rmSync(release, { recursive: true, force: true })
 mkdirSync(release)
 run("npm", "pack", "--silent", "--pack-destination", release)
 await Effect.runPromise(buildWheel(release))
+await Effect.runPromise(buildJavaRelease(release, version))
 writeFileSync(join(release, "notes.md"), notes ?? "")
 console.log(`release/ contains ${readdirSync(release).join(", ")}.`)
 if (!checked) console.log(`To publish them: git tag ${tag} && git push origin ${tag}`)

@@ -1,0 +1,303 @@
+package holdfast;
+
+import holdfast.internal.DefaultClient;
+import holdfast.internal.Settings;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A client of one Holdfast cluster. It is thread-safe; create one for each process, and share it.
+ *
+ * <pre>{@code
+ * try (var client = HoldfastClient.connect(List.of("http://127.0.0.1:8081", "http://127.0.0.1:8082"));
+ *         var lock = client.acquire("invoices")) {
+ *     sendInvoices(lock.token());
+ *     lock.check();
+ * }
+ * }</pre>
+ *
+ * <p>The client renews its locks on daemon threads, and leaves a node that is down or slow. If it cannot renew a lock,
+ * it reports the loss before another client can get the lock.
+ *
+ * <p>A request can fail with {@link RejectedException}, {@link UnavailableException} or {@link ClosedException}.
+ * Requests that do not wait for a lock are retried for 10 seconds. Futures complete on the client's own threads, where
+ * dependent actions may block. Warnings go to the {@link System.Logger} named {@code holdfast}.
+ */
+public interface HoldfastClient extends AutoCloseable {
+    /** Creates a client of the nodes in {@code HOLDFAST_HTTP}. It connects when it is first used. */
+    static HoldfastClient connect() {
+        return builder().build();
+    }
+
+    /** Creates a client of the nodes with these base URLs. It connects when it is first used. */
+    static HoldfastClient connect(List<String> nodes) {
+        return builder().nodes(nodes).build();
+    }
+
+    /** Returns a builder for a client with other settings than the defaults. */
+    static Builder builder() {
+        return new Builder();
+    }
+
+    /** Waits for an exclusive lock without a time limit. See {@link #acquire(String, LockOptions)}. */
+    default HoldfastLock acquire(String name) throws InterruptedException {
+        return acquire(name, LockOptions.defaults());
+    }
+
+    /**
+     * Waits for a lock in FIFO order. The caller must close the lock.
+     *
+     * <p>Locks are not reentrant. For deadlock detection, the calling thread counts as the holder until the lock is
+     * released. If another thread will release it, use {@link #acquireAsync(String, LockOptions)}.
+     *
+     * @throws RejectedException if the wait limit has passed, or if the wait could never end because of a lock that
+     *     this thread holds
+     * @throws InterruptedException if the thread is interrupted; the request then leaves the queue
+     */
+    HoldfastLock acquire(String name, LockOptions options) throws InterruptedException;
+
+    /** Acquires an exclusive lock if it is available now. The caller must close the lock. */
+    default Optional<HoldfastLock> tryAcquire(String name) throws InterruptedException {
+        return tryAcquire(name, LockOptions.defaults());
+    }
+
+    /**
+     * Acquires a lock if it is available now, or within {@link LockOptions.Builder#maxWait} if that is set. The result
+     * is empty if the lock is taken. An outage is an exception, and never an empty result.
+     */
+    Optional<HoldfastLock> tryAcquire(String name, LockOptions options) throws InterruptedException;
+
+    /** Waits for an exclusive lock without blocking. See {@link #acquireAsync(String, LockOptions)}. */
+    default CompletableFuture<HoldfastLock> acquireAsync(String name) {
+        return acquireAsync(name, LockOptions.defaults());
+    }
+
+    /**
+     * Waits for a lock without blocking. To leave the queue, cancel the returned future or let it time out. Canceling a
+     * future that was derived from it has no such effect.
+     */
+    CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options);
+
+    /** The asynchronous variant of {@link #tryAcquire(String, LockOptions)}. */
+    CompletableFuture<Optional<HoldfastLock>> tryAcquireAsync(String name, LockOptions options);
+
+    /** Calls a function under an exclusive lock. See {@link #withLock(String, LockOptions, Work)}. */
+    default <T extends @Nullable Object, E extends Exception> T withLock(String name, Work<HoldfastLock, T, E> work)
+            throws E, InterruptedException {
+        return withLock(name, LockOptions.defaults(), work);
+    }
+
+    /**
+     * Acquires a lock, calls the work on this thread, and releases the lock. If the lock is lost, the thread is
+     * interrupted. That interrupt is cleared before this method returns.
+     *
+     * @throws LockLostException if the lock was lost before the work ended; an exception of the work is suppressed
+     * @throws IllegalArgumentException if the work returns a future, stream or publisher, which would run without the
+     *     lock
+     */
+    <T extends @Nullable Object, E extends Exception> T withLock(
+            String name, LockOptions options, Work<HoldfastLock, T, E> work) throws E, InterruptedException;
+
+    /** Like {@link #withLock(String, Work)}, for work without a result. */
+    default <E extends Exception> void runWithLock(String name, Task<E> task) throws E, InterruptedException {
+        runWithLock(name, LockOptions.defaults(), task);
+    }
+
+    /** Like {@link #withLock(String, LockOptions, Work)}, for work without a result. */
+    default <E extends Exception> void runWithLock(String name, LockOptions options, Task<E> task)
+            throws E, InterruptedException {
+        this.<Boolean, E>withLock(name, options, lock -> {
+            task.run(lock);
+            return true;
+        });
+    }
+
+    /**
+     * Like {@link #withLock(String, LockOptions, Work)}, for several locks, which the work receives in the order of the
+     * names. Clients in all languages acquire a set of locks in the same order, so they cannot deadlock. The wait limit
+     * applies to the total. If one lock cannot be acquired, or is lost during the wait for another, all are released.
+     */
+    <T extends @Nullable Object, E extends Exception> T withLocks(
+            List<String> names, LockOptions options, Work<List<HoldfastLock>, T, E> work)
+            throws E, InterruptedException;
+
+    /**
+     * Acquires a lock, calls the work, and releases the lock when the work's stage has completed. The result fails with
+     * {@link LockLostException} if the lock was lost by then. A stage cannot be interrupted, so the work should use
+     * {@link HoldfastLock#onLost}. Canceling the result ends the wait, but never releases the lock of running work.
+     */
+    <T extends @Nullable Object> CompletableFuture<T> withLockAsync(
+            String name, LockOptions options, Function<HoldfastLock, ? extends CompletionStage<T>> work);
+
+    /**
+     * Campaigns for leadership, and runs the task when elected. A loss interrupts the task; when the task has ended,
+     * the client campaigns again. This method returns or throws when a term ends without a loss.
+     */
+    <E extends Exception> void lead(String name, LockOptions options, Task<E> task) throws E, InterruptedException;
+
+    /** Returns the current leader of an election. */
+    default Optional<Holder> leader(String name) throws InterruptedException {
+        return holders(name).stream().findFirst();
+    }
+
+    /** Returns the current holders of a lock. */
+    List<Holder> holders(String name) throws InterruptedException;
+
+    /** The asynchronous variant of {@link #holders}. */
+    CompletableFuture<List<Holder>> holdersAsync(String name);
+
+    /**
+     * Returns whether a fencing token belongs to a current holder of the lock. The holder can lose the lock right after
+     * the check, so a resource that can compare tokens itself should do that instead.
+     */
+    boolean check(String name, long token) throws InterruptedException;
+
+    /** The asynchronous variant of {@link #check}. */
+    CompletableFuture<Boolean> checkAsync(String name, long token);
+
+    /**
+     * Streams the events of all locks whose names start with the prefix. Every event after this method has returned is
+     * delivered, or reported by a {@code gap} event.
+     */
+    Watch<LockEvent> watch(String prefix) throws InterruptedException;
+
+    /**
+     * Streams the current leader of an election, and then each change. A term that ends before the client has read its
+     * leader is skipped.
+     */
+    Watch<Optional<Holder>> observe(String name) throws InterruptedException;
+
+    /**
+     * Returns the URL of a node that is ready to serve requests. It does not test the credentials.
+     *
+     * @throws UnavailableException if no node is ready within the timeout
+     */
+    String ping(Duration timeout) throws InterruptedException;
+
+    /** Returns a snapshot of this client's counters. */
+    Statistics statistics();
+
+    /**
+     * Ends all waits and watches, marks all locks as lost, and stops renewing them.
+     *
+     * <p>A lock is released only when its work has ended, and is otherwise left to expire. This method waits for
+     * either, except for the locks of the calling thread. If the thread is interrupted, it stops waiting.
+     */
+    @Override
+    void close();
+
+    /**
+     * A function that runs while locks are held.
+     *
+     * @param <L> a lock, or a list of locks
+     * @param <T> the result
+     * @param <E> the checked exception of the work, if any
+     */
+    @FunctionalInterface
+    interface Work<L, T extends @Nullable Object, E extends Exception> {
+        /** Does the work. */
+        T call(L lock) throws E, InterruptedException;
+    }
+
+    /**
+     * A procedure that runs while a lock is held.
+     *
+     * @param <E> the checked exception of the task, if any
+     */
+    @FunctionalInterface
+    interface Task<E extends Exception> {
+        /** Does the work. */
+        void run(HoldfastLock lock) throws E, InterruptedException;
+    }
+
+    /** Configures a client. Every setting is optional. */
+    final class Builder {
+        private List<String> nodes = List.of();
+        private Duration ttl = Duration.ofSeconds(15);
+        private @Nullable String label;
+        private @Nullable Callable<String> key;
+        private @Nullable Path keyFile;
+        private @Nullable String caFile;
+
+        private Builder() {}
+
+        /**
+         * Sets the base URLs of the nodes, such as {@code http://127.0.0.1:8081}. Each address of a host name counts as
+         * a node. The default is {@code HOLDFAST_HTTP}, separated by commas.
+         */
+        public Builder nodes(List<String> nodes) {
+            this.nodes = List.copyOf(nodes);
+            return this;
+        }
+
+        /** Sets how long a lock stays held after its holder crashes. The default is 15 seconds. */
+        public Builder ttl(Duration ttl) {
+            this.ttl = LockOptions.requireMillisecond("ttl", ttl);
+            return this;
+        }
+
+        /** Sets the display name of this holder. The default is the user, host and process ID. */
+        public Builder label(String label) {
+            this.label = Objects.requireNonNull(label, "label");
+            return this;
+        }
+
+        /**
+         * Sets an access key or identity token. It is sent only over TLS, and only to a node that was verified. The
+         * default is {@code HOLDFAST_KEY}, or the file that {@code HOLDFAST_KEY_FILE} names.
+         */
+        public Builder key(String key) {
+            Objects.requireNonNull(key, "key");
+            return key(() -> key);
+        }
+
+        /**
+         * Sets a function that returns the current access key or identity token. The client calls it again when a node
+         * rejects the result, and before it sends an identity token that is over 5 seconds old. Calls never overlap.
+         */
+        public Builder key(Callable<String> key) {
+            this.key = Objects.requireNonNull(key, "key");
+            this.keyFile = null;
+            return this;
+        }
+
+        /** Sets a file with the access key or identity token, which is read as often as {@link #key(Callable)}. */
+        public Builder keyFile(Path keyFile) {
+            this.keyFile = Objects.requireNonNull(keyFile, "keyFile");
+            this.key = null;
+            return this;
+        }
+
+        /**
+         * Sets a PEM file with CAs to trust. With an identity token, the file can contain the cluster's certificate
+         * instead, and the client rejects {@code http://} nodes. The default is {@code HOLDFAST_CA_FILE}.
+         */
+        public Builder caFile(Path caFile) {
+            this.caFile = caFile.toAbsolutePath().toString();
+            return this;
+        }
+
+        /** Trusts the JVM's trust store in addition to the cluster's certificate, for a proxy that terminates TLS. */
+        public Builder trustDefaultCas() {
+            this.caFile = Settings.DEFAULT_CAS;
+            return this;
+        }
+
+        /**
+         * Creates the client. It connects when it is first used.
+         *
+         * @throws IllegalArgumentException if a URL is invalid, or the key or CA file is unreadable or invalid
+         */
+        public HoldfastClient build() {
+            return DefaultClient.create(new Settings(nodes, ttl, label, key, keyFile, caFile, System::getenv));
+        }
+    }
+}

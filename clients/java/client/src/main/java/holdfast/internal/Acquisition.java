@@ -1,0 +1,135 @@
+package holdfast.internal;
+
+import holdfast.LockLostException.Reason;
+import holdfast.UnavailableException;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One acquire: opens a session and waits for the lock. If the session is lost first, it starts again with a new one.
+ * After any failure or cancellation it ends the session, which frees any grant or place in the queue.
+ */
+final class Acquisition {
+    /** How long to retry a request that does not wait for a lock. */
+    static final long REQUEST_TIMEOUT = 10_000;
+    /** How long to wait for the response after the wait limit has passed. */
+    private static final long WAIT_GRACE = 2_000;
+
+    private final Cluster cluster;
+    private final Scheduler scheduler;
+    private final Renewer renewer;
+    private final Claim claim;
+    private final String label;
+    private final long waitUntil;
+    private final long deadline;
+    private final CompletableFuture<Grant> result = new CompletableFuture<>();
+    private @Nullable CompletableFuture<Response> call;
+    private @Nullable Session current;
+
+    record Grant(Session session, long token, long grantedAt) {}
+
+    Acquisition(Cluster cluster, Renewer renewer, Claim claim, String label) {
+        this.cluster = cluster;
+        this.scheduler = cluster.scheduler;
+        this.renewer = renewer;
+        this.claim = claim;
+        this.label = label;
+        waitUntil = scheduler.now() + claim.maxWait();
+        deadline = waitUntil + (claim.maxWait() == 0 ? REQUEST_TIMEOUT : WAIT_GRACE);
+    }
+
+    CompletableFuture<Grant> start() {
+        result.whenComplete((grant, error) -> {
+            if (error != null) {
+                abandonSession();
+            }
+        });
+        open();
+        return result;
+    }
+
+    private void abandonSession() {
+        if (call != null) {
+            call.cancel(false);
+        }
+        if (current != null) {
+            current.end(0, true);
+            current = null;
+        }
+    }
+
+    private void open() {
+        var body = new Json().with("ttlMs", claim.ttl()).with("label", label).with("notices", true);
+        var request = Request.post(Request.OPEN, body, "session");
+        await(cluster.call(request, claim.attemptTimeout(), deadline).start(cluster.opens), opened -> {
+            var session = new Session(cluster, renewer, claim, opened);
+            current = session;
+            renewer.add(session);
+            if (claim.atLeast() > claim.ttl()) {
+                // Fail now, and not after the work, if the cluster would not keep the lock.
+                await(session.validateTtl(claim.atLeast(), deadline), valid -> poll(session, scheduler.now(), false));
+            } else {
+                poll(session, scheduler.now(), false);
+            }
+        });
+    }
+
+    private void poll(Session session, long startedAt, boolean wasGranted) {
+        Supplier<Request> request =
+                () -> claim.request(session.id, scheduler.now() - startedAt, waitUntil - scheduler.now());
+        var poll = new Call(cluster, request, claim.attemptTimeout(), deadline).probedBy(session::renewEarly);
+        await(session.whileValid(poll.start()), response -> {
+            boolean isGranted = response.status() != 202;
+            boolean hasMaxHold = response.body().has("holdEndsInMs");
+            // The maximum hold counts from the request. After a long wait, repeating it gives a tighter bound.
+            boolean isImprecise = hasMaxHold && scheduler.now() - response.sentAt() > claim.holdMargin() / 2;
+            if (!isGranted || (isImprecise && !wasGranted)) {
+                poll(session, startedAt, isGranted);
+                return;
+            }
+            if (hasMaxHold) {
+                long endsAt = response.sentAt() + response.body().number("holdEndsInMs");
+                session.lease.endBy(endsAt - claim.holdMargin(), Reason.MAX_HOLD);
+                session.reschedule();
+            }
+            if (session.lease.isValid()) {
+                result.complete(new Grant(session, response.body().number("token"), scheduler.now()));
+            } else {
+                restart();
+            }
+        });
+    }
+
+    private void await(CompletableFuture<Response> next, Consumer<Response> onSuccess) {
+        call = next;
+        next.whenComplete((response, error) -> {
+            if (result.isDone()) {
+                return;
+            }
+            if (next.isCancelled() || (response != null && response.is("session-expired"))) {
+                restart();
+            } else if (error != null) {
+                result.completeExceptionally(error);
+            } else if (response.is("deadlock") && claim.maxWait() < Millis.FOREVER) {
+                // A caller with a wait limit already handles a timeout, which is how this wait would end.
+                result.completeExceptionally(response.rejection("wait-timeout"));
+            } else if (response.isRejection()) {
+                result.completeExceptionally(response.rejection());
+            } else {
+                onSuccess.accept(response);
+            }
+        });
+    }
+
+    private void restart() {
+        abandonSession();
+        if (scheduler.now() < deadline) {
+            open();
+        } else {
+            result.completeExceptionally(
+                    new UnavailableException("the session expired while waiting for \"" + claim.name() + "\""));
+        }
+    }
+}

@@ -1,0 +1,298 @@
+package holdfast.internal;
+
+import static java.util.stream.Collectors.joining;
+
+import holdfast.HoldfastException;
+import holdfast.UnavailableException;
+import holdfast.internal.Scheduler.Timer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Retries one request across the nodes until a node accepts or rejects it.
+ *
+ * <p>Every request of this client is idempotent, so it can be sent to several nodes. If a node is slow, the request
+ * also goes to the next one, and the first attempt stays open. That matters for waiters: a node removes a waiter from
+ * the queue when its connection closes, unless a newer attempt has taken over its place.
+ */
+final class Call {
+    private static final int MAX_ATTEMPTS_IN_FLIGHT = 6;
+    private static final long MAX_TIMEOUT = 4_000;
+    private static final long FIRST_BACKOFF = 50;
+    private static final long PROBE_AFTER = 500;
+    private static final long WARN_AFTER = 3_000;
+
+    private final Cluster cluster;
+    private final Scheduler scheduler;
+    private final Nodes nodes;
+    private final Supplier<Request> requests;
+    private final long deadline;
+    private final CompletableFuture<Response> result = new CompletableFuture<>();
+    private final List<Attempt> inFlight = new ArrayList<>();
+    private final Map<String, String> failures = new TreeMap<>();
+
+    private long timeout;
+    private boolean isUrgent;
+    private Runnable probe = () -> {};
+    private Runnable leaveLimiter = () -> {};
+    private Runnable unsubscribe = () -> {};
+    private Timer nextAttempt = Timer.NONE;
+    private Timer overdue = Timer.NONE;
+
+    private int attempts;
+    private Node target;
+    /** The preferred node, as last seen. */
+    private Node origin;
+    /** The last attempt that was sent before {@link #origin} was preferred. */
+    private int staleThrough;
+    /** The latest failure, if that was a 429. */
+    private @Nullable Response overloaded;
+
+    private long responsesAtFailure;
+    private long warnAt = Millis.FOREVER;
+
+    private record Attempt(int number, Node node, Request request, long sentAt, CompletableFuture<Response> response) {}
+
+    /** The supplier is called for each attempt, and the timeout applies to each attempt. */
+    Call(Cluster cluster, Supplier<Request> requests, long timeout, long deadline) {
+        this.cluster = cluster;
+        this.scheduler = cluster.scheduler;
+        this.nodes = cluster.nodes;
+        this.requests = requests;
+        this.timeout = timeout;
+        this.deadline = deadline;
+        this.origin = nodes.preferred();
+        this.target = origin;
+    }
+
+    /** Declares that a lease depends on the call, which therefore does not wait for {@code Retry-After}. */
+    Call urgent() {
+        isUrgent = true;
+        return this;
+    }
+
+    /** Sets an action that sends another request to reveal a slow node, because a long poll cannot. */
+    Call probedBy(Runnable probe) {
+        this.probe = probe;
+        return this;
+    }
+
+    /**
+     * Returns a node's definite response, which may be a rejection. Without one by the deadline, the result fails with
+     * a {@link HoldfastException}. Completing the result ends all attempts.
+     */
+    CompletableFuture<Response> start() {
+        result.whenComplete((response, error) -> cleanUp());
+        begin();
+        return result;
+    }
+
+    CompletableFuture<Response> start(Limiter limiter) {
+        result.whenComplete((response, error) -> cleanUp());
+        nextAttempt = scheduler.schedule(
+                deadline - scheduler.now(),
+                () -> result.completeExceptionally(new UnavailableException(
+                        "no node is available: " + Limiter.MAX_CALLS + " earlier requests are still unanswered")));
+        leaveLimiter = limiter.enter(this::begin);
+        return result;
+    }
+
+    private void begin() {
+        nodes.refresh(false);
+        origin = nodes.preferred();
+        unsubscribe = nodes.subscribe(this::onFailover);
+        send(origin);
+    }
+
+    private void cleanUp() {
+        cancelTimers();
+        unsubscribe.run();
+        inFlight.forEach(attempt -> attempt.response.cancel(false));
+        inFlight.clear();
+        leaveLimiter.run();
+    }
+
+    private void cancelTimers() {
+        nextAttempt.cancel();
+        overdue.cancel();
+    }
+
+    private void send(Node node) {
+        cancelTimers();
+        if (inFlight.size() == MAX_ATTEMPTS_IN_FLIGHT) {
+            // The oldest attempt stays, so that a response can arrive however slow the nodes are.
+            inFlight.remove(1).response.cancel(false);
+        }
+        target = node;
+        Request request = requests.get();
+        long now = scheduler.now();
+        var attempt = new Attempt(++attempts, node, request, now, cluster.transport.send(node, request));
+        inFlight.add(attempt);
+        attempt.response.whenCompleteAsync((response, error) -> onResult(attempt, response, error), scheduler::execute);
+        nextAttempt =
+                scheduler.schedule(Math.min(request.blocks() + timeout, deadline - now), () -> onSilence(attempt));
+        if (request.blocks() > 0) {
+            long responses = cluster.responses;
+            overdue = scheduler.schedule(PROBE_AFTER, () -> {
+                if (cluster.responses == responses) {
+                    probe.run();
+                }
+            });
+        } else {
+            overdue = scheduler.schedule(Hedger.MIN_DELAY, () -> hedge(attempt));
+        }
+    }
+
+    private void retry(Node node) {
+        long now = scheduler.now();
+        if (now >= deadline) {
+            result.completeExceptionally(failure());
+            return;
+        }
+        if (!hasFailed()) {
+            warnAt = Millis.FOREVER;
+        } else if (now < warnAt) {
+            warnAt = Math.min(warnAt, now + WARN_AFTER);
+        } else if (!cluster.hasWarned) {
+            cluster.hasWarned = true;
+            scheduler.warn(failure().getMessage() + "; still trying");
+        }
+        send(node);
+    }
+
+    private void hedge(Attempt attempt) {
+        if (attempts >= nodes.all().size()) {
+            return;
+        }
+        long left = cluster.hedger.admit(attempt.sentAt, scheduler.now());
+        if (left > 0) {
+            overdue = scheduler.schedule(left, () -> hedge(attempt));
+        } else {
+            retry(nodes.after(target));
+        }
+    }
+
+    /** Follows another call's failover. This moves a waiter, whose long poll is always slow, off a frozen node. */
+    private void onFailover() {
+        if (result.isDone() || (overloaded != null && !isUrgent)) {
+            return; // An account's limit applies at every node.
+        }
+        origin = nodes.preferred();
+        if (origin.equals(target)) {
+            staleThrough = attempts - 1;
+        } else {
+            staleThrough = attempts;
+            retry(origin);
+        }
+    }
+
+    private void onSilence(Attempt latest) {
+        for (Attempt attempt : inFlight) {
+            recordFailure(attempt.node, "no response", null);
+            cluster.transport.discardConnections(attempt.node, latest.sentAt);
+        }
+        if (!isUrgent && latest.request.blocks() == 0 && attempts >= nodes.all().size()) {
+            timeout = Math.min(2 * timeout, MAX_TIMEOUT); // All nodes are slow, and retries add to their load.
+        }
+        retry(nodes.after(target));
+    }
+
+    private void onResult(Attempt attempt, @Nullable Response response, @Nullable Throwable error) {
+        if (!inFlight.remove(attempt)) {
+            if (response != null) {
+                response.discard();
+            }
+            return;
+        }
+        boolean isLatest = attempt.number == attempts;
+        if (response != null) {
+            nodes.recordVersion(response);
+            if (attempt.request.isAnsweredBy(response)) {
+                // A 202 for an older attempt must not cancel the latest attempt, which holds the place in the queue.
+                if (isLatest || response.status() != 202) {
+                    accept(attempt, response);
+                }
+                return;
+            }
+        }
+        // A long poll that a later attempt has replaced ends with an error, which is not a failure.
+        if (isLatest || attempt.request.blocks() == 0) {
+            String status = response == null
+                    ? ""
+                    : response.status() + " " + response.body().string("detail");
+            recordFailure(attempt.node, error == null ? "status " + status.strip() : describe(error), response);
+        }
+        if (isLatest) {
+            backOff(response);
+        }
+    }
+
+    private void accept(Attempt attempt, Response response) {
+        cluster.responses++;
+        cluster.hasWarned = false;
+        unsubscribe.run();
+        if (attempt.number > staleThrough) {
+            nodes.failOver(origin, attempt.node);
+            nodes.recordVersion(response);
+        }
+        result.complete(response);
+    }
+
+    /** Retries at once within a round over all nodes. Between rounds, jitter spreads the clients' reconnects. */
+    private void backOff(@Nullable Response response) {
+        int count = nodes.all().size();
+        boolean endsRound = attempts % count == 0;
+        long delay =
+                endsRound ? Millis.jitter(Math.min(FIRST_BACKOFF << Math.min(attempts / count - 1, 10), timeout)) : 0;
+        if (response != null && !isUrgent && (endsRound || response.status() == 429)) {
+            delay += response.retryAfter() + Millis.jitter(response.retryAfter() / 4);
+        }
+        long left = deadline - scheduler.now();
+        if (overloaded != null && !isUrgent) {
+            if (delay + timeout >= left) {
+                result.completeExceptionally(failure()); // A retry might get no response, which would hide the cause.
+                return;
+            }
+            leaveLimiter.run();
+        }
+        cancelTimers();
+        nextAttempt = scheduler.schedule(Math.min(delay, left), () -> retry(nodes.after(target)));
+    }
+
+    private void recordFailure(Node node, String failure, @Nullable Response response) {
+        failures.put(node.toString(), failure);
+        responsesAtFailure = cluster.responses;
+        overloaded = response != null && response.status() == 429 && response.isProblem() ? response : null;
+        nodes.refresh(true);
+    }
+
+    /** A waiter has recovered if a long poll is open, and the cluster has responded to any call since the failure. */
+    private boolean hasFailed() {
+        boolean isWaiting = inFlight.stream().anyMatch(attempt -> attempt.request.blocks() > 0);
+        return !failures.isEmpty() && !(isWaiting && cluster.responses > responsesAtFailure);
+    }
+
+    private HoldfastException failure() {
+        if (overloaded != null) {
+            return overloaded.rejection();
+        }
+        String causes = failures.entrySet().stream()
+                .map(failure -> failure.getKey() + " (" + failure.getValue() + ")")
+                .collect(joining(", "));
+        return new UnavailableException("no node is available: " + (causes.isEmpty() ? "no response" : causes));
+    }
+
+    /** The JDK's client often throws exceptions without a message, whose innermost cause is the most specific. */
+    private static String describe(Throwable error) {
+        Throwable cause = Futures.unwrap(error);
+        if (cause.getMessage() != null) {
+            return cause.getMessage();
+        }
+        return cause.getClass().getSimpleName() + (cause.getCause() == null ? "" : ": " + describe(cause.getCause()));
+    }
+}

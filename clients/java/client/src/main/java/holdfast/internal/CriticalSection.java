@@ -1,0 +1,114 @@
+package holdfast.internal;
+
+import holdfast.HoldfastClient.Work;
+import holdfast.LockLostException;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.Flow;
+import java.util.concurrent.Future;
+import java.util.stream.BaseStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs work under locks on the calling thread, interrupts it after a loss, and releases the locks. The interrupt never
+ * outlives the work.
+ */
+final class CriticalSection {
+    private static final ThreadLocal<@Nullable CriticalSection> INNERMOST = new ThreadLocal<>();
+
+    private final Thread thread = Thread.currentThread();
+    private final @Nullable CriticalSection enclosing = INNERMOST.get();
+    private final List<DefaultLock> locks;
+
+    private boolean isOver;
+    private boolean isNotified;
+    /** Whether this section set the interrupt status, and therefore has to clear it. */
+    private boolean ownsInterrupt;
+
+    CriticalSection(List<DefaultLock> locks) {
+        this.locks = locks;
+    }
+
+    <L, T extends @Nullable Object, E extends Exception> T run(L argument, Work<L, T, E> work)
+            throws E, InterruptedException {
+        T result;
+        try {
+            INNERMOST.set(this);
+            for (DefaultLock lock : locks) {
+                lock.beat(); // Progress timeouts start only now, because a waiting caller cannot report progress.
+                lock.onLost(loss -> interrupt());
+            }
+            locks.forEach(DefaultLock::check);
+            result = work.call(argument);
+        } catch (Throwable failure) {
+            LockLostException loss = exit();
+            if (loss == null || failure instanceof Error) {
+                throw failure;
+            }
+            if (failure instanceof InterruptedException && !ownsInterrupt()) {
+                thread.interrupt(); // The application's own interrupt must survive.
+            }
+            loss.addSuppressed(failure);
+            throw loss;
+        }
+        LockLostException loss = exit();
+        if (loss != null) {
+            throw loss;
+        }
+        if (result instanceof Future
+                || result instanceof CompletionStage
+                || result instanceof BaseStream
+                || result instanceof Flow.Publisher) {
+            throw new IllegalArgumentException(
+                    "the work returned a " + result.getClass().getName()
+                            + ", which would run without the lock: wait for the result in the work, or use withLockAsync");
+        }
+        return result;
+    }
+
+    private synchronized void interrupt() {
+        if (!isOver && !isNotified) {
+            isNotified = true;
+            ownsInterrupt = !thread.isInterrupted();
+            thread.interrupt();
+        }
+    }
+
+    private synchronized boolean ownsInterrupt() {
+        return ownsInterrupt;
+    }
+
+    /** Releases the locks, and returns the first loss. */
+    private @Nullable LockLostException exit() {
+        locks.forEach(lock -> lock.release(false));
+        synchronized (this) {
+            isOver = true;
+        }
+        if (enclosing == null) {
+            INNERMOST.remove();
+        } else {
+            INNERMOST.set(enclosing);
+        }
+        if (ownsInterrupt()) {
+            Thread.interrupted();
+            for (var outer = enclosing; outer != null; outer = outer.enclosing) {
+                outer.repeatInterrupt();
+            }
+        }
+        locks.forEach(DefaultLock::awaitRelease);
+        return locks.stream()
+                .map(DefaultLock::loss)
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** A thread has one interrupt status, so a nested section may have cleared this section's interrupt. */
+    private synchronized void repeatInterrupt() {
+        if (isNotified) {
+            ownsInterrupt = true;
+            thread.interrupt();
+        }
+    }
+}

@@ -1,0 +1,280 @@
+package holdfast.internal;
+
+import holdfast.Holder;
+import holdfast.HoldfastClient;
+import holdfast.HoldfastLock;
+import holdfast.LockEvent;
+import holdfast.LockLostException;
+import holdfast.LockOptions;
+import holdfast.RejectedException;
+import holdfast.Statistics;
+import holdfast.Watch;
+import java.net.URI;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/** The blocking and asynchronous API on top of the {@link Engine}. It is thread-safe. */
+public final class DefaultClient implements HoldfastClient {
+    private final Scheduler scheduler;
+    private final Engine engine;
+    private final long ttl;
+    private final ThreadLocks threadLocks = new ThreadLocks();
+
+    DefaultClient(List<URI> urls, Duration ttl, String label, Scheduler scheduler, Transport transport) {
+        this.scheduler = scheduler;
+        this.engine = new Engine(urls, Request.requireUnicode("label", label), scheduler, transport);
+        this.ttl = Millis.of(ttl);
+    }
+
+    public static HoldfastClient create(Settings settings) {
+        var scheduler = new ThreadScheduler();
+        var transport = new HttpTransport(settings, scheduler);
+        return new DefaultClient(settings.urls(), settings.ttl(), settings.labelOrDefault(), scheduler, transport);
+    }
+
+    @Override
+    public HoldfastLock acquire(String name, LockOptions options) throws InterruptedException {
+        DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER), List.of());
+        lock.beat();
+        return lock;
+    }
+
+    @Override
+    public Optional<HoldfastLock> tryAcquire(String name, LockOptions options) throws InterruptedException {
+        try {
+            DefaultLock lock = acquireBlocking(name, options, maxWait(options, 0), List.of());
+            lock.beat();
+            return Optional.of(lock);
+        } catch (RejectedException e) {
+            if (Counters.isContention(e)) {
+                return Optional.empty();
+            }
+            throw e;
+        }
+    }
+
+    /** Fails if one of the earlier locks of the same set is lost during the wait. */
+    private DefaultLock acquireBlocking(String name, LockOptions options, long maxWait, List<DefaultLock> earlier)
+            throws InterruptedException {
+        Futures.checkInterrupt();
+        var holding = new ArrayList<DefaultLock>();
+        if (options.holding().isPresent()) {
+            holding.addAll(earlier);
+        } else if (maxWait > 0) {
+            holding.addAll(threadLocks.ofCurrentThread());
+        }
+        CompletableFuture<DefaultLock> grant = engine.acquire(claim(name, options, maxWait, holding), lock -> lock);
+        earlier.forEach(lock -> lock.onLost(grant::completeExceptionally));
+        DefaultLock lock = Futures.await(grant, unused -> unused.release(true));
+        threadLocks.add(lock);
+        return lock;
+    }
+
+    @Override
+    public CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options) {
+        return engine.acquire(claim(name, options, maxWait(options, Millis.FOREVER), List.of()), lock -> {
+            lock.beat();
+            return lock;
+        });
+    }
+
+    @Override
+    public CompletableFuture<Optional<HoldfastLock>> tryAcquireAsync(String name, LockOptions options) {
+        var result = new CompletableFuture<Optional<HoldfastLock>>();
+        CompletableFuture<DefaultLock> grant = acquireFor(result, claim(name, options, maxWait(options, 0), List.of()));
+        grant.whenComplete((lock, error) -> {
+            if (Counters.isContention(error)) {
+                result.complete(Optional.empty());
+            } else if (error != null) {
+                result.completeExceptionally(error);
+            } else if (!result.complete(Optional.of(lock))) {
+                lock.release(true);
+            }
+        });
+        return result;
+    }
+
+    @Override
+    public <T extends @Nullable Object> CompletableFuture<T> withLockAsync(
+            String name, LockOptions options, Function<HoldfastLock, ? extends CompletionStage<T>> work) {
+        Objects.requireNonNull(work, "work");
+        var result = new CompletableFuture<T>();
+        var claim = claim(name, options, maxWait(options, Millis.FOREVER), List.of());
+        acquireFor(result, claim).whenComplete((lock, error) -> {
+            if (error != null) {
+                result.completeExceptionally(error);
+            } else if (result.isDone()) {
+                lock.release(true);
+            } else {
+                CompletableFuture.completedFuture(lock)
+                        .thenCompose(held -> {
+                            held.check();
+                            return work.apply(held);
+                        })
+                        .whenComplete((value, failure) -> lock.releaseAsync()
+                                .whenComplete((released, ignored) -> settle(result, value, failure, lock.loss())));
+            }
+        });
+        return result;
+    }
+
+    private static <T extends @Nullable Object> void settle(
+            CompletableFuture<T> result, T value, @Nullable Throwable failure, @Nullable LockLostException loss) {
+        if (loss != null) {
+            if (failure != null) {
+                loss.addSuppressed(Futures.unwrap(failure));
+            }
+            result.completeExceptionally(loss);
+        } else if (failure != null) {
+            result.completeExceptionally(Futures.unwrap(failure));
+        } else {
+            result.complete(value);
+        }
+    }
+
+    /** Starts an acquire that is canceled when the given future completes. */
+    private CompletableFuture<DefaultLock> acquireFor(CompletableFuture<?> result, Claim claim) {
+        CompletableFuture<DefaultLock> grant = engine.acquire(claim, lock -> {
+            lock.beat();
+            return lock;
+        });
+        result.whenComplete((value, error) -> grant.cancel(false));
+        return grant;
+    }
+
+    @Override
+    public <T extends @Nullable Object, E extends Exception> T withLock(
+            String name, LockOptions options, Work<HoldfastLock, T, E> work) throws E, InterruptedException {
+        DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER), List.of());
+        return new CriticalSection(List.of(lock)).run(lock, work);
+    }
+
+    @Override
+    public <T extends @Nullable Object, E extends Exception> T withLocks(
+            List<String> names, LockOptions options, Work<List<HoldfastLock>, T, E> work)
+            throws E, InterruptedException {
+        List<String> requested = List.copyOf(names);
+        if (requested.isEmpty()) {
+            throw new IllegalArgumentException("at least one lock name is required");
+        }
+        long maxWait = maxWait(options, Millis.FOREVER);
+        long waitUntil = scheduler.now() + maxWait;
+        var held = new TreeMap<String, DefaultLock>();
+        try {
+            // All clients sort by UTF-16 code units, which is the natural order of strings.
+            for (String name : new TreeSet<>(requested)) {
+                boolean isTimed = maxWait > 0 && maxWait < Millis.FOREVER;
+                long left = isTimed ? Math.max(1, waitUntil - scheduler.now()) : maxWait;
+                held.put(name, acquireBlocking(name, options, left, List.copyOf(held.values())));
+            }
+        } catch (Throwable e) {
+            held.values().forEach(lock -> lock.release(true));
+            held.values().forEach(DefaultLock::awaitRelease);
+            throw e;
+        }
+        List<HoldfastLock> locks =
+                requested.stream().<HoldfastLock>map(held::get).toList();
+        return new CriticalSection(List.copyOf(held.values())).run(locks, work);
+    }
+
+    @Override
+    public <E extends Exception> void lead(String name, LockOptions options, Task<E> task)
+            throws E, InterruptedException {
+        while (true) {
+            DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER), List.of());
+            try {
+                new CriticalSection(List.of(lock)).<HoldfastLock, Boolean, E>run(lock, held -> {
+                    task.run(held);
+                    return true;
+                });
+                return;
+            } catch (LockLostException e) {
+                if (lock.loss() == null) {
+                    throw e; // The task has lost another lock.
+                }
+            }
+        }
+    }
+
+    @Override
+    public List<Holder> holders(String name) throws InterruptedException {
+        return Futures.await(holdersAsync(name));
+    }
+
+    @Override
+    public CompletableFuture<List<Holder>> holdersAsync(String name) {
+        var request = Request.holders(Request.requireUnicode("name", name));
+        return engine.read(request, Acquisition.REQUEST_TIMEOUT, Response::holders);
+    }
+
+    @Override
+    public boolean check(String name, long token) throws InterruptedException {
+        return Futures.await(checkAsync(name, token));
+    }
+
+    @Override
+    public CompletableFuture<Boolean> checkAsync(String name, long token) {
+        var body = new Json().with("name", Request.requireUnicode("name", name)).with("token", token);
+        var request = Request.post(Request.CHECK, body, "valid");
+        return engine.read(
+                request,
+                Acquisition.REQUEST_TIMEOUT,
+                response -> response.body().isTrue("valid"));
+    }
+
+    @Override
+    public Watch<LockEvent> watch(String prefix) throws InterruptedException {
+        return Futures.await(engine.watch(prefix, Watcher::nextEvent), Watch::close);
+    }
+
+    @Override
+    public Watch<Optional<Holder>> observe(String name) throws InterruptedException {
+        return Futures.await(engine.watch(name, Watcher::nextLeader), Watch::close);
+    }
+
+    @Override
+    public String ping(Duration timeout) throws InterruptedException {
+        return Futures.await(engine.read(Request.READY, Millis.of(timeout), response -> {
+            return response.node().url().toString();
+        }));
+    }
+
+    @Override
+    public Statistics statistics() {
+        return engine.statistics();
+    }
+
+    @Override
+    public void close() {
+        engine.close(
+                threadLocks.ofCurrentThread().stream().map(lock -> lock.session).toList());
+    }
+
+    CompletableFuture<Void> refresh() {
+        return engine.refresh();
+    }
+
+    private static long maxWait(LockOptions options, long otherwise) {
+        return options.maxWait().map(Millis::of).orElse(otherwise);
+    }
+
+    private Claim claim(String name, LockOptions options, long maxWait, List<DefaultLock> implicit) {
+        var holding = new ArrayList<>(implicit);
+        for (HoldfastLock lock : options.holding().orElse(List.of())) {
+            // A lock of another client may belong to another cluster.
+            if (lock instanceof DefaultLock own && engine.owns(own)) {
+                holding.add(own);
+            }
+        }
+        return new Claim(name, options, options.ttl().map(Millis::of).orElse(ttl), maxWait, holding);
+    }
+}

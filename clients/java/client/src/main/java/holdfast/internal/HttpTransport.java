@@ -1,0 +1,278 @@
+package holdfast.internal;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.URI;
+import java.net.URISyntaxException;
+import java.net.UnknownHostException;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse.BodySubscriber;
+import java.net.http.HttpResponse.BodySubscribers;
+import java.net.http.HttpResponse.ResponseInfo;
+import java.security.GeneralSecurityException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/** Sends requests with the JDK's HTTP client and the current credentials. It is thread-safe. */
+final class HttpTransport implements Transport {
+    /** Allows for a semaphore with 10,000 holders that all have a value. */
+    private static final int MAX_RESPONSE_BYTES = 64 << 20;
+
+    private static final int MAX_RETRY_AFTER_SECONDS = 60;
+    private static final String UNVERIFIED =
+            "an http:// node cannot be verified, and the client has an identity token and a CA file";
+
+    private final Scheduler scheduler;
+    private final CredentialCache credentials;
+    private final boolean expectsTls;
+    private final AtomicBoolean hasWarned = new AtomicBoolean();
+    private final Map<Node, Connections> connections = new ConcurrentHashMap<>();
+
+    HttpTransport(Settings settings, Scheduler scheduler) {
+        this.scheduler = scheduler;
+        expectsTls = !settings.caFileOrDefault().isEmpty();
+        if (settings.urls().stream().anyMatch(url -> new Node(url, null).isEncrypted())) {
+            try {
+                credentials = new CredentialCache(
+                        scheduler, Credentials.load(settings), () -> Credentials.load(settings), false);
+            } catch (IOException e) {
+                throw new IllegalArgumentException(e.getMessage(), e);
+            }
+        } else {
+            credentials = new CredentialCache(
+                    scheduler, Credentials.NONE, () -> Credentials.loadForPlaintext(settings), true);
+            if (expectsTls && hasToken(settings)) {
+                throw new IllegalArgumentException(UNVERIFIED + ": node URLs must start with https://");
+            }
+        }
+    }
+
+    private static boolean hasToken(Settings settings) {
+        try {
+            return Credentials.loadForPlaintext(settings).isToken();
+        } catch (IOException e) {
+            return false; // The key is not needed. The cache reports the failure, and notices a later token.
+        }
+    }
+
+    @Override
+    public CompletableFuture<Response> send(Node node, Request request) {
+        var exchange =
+                new Exchange(node, request, connections.computeIfAbsent(node, key -> new Connections(key, scheduler)));
+        exchange.step(exchange::start);
+        return exchange.result;
+    }
+
+    @Override
+    public List<InetAddress> resolve(String host) throws UnknownHostException {
+        return List.of(InetAddress.getAllByName(host));
+    }
+
+    @Override
+    public void discardConnections(Node node, long sentAt) {
+        Connections current = connections.get(node);
+        if (current != null) {
+            current.discard(sentAt);
+        }
+    }
+
+    @Override
+    public void disconnect(Node node) {
+        Connections current = connections.remove(node);
+        if (current != null) {
+            current.close();
+        }
+    }
+
+    private interface Step {
+        void run() throws IOException, GeneralSecurityException, URISyntaxException;
+    }
+
+    /** One attempt at a request. Its steps run in sequence on worker threads, because they can block. */
+    private final class Exchange {
+        final CompletableFuture<Response> result = new CompletableFuture<>();
+
+        private final Node node;
+        private final Request request;
+        private final Connections pools;
+        private final long sentAt = scheduler.now();
+        private Credentials used = Credentials.NONE;
+        private boolean wasResent;
+
+        Exchange(Node node, Request request, Connections pools) {
+            this.node = node;
+            this.request = request;
+            this.pools = pools;
+        }
+
+        void step(Step step) {
+            scheduler.offload(() -> {
+                try {
+                    if (!result.isDone()) {
+                        step.run();
+                    }
+                } catch (IOException | GeneralSecurityException | URISyntaxException | RuntimeException e) {
+                    result.completeExceptionally(e);
+                }
+            });
+        }
+
+        void start() throws IOException, GeneralSecurityException, URISyntaxException {
+            if (node.isEncrypted()) {
+                used = credentials.get();
+                transmit(pools.select(used.trusts()));
+                return;
+            }
+            // With a token, the CA file identifies the cluster, and a lock from any other would exclude nobody.
+            if (expectsTls && credentials.get().isToken()) {
+                throw new IOException(UNVERIFIED);
+            }
+            if (expectsTls && !hasWarned.getAndSet(true)) {
+                scheduler.warn(node.url() + " is not verified: the CA file applies only to https:// URLs");
+            }
+            transmit(List.of(Connections.NO_TLS));
+        }
+
+        /**
+         * The JDK completes the future of {@code sendAsync} in the common pool, which the application can starve. So the
+         * response is taken from the body subscriber, and a failure that is delayed there counts as silence.
+         */
+        private void transmit(List<Trust> trusts) throws IOException, GeneralSecurityException, URISyntaxException {
+            Trust trust = trusts.get(0);
+            HttpClient client = pools.client(trust);
+            var sent = client.sendAsync(encode(trust), head -> {
+                pools.onResponse(trust, client);
+                return subscriber(head);
+            });
+            result.whenComplete((response, error) -> {
+                if (error != null) {
+                    scheduler.offload(() -> sent.cancel(true));
+                }
+            });
+            sent.whenComplete((response, error) -> {
+                if (error != null) {
+                    step(() -> onFailure(Futures.unwrap(error), trusts.subList(1, trusts.size())));
+                }
+            });
+        }
+
+        private void onFailure(Throwable error, List<Trust> untried)
+                throws IOException, GeneralSecurityException, URISyntaxException {
+            if (!untried.isEmpty() && (error instanceof SSLException || error.getCause() instanceof SSLException)) {
+                transmit(untried);
+                return;
+            }
+            if (node.isEncrypted()) {
+                credentials.onConnectionFailure();
+            }
+            result.completeExceptionally(error);
+        }
+
+        private HttpRequest encode(Trust trust) throws UnknownHostException, URISyntaxException {
+            URI url = node.url();
+            InetAddress address = node.address();
+            if (address == null && node.isEncrypted() && trust instanceof Trust.Pin) {
+                address = InetAddress.getByName(url.getHost()); // Otherwise the JDK sends the host as the server name.
+            }
+            var builder = HttpRequest.newBuilder();
+            if (address == null) {
+                builder.uri(new URI(url + request.path()));
+            } else {
+                URI origin = new URI(url.getScheme(), null, address.getHostAddress(), url.getPort(), null, null, null);
+                builder.uri(new URI(origin + url.getRawPath() + request.path()));
+                setHostIfAllowed(builder, url.getRawAuthority());
+            }
+            if (!used.key().isEmpty()) {
+                builder.header("Authorization", "Bearer " + used.key());
+            }
+            Json body = request.body();
+            if (body != null) {
+                builder.header("Content-Type", "application/json")
+                        .POST(HttpRequest.BodyPublishers.ofByteArray(
+                                body.toString().getBytes(UTF_8)));
+            }
+            return builder.build();
+        }
+
+        private BodySubscriber<Void> subscriber(ResponseInfo head) {
+            String type = head.headers().firstValue("Content-Type").orElse("");
+            if (head.statusCode() == 200
+                    && request.path().startsWith(Request.EVENTS)
+                    && type.startsWith("text/event-stream")) {
+                var events = new EventStream(scheduler);
+                // The first message shows that the node is serving the stream.
+                events.opened().thenRun(() -> complete(decode(head, "", events)));
+                return BodySubscribers.fromLineSubscriber(events);
+            }
+            var body = new ByteArrayOutputStream();
+            return BodySubscribers.ofByteArrayConsumer(chunk -> {
+                if (chunk.isEmpty()) {
+                    step(() -> onResponse(decode(head, body.toString(UTF_8), null)));
+                } else if (body.size() < MAX_RESPONSE_BYTES) {
+                    body.writeBytes(chunk.get());
+                } else {
+                    result.completeExceptionally(new IOException("the response is too large"));
+                }
+            });
+        }
+
+        private void onResponse(Response response) throws IOException, GeneralSecurityException, URISyntaxException {
+            // Resend only once, because a key function may return a new identity token on every call. A failed reload
+            // is retried like an outage: the file may be half written, and a rejection would end the lease.
+            if (response.status() == 401 && node.isEncrypted() && !wasResent) {
+                Credentials current = credentials.reload();
+                if (!current.equals(used)) {
+                    used = current;
+                    wasResent = true;
+                    transmit(pools.select(used.trusts()));
+                    return;
+                }
+            }
+            complete(response);
+        }
+
+        private void complete(Response response) {
+            if (!result.complete(response)) {
+                response.discard();
+            }
+        }
+
+        private Response decode(ResponseInfo head, String body, @Nullable EventSource events) {
+            long retryAfter = 1_000L * Math.min(number(head, "Retry-After"), MAX_RETRY_AFTER_SECONDS);
+            return new Response(
+                    node,
+                    sentAt,
+                    head.statusCode(),
+                    number(head, "Holdfast-Api"),
+                    retryAfter,
+                    Json.parse(body),
+                    events);
+        }
+    }
+
+    private static int number(ResponseInfo head, String header) {
+        try {
+            return Math.max(
+                    0, Integer.parseInt(head.headers().firstValue(header).orElse("0")));
+        } catch (NumberFormatException e) {
+            return 0;
+        }
+    }
+
+    private static void setHostIfAllowed(HttpRequest.Builder builder, String host) {
+        try {
+            builder.header("Host", host);
+        } catch (IllegalArgumentException e) {
+            // The JDK allows it only with -Djdk.httpclient.allowRestrictedHeaders=host. Nodes do not need it.
+        }
+    }
+}

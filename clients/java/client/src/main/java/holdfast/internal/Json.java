@@ -1,0 +1,90 @@
+package holdfast.internal;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonParseException;
+import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
+import java.util.List;
+
+/** A JSON object. Reading never fails: a field that is absent or has another type reads as empty or 0. */
+final class Json {
+    private final JsonObject fields;
+
+    Json() {
+        this(new JsonObject());
+    }
+
+    private Json(JsonObject fields) {
+        this.fields = fields;
+    }
+
+    /** Returns an empty object if the text is anything but a JSON object, such as the error page of a proxy. */
+    static Json parse(String text) {
+        try {
+            return JsonParser.parseString(text) instanceof JsonObject object ? new Json(object) : new Json();
+        } catch (JsonParseException e) {
+            return new Json();
+        }
+    }
+
+    Json copy() {
+        return new Json(fields.deepCopy());
+    }
+
+    Json with(String name, String value) {
+        fields.addProperty(name, value);
+        return this;
+    }
+
+    Json with(String name, long value) {
+        fields.addProperty(name, value);
+        return this;
+    }
+
+    Json with(String name, boolean value) {
+        fields.addProperty(name, value);
+        return this;
+    }
+
+    Json with(String name, List<Json> values) {
+        var array = new JsonArray();
+        values.forEach(value -> array.add(value.fields));
+        fields.add(name, array);
+        return this;
+    }
+
+    boolean has(String name) {
+        return fields.has(name) && !fields.get(name).isJsonNull();
+    }
+
+    String string(String name) {
+        return fields.get(name) instanceof JsonPrimitive value ? value.getAsString() : "";
+    }
+
+    long number(String name) {
+        try {
+            return fields.get(name) instanceof JsonPrimitive value ? value.getAsLong() : 0;
+        } catch (NumberFormatException e) {
+            return 0;
+        }
+    }
+
+    boolean isTrue(String name) {
+        return fields.get(name) instanceof JsonPrimitive value && value.getAsBoolean();
+    }
+
+    List<Json> objects(String name) {
+        if (!(fields.get(name) instanceof JsonArray array)) {
+            return List.of();
+        }
+        return array.asList().stream()
+                .map(item -> item instanceof JsonObject object ? new Json(object) : new Json())
+                .toList();
+    }
+
+    @Override
+    public String toString() {
+        return fields.toString();
+    }
+}

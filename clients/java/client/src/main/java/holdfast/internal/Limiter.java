@@ -1,0 +1,33 @@
+package holdfast.internal;
+
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.Set;
+
+/** Limits concurrent calls, and with them the number of connections. Calls start in FIFO order. */
+final class Limiter {
+    static final int MAX_CALLS = 64;
+
+    private final Set<Runnable> running = new HashSet<>();
+    private final Set<Runnable> queued = new LinkedHashSet<>();
+
+    /** Starts a call now or later. The result frees the call's place, and can be run repeatedly. */
+    Runnable enter(Runnable start) {
+        queued.add(start);
+        admit();
+        return () -> {
+            queued.remove(start);
+            running.remove(start);
+            admit();
+        };
+    }
+
+    private void admit() {
+        if (running.size() < MAX_CALLS && !queued.isEmpty()) {
+            Runnable next = queued.iterator().next();
+            queued.remove(next);
+            running.add(next);
+            next.run();
+        }
+    }
+}

@@ -1,0 +1,68 @@
+package holdfast.internal;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.net.URLEncoder;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A request of the HTTP API.
+ *
+ * @param body null for a GET
+ * @param isSuccess distinguishes a node's 2xx response from, for example, the login page of a proxy
+ * @param blocks the length of a long poll: how long the node may wait before it responds
+ */
+record Request(String path, @Nullable Json body, Predicate<Response> isSuccess, long blocks) {
+    static final String OPEN = "/v1/sessions";
+    static final String RENEW = "/v1/sessions/renew";
+    static final String RENEW_MANY = "/v1/sessions/renew-many";
+    static final String END = "/v1/sessions/end";
+    static final String ACQUIRE = "/v1/locks/acquire";
+    static final String CHECK = "/v1/locks/check";
+    static final String LOCK = "/v1/lock";
+    static final String EVENTS = "/v1/events";
+    static final Request READY = new Request("/readyz", null, response -> response.status() == 200, 0);
+
+    /** Returns a request whose successful response has the given field. */
+    static Request post(String path, Json body, String field) {
+        return new Request(path, body, response -> response.body().has(field), 0);
+    }
+
+    static Request holders(String name) {
+        return new Request(
+                LOCK + "?name=" + encode(name),
+                null,
+                response -> response.body().has("holders"),
+                0);
+    }
+
+    static Request events(String prefix, String lastId) {
+        String query = "?words=2&prefix=" + encode(prefix) + (lastId.isEmpty() ? "" : "&lastEventId=" + encode(lastId));
+        return new Request(EVENTS + query, null, response -> response.events() != null, 0);
+    }
+
+    /** Rejects a string that UTF-8 cannot represent. Encoding would replace characters, and so name another lock. */
+    static String requireUnicode(String what, String text) {
+        if (text.codePoints().anyMatch(point -> Character.getType(point) == Character.SURROGATE)) {
+            throw new IllegalArgumentException("the " + what + " contains an unpaired surrogate");
+        }
+        return text;
+    }
+
+    private static String encode(String text) {
+        return URLEncoder.encode(text, UTF_8).replace("+", "%20");
+    }
+
+    /** Returns whether a node has accepted or rejected the request. A page from a proxy counts as neither. */
+    boolean isAnsweredBy(Response response) {
+        int status = response.status();
+        if (status / 100 == 2) {
+            return isSuccess.test(response);
+        }
+        if (path.equals(RENEW_MANY) && (response.lacksBatches() || status == 413)) {
+            return true; // The caller splits the batch.
+        }
+        return status / 100 == 4 && status != 429 && response.isProblem();
+    }
+}

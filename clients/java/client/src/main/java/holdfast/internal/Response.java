@@ -1,0 +1,74 @@
+package holdfast.internal;
+
+import holdfast.Holder;
+import holdfast.RejectedException;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A response from a node or a proxy.
+ *
+ * @param sentAt a time before the request was sent; a renewed lease starts then
+ * @param api the {@code Holdfast-Api} header, or 0
+ * @param events the body, if it consists of server-sent events
+ */
+record Response(
+        Node node,
+        long sentAt,
+        int status,
+        int api,
+        long retryAfter,
+        Json body,
+        @Nullable EventSource events) {
+    static final int BATCH_API = 4;
+
+    private static final String PROBLEMS = "/problems/";
+
+    static boolean isSessionExpired(Json body) {
+        return body.string("type").equals(PROBLEMS + "session-expired");
+    }
+
+    boolean isProblem() {
+        return body.string("type").startsWith(PROBLEMS);
+    }
+
+    boolean is(String problem) {
+        return body.string("type").equals(PROBLEMS + problem);
+    }
+
+    boolean isRejection() {
+        return status >= 400;
+    }
+
+    /** Returns whether a node that predates batch renewals has rejected one. */
+    boolean lacksBatches() {
+        return api < BATCH_API && (status == 404 || status == 405);
+    }
+
+    List<Holder> holders() {
+        return body.objects("holders").stream()
+                .map(holder -> new Holder(holder.string("label"), holder.number("token"), holder.string("value")))
+                .toList();
+    }
+
+    RejectedException rejection() {
+        return rejection(body.string("type").replace(PROBLEMS, ""));
+    }
+
+    RejectedException rejection(String type) {
+        var detail = new StringBuilder(body.string("detail"));
+        for (Json link : body.objects("circle")) {
+            if (link.has("name") && link.has("label")) {
+                detail.append(" Lock \"%s\" is taken by \"%s\".".formatted(link.string("name"), link.string("label")));
+            }
+        }
+        return new RejectedException(type, detail.toString(), body.string("field"), holders());
+    }
+
+    /** Frees the connection of a response that will not be used. */
+    void discard() {
+        if (events != null) {
+            events.close();
+        }
+    }
+}

@@ -1,0 +1,34 @@
+package holdfast.internal;
+
+import org.jspecify.annotations.Nullable;
+
+/** The client's clock, threads and log. It is thread-safe, and no method blocks. Tests substitute virtual time. */
+interface Scheduler {
+    /** Returns the time since an arbitrary instant, including time during which the machine was suspended. */
+    long now();
+
+    /** Runs a task on the event loop. Such tasks never block or call the application, so nothing delays a lease. */
+    void execute(Runnable task);
+
+    /** Runs a task on the event loop after a delay. Unlike the clock, timers may stop during a suspend. */
+    Timer schedule(long delay, Runnable task);
+
+    /** Runs a task that may block or call the application. It never waits for another such task. */
+    void offload(Runnable task);
+
+    void warn(String message, @Nullable Throwable cause);
+
+    default void warn(String message) {
+        warn(message, null);
+    }
+
+    /** Lets idle threads exit promptly. The scheduler still works, because locks can be released after a close. */
+    default void retire() {}
+
+    /** A scheduled task. If the event loop cancels it, it does not run. */
+    interface Timer {
+        Timer NONE = () -> {};
+
+        void cancel();
+    }
+}

@@ -1,0 +1,23 @@
+package holdfast.internal;
+
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+
+/** Sends one request to one node. */
+interface Transport {
+    /** Does not block. The result completes on any thread, and canceling it closes the connection. */
+    CompletableFuture<Response> send(Node node, Request request);
+
+    /** Returns the addresses of a host name. It may block. */
+    default List<InetAddress> resolve(String host) throws UnknownHostException {
+        return List.of();
+    }
+
+    /** Stops using the idle connections to a node, because a request that was sent at this time has had no response. */
+    default void discardConnections(Node node, long sentAt) {}
+
+    /** Frees all resources for a node. A later request allocates them again. */
+    default void disconnect(Node node) {}
+}

@@ -1,0 +1,177 @@
+package holdfast.internal;
+
+import static java.time.Duration.ofMillis;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.LockOptions;
+import holdfast.UnavailableException;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class FailoverTest {
+    private static final LockOptions ONCE =
+            LockOptions.builder().maxWait(ofMillis(0)).build();
+
+    private final Simulation sim = new Simulation();
+    private final DefaultClient client = sim.client("a", "b", "c");
+
+    @Test
+    void overdueRenewalIsHedgedAndLaterRequestsUseTheFasterNode() {
+        sim.hold(client, "x");
+        sim.faults.put("a", sim.slow(3_000));
+        sim.advance(5_099);
+        assertThat(sim.sent(Request.RENEW)).extracting(Simulation.Sent::host).containsExactly("a");
+        sim.advance(1);
+        assertThat(sim.sent(Request.RENEW)).extracting(Simulation.Sent::host).containsExactly("a", "b");
+        sim.sent.clear();
+        sim.hold(client, "y");
+        assertThat(sim.sent).extracting(Simulation.Sent::host).containsOnly("b");
+        assertThat(client.statistics().failovers()).isEqualTo(1);
+    }
+
+    @Test
+    void slowClusterGetsFewHedges() {
+        List.of("a", "b", "c").forEach(host -> sim.faults.put(host, sim.slow(300)));
+        for (int i = 0; i < 100; i++) {
+            client.holdersAsync("x");
+            sim.advance(300);
+        }
+        assertThat(sim.sent).hasSizeBetween(101, 115);
+    }
+
+    @Test
+    void waiterLeavesAFrozenNodeAndKeepsItsPlace() {
+        var holder = sim.hold(sim.rival, "x");
+        var first = client.acquireAsync("x");
+        sim.advance(1_000);
+        var second = sim.rival.acquireAsync("x");
+        sim.freeze("a");
+        sim.advance(5_000);
+        assertThat(sim.sent(Request.ACQUIRE)).extracting(Simulation.Sent::host).containsExactly("a", "b");
+        assertThat(sim.sent(Request.ACQUIRE).get(0).response()).isNotDone();
+        holder.releaseAsync();
+        sim.result(first);
+        assertThat(second).isNotDone();
+    }
+
+    @Test
+    void nestedAcquireThatIsRetriedInItsFirstSecondIsStillValid() {
+        var outer = sim.hold(client, "outer");
+        sim.hold(sim.rival, "x");
+        var failing = new CompletableFuture<Response>();
+        sim.faults.put("a", (node, request) -> request.blocks() > 0 ? failing : sim.server.send(node, request));
+        var nested = client.acquireAsync(
+                "x", LockOptions.builder().holding(List.of(outer)).build());
+        sim.advance(300);
+        failing.completeExceptionally(new IOException("reset"));
+        sim.advance(5_000);
+        assertThat(nested).isNotDone();
+        assertThat(sim.server.waiters("x")).isEqualTo(1);
+    }
+
+    @Test
+    void waiterWhoseSessionExpiresJoinsTheQueueAgain() {
+        var holder = sim.hold(sim.rival, "x");
+        var waiter = client.acquireAsync("x");
+        sim.advance(0);
+        sim.freeze("a", "b", "c");
+        sim.advance(20_000);
+        assertThat(sim.server.waiters("x")).isZero();
+        sim.faults.clear();
+        sim.advance(5_000);
+        holder.releaseAsync();
+        assertThat(sim.result(waiter).isHeld()).isTrue();
+    }
+
+    @Test
+    void outageNamesEachNodeAndIsLoggedOnce() {
+        sim.freeze("a");
+        sim.faults.put("b", (node, request) -> CompletableFuture.failedFuture(new IOException("refused")));
+        sim.faults.put("c", sim.responding("", 200, 0, 0, "<html>Log in</html>"));
+        var attempt = client.tryAcquireAsync("x", ONCE);
+        sim.advance(9_999);
+        assertThat(attempt).isNotDone();
+        sim.advance(1);
+        assertThat(sim.failure(attempt))
+                .isInstanceOf(UnavailableException.class)
+                .hasMessage("no node is available: http://a (no response), http://b (refused), http://c (status 200)");
+        assertThat(sim.warnings).hasSize(1);
+        assertThat(sim.discarded).extracting(Node::toString).containsOnly("http://a");
+    }
+
+    @Test
+    void accountLimitIsOverloadedAndHonorsRetryAfter() {
+        var limited = sim.responding(Request.ACQUIRE, 429, 4, 1_000, "{\"type\": \"/problems/overloaded\"}");
+        List.of("a", "b", "c").forEach(host -> sim.faults.put(host, limited));
+        var attempt = client.tryAcquireAsync("x", ONCE);
+        sim.advance(10_000);
+        assertThat(sim.failure(attempt)).hasMessageStartingWith("overloaded");
+        assertThat(sim.sent(Request.ACQUIRE)).hasSizeBetween(7, 10);
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {0, 5, 15, 25})
+    void cancellationAtAnyStepLeavesNothingBehind(long cancelAt) {
+        sim.faults.put("a", sim.slow(10));
+        var acquire = client.acquireAsync("x");
+        sim.advance(cancelAt);
+        if (!acquire.cancel(false)) {
+            acquire.join().releaseAsync();
+        }
+        sim.advance(100);
+        assertThat(sim.isTaken("x")).isFalse();
+        assertThat(client.statistics().held() + client.statistics().waiting()).isZero();
+    }
+
+    @Test
+    void grantThatArrivesDuringACancellationIsReleased() {
+        var holder = sim.hold(sim.rival, "x");
+        var acquire = client.acquireAsync("x");
+        sim.advance(0);
+        // The cancellation runs after the event loop has accepted the grant, and before a worker delivers it.
+        sim.sent(Request.ACQUIRE)
+                .get(0)
+                .response()
+                .thenRun(() -> sim.execute(() -> sim.execute(() -> acquire.cancel(false))));
+        holder.releaseAsync();
+        sim.advance(0);
+        assertThat(acquire).isCancelled();
+        assertThat(client.statistics().acquired()).isEqualTo(1);
+        assertThat(sim.isTaken("x")).isFalse();
+    }
+
+    @Test
+    void eachAddressOfANameIsANodeAndChangesAreFollowed() throws UnknownHostException {
+        sim.dns.put(
+                "locks", List.of(InetAddress.getAllByName("127.0.0.1")[0], InetAddress.getAllByName("127.0.0.2")[0]));
+        var lock = sim.hold(sim.client("locks"), "x");
+        sim.freeze("locks", "127.0.0.1");
+        sim.advance(20_000);
+        assertThat(lock.isHeld()).isTrue();
+        sim.freeze("127.0.0.2");
+        sim.dns.put(
+                "locks", List.of(InetAddress.getAllByName("127.0.0.1")[0], InetAddress.getAllByName("127.0.0.3")[0]));
+        sim.advance(20_000);
+        assertThat(lock.isHeld()).isTrue();
+    }
+
+    @Test
+    void watchResumesAfterItsLastEventOnAnotherNode() {
+        var watcher = new Watcher(new Cluster(Simulation.urls("a", "b"), sim, sim.network), "x");
+        sim.result(watcher.open());
+        var lock = sim.hold(sim.rival, "x");
+        assertThat(sim.result(watcher.nextEvent()).type()).isEqualTo("granted");
+        sim.freeze("a");
+        sim.sent.get(0).response().join().discard();
+        lock.releaseAsync();
+        var next = watcher.nextEvent();
+        sim.advance(200);
+        assertThat(sim.result(next).type()).isEqualTo("released");
+    }
+}

@@ -1,0 +1,283 @@
+package holdfast.internal;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpServer;
+import com.sun.net.httpserver.HttpsConfigurator;
+import com.sun.net.httpserver.HttpsExchange;
+import com.sun.net.httpserver.HttpsServer;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyStore;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.Semaphore;
+import javax.net.ssl.ExtendedSSLSession;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SNIHostName;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class HttpTransportTest {
+    private static final String TOKEN = "eyJhbGciOiJFUzI1NiJ9.e30.c2ln";
+    private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
+    private static final char[] PASSWORD = "secret".toCharArray();
+
+    @TempDir
+    static Path directory;
+
+    private final Map<String, String> environment = new HashMap<>();
+    private final List<String> authorizations = new CopyOnWriteArrayList<>();
+    private final List<String> serverNames = new CopyOnWriteArrayList<>();
+    private final List<Integer> clientPorts = new CopyOnWriteArrayList<>();
+    private final List<HttpServer> servers = new ArrayList<>();
+    private final Scheduler scheduler = new ThreadScheduler();
+    private volatile String rejected = "";
+
+    @BeforeAll
+    static void createCertificates() throws IOException, InterruptedException {
+        for (var name : Map.of("named", "dns:*.locks.test", "addressed", "ip:" + LOOPBACK.getHostAddress())
+                .entrySet()) {
+            String options =
+                    "-J-XX:TieredStopAtLevel=1 -genkeypair -keyalg EC -storepass secret -alias key -dname CN=test"
+                            + " -keystore " + name.getKey() + " -ext san=" + name.getValue();
+            var command = new ArrayList<>(List.of(
+                    Path.of(System.getProperty("java.home"), "bin", "keytool").toString()));
+            command.addAll(List.of(options.split(" ")));
+            assertThat(new ProcessBuilder(command)
+                            .directory(directory.toFile())
+                            .start()
+                            .waitFor())
+                    .isZero();
+        }
+    }
+
+    @AfterEach
+    void stopServers() {
+        servers.forEach(server -> server.stop(0));
+    }
+
+    private static KeyStore store(String name) throws Exception {
+        return KeyStore.getInstance(directory.resolve(name).toFile(), PASSWORD);
+    }
+
+    private static X509Certificate certificate(String name) throws Exception {
+        return (X509Certificate) store(name).getCertificate("key");
+    }
+
+    private static String pemFile(String name) throws Exception {
+        String base64 = Base64.getMimeEncoder().encodeToString(certificate(name).getEncoded());
+        String pem = "-----BEGIN CERTIFICATE-----\n" + base64 + "\n-----END CERTIFICATE-----\n";
+        return Files.writeString(directory.resolve(name + ".pem"), pem).toString();
+    }
+
+    private static String accessKey(int secret, String pin) {
+        byte[] data = HexFormat.of().parseHex("%032x".formatted(secret) + pin + "00000000");
+        System.arraycopy(Trust.sha256(Arrays.copyOf(data, 32)), 0, data, 32, 4);
+        return "hfk_" + Base64.getUrlEncoder().encodeToString(data);
+    }
+
+    private static String pin(String name) throws Exception {
+        return Trust.Pin.of(certificate(name)).hash();
+    }
+
+    private int serve(HttpServer server) {
+        server.createContext("/", exchange -> {
+            String authorization = String.valueOf(exchange.getRequestHeaders().getFirst("Authorization"));
+            authorizations.add(authorization);
+            clientPorts.add(exchange.getRemoteAddress().getPort());
+            if (exchange instanceof HttpsExchange secure) {
+                ((ExtendedSSLSession) secure.getSSLSession())
+                        .getRequestedServerNames()
+                        .forEach(name -> serverNames.add(((SNIHostName) name).getAsciiName()));
+            }
+            exchange.getResponseHeaders().add("Retry-After", "2");
+            exchange.sendResponseHeaders(authorization.equals("Bearer " + rejected) ? 401 : 200, 0);
+            exchange.getResponseBody().write("{\"name\": \"é\"}".getBytes(UTF_8));
+            exchange.close();
+        });
+        server.start();
+        servers.add(server);
+        return server.getAddress().getPort();
+    }
+
+    private Node plain() throws IOException {
+        return new Node(
+                URI.create("http://localhost:" + serve(HttpServer.create(new InetSocketAddress(LOOPBACK, 0), 0))),
+                null);
+    }
+
+    /** Returns one address of a name, which is not resolved. */
+    private Node secure(String certificate, String host) throws Exception {
+        var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+        keys.init(store(certificate), PASSWORD);
+        var tls = SSLContext.getInstance("TLS");
+        tls.init(keys.getKeyManagers(), null, null);
+        var server = HttpsServer.create(new InetSocketAddress(LOOPBACK, 0), 0);
+        server.setHttpsConfigurator(new HttpsConfigurator(tls));
+        return new Node(
+                URI.create("https://" + host + ":" + serve(server)), host.equals("localhost") ? null : LOOPBACK);
+    }
+
+    private Settings settings(String url, @Nullable Callable<String> key) {
+        return new Settings(List.of(url), ofSeconds(15), null, key, null, null, environment::get);
+    }
+
+    private HttpTransport transport(Node node) {
+        return new HttpTransport(settings(node.url().toString(), null), scheduler);
+    }
+
+    private Response send(Node node) {
+        return transport(node).send(node, Request.READY).join();
+    }
+
+    @Test
+    void responsesArriveWhileTheCommonPoolIsStarved() throws Exception {
+        Node node = plain();
+        var gate = new Semaphore(0);
+        int threads = ForkJoinPool.getCommonPoolParallelism();
+        var blocked = new CountDownLatch(threads);
+        for (int i = 0; i < threads; i++) {
+            ForkJoinPool.commonPool().execute(() -> {
+                blocked.countDown();
+                gate.acquireUninterruptibly();
+            });
+        }
+        try {
+            blocked.await();
+            Response response = transport(node).send(node, Request.READY).get();
+            assertThat(response.body().string("name")).isEqualTo("é");
+            assertThat(response.retryAfter()).isEqualTo(2_000);
+        } finally {
+            gate.release(threads);
+        }
+    }
+
+    @Test
+    void requestAfterSilenceUsesANewConnection() throws IOException {
+        Node node = plain();
+        var transport = transport(node);
+        transport.send(node, Request.READY).join();
+        transport.discardConnections(node, scheduler.now());
+        transport.send(node, Request.READY).join();
+        assertThat(clientPorts).hasSize(2).doesNotHaveDuplicates();
+    }
+
+    @Test
+    void accessKeyReachesOnlyThePinnedServerAndNamesItsPin() throws Exception {
+        environment.put("HOLDFAST_KEY", accessKey(1, pin("named")));
+        Node impostor = secure("addressed", "localhost");
+        assertThatThrownBy(() -> send(impostor)).hasMessageContaining("not the cluster's");
+        assertThat(authorizations).isEmpty();
+        send(secure("named", "localhost"));
+        assertThat(authorizations).containsExactly("Bearer " + environment.get("HOLDFAST_KEY"));
+        assertThat(serverNames).containsExactly(pin("named"));
+    }
+
+    @Test
+    void addressOfANameNeedsACertificateForThatName() throws Exception {
+        environment.put("HOLDFAST_KEY", accessKey(1, "ab".repeat(16)));
+        environment.put("HOLDFAST_CA_FILE", pemFile("addressed"));
+        Node addressed = secure("addressed", "eu.locks.test");
+        assertThatThrownBy(() -> send(addressed)).hasMessageContaining("not for eu.locks.test");
+        environment.put("HOLDFAST_CA_FILE", pemFile("named"));
+        Node other = secure("named", "other.test");
+        assertThatThrownBy(() -> send(other)).hasCauseInstanceOf(SSLException.class);
+        assertThat(authorizations).isEmpty();
+        send(secure("named", "eu.locks.test"));
+        assertThat(serverNames).containsExactly("eu.locks.test");
+    }
+
+    @Test
+    void rejectedKeyIsReadAgainAndTheRequestIsResentOnce() throws Exception {
+        Node node = secure("named", "localhost");
+        rejected = accessKey(1, pin("named"));
+        Path file = Files.writeString(directory.resolve("key"), "\ufeff" + rejected + "\r\n");
+        environment.put("HOLDFAST_KEY_FILE", file.toString());
+        var transport = transport(node);
+        assertThat(transport.send(node, Request.READY).join().status()).isEqualTo(401);
+        Files.writeString(file, "hfk_half");
+        assertThatThrownBy(transport.send(node, Request.READY)::join)
+                .hasMessageContaining("cannot reload")
+                .hasMessageNotContaining("hfk_half");
+        Files.writeString(file, accessKey(2, pin("named")));
+        assertThat(transport.send(node, Request.READY).join().status()).isEqualTo(200);
+    }
+
+    @Test
+    void blockedKeyFunctionDoesNotBlockRequests() throws Exception {
+        Node node = secure("named", "localhost");
+        environment.put("HOLDFAST_CA_FILE", pemFile("named"));
+        var calls = new Semaphore(1);
+        Callable<String> key = () -> {
+            calls.acquire();
+            return TOKEN;
+        };
+        var transport = new HttpTransport(settings(node.url().toString(), key), scheduler);
+        assertThat(transport.send(node, Request.READY).get().status()).isEqualTo(200);
+        calls.release(10);
+    }
+
+    @Test
+    void keysNeverTravelInPlaintext() throws Exception {
+        Node node = plain();
+        environment.put("HOLDFAST_KEY", TOKEN);
+        send(node);
+        assertThat(authorizations).containsExactly("null");
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> settings("http://a", () -> TOKEN).urls())
+                .withMessageContaining("only over TLS");
+        environment.put("HOLDFAST_CA_FILE", pemFile("named"));
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> transport(node))
+                .withMessageContaining("cannot be verified");
+    }
+
+    @Test
+    void mistypedKeyIsRejectedWithoutBeingShown() {
+        String key = accessKey(1, "ab".repeat(16)).replaceFirst("AA", "AB");
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> new HttpTransport(settings("https://a", () -> key), scheduler))
+                .withMessage("the configured key has an invalid checksum: copy the access key again");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"127.0.0.1:8081", "ftp://a", "http://", "http://a:99999", "http://a?b", "http://u:p@a"})
+    void invalidUrlIsRejected(String url) {
+        assertThatIllegalArgumentException()
+                .isThrownBy(settings(url, null)::urls)
+                .withMessageContaining("node URL");
+    }
+
+    @Test
+    void nodesDefaultToTheEnvironment() {
+        environment.put("HOLDFAST_HTTP", "http://a:1/, https://[::1]:2/locks");
+        assertThat(new Settings(List.of(), ofSeconds(1), null, null, null, null, environment::get).urls())
+                .containsExactly(URI.create("http://a:1"), URI.create("https://[::1]:2/locks"));
+    }
+}

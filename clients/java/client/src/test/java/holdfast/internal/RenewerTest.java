@@ -1,0 +1,103 @@
+package holdfast.internal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.HoldfastLock;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class RenewerTest {
+    private final Simulation sim = new Simulation();
+    private final DefaultClient client = sim.client("a");
+
+    private List<HoldfastLock> hold(int count) {
+        return IntStream.range(0, count)
+                .mapToObj(i -> sim.hold(client, "x" + i))
+                .toList();
+    }
+
+    @Test
+    void manyLocksAreRenewedInBatchesOf500() {
+        var locks = hold(1_100);
+        sim.advance(15_000);
+        assertThat(sim.sent(Request.RENEW_MANY)).hasSize(3 * 3);
+        assertThat(sim.sent(Request.RENEW)).isEmpty();
+        assertThat(locks).allMatch(HoldfastLock::isHeld);
+    }
+
+    @Test
+    void expiredSessionInABatchEndsOnlyItsOwnLock() {
+        var locks = hold(3);
+        sim.server.expire("x1");
+        sim.advance(5_000);
+        assertThat(locks).extracting(HoldfastLock::isHeld).containsExactly(true, false, true);
+    }
+
+    @Test
+    void nodeOfAnEarlierReleaseGetsSingleRenewals() {
+        var locks = hold(100);
+        Transport old = sim.responding(Request.RENEW_MANY, 404, 3, 0, "{\"type\": \"/problems/not-found\"}");
+        sim.faults.put(
+                "a",
+                (node, request) -> old.send(node, request)
+                        .thenApply(r -> new Response(node, r.sentAt(), r.status(), 3, 0, r.body(), null)));
+        sim.advance(20_000);
+        assertThat(sim.sent(Request.RENEW_MANY)).hasSize(1);
+        assertThat(locks).allMatch(HoldfastLock::isHeld);
+    }
+
+    @Test
+    void timeoutOfABatchDoesNotSelectSingleRenewals() {
+        var locks = hold(2);
+        sim.freeze("a");
+        sim.advance(9_500);
+        sim.faults.clear();
+        sim.advance(10_000);
+        assertThat(sim.sent(Request.RENEW)).isEmpty();
+        assertThat(locks).allMatch(HoldfastLock::isHeld);
+    }
+
+    @Test
+    void batchIsAbandonedWhenAllItsLocksAreLost() {
+        hold(2);
+        sim.freeze("a");
+        sim.advance(14_000);
+        assertThat(sim.sent).allMatch(sent -> sent.response().isDone());
+    }
+
+    @Test
+    void batchThatIsTooLargeIsSplit() {
+        var locks = hold(5);
+        sim.faults.put("a", sim.responding(Request.RENEW_MANY, 413, 0, 0, ""));
+        sim.advance(20_000);
+        assertThat(locks).allMatch(HoldfastLock::isHeld);
+    }
+
+    @Test
+    void burstOfUnansweredAcquiresDelaysNoRenewal() {
+        var lock = sim.hold(client, "x");
+        sim.faults.put(
+                "a",
+                (node, request) -> request.path().equals(Request.OPEN)
+                        ? new CompletableFuture<>()
+                        : sim.server.send(node, request));
+        IntStream.range(0, 1_000).forEach(i -> client.acquireAsync("y"));
+        sim.advance(0);
+        assertThat(sim.sent(Request.OPEN)).hasSize(1 + Limiter.MAX_CALLS);
+        sim.advance(20_000);
+        assertThat(lock.isHeld()).isTrue();
+    }
+
+    @Test
+    void rejectedRenewalIsRetriedAndLoggedOnce() {
+        var lock = sim.hold(client, "x");
+        sim.faults.put("a", sim.responding("", 403, 4, 0, "{\"type\": \"/problems/forbidden\"}"));
+        sim.advance(10_000);
+        sim.faults.clear();
+        sim.advance(10_000);
+        assertThat(lock.isHeld()).isTrue();
+        assertThat(sim.warnings).singleElement().asString().contains("cannot renew lock \"x\"");
+    }
+}

@@ -1,0 +1,167 @@
+package holdfast.internal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.HoldfastLock;
+import holdfast.LockOptions;
+import java.net.InetAddress;
+import java.net.URI;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Runs clients and a {@link MemoryServer} on the test's thread, in virtual time, with faults between them. */
+final class Simulation implements Scheduler {
+    static final long TTL = 15_000;
+
+    final MemoryServer server = new MemoryServer(this);
+    final List<String> warnings = new ArrayList<>();
+    /** The requests of all clients except {@link #rival}. */
+    final List<Sent> sent = new ArrayList<>();
+    /** The behavior of each node, by host name or address. The default is healthy. */
+    final Map<String, Transport> faults = new HashMap<>();
+
+    final List<Node> discarded = new ArrayList<>();
+    final Map<String, List<InetAddress>> dns = new HashMap<>();
+    /** A client that no fault affects. */
+    final DefaultClient rival = new DefaultClient(urls("rival"), Duration.ofMillis(TTL), "rival", this, server);
+
+    final Transport network = new Transport() {
+        @Override
+        public CompletableFuture<Response> send(Node node, Request request) {
+            String host = node.address() == null
+                    ? node.url().getHost()
+                    : node.address().getHostAddress();
+            var response = faults.getOrDefault(host, server).send(node, request);
+            sent.add(new Sent(now(), host, request, response));
+            return response;
+        }
+
+        @Override
+        public List<InetAddress> resolve(String host) {
+            return dns.getOrDefault(host, List.of());
+        }
+
+        @Override
+        public void discardConnections(Node node, long sentAt) {
+            discarded.add(node);
+        }
+    };
+
+    private final PriorityQueue<Task> tasks =
+            new PriorityQueue<>(Comparator.comparingLong(Task::at).thenComparingLong(Task::order));
+    private long time;
+    private long suspended;
+    private long order;
+
+    record Sent(long at, String host, Request request, CompletableFuture<Response> response) {}
+
+    private record Task(long at, long order, Runnable action) {}
+
+    static List<URI> urls(String... hosts) {
+        return Stream.of(hosts).map(host -> URI.create("http://" + host)).toList();
+    }
+
+    DefaultClient client(String... hosts) {
+        return new DefaultClient(urls(hosts), Duration.ofMillis(TTL), "test", this, network);
+    }
+
+    HoldfastLock hold(DefaultClient client, String name, LockOptions.Builder options) {
+        return result(client.acquireAsync(name, options.build()));
+    }
+
+    HoldfastLock hold(DefaultClient client, String name) {
+        return hold(client, name, LockOptions.builder());
+    }
+
+    /** Returns the result of a future that needs no more time. */
+    <T> T result(CompletableFuture<T> future) {
+        advance(0);
+        assertThat(future).isDone();
+        return future.join();
+    }
+
+    Throwable failure(CompletableFuture<?> future) {
+        advance(0);
+        assertThat(future).isCompletedExceptionally();
+        return future.handle((value, error) -> Futures.unwrap(error)).join();
+    }
+
+    boolean isTaken(String name) {
+        return !result(rival.holdersAsync(name)).isEmpty();
+    }
+
+    List<Sent> sent(String path) {
+        return sent.stream().filter(each -> each.request.path().equals(path)).toList();
+    }
+
+    void advance(long millis) {
+        long end = time + millis;
+        while (!tasks.isEmpty() && tasks.element().at <= end) {
+            Task next = tasks.remove();
+            time = next.at;
+            next.action.run();
+        }
+        time = end;
+    }
+
+    /** Advances the clock without the timers. */
+    void suspend(long millis) {
+        suspended += millis;
+    }
+
+    void freeze(String... hosts) {
+        Stream.of(hosts).forEach(host -> faults.put(host, (node, request) -> new CompletableFuture<>()));
+    }
+
+    /** Returns a node that serves each request at once, and responds late. */
+    Transport slow(long delay) {
+        return (node, request) -> {
+            var late = new CompletableFuture<Response>();
+            server.send(node, request).thenAccept(response -> schedule(delay, () -> late.complete(response)));
+            return late;
+        };
+    }
+
+    /** Returns a node that responds to requests with this path, or to all if it is empty, and serves the others. */
+    Transport responding(String path, int status, int api, long retryAfter, String body) {
+        return (node, request) -> path.isEmpty() || request.path().equals(path)
+                ? CompletableFuture.completedFuture(
+                        new Response(node, now(), status, api, retryAfter, Json.parse(body), null))
+                : server.send(node, request);
+    }
+
+    @Override
+    public long now() {
+        return time + suspended;
+    }
+
+    @Override
+    public void execute(Runnable task) {
+        schedule(0, task);
+    }
+
+    @Override
+    public Timer schedule(long delay, Runnable action) {
+        var task = new Task(time + Math.max(0, delay), order++, action);
+        tasks.add(task);
+        return () -> tasks.remove(task);
+    }
+
+    @Override
+    public void offload(Runnable task) {
+        execute(task);
+    }
+
+    @Override
+    public void warn(String message, @Nullable Throwable cause) {
+        warnings.add(message);
+    }
+}

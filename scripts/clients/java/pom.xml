@@ -1,0 +1,34 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!-- Subjects the programs of the checks to the formatter and the linter. The checks build them separately. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
+    xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
+  <modelVersion>4.0.0</modelVersion>
+
+  <parent>
+    <groupId>holdfast</groupId>
+    <artifactId>holdfast-parent</artifactId>
+    <version>0.3.0</version>
+    <relativePath>../../../clients/java</relativePath>
+  </parent>
+  <artifactId>holdfast-checks</artifactId>
+
+  <properties>
+    <maven.install.skip>true</maven.install.skip>
+    <maven.javadoc.skip>true</maven.javadoc.skip>
+  </properties>
+
+  <dependencies>
+    <dependency>
+      <groupId>holdfast</groupId>
+      <artifactId>holdfast-client</artifactId>
+      <version>${project.version}</version>
+    </dependency>
+    <!-- Gson's classes refer to these annotations. -->
+    <dependency>
+      <groupId>com.google.errorprone</groupId>
+      <artifactId>error_prone_annotations</artifactId>
+      <version>2.42.0</version>
+      <scope>provided</scope>
+    </dependency>
+  </dependencies>
+</project>
