@@ -134,7 +134,7 @@ describe("the repair of a diverged node", () => {
     const { cluster, followers: [, other], id, leader, statusOf, waiter } = yield* duringRepair()
     const { locks, node } = cluster.at(id)
     const failureOf = <A, E extends { readonly _tag: string }>(request: Effect.Effect<A, E>) =>
-      Effect.map(during(Effect.flip(request), 100), ({ _tag }) => _tag)
+      during(Effect.match(Effect.timeout(request, 100), { onFailure: ({ _tag }) => _tag, onSuccess: () => "success" }))
     assert.strictEqual(yield* failureOf(locks.acquire("free", wanted)), "NoLeader")
     assert.strictEqual(yield* failureOf(locks.get("held", "stale")), "NoLeader")
     assert.strictEqual(yield* failureOf(locks.get("held", "linearizable")), "NoLeader")

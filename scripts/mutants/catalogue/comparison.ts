@@ -15,6 +15,13 @@ export const comparisonMutants: ReadonlyArray<Mutant> = [
     drive: "node"
   },
   {
+    name: "the snapshot of a retried waiter depends on whether its node has restarted",
+    file: "lock/AcquireRules.ts",
+    from: ", permits: claim.lock.permits }",
+    to: " }",
+    test: "test/lock/snapshot/Format.test.ts"
+  },
+  {
     name: "a diverged replica is not detected",
     file: "node/comparison/StateHash.ts",
     from: "hash.update(block)",

@@ -38,6 +38,8 @@ export const writeMarker = (disk: SnapshotDisk, divergence: Divergence): Effect.
  * as its replacement, and could otherwise be loaded at the next start.
  */
 export const removeMarker = Effect.fnUntraced(function*(disk: SnapshotDisk) {
+  // A crash may have left a partial copy.
+  yield* disk.remove(partName)
   yield* disk.sync
   yield* disk.remove(markerName)
   yield* disk.sync
