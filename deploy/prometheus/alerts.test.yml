@@ -80,6 +80,25 @@ tests:
               description: "`holdfast status` names the cause. The cluster works around one slow node, but a second would delay every grant."
               runbook: docs/operate/runbook.md#holdfastnodeslow
 
+  - name: HoldfastDataCorrupt fires at once, and the node does not count as slow
+    interval: 15s
+    input_series:
+      - series: 'holdfast_diagnosis{job="holdfast",instance="n1",cause="corruption"}'
+        values: "0 1x8"
+    alert_rule_test:
+      - eval_time: 0s
+        alertname: HoldfastDataCorrupt
+      - eval_time: 2m
+        alertname: HoldfastNodeSlow
+      - eval_time: 1m
+        alertname: HoldfastDataCorrupt
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, instance: n1, cause: corruption }
+            exp_annotations:
+              summary: "n1 has found corrupt data on its disk"
+              description: "`holdfast status` shows whether the data was repaired. A repaired disk is still a failing disk."
+              runbook: docs/operate/runbook.md#holdfastdatacorrupt
+
   - name: HoldfastReplicaDiverged fires at once, and the node does not count as slow
     interval: 15s
     input_series:

@@ -83,6 +83,16 @@ groups:
           description: "`holdfast status` names the cause. The cluster works around one slow node, but a second would delay every grant."
           runbook: docs/operate/runbook.md#holdfastnodeslow
 
+      # The diagnosis lasts for a day after a repair.
+      - alert: HoldfastDataCorrupt
+        expr: holdfast_diagnosis{job="holdfast",cause="corruption"} == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has found corrupt data on its disk"
+          description: "`holdfast status` shows whether the data was repaired. A repaired disk is still a failing disk."
+          runbook: docs/operate/runbook.md#holdfastdatacorrupt
+
       # The diagnosis lasts for an hour after a repair.
       - alert: HoldfastReplicaDiverged
         expr: holdfast_diagnosis{job="holdfast",cause="divergence"} == 1

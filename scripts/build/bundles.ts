@@ -22,7 +22,7 @@ export const writeBundles = async (dist = join(root, "dist")): Promise<ReadonlyA
   const shared = { index: "src/index.ts", testing: "src/testing.ts", fencing: "src/fencing.ts" }
   return [
     ...await write("cjs", own, join(dist, "effect/own"), inlineAssets(root)),
-    ...await writeLogThread(dist),
+    ...await writeThreads(dist),
     ...await write("esm", promises, join(dist, "effect/own"), inlineAssets(root)),
     ...await write(
       "esm",
@@ -36,12 +36,17 @@ export const writeBundles = async (dist = join(root, "dist")): Promise<ReadonlyA
 /** Writes only the CLI, into a directory that is laid out like the package. */
 export const writeCommand = async (packageDirectory: string): Promise<ReadonlyArray<OutputChunk>> => [
   ...await write("cjs", { cli: "src/cli/main.ts" }, join(packageDirectory, "dist/effect/own"), inlineAssets(root)),
-  ...await writeLogThread(join(packageDirectory, "dist"))
+  ...await writeThreads(join(packageDirectory, "dist"))
 ]
 
-/** The thread shares no chunk with the CLI, so that it never loads Effect. */
-const writeLogThread = (dist: string): Promise<ReadonlyArray<OutputChunk>> =>
-  write("cjs", { "log-thread": "src/storage/log/thread/main.ts" }, join(dist, "effect/own"), inlineAssets(root))
+/** The threads share no chunk with the CLI or each other. The log thread thus never loads Effect. */
+const writeThreads = async (dist: string): Promise<ReadonlyArray<OutputChunk>> => {
+  const [directory, plugin] = [join(dist, "effect/own"), inlineAssets(root)]
+  return [
+    ...await write("cjs", { "log-thread": "src/storage/log/thread/main.ts" }, directory, plugin),
+    ...await write("cjs", { "log-verifier": "src/storage/log/verifier/main.ts" }, directory, plugin)
+  ]
+}
 
 const write = async (
   format: "cjs" | "esm",

@@ -12,7 +12,7 @@ interface Layer {
 }
 
 /** What a command needs to run a node in its own process. */
-const assemblies = "^src/(ports/(ProductionNode|DevNode)|server/metrics/RuntimeProbe)\\.ts$"
+const assemblies = "^src/(ports/(ProductionNode|DevNode|AutomaticRejoin)|server/metrics/RuntimeProbe)\\.ts$"
 
 const belowNode = "data|net|time|config|transport|storage|raft|lock|access"
 

@@ -22,7 +22,7 @@ export const raftState = {
 /** A slow node, a faulty link, an expiring certificate or damaged data. */
 export const Diagnosis = Schema.Struct({
   nodeId: Schema.String,
-  cause: openEnum(["disk", "cpu", "link", "certificate", "divergence"]),
+  cause: openEnum(["disk", "cpu", "link", "certificate", "corruption", "divergence"]),
   peer: Schema.optionalKey(Schema.String),
   message: Schema.String
 }).annotate({ identifier: "Diagnosis" })

@@ -84,6 +84,8 @@ export class NodeConfig extends Context.Service<NodeConfig, {
   readonly leaderPlacement?: "auto" | "off"
   /** The pause between comparisons of the replicas. With 0 or no value, this node takes no part. */
   readonly compareIntervalMillis?: number
+  /** The pause between scrubs of the data directory. With 0 or no value, this node does not scrub. */
+  readonly scrubIntervalMillis?: number
   readonly snapshots: SnapshotPolicy
   /** How many events this node keeps for watchers that reconnect. */
   readonly eventsKept: number
@@ -155,6 +157,7 @@ const complete = (values: Values, { nodeId, peers, self }: Cluster, joins: boole
   timings: timingsOf(values),
   leaderPlacement: values.leaderPlacement,
   compareIntervalMillis: values.compareIntervalMillis,
+  scrubIntervalMillis: values.scrubIntervalMillis,
   snapshots: {
     entries: values.snapshotEntries,
     bytesMin: values.snapshotBytesMin,

@@ -222,7 +222,13 @@ const placement = {
   )
 }
 
-const comparison = {
+const integrity = {
+  scrubIntervalMillis: millis(
+    "scrubIntervalMillis",
+    3_600_000,
+    "The pause between verifications of the log and the snapshot on the disk; 0 turns them off",
+    0
+  ),
   compareIntervalMillis: millis(
     "compareIntervalMillis",
     300_000,
@@ -321,7 +327,7 @@ export const settings = {
   ...http,
   ...timings,
   ...placement,
-  ...comparison,
+  ...integrity,
   ...retention,
   ...limits,
   ...logs
@@ -335,7 +341,7 @@ export const sections: Readonly<Record<string, Readonly<Record<string, Setting<u
   "Encryption": encryption,
   "Workload identity": identity,
   "HTTP": http,
-  "Timing": { ...timings, ...placement, ...comparison },
+  "Timing": { ...timings, ...placement, ...integrity },
   "Retention": retention,
   "Request limits": limits,
   "Logs": logs

@@ -233,6 +233,7 @@ const causeLabels: Readonly<Record<string, string>> = {
   cpu: "short of CPU",
   link: "slow network",
   certificate: "certificate needs renewal",
+  corruption: "corrupt data on disk",
   divergence: "state diverged"
 }
 

@@ -122,6 +122,7 @@ const remedies: Readonly<Record<Fault["kind"], ((node: Member) => ComponentChild
   cpu: () => "Give the node a full core, and remove any CPU limit that throttles it.",
   link: () => "Check the node's network for delay and packet loss.",
   certificate: () => "Replace the certificate files. The node reloads them without a restart.",
+  corruption: () => "Replace the node's disk. Do not restart the node while its repair is pending.",
   divergence: () =>
     "If a majority agrees, the node repairs itself. Check its memory, keep the file snapshots/diverged.state, and " +
     "report the bug. Without a majority, follow the runbook."

@@ -265,6 +265,26 @@ const formatForParams = (params: AcquireParams): FormatVersion => {
   return format
 }
 
+/** The TTLs that the command gives to sessions, if it succeeds. */
+export const ttlsOf = (command: LockCommand): ReadonlyArray<number> => {
+  switch (command._tag) {
+    case "OpenSession":
+    case "RenewSession":
+      return ttlsIn([command])
+    case "Acquire":
+      return ttlsIn([command.implicitSession ?? {}])
+    case "Transact":
+      return ttlsIn(command.changes)
+    case "TransactBatch":
+      return command.steps.flatMap(({ changes }) => ttlsIn(changes))
+    default:
+      return []
+  }
+}
+
+const ttlsIn = (parts: ReadonlyArray<{ readonly _tag?: string; readonly ttlMs?: number }>): ReadonlyArray<number> =>
+  parts.flatMap(({ ttlMs }) => ttlMs ?? [])
+
 /** Whether the renewal only restarts the TTL, like all renewals of earlier releases. */
 export const isPlainRenewal = ({ leaves, ttlMs }: RenewSession): boolean => leaves === undefined && ttlMs === undefined
 

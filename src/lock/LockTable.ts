@@ -43,7 +43,7 @@ import type { LockExplanation, LockHolds } from "./QueueAndHistoryViews.ts"
 import type { FormatVersion, Part } from "./snapshot/Format.ts"
 import { SnapshotDecoder } from "./snapshot/SnapshotDecoder.ts"
 import { SnapshotEncoder } from "./snapshot/SnapshotEncoder.ts"
-import { type AfterRestore, afterRestore, type RestoreOptions } from "./StateAfterRestore.ts"
+import { type AfterRestore, afterRestore, longestTtl, type RestoreOptions } from "./StateAfterRestore.ts"
 import * as StateTextDump from "./StateTextDump.ts"
 
 export interface LockTable {
@@ -144,6 +144,10 @@ export interface LockTable {
   readonly format: FormatVersion
   /** Raises the required snapshot format, when another state machine that shares the log uses a newer feature. */
   readonly requireFormat: (format: FormatVersion) => void
+  /** How long a restore of this state would delay its grants. */
+  readonly longestTtl: () => number
+  /** Makes a restore of this state wait at least this long. Only for a state that applies no further entry. */
+  readonly delayGrants: (millis: number) => void
   /** Prepares a state loaded from a backup for a new cluster (see `AfterRestore`). Call before applying any entry. */
   readonly afterRestore: (options: RestoreOptions) => AfterRestore
 }
@@ -222,6 +226,10 @@ const tableOf = (initial: LockState): LockTable => {
       return state.format
     },
     requireFormat: (format) => state.uses(format),
+    longestTtl: () => longestTtl(state),
+    delayGrants: (millis) => {
+      state.grantsAfter = Math.max(state.grantsAfter, state.time + millis)
+    },
     afterRestore: (options) => {
       const [restored, summary] = afterRestore(state, options)
       restored.accounts.limitsOf = state.accounts.limitsOf

@@ -71,7 +71,8 @@ const nextRange = (token: number): number => {
 const tokensPerRange = 2 ** 40
 const tokenLimit = 2 ** 53
 
-const longestTtl = (backup: LockState): number => {
+/** How long a restore of this state must delay its grants. */
+export const longestTtl = (backup: LockState): number => {
   let longest = Math.max(0, backup.grantsAfter - backup.time)
   for (const session of backup.sessionOrder.from(0)) {
     if (!survivesRestore(session)) longest = Math.max(longest, session.ttlMs)

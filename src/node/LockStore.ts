@@ -63,6 +63,8 @@ export class LockStore extends Context.Service<LockStore, {
   readonly totals: () => Totals
   readonly latestKeyChanges: LockTable["latestKeyChanges"]
   readonly summaries: LockTable["summaries"]
+  readonly longestTtl: LockTable["longestTtl"]
+  readonly delayGrants: LockTable["delayGrants"]
   /** The approximate memory usage of the lock state. */
   readonly bytes: () => number
   /** Checks whether a command would exceed the memory limit. */
@@ -111,14 +113,10 @@ export class LockStore extends Context.Service<LockStore, {
       answer: (query, now) => LockQuery.answer(table, query, now),
       place: (lock, session, owner, now) => table.place(lock, session, owner, now),
       hasSession: (session) => table.hasSession(session),
-      nextDeadline: () => table.nextDeadline(),
-      hasSessions: () => table.hasSessions,
-      heldBackMillis: () => table.heldBackMillis,
+      ...figuresOf(() => table),
       format: () => table.format === 2 && accessTable.needsPersisting ? 3 : table.format,
-      totals: () => table.totals(),
-      latestKeyChanges: () => table.latestKeyChanges(),
       summaries: (after, now) => table.summaries(after, now),
-      bytes: () => table.bytes(),
+      delayGrants: (millis) => table.delayGrants(millis),
       checkQuota: (command, reservedBytes, bytesMax) => table.checkQuota(command, reservedBytes, bytesMax),
       access: () => accessTable,
       snapshot: () => table.snapshot(undefined, partsOf(accessTable)),
@@ -134,6 +132,16 @@ export class LockStore extends Context.Service<LockStore, {
     }
   })
 }
+
+const figuresOf = (table: () => LockTable) => ({
+  nextDeadline: () => table().nextDeadline(),
+  hasSessions: () => table().hasSessions,
+  heldBackMillis: () => table().heldBackMillis,
+  totals: () => table().totals(),
+  latestKeyChanges: () => table().latestKeyChanges(),
+  longestTtl: () => table().longestTtl(),
+  bytes: () => table().bytes()
+})
 
 const decode = (bytes: Uint8Array, encoded: WeakMap<Uint8Array, Codec.Batch>): Codec.Batch => {
   const batch = encoded.get(bytes)

@@ -2,38 +2,47 @@
  * The fiber that writes the batches of the write queue to the stores, and sends the messages that waited for them. The
  * fiber outlives every role, so that a failure is always reported.
  *
- * While the disk is full, the write is retried. Any other failure stops the node, because a failed sync must not be
- * retried. A slow disk never stops the node.
+ * While the disk is full, the write is retried. A corrupt log is rewritten from memory. Any other failure stops the
+ * node, because a failed sync must not be retried. A slow disk never stops the node.
  */
 import { Effect, Queue } from "effect"
 import type { Event } from "../raft/Event.ts"
+import * as RaftLog from "../raft/RaftLog.ts"
 import { hardStateOf, type RaftState } from "../raft/RaftState.ts"
-import type { LogStore, LogStoreError } from "../storage/LogStore.ts"
+import type { LogStore, LogStoreError, LogWrite } from "../storage/LogStore.ts"
 import type { SnapshotStoreError } from "../storage/SnapshotStore.ts"
 import type { Environment } from "./Environment.ts"
+import type { Corruptions } from "./integrity/Corruptions.ts"
 import type { Outbox } from "./peers/Outbox.ts"
+import type { StaleStoreDetector } from "./peers/StaleStoreDetector.ts"
 import type { SnapshotFetcher } from "./snapshots/SnapshotFetcher.ts"
 import type { ElectionTimer } from "./time/ElectionTimer.ts"
 import type { Batch, WriteQueue } from "./WriteQueue.ts"
 
 interface Dependencies {
+  readonly corruptions: Pick<Corruptions, "repair">
   readonly electionTimer: Pick<ElectionTimer, "reset">
   readonly env: Environment
   readonly inbox: Queue.Enqueue<Event>
   readonly logStore: Pick<LogStore["Service"], "write">
   readonly outbox: Pick<Outbox, "flush" | "post">
   readonly snapshotFetcher: Pick<SnapshotFetcher, "persist" | "release">
+  readonly staleStores: Pick<StaleStoreDetector, "marks">
   readonly state: () => RaftState
   readonly writes: WriteQueue
 }
 
 export type StoreError = LogStoreError | SnapshotStoreError
 
+type OnRewritten = (outcome: Effect.Effect<void, LogStoreError>) => void
+
 export class LogWriter {
   readonly #deps: Dependencies
   /** The durations of the last three writes. Their median ignores a single outlier. */
   readonly #recentMillis = [0, 0, 0]
   #count = 0
+  /** Set if the next batch must rewrite the log. */
+  #onRewritten: OnRewritten | null = null
   #resume: ((effect: Effect.Effect<void>) => void) | null = null
   readonly #nextBatch = Effect.callback<void>((resume) => void (this.#resume = resume))
 
@@ -59,15 +68,26 @@ export class LogWriter {
     resume(Effect.void)
   }
 
+  /** Rewrites the whole log with the next batch. Fails if the disk has no space for a second copy. */
+  rewrite(): Effect.Effect<void, LogStoreError> {
+    return Effect.callback((resume) => {
+      this.#onRewritten = resume
+      this.#deps.writes.requestBatch()
+      this.wake()
+    })
+  }
+
   /** Writes batches until a store fails. */
   run(): Effect.Effect<never, StoreError> {
-    const { snapshotFetcher, writes } = this.#deps
+    const { snapshotFetcher, state, writes } = this.#deps
     return Effect.gen({ self: this }, function*() {
       while (true) {
         while (!writes.canStart) yield* this.#isSlow() ? this.#nextBatchOrProbe() : this.#nextBatch
-        const batch = writes.start()
+        // A new batch contains every change that is not durable yet, so it leads to exactly this state.
+        const [batch, after, onRewritten] = [writes.start(), state(), this.#onRewritten]
+        this.#onRewritten = null
         if (batch.install !== null) yield* snapshotFetcher.persist(batch.install)
-        yield* this.#write(batch)
+        yield* onRewritten === null ? this.#write(batch, after) : this.#rewrite(batch, after, onRewritten)
         this.#measure(batch)
         if (batch.install !== null) snapshotFetcher.release()
         yield* this.#release()
@@ -89,13 +109,32 @@ export class LogWriter {
     return Effect.timeoutOrElse(this.#nextBatch, { duration: probeMillis, orElse: () => probe })
   }
 
-  #write(batch: Batch): Effect.Effect<void, LogStoreError> {
-    return this.#deps.logStore.write(batch).pipe(
-      Effect.catch((error) => error.reason === "full" ? this.#retryWhenFull(batch, error) : Effect.fail(error))
+  #write(batch: LogWrite, after: RaftState): Effect.Effect<void, LogStoreError> {
+    const { corruptions, logStore } = this.#deps
+    return logStore.write(batch).pipe(Effect.catch((error) => {
+      if (error.reason !== "corrupt" || batch.isRewrite) {
+        return error.reason === "full" ? this.#retryWhenFull(batch, error) : Effect.fail(error)
+      }
+      return corruptions.repair("log", error.detail ?? error.message, this.#write(this.#whole(after), after))
+    }))
+  }
+
+  /** Writes the whole log instead of the batch. Without the space for that, writes only the batch. */
+  #rewrite(batch: Batch, after: RaftState, onRewritten: OnRewritten): Effect.Effect<void, LogStoreError> {
+    return this.#deps.logStore.write(this.#whole(after)).pipe(
+      Effect.onExit((exit) => Effect.sync(() => onRewritten(exit))),
+      Effect.catchIf(({ reason }) => reason === "full", () => this.#write(batch, after))
     )
   }
 
-  #retryWhenFull(batch: Batch, { message: reason }: LogStoreError): Effect.Effect<void, LogStoreError> {
+  #whole(state: RaftState): LogWrite {
+    const { log } = state
+    const entries = RaftLog.slice(log, log.start.index, log.lastIndex)
+    const peers = this.#deps.staleStores.marks
+    return { hardState: hardStateOf(state), reset: log.start, entries, peers, isRewrite: true }
+  }
+
+  #retryWhenFull(batch: LogWrite, { message: reason }: LogStoreError): Effect.Effect<void, LogStoreError> {
     const { logStore, writes } = this.#deps
     return Effect.gen(function*() {
       writes.fullReason = reason

@@ -5,7 +5,7 @@
  * The layer recovers the node from its stores, opens the transport and forks the role state machine (`Role.ts`). The
  * node runs until the layer's scope closes. If it stops by itself, `join` fails.
  */
-import { Cause, Clock, Context, Effect, Fiber, Layer, Option, Queue, Random, Stream, Tracer } from "effect"
+import { Cause, Clock, Context, Effect, Fiber, Layer, Option, Queue, Random, type Stream, Tracer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Hex } from "effect/encoding"
 import type { AccessCommand, AccessQueryResult, AccessReply } from "../access/AccessCommand.ts"
@@ -37,12 +37,15 @@ import { type Environment, makeFibers } from "./Environment.ts"
 import type { EventLog } from "./EventLog.ts"
 import * as HealthMonitor from "./health/HealthMonitor.ts"
 import { inboxLengthMax, type NodeEvent } from "./Inbox.ts"
+import { StartupCorruption } from "./integrity/Corruptions.ts"
+import * as Scrubber from "./integrity/Scrubber.ts"
 import { LockStore } from "./LockStore.ts"
 import { MemoryLimit } from "./MemoryQuota.ts"
 import { type Readings, readingsOf } from "./metrics/MetricsSample.ts"
 import { NodeMetrics } from "./metrics/NodeMetrics.ts"
 import { type NodeRefused, RequestFailed, type SnapshotRefused } from "./NodeErrors.ts"
 import { compatPortsOf, type MemberPorts, type NodeStatus, statusOf } from "./NodeStatus.ts"
+import { isAdmitted } from "./peers/Admission.ts"
 import * as KeyHolders from "./peers/MembersRequiringClusterKey.ts"
 import * as NoLeaderReason from "./peers/NoLeaderReason.ts"
 import * as ReplicaAssembly from "./ReplicaAssembly.ts"
@@ -50,6 +53,7 @@ import type { Outcome } from "./requests/PendingRequests.ts"
 import * as Submitter from "./requests/Submitter.ts"
 import * as Role from "./Role.ts"
 import { newClusterIdOf } from "./SecureBootstrap.ts"
+import { bytesOf } from "./snapshots/SnapshotStreams.ts"
 import * as Recovery from "./snapshots/StartupRecovery.ts"
 import { RequestTraces } from "./tracing/RequestTraces.ts"
 import { Tracing } from "./tracing/Tracing.ts"
@@ -116,6 +120,8 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly keyHolders: () => ReadonlyArray<KeyHolders.KeyHolder>
   /** The number of changes to accounts and permissions that the leader has applied. */
   readonly accessChanges: Effect.Effect<number, RequestFailed>
+  /** Whether a committed membership includes this node's store. */
+  readonly isAdmitted: () => boolean
   readonly status: Effect.Effect<NodeStatus>
   /** The current values of this node's metrics. */
   readonly readings: Effect.Effect<Readings>
@@ -156,6 +162,7 @@ const start = Effect.gen(function*() {
   yield* env.fibers.forkScoped(memoryQuota.monitor(env.now, state))
   yield* env.fibers.forkScoped(NoLeaderReason.monitor(replica, state))
   yield* env.fibers.forkScoped(HealthMonitor.run(replica))
+  yield* env.fibers.forkScoped(Scrubber.run(replica))
   const submitter = yield* Submitter.make(env, requests, inbox)
   const operations = makeOperations(replica, submitter, processId)
   // A node that has failed cannot transfer its leadership.
@@ -204,12 +211,13 @@ const makeOperations = (
       Effect.flatMap(nextRequest, (id) => submitter.run<AccessReply | NodeTooOld>(id, { command: commandOf(id) }, 0)),
     keyHolders: () => KeyHolders.list(replica.state, replica.peers, replica.staleStores),
     accessChanges: Effect.map(read<AccessQueryResult>({ _tag: "AccessChanges" }), ({ changes }) => changes),
+    isAdmitted: () => isAdmitted(replica.state),
     status: Effect.sync(() => statusOf(replica)),
     readings: Effect.sync(() => readingsOf(replica)),
     lockSummaries: (after) => lockStore.summaries(after, applier.time),
     events: applier.events,
     takeSnapshot: replica.snapshotter.take(),
-    readSnapshot: (stored) => readSnapshot(replica.snapshotStore, stored),
+    readSnapshot: (stored) => bytesOf(replica.snapshotStore, stored),
     administer: (ask) =>
       Effect.flatMap(
         nextRequest,
@@ -260,7 +268,8 @@ const makeReplica = Effect.fnUntraced(function*(state: RaftState, snapshot: Snap
     snapshotStore: yield* SnapshotStore,
     versionStore: yield* PeerVersionStore
   }
-  return ReplicaAssembly.make({ env, inbox, ...stores, memoryLimit: yield* MemoryLimit }, state, snapshot)
+  const [memoryLimit, startupCorruption] = [yield* MemoryLimit, yield* StartupCorruption]
+  return ReplicaAssembly.make({ env, inbox, ...stores, memoryLimit, startupCorruption }, state, snapshot)
 })
 
 const openTransport = Effect.fnUntraced(
@@ -315,14 +324,6 @@ const handOver = (replica: ReplicaAssembly.Replica, request: string): Effect.Eff
 
 const drainPollMillis = 5
 const handOverTimeoutMillis = 1_000
-
-const readSnapshot = (store: SnapshotStore["Service"], stored: StoredSnapshot) =>
-  Stream.unfold(0, (offset) =>
-    offset >= stored.bytes
-      ? Effect.undefined
-      : Effect.map(store.read(stored, offset, readBytes), (bytes) => [bytes, offset + bytes.length] as const))
-
-const readBytes = 256 * 1024
 
 const randomHex = Effect.fnUntraced(function*(bytes: number) {
   const random = yield* SecureRandom.SecureRandom

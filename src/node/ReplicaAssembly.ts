@@ -16,6 +16,7 @@ import { ClusterHealth } from "./health/ClusterHealth.ts"
 import { HealthExchange } from "./health/HealthExchange.ts"
 import { Housekeeping } from "./Housekeeping.ts"
 import type { Inbox } from "./Inbox.ts"
+import { Corruptions, type StartupCorruption } from "./integrity/Corruptions.ts"
 import { LeaderTracker } from "./LeaderTracker.ts"
 import type { LockStore } from "./LockStore.ts"
 import { LogWriter } from "./LogWriter.ts"
@@ -45,6 +46,7 @@ export interface ReplicaOptions {
   readonly versionStore: PeerVersionStore["Service"]
   /** The memory limit for lock state in this process, in bytes; 0 means unlimited. */
   readonly memoryLimit: number
+  readonly startupCorruption?: StartupCorruption | null
 }
 
 export interface Replica extends ReplicaOptions {
@@ -60,6 +62,7 @@ export interface Replica extends ReplicaOptions {
   readonly memberVersions: MemberVersions
   readonly healthExchange: HealthExchange
   readonly health: ClusterHealth
+  readonly corruptions: Corruptions
 
   readonly electionTimer: ElectionTimer
   readonly leaderTracker: LeaderTracker
@@ -90,7 +93,9 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const outbox = new Outbox()
   const staleStores = new StaleStoreDetector(logStore.recovered)
   const memberVersions = new MemberVersions({ outbox, peers, staleStores, state, versionStore })
-  const admission = new Admission({ peers, staleStores, wantsToJoin: wantsToJoin(env.config, initial) })
+  const corruptions = new Corruptions(env, options.startupCorruption ?? null)
+  const hasCorruptLog = corruptions.isRejoining
+  const admission = new Admission({ hasCorruptLog, peers, staleStores, wantsToJoin: wantsToJoin(env.config, initial) })
   const dialedPeers = new DialedPeers({ admission, config: env.config, outbox, peers })
   const writes = new WriteQueue(env, staleStores)
   const healthExchange = new HealthExchange({ env, outbox, peers, state, writes })
@@ -101,12 +106,13 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
   const applier = new Applier({ env, inbox, lockStore, memoryQuota, requests }, snapshot)
   const administration = new Administration({ env, healthExchange, inbox, outbox, peers, proposer })
-  const snapshotter = new Snapshotter({ applier, env, inbox, lockStore, snapshotStore, state, writes })
+  const snapshotter = new Snapshotter({ applier, corruptions, env, inbox, lockStore, snapshotStore, state, writes })
   const snapshotSender = new SnapshotSender({ applier, env, inbox, outbox, snapshotStore, snapshotter, state })
   const snapshotFetcher = new SnapshotFetcher({ env, inbox, lockStore, outbox, snapshotStore })
   const repair = new Repair({ applier, env, inbox, lockStore, outbox, peers, snapshotFetcher, snapshotStore, state })
   const electionTimer = new ElectionTimer(env, initial.arming, health)
   const maintained = { administration, dialedPeers, outbox, peers, snapshotSender, snapshotter, staleStores }
+  const forWriter = { corruptions, electionTimer, env, inbox, logStore, outbox, snapshotFetcher, staleStores }
   const replica: Replica = {
     ...options,
     ...maintained,
@@ -116,11 +122,12 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     memberVersions,
     healthExchange,
     health,
+    corruptions,
     electionTimer,
     leaderTracker,
     proposer,
     writes,
-    logWriter: new LogWriter({ electionTimer, env, inbox, logStore, outbox, snapshotFetcher, state, writes }),
+    logWriter: new LogWriter({ ...forWriter, state, writes }),
     applier,
     requests,
     router: new Router({ env, inbox, leaderTracker, lockStore, memberVersions, memoryQuota, outbox, peers, requests }),

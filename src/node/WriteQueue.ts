@@ -115,6 +115,11 @@ export class WriteQueue {
     if (this.#writing === null && this.#next === null) this.#open().hardState = hardState
   }
 
+  /** Makes sure that there is a next batch, even if it is empty. */
+  requestBatch(): void {
+    this.#open()
+  }
+
   /** Starts the next batch. Requires `canStart`. */
   start(): Batch {
     const batch = this.#next!

@@ -6,6 +6,7 @@ import { Context, type Effect, Schema } from "effect"
 import type { HardState } from "../raft/Action.ts"
 import type { Entry, LogIndex, Position } from "../raft/Entry.ts"
 import type { NodeId, StoreId } from "../raft/Membership.ts"
+import type { Scrub } from "./Scrub.ts"
 import type { PeerMark } from "./StoreHighWaterMark.ts"
 
 /** A batch of changes to the log store. The batch is applied atomically, in the order of these fields. */
@@ -19,6 +20,11 @@ export interface LogWrite {
   readonly compactTo?: LogIndex | null
   /** High-water marks to save, by store ID. Only the `peerMarksMax` most recently updated marks are kept. */
   readonly peers?: ReadonlyMap<StoreId, PeerMark>
+  /**
+   * Repairs a corrupt store: stores the write in new files, which replace the old files atomically. The write must have
+   * the whole state, including `reset` and all high-water marks. The store keeps its ID and its boot count.
+   */
+  readonly isRewrite?: boolean
 }
 
 /** The maximum number of high-water marks kept. A cluster sees far fewer data directories, even over years. */
@@ -50,6 +56,8 @@ export class LogStoreError extends Schema.TaggedError<LogStoreError>()("LogStore
     "io"
   ]),
   message: Schema.String,
+  /** The problem alone, without the remedy. */
+  detail: Schema.optional(Schema.String),
   cause: Schema.optional(Schema.Defect())
 }) {}
 
@@ -59,8 +67,11 @@ export class LogStore extends Context.Service<LogStore, {
    * Applies a write with one transaction and one sync. On success the whole write is durable; on failure the caller
    * must treat the write as not made. The write never blocks the thread. Calls must not overlap.
    *
-   * A write that fails with `full` may be retried. After any other failure, every later write fails with `io`. A write
-   * that violates the log's invariants, for example by leaving a gap or changing a vote, is a defect.
+   * A write that fails with `full` may be retried, and one that fails with `corrupt` may be followed by a rewrite.
+   * After any other failure, every later write fails with `io`. A write that violates the log's invariants, for example
+   * by leaving a gap or changing a vote, is a defect.
    */
   readonly write: (write: LogWrite) => Effect.Effect<void, LogStoreError>
+  /** A rewrite makes a running scrub fail. */
+  readonly scrub: Scrub
 }>()("node/LogStore") {}

@@ -8,6 +8,7 @@ import { Context, type Effect, Schema, type Stream } from "effect"
 import { LogIndex } from "../raft/Entry.ts"
 import { NodeId } from "../raft/Membership.ts"
 import { Snapshot } from "../raft/SnapshotMetadata.ts"
+import type { Scrub } from "./Scrub.ts"
 
 export const StoredSnapshot = Schema.Struct({
   snapshot: Snapshot,
@@ -75,6 +76,8 @@ export class SnapshotStore extends Context.Service<SnapshotStore, {
     offset: number,
     length: number
   ) => Effect.Effect<Uint8Array, SnapshotStoreError>
+  /** Verifies the latest snapshot on the disk. Writing another snapshot repairs the store, even at the same index. */
+  readonly scrub: Scrub
   /** Quarantines the latest snapshot as corrupt, so that the store has no snapshot. The file is kept for diagnosis. */
   readonly setAside: (stored: StoredSnapshot) => Effect.Effect<void, SnapshotStoreError>
   /** Starts receiving a snapshot, or resumes a partial transfer of the same file. Only one transfer runs at a time. */

@@ -134,6 +134,7 @@ const absent = (what: string) => Effect.die(new Error(`the in-memory cluster has
 const unsupported = {
   handOver: Effect.void,
   join: Effect.never,
+  isAdmitted: () => true,
   isDiverged: () => false,
   untilDiverged: Effect.never,
   status: absent("status"),

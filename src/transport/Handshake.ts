@@ -129,7 +129,7 @@ interface Offer {
 
 const offerOf = Effect.fnUntraced(function*({ hello, keys, needsKey, versions }: LocalNode): Effect.fn.Return<Offer> {
   const current = keys === undefined ? [] : yield* keys
-  const isStrict = keys !== undefined && (needsKey() || (current.length > 0 && !(yield* hello).hasEntries))
+  const isStrict = keys !== undefined && (needsKey() || (current.length > 0 && (yield* hello).lastIndex === 0))
   const oldest = isStrict ? Math.max(versions.oldest, oldestWithKeys) : versions.oldest
   return { versions: { ...versions, oldest }, keys: current, isStrict }
 })

@@ -62,6 +62,22 @@ const damage = (file: { bytes: Uint8Array; length: number }, how: Damage): void 
   else file.bytes[file.length - 60]! ^= 1
 }
 
+const logFaultsOf = (nodeId: NodeId, log: LogStoreMemory.MemoryDisk) => ({
+  /** Sets the duration of each log sync. */
+  syncTakes: (millis: number) => {
+    log.sync = Effect.sleep(millis)
+  },
+  damageLog: () => {
+    log.isCorrupt = true
+  },
+  failNextWrite: (reason: LogStoreError["reason"]) => {
+    log.room = Effect.suspend(() => {
+      log.room = Effect.void
+      return Effect.fail(new LogStoreError({ reason, message: troubleOf(nodeId) }))
+    })
+  }
+})
+
 /** A node's disk, which outlives the node and can be made to fail. */
 const makeDisk = (nodeId: NodeId) => {
   const log = LogStoreMemory.makeDisk()
@@ -79,10 +95,7 @@ const makeDisk = (nodeId: NodeId) => {
       log.room = now === "full" ? failing : Effect.void
       log.sync = { io: failing, hangs: Effect.never, slow: Effect.sleep(100), full: Effect.void }[now ?? "full"]
     },
-    /** Sets the duration of each log sync. */
-    syncTakes: (millis: number) => {
-      log.sync = Effect.sleep(millis)
-    },
+    ...logFaultsOf(nodeId, log),
     damageSnapshot: (how: Damage) => {
       for (const [name, file] of snapshots.files) if (name.endsWith(".snapshot")) damage(file, how)
     },
@@ -172,6 +185,7 @@ export interface Settings {
   readonly joins?: boolean
   readonly leaderPlacement?: "auto" | "off"
   readonly compareIntervalMillis?: number
+  readonly scrubIntervalMillis?: number
   /** How late each timer of a node fires, as in a process that is starved of CPU. */
   readonly lagMillis?: (id: NodeId) => number
   readonly timings?: Partial<typeof timings>
@@ -199,6 +213,7 @@ const configOf = (nodeId: NodeId, peers: NodeConfig["Service"]["peers"], setting
     compareIntervalMillis: settings.compareIntervalMillis ?? 0,
     timings: { ...timings, ...settings.timings },
     snapshots: { entries: 100_000, bytesMin: 64 * 1024 * 1024, retainedEntries: 10_000, ...settings.snapshots },
+    scrubIntervalMillis: settings.scrubIntervalMillis ?? 0,
     eventsKept: 1000,
     historyKept: 1000,
     limits: defaultLimits

@@ -6,6 +6,7 @@ import { Effect, Fiber, type Scope, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { blocksOf, loaded, snapshotAt, writeAt } from "../storage/snapshots/Snapshots.ts"
 import { type Fixture, type On, use } from "./snapshotstore/Fixture.ts"
+import { scrubs } from "./snapshotstore/Scrubs.ts"
 import { transfers } from "./snapshotstore/Transfers.ts"
 
 export const snapshotStoreContract = (name: string, makeFixture: Effect.Effect<Fixture, never, Scope.Scope>): void => {
@@ -13,6 +14,7 @@ export const snapshotStoreContract = (name: string, makeFixture: Effect.Effect<F
   describe(`${name}: writes`, () => writes(on))
   describe(`${name}: readers`, () => readers(on))
   describe(`${name}: corruption`, () => corruption(on))
+  describe(`${name}: scrubs`, () => scrubs(on))
   describe(`${name}: failures`, () => failures(on))
   describe(`${name}: transfers`, () => transfers(on, makeFixture))
 }

@@ -123,6 +123,7 @@ const logStore = (state: State) =>
         return Effect.void
       })
     return {
+      scrub: () => Effect.never,
       recovered: {
         ...LogStoreMemory.emptyContents(self, StoreId.make(`s-${self}`)),
         hardState: state.hardState,

@@ -13,6 +13,7 @@ import * as TraceSettings from "../../config/TraceSettings.ts"
 import { MemoryLimit } from "../../node/MemoryQuota.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import * as Otlp from "../../node/tracing/Otlp.ts"
+import * as AutomaticRejoin from "../../ports/AutomaticRejoin.ts"
 import { type DevControl, DevNode } from "../../ports/DevNode.ts"
 import { ProductionNode } from "../../ports/ProductionNode.ts"
 import { setAsideOnce } from "../../storage/log/MoveDataAside.ts"
@@ -57,7 +58,7 @@ const flags = {
   ),
   join: Flag.Boolean("join").pipe(
     Flag.withDescription(
-      "Join a running cluster with an empty data directory; --peers must list at least one of its nodes"
+      "Join a running cluster if the data directory is empty or corrupt; --peers must list at least one of its nodes"
     ),
     Flag.withDefault(false)
   ),
@@ -131,10 +132,8 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   yield* HungDiskExit.install
   yield* YoungGeneration.limit()
   yield* YoungGeneration.disablePretenuring
-  const node = Context.get(
-    yield* Layer.build(Layer.provide(nodeLayer(controlIn(process.env)), RuntimeMetrics.layer)),
-    RaftNode
-  )
+  const layer = Layer.provide(nodeLayer(controlIn(process.env)), RuntimeMetrics.layer)
+  const node = yield* AutomaticRejoin.start(Effect.map(Layer.build(layer), Context.get(RaftNode)))
   yield* Console.log(readyLine(config))
   yield* HealthCheckSocket.serve
   yield* Effect.forkScoped(HeapGrowthLimit.watch())

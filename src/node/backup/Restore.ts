@@ -5,14 +5,13 @@
  * files, except the leftovers of an interrupted restore. A node refuses to start on such leftovers, and the next
  * restore replaces them.
  */
-import { Effect, FileSystem, Layer, Stream } from "effect"
+import { Effect, FileSystem, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Hex } from "effect/encoding"
 import { basename } from "node:path"
 import { empty, initialWithAuthentication } from "../../access/AccessState.ts"
 import { AccessTable } from "../../access/AccessTable.ts"
 import { describeFileError } from "../../config/FileErrors.ts"
-import type { SnapshotReader } from "../../lock/LockTable.ts"
 import type { AfterRestore } from "../../lock/StateAfterRestore.ts"
 import { ClusterId, type NodeId } from "../../raft/Membership.ts"
 import * as IncompleteRestoreMarker from "../../storage/log/IncompleteRestoreMarker.ts"
@@ -23,6 +22,7 @@ import { LogStore } from "../../storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../storage/SnapshotStore.ts"
 import { partsOf } from "../LockStore.ts"
+import { blocksOf } from "../snapshots/SnapshotStreams.ts"
 import { type Backup, BackupRefused, renew } from "./Backup.ts"
 
 export interface Options {
@@ -101,10 +101,3 @@ const write = Effect.fnUntraced(function*(backup: Backup, clusterId: ClusterId, 
   yield* log.write({ hardState: { term, votedFor: null }, reset: position, entries: [] })
   yield* attempt(dataDir, () => IncompleteRestoreMarker.unmark(dataDir))
 })
-
-const blocksOf = (reader: SnapshotReader) =>
-  Stream.unfold(undefined, () =>
-    Effect.sync(() => {
-      const block = reader.next()
-      return block === null ? undefined : [block, undefined] as const
-    }))

@@ -6,8 +6,7 @@
  * 3. Fetch a snapshot from a node of the majority, and install it durably. The log is kept.
  * 4. Remove the marker.
  */
-import { Deferred, Effect, Latch, Option, Queue, Schedule, Stream } from "effect"
-import type { SnapshotReader } from "../../lock/LockTable.ts"
+import { Deferred, Effect, Latch, Option, Queue, Schedule } from "effect"
 import { snapshotAt } from "../../raft/Compaction.ts"
 import { Event } from "../../raft/Event.ts"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -22,6 +21,7 @@ import type { LockStore } from "../LockStore.ts"
 import type { Outbox } from "../peers/Outbox.ts"
 import type { Peers } from "../peers/Peers.ts"
 import type { SnapshotFetcher } from "../snapshots/SnapshotFetcher.ts"
+import { blocksOf } from "../snapshots/SnapshotStreams.ts"
 
 interface Dependencies {
   readonly applier: Pick<Applier, "events" | "index">
@@ -163,14 +163,6 @@ const retry = (what: string, operation: Effect.Effect<void, SnapshotStoreError>)
     Effect.retry(Schedule.spaced(retryMillis)),
     Effect.orDie
   )
-
-/** Streams the blocks of a snapshot. Yields before each block, so that the node's main loop keeps running. */
-const blocksOf = (reader: SnapshotReader): Stream.Stream<Uint8Array> =>
-  Stream.unfold(reader, (reader) =>
-    Effect.map(Effect.yieldNow, () => {
-      const block = reader.next()
-      return block === null ? undefined : [block, reader] as const
-    }))
 
 const fiberName = "repair"
 const retryMillis = 2_000

@@ -6,7 +6,7 @@ import type { NodeId } from "../../raft/Membership.ts"
 import type { HealthReport } from "../../transport/HealthReport.ts"
 import { linkBetween, quorumOf, severeLimits, slowLimits, type Survey } from "./Survey.ts"
 
-export const causes = ["disk", "cpu", "link", "certificate", "divergence"] as const
+export const causes = ["disk", "cpu", "link", "certificate", "corruption", "divergence"] as const
 
 export interface Diagnosis {
   readonly nodeId: NodeId

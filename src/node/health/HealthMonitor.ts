@@ -36,6 +36,7 @@ export const run = Effect.fnUntraced(function*(replica: Replica): Effect.fn.Retu
     const survey = healthExchange.exchange()
     const local = [
       ...certificateDiagnoses(config.nodeId, files, wallNow()),
+      ...replica.corruptions.diagnoses,
       ...repair.diagnoses,
       ...comparison.diagnoses
     ]

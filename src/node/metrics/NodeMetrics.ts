@@ -28,6 +28,9 @@ export class NodeMetrics {
   comparisons = 0
   divergences = 0
   repairs = 0
+  scrubs = 0
+  readonly diskCorruptions = { log: 0, snapshot: 0 }
+  readonly diskRepairs = { log: 0, snapshot: 0 }
   sessionsOpened = 0
   sessionsRenewed = 0
   grants = 0

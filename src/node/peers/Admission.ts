@@ -4,7 +4,7 @@
  */
 import { mayBeAbandonedBootstrap } from "../../older/node/AbandonedBootstrap.ts"
 import { LogIndex } from "../../raft/Entry.ts"
-import type { ClusterId, Member } from "../../raft/Membership.ts"
+import type { ClusterId, Member, NodeId } from "../../raft/Membership.ts"
 import * as RaftLog from "../../raft/RaftLog.ts"
 import { clusterIdOf, configAt, memberOf, type RaftState, wasMember } from "../../raft/RaftState.ts"
 import type { Hello, Refusal } from "../../transport/Transport.ts"
@@ -16,6 +16,8 @@ interface Dependencies {
   readonly peers: Pick<Peers, "connectedHello">
   readonly staleStores: Pick<StaleStoreDetector, "checkPeer">
   readonly wantsToJoin: boolean
+  /** Whether the node has a corrupt log besides the one in use. No new cluster may bootstrap while that log exists. */
+  readonly hasCorruptLog?: boolean
 }
 
 export class Admission {
@@ -38,7 +40,7 @@ export class Admission {
       nodeId: state.self,
       storeId: state.storeId,
       clusterId: confirmedClusterId(state),
-      hasEntries: state.log.lastIndex > 0,
+      hasEntries: state.log.lastIndex > 0 || this.#deps.hasCorruptLog === true,
       lastIndex: state.log.lastIndex,
       // Keep asking until the log lists this store as a voter. The log received so far may be old and name this node's
       // previous store, and lagging peers admit the node only because it asks.
@@ -97,19 +99,22 @@ export const isVoter = (state: RaftState): boolean => {
   return member?.voter === true && member.storeId === state.storeId
 }
 
+/** Whether a committed membership includes this node's current store. */
+export const isAdmitted = (state: RaftState): boolean => committedMember(state, state.self)?.storeId === state.storeId
+
 /**
  * Returns a peer's membership status. A peer remains a member until its removal is committed. Until then, the cluster
  * may still need the peer, and the peer has yet to learn of its removal.
  */
 export const membershipStatus = (state: RaftState, hello: Hello): MembershipStatus => {
   const { hasEntries, joins, nodeId, storeId } = hello
-  const member = memberOf(state, nodeId) ?? committedMember(state, hello)
+  const member = memberOf(state, nodeId) ?? committedMember(state, nodeId)
   if (member) return member.storeId === null || member.storeId === storeId ? "member" : "member on another disk"
   const wasRemoved = joins ? wasMember(state, nodeId, storeId) : clusterIdOf(state) !== null && hasEntries
   return wasRemoved ? "removed" : "unknown"
 }
 
-const committedMember = (state: RaftState, { nodeId }: Hello): Member | undefined =>
+const committedMember = (state: RaftState, nodeId: NodeId): Member | undefined =>
   configAt(state, state.commitIndex)?.membership.members.find((member) => member.nodeId === nodeId)
 
 /**

@@ -40,6 +40,11 @@ export class StaleStoreDetector {
     return this.#revision !== this.#checkedRevision
   }
 
+  /** A copy of all high-water marks. */
+  get marks(): ReadonlyMap<StoreId, PeerMark> {
+    return new Map(this.#marks)
+  }
+
   markOf(storeId: StoreId | null): PeerMark | undefined {
     return storeId === null ? undefined : this.#marks.get(storeId)
   }

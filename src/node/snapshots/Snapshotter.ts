@@ -7,7 +7,6 @@
  * because it was built from the log.
  */
 import { Effect, Queue, Stream } from "effect"
-import type { SnapshotReader } from "../../lock/LockTable.ts"
 import { snapshotAt } from "../../raft/Compaction.ts"
 import type { LogIndex } from "../../raft/Entry.ts"
 import { Event } from "../../raft/Event.ts"
@@ -15,9 +14,11 @@ import type { RaftState } from "../../raft/RaftState.ts"
 import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../../storage/SnapshotStore.ts"
 import type { Applier } from "../Applier.ts"
 import type { Environment } from "../Environment.ts"
+import type { Corruptions } from "../integrity/Corruptions.ts"
 import type { LockStore } from "../LockStore.ts"
 import { SnapshotRefused } from "../NodeErrors.ts"
 import type { WriteQueue } from "../WriteQueue.ts"
+import { blocksOf } from "./SnapshotStreams.ts"
 
 /** A caller requests a snapshot of this node. */
 export interface SnapshotRequested {
@@ -30,6 +31,7 @@ type Callback = (result: StoredSnapshot | SnapshotStoreError | SnapshotRefused) 
 
 interface Dependencies {
   readonly applier: Pick<Applier, "bytes" | "index">
+  readonly corruptions: Pick<Corruptions, "add" | "resolve">
   readonly env: Environment
   readonly inbox: Queue.Enqueue<Event | SnapshotRequested>
   readonly lockStore: Pick<LockStore["Service"], "snapshot">
@@ -52,6 +54,8 @@ export class Snapshotter {
   #write: Write | null = null
   #verification: { readonly stored: StoredSnapshot; readonly callbacks: Array<Callback> } | null = null
   #lastVerified: { readonly stored: StoredSnapshot; readonly atMillis: number } | null = null
+  /** The snapshot that a scrub has found corrupt. */
+  #corrupt: StoredSnapshot | null = null
   /** After a failed write, no snapshot is taken automatically before this monotonic time. */
   #retryAtMillis = 0
   /** The value of `applier.bytes` when the latest snapshot was started. */
@@ -86,6 +90,14 @@ export class Snapshotter {
     })
   }
 
+  /** Replaces the latest snapshot, which is corrupt. The corrupt file stays until its replacement is durable. */
+  rewrite(): Effect.Effect<StoredSnapshot, SnapshotStoreError | SnapshotRefused> {
+    return Effect.suspend(() => {
+      this.#corrupt = this.#deps.snapshotStore.latest()
+      return this.take()
+    })
+  }
+
   /**
    * Handles `SnapshotRequested`. A snapshot must contain everything that was acknowledged before the request. A
    * snapshot that is already being written is therefore reused only if no entry has been applied since it began.
@@ -100,7 +112,7 @@ export class Snapshotter {
         return Effect.void
       }
       const latest = snapshotStore.latest()
-      if (latest?.snapshot.index === applier.index) return this.#verify(latest, [callback])
+      if (latest?.snapshot.index === applier.index && latest !== this.#corrupt) return this.#verify(latest, [callback])
       if (applier.index > 0) return this.#startWrite([callback])
       return Effect.sync(() => callback(state().log.lastIndex > 0 ? commitIndexUnknown : nothingApplied))
     })
@@ -160,6 +172,7 @@ export class Snapshotter {
 
   #reportWritten({ bytes, snapshot }: StoredSnapshot): Effect.Effect<unknown> {
     this.#deps.env.metrics.snapshotsTaken++
+    this.#deps.corruptions.resolve("snapshot")
     return Effect.logInfo("took a snapshot").pipe(
       Effect.annotateLogs({ index: snapshot.index, bytes }),
       Effect.andThen(Queue.offer(this.#deps.inbox, Event.SnapshotTaken({ snapshot })))
@@ -218,6 +231,7 @@ export class Snapshotter {
    * it cannot start. It could not have started from the corrupt file either.
    */
   #replace(stored: StoredSnapshot, { message }: SnapshotStoreError): Effect.Effect<void> {
+    this.#deps.corruptions.add("snapshot")
     const quarantined = Effect.matchEffect(this.#deps.snapshotStore.setAside(stored), {
       onSuccess: () => {
         const callbacks = this.#endVerification()
@@ -239,14 +253,6 @@ export class Snapshotter {
     )
   }
 }
-
-/** Streams the blocks of a snapshot. Yields before each block, so that the node's main loop keeps running. */
-const blocksOf = (reader: SnapshotReader): Stream.Stream<Uint8Array> =>
-  Stream.unfold(reader, (reader) =>
-    Effect.map(Effect.yieldNow, () => {
-      const block = reader.next()
-      return block === null ? undefined : [block, reader] as const
-    }))
 
 const nothingApplied = new SnapshotRefused({
   message: "this node has no state to snapshot yet: it has not joined its cluster, or the cluster has no leader"

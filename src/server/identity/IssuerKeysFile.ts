@@ -21,8 +21,10 @@ export interface TextFile {
   readonly replace: (text: string) => Effect.Effect<void, string>
 }
 
+export const pathIn = (dataDir: string): string => join(dataDir, "issuer-keys.json")
+
 export const inDirectory = (dataDir: string): TextFile => {
-  const path = join(dataDir, "issuer-keys.json")
+  const path = pathIn(dataDir)
   const temporary = `${path}.tmp`
   return {
     read: Effect.tryPromise({ try: () => readFile(path, "utf8"), catch: (error) => error as NodeJS.ErrnoException })

@@ -3,6 +3,7 @@
  */
 import { departures, losses, returns } from "../../lock/EndReason.ts"
 import { causes } from "../../node/health/Diagnosis.ts"
+import { stores } from "../../node/integrity/Corruptions.ts"
 import type { Readings } from "../../node/metrics/MetricsSample.ts"
 import type { NodeMetrics } from "../../node/metrics/NodeMetrics.ts"
 import { roleNames } from "../AuditAndMetricLabels.ts"
@@ -73,6 +74,19 @@ export const collectNode = (to: Exposition, readings: Readings): void => {
   to.counter("replica_comparisons_total", "Comparisons of the node's state with a majority.", metrics.comparisons)
   to.counter("replica_divergences_total", "Comparisons in which the node's state differed.", metrics.divergences)
   to.counter("replica_repairs_total", "Diverged states that a snapshot of the majority replaced.", metrics.repairs)
+  collectScrubs(to, readings)
+}
+
+const collectScrubs = (to: Exposition, { metrics: { diskCorruptions, diskRepairs, scrubs } }: Readings): void => {
+  to.counter("scrubs_total", "Completed verifications of the log and the snapshot on the disk.", scrubs)
+  for (const store of stores) {
+    to.counter("disk_corruptions_total", "Times that the node has found corrupt data.", diskCorruptions[store], {
+      store
+    })
+  }
+  for (const store of stores) {
+    to.counter("disk_repairs_total", "Times that the node has replaced corrupt data.", diskRepairs[store], { store })
+  }
 }
 
 export const collectLocks = (to: Exposition, readings: Readings): void => {

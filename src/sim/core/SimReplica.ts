@@ -89,6 +89,8 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   place: unsupported,
   hasSession: unsupported,
   access: unsupported,
+  longestTtl: unsupported,
+  delayGrants: unsupported,
   totals: unsupported,
   summaries: unsupported,
   bytes: unsupported,

@@ -5,22 +5,12 @@
  * because a process loses a POSIX lock when it closes any descriptor of that file.
  */
 import { Effect } from "effect"
-import {
-  accessSync,
-  closeSync,
-  constants,
-  existsSync,
-  fstatSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  statSync
-} from "node:fs"
+import { accessSync, constants, existsSync, mkdirSync, statSync } from "node:fs"
 import { userInfo } from "node:os"
 import { dirname, join, resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { isUnsyncable } from "../../config/FileErrors.ts"
 import { LogStoreError } from "../LogStore.ts"
+import { syncPath } from "./FileSync.ts"
 import { attempt, failure } from "./LogErrors.ts"
 
 /** Locks the directory for this process until the scope closes. */
@@ -39,26 +29,23 @@ export const acquire = Effect.fnUntraced(function*(dataDir: string) {
   })
 })
 
-/** Syncs a file or a directory. Returns false if the file system cannot sync directories. */
-export const sync = (path: string): boolean => {
-  const file = openSync(path, "r")
-  try {
-    fsyncSync(file)
-    return true
-  } catch (thrown) {
-    if (isUnsyncable(thrown) && fstatSync(file).isDirectory()) return false
-    throw thrown
-  } finally {
-    closeSync(file)
-  }
-}
+/** Keeps any node from using the directory until the scope closes, without modifying the directory. */
+export const acquireToRead = Effect.fnUntraced(function*(dataDir: string) {
+  const path = join(dataDir, "LOCK")
+  if (!existsSync(path)) return
+  const lock = yield* Effect.acquireRelease(
+    attempt(dataDir, () => new DatabaseSync(path, { readOnly: true })),
+    (lock) => Effect.ignore(attempt(dataDir, () => lock.close()))
+  )
+  yield* attempt(dataDir, () => lock.exec("BEGIN; PRAGMA schema_version"))
+})
 
 // Avoids `mkdirSync` with `recursive`, which never returns under a parent that cannot have children, such as /proc.
 /** Durably creates the directory and any missing parents. */
 export const make = (dataDir: string, path = resolve(dataDir)): void => {
   if (!existsSync(path)) {
     make(dataDir, dirname(path))
-    if (makeOne(path)) return void sync(dirname(path))
+    if (makeOne(path)) return void syncPath(dirname(path))
   }
   if (!statSync(path).isDirectory()) throw failure("not-writable", dataDir, `${path} is not a directory`)
   syncParent(path)
@@ -79,7 +66,7 @@ const makeOne = (path: string): boolean => {
 // writable, no node created the directory.
 const syncParent = (path: string): void => {
   const parent = dirname(path)
-  if (isWritable(parent)) sync(parent)
+  if (isWritable(parent)) syncPath(parent)
 }
 
 const isWritable = (path: string): boolean => {

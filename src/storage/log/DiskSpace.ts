@@ -11,14 +11,14 @@ import { isQuotaExceeded } from "../../config/FileErrors.ts"
  * the disk now has space, the transaction is retried once, because the space may have been freed only just now. A
  * failed sync is never retried.
  */
-export const withSpaceCheck = (dataDir: string, run: () => void, retries = 1): void => {
+export const withSpaceCheck = <A>(dataDir: string, run: () => A, retries = 1): A => {
   try {
-    run()
+    return run()
   } catch (thrown) {
     if (sqliteCodeOf(thrown) !== sqliteWriteFailed) throw thrown
     probe(dataDir)
     if (retries === 0) throw thrown
-    withSpaceCheck(dataDir, run, retries - 1)
+    return withSpaceCheck(dataDir, run, retries - 1)
   }
 }
 

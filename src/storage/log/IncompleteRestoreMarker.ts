@@ -9,6 +9,7 @@
 import { existsSync, readdirSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as DataDirectory from "./DataDirectory.ts"
+import { syncPath } from "./FileSync.ts"
 import { failure } from "./LogErrors.ts"
 
 export const name = "restoring"
@@ -21,14 +22,14 @@ const markerText =
 export const mark = (dataDir: string): void => {
   DataDirectory.make(dataDir)
   writeFileSync(pathIn(dataDir), markerText, { mode: 0o600 })
-  DataDirectory.sync(pathIn(dataDir))
-  DataDirectory.sync(dataDir)
+  syncPath(pathIn(dataDir))
+  syncPath(dataDir)
 }
 
 /** Removes the restore marker. Call only when all restored data is durable. */
 export const unmark = (dataDir: string): void => {
   rmSync(pathIn(dataDir))
-  DataDirectory.sync(dataDir)
+  syncPath(dataDir)
 }
 
 export const refuse = (dataDir: string): void => {

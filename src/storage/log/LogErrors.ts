@@ -41,7 +41,7 @@ const messageTemplates: Record<Reason, (dataDir: string, detail: string) => stri
 /** Builds a `LogStoreError`. `detail` describes the problem, and is inserted into the message. */
 export const failure = (reason: Reason, dataDir: string, detail: string, cause?: unknown): LogStoreError => {
   const message = messageTemplates[reason](dataDir, detail)
-  return cause === undefined ? new LogStoreError({ reason, message }) : new LogStoreError({ reason, message, cause })
+  return new LogStoreError({ reason, message, detail, ...cause === undefined ? null : { cause } })
 }
 
 /** Runs code that calls Node.js or SQLite, and fails with its exceptions as `LogStoreError`. */

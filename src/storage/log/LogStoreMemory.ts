@@ -7,6 +7,7 @@ import { Effect, Layer, Random } from "effect"
 import type { Entry, Term } from "../../raft/Entry.ts"
 import { type NodeId, StoreId } from "../../raft/Membership.ts"
 import { LogStore, type LogStoreError, peerMarksMax, type Recovered } from "../LogStore.ts"
+import { intact } from "../Scrub.ts"
 import { failure } from "./LogErrors.ts"
 import { type Change, type Disk, logStart, makeWritePath } from "./WritePath.ts"
 
@@ -19,6 +20,8 @@ export interface MemoryDisk {
   sync: Effect.Effect<void, LogStoreError>
   /** Runs after a write is durable and before it returns. Use it to crash a node at that point. */
   kept: Effect.Effect<void>
+  /** Simulates corruption, which a scrub reports and a rewrite repairs. No store opens on a corrupt disk. */
+  isCorrupt: boolean
   /** Whether a store is open on the disk. */
   isInUse: boolean
 }
@@ -28,6 +31,7 @@ export const makeDisk = (): MemoryDisk => ({
   room: Effect.void,
   sync: Effect.void,
   kept: Effect.void,
+  isCorrupt: false,
   isInUse: false
 })
 
@@ -38,6 +42,7 @@ export interface Options {
 }
 
 const location = "memory"
+const corruption = "a checksum is wrong"
 
 /** Opens a store on an in-memory disk. */
 export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError> =>
@@ -45,6 +50,7 @@ export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError> =>
 
 const make = Effect.fnUntraced(function*({ disk = makeDisk(), nodeId }: Options) {
   yield* acquire(disk)
+  if (disk.isCorrupt) return yield* failure("corrupt", location, corruption)
   const contents = disk.contents ?? (yield* makeContents(nodeId))
   if (contents.nodeId !== nodeId) {
     return yield* failure("wrong-node", location, `belongs to node ${contents.nodeId}, and this is node ${nodeId}`)
@@ -53,7 +59,11 @@ const make = Effect.fnUntraced(function*({ disk = makeDisk(), nodeId }: Options)
   // As on a real disk, the boot count is persisted only with the first write.
   const recovered = { ...contents, boots: contents.boots + 1 }
   const toFatal = ({ message }: LogStoreError) => failure("io", location, `an earlier write failed: ${message}`)
-  return { recovered, write: makeWritePath(view(disk, recovered), toFatal) }
+  return LogStore.of({
+    recovered,
+    write: makeWritePath(view(disk, recovered), toFatal),
+    scrub: (pause) => Effect.map(pause, () => disk.isCorrupt ? { ...intact, corruption } : intact)
+  })
 })
 
 const acquire = (disk: MemoryDisk) =>
@@ -96,7 +106,9 @@ const view = (disk: MemoryDisk, opened: Recovered): Disk => {
     write: Effect.fnUntraced(function*(change) {
       yield* disk.room
       yield* disk.sync
-      disk.contents = applyChange(stored(), opened.boots, change)
+      const before = change.isRewrite ? emptyContents(opened.nodeId, opened.storeId) : stored()
+      disk.contents = applyChange(before, opened.boots, change)
+      if (change.isRewrite) disk.isCorrupt = false
       yield* disk.kept
     })
   }

@@ -12,17 +12,23 @@ import { LogStore, type LogStoreError } from "../LogStore.ts"
 import * as DataDirectory from "./DataDirectory.ts"
 import { withSpaceCheck } from "./DiskSpace.ts"
 import * as Watermark from "./DurableWriteWatermark.ts"
+import { syncPath } from "./FileSync.ts"
 import * as IncompleteRestoreMarker from "./IncompleteRestoreMarker.ts"
 import { attempt, failure } from "./LogErrors.ts"
+import { LogScrubber } from "./LogScrubber.ts"
 import * as LogThread from "./LogThread.ts"
+import * as NewLogFile from "./NewLogFile.ts"
 import * as Recovery from "./Recovery.ts"
+import * as RejoinDirectory from "./RejoinDirectory.ts"
 import { openReader, pathIn, walPathIn } from "./SqliteConnection.ts"
 import { makeSqliteDisk } from "./SqliteDisk.ts"
 import * as SqliteLogFile from "./SqliteLogFile.ts"
+import { type Verify, verifyOnThread } from "./verifier/Verifier.ts"
 import { makeWritePath } from "./WritePath.ts"
 
 export interface Options {
-  readonly nodeId: NodeId
+  /** The node that the log must belong to. Null accepts the existing log of any node. */
+  readonly nodeId: NodeId | null
   /** The data directory, created if missing. It belongs to one node, and only one process may use it at a time. */
   readonly dataDir: string
   /**
@@ -31,47 +37,66 @@ export interface Options {
   readonly prepare?: Effect.Effect<void, LogStoreError>
   /** Starts the thread that writes the log. Tests replace it to inject faults. */
   readonly startThread?: LogThread.Start
+  /** Verifies the open log during a scrub. Tests replace it to avoid the cost of a thread. */
+  readonly verify?: Verify
 }
 
 /** Opens the log in a data directory, and creates both if necessary. */
 export const layer = (options: Options): Layer.Layer<LogStore, LogStoreError, SecureRandom.SecureRandom> =>
   Layer.effect(LogStore, Effect.suspend(() => make(options)))
 
-const make = Effect.fnUntraced(function*({ dataDir, nodeId, prepare, startThread = LogThread.startWorker }: Options) {
+const make = Effect.fnUntraced(function*(options: Options) {
+  const { dataDir, prepare, startThread = LogThread.startWorker, verify = verifyOnThread } = options
   yield* DataDirectory.acquire(dataDir)
   yield* warnIfUnsyncable(dataDir)
   yield* prepare ?? attempt(dataDir, () => IncompleteRestoreMarker.refuse(dataDir))
-  yield* createOnce(dataDir, nodeId)
+  yield* attempt(dataDir, () => RejoinDirectory.finishMove(dataDir))
+  yield* attempt(dataDir, () => NewLogFile.finishSwitch(dataDir))
+  yield* createOnce(dataDir, options.nodeId)
   yield* attempt(dataDir, () => SqliteLogFile.sync(dataDir))
+  const scrubber = new LogScrubber(dataDir, verify)
+  yield* Effect.addFinalizer(() =>
+    Effect.timeoutOption(Effect.interruptible(scrubber.close()), LogThread.closeMillisMax)
+  )
   const { found: { sequence, ...found }, thread } = yield* Effect.acquireRelease(
-    Effect.map(readConfirmed(dataDir, nodeId), ({ found, reader }) => ({
+    Effect.map(readConfirmed(dataDir, options.nodeId), ({ found, reader }) => ({
       found,
       thread: new LogThread.LogThread(dataDir, reader, startThread)
     })),
     ({ thread }) => thread.close()
   )
-  yield* thread.call({ _tag: "Open", dataDir, storeId: found.storeId })
-  const tail = { hardState: found.hardState, start: found.start, last: found.entries.at(-1) ?? found.start }
+  const { nodeId, storeId } = found
+  yield* thread.open(storeId)
   const boots = found.boots + 1
-  const disk = makeSqliteDisk(thread, { boots, sequence, tail })
-  return {
-    recovered: { ...found, nodeId, boots },
-    write: makeWritePath(disk, ({ message }) => failure("io", dataDir, `an earlier write failed: ${message}`))
-  }
+  const disk = makeSqliteDisk(thread, {
+    boots,
+    sequence,
+    tail: { hardState: found.hardState, start: found.start, last: found.entries.at(-1) ?? found.start },
+    schema: SqliteLogFile.schemaFor(nodeId, storeId),
+    withoutScrub: (rewrite) => scrubber.excluded(rewrite),
+    reopen: thread.reopen(storeId, scrubber.close())
+  })
+  return LogStore.of({
+    recovered: { ...found, boots },
+    write: makeWritePath(disk, ({ message }) => failure("io", dataDir, `an earlier write failed: ${message}`)),
+    scrub: (pause) =>
+      Effect.suspend(() => scrubber.scrub(thread, { dataDir, nodeId, sequence: disk.sequence() }, pause))
+  })
 })
 
 const warnIfUnsyncable = Effect.fnUntraced(function*(dataDir: string) {
-  if (yield* attempt(dataDir, () => DataDirectory.sync(dataDir))) return
+  if (yield* attempt(dataDir, () => syncPath(dataDir))) return
   yield* Effect.logWarning(
     `The file system of ${dataDir} cannot sync directories: after a power failure, new files may be missing there, ` +
       "and this node may need --rejoin. Put the data on a local disk."
   )
 })
 
-const createOnce = Effect.fnUntraced(function*(dataDir: string, nodeId: NodeId) {
+const createOnce = Effect.fnUntraced(function*(dataDir: string, nodeId: NodeId | null) {
   const companions = [walPathIn(dataDir), Watermark.pathIn(dataDir)]
   yield* attempt(dataDir, () => DataDirectory.checkPermissions(dataDir, [pathIn(dataDir), ...companions]))
   if (yield* attempt(dataDir, () => SqliteLogFile.exists(dataDir, companions))) return
+  if (nodeId === null) return yield* failure("corrupt", dataDir, `${pathIn(dataDir)} is missing`)
   const random = yield* SecureRandom.SecureRandom
   const storeId = StoreId.make(Hex.encode(yield* random.randomBytes(16)))
   yield* attempt(dataDir, () => withSpaceCheck(dataDir, () => SqliteLogFile.create(dataDir, nodeId, storeId)))
@@ -81,7 +106,7 @@ const createOnce = Effect.fnUntraced(function*(dataDir: string, nodeId: NodeId) 
  * SQLite reports some failed reads as corruption, and the remedy for corruption discards the log. The log therefore
  * counts as corrupt only if its files are readable and a second attempt fails too.
  */
-const readConfirmed = (dataDir: string, nodeId: NodeId) =>
+const readConfirmed = (dataDir: string, nodeId: NodeId | null) =>
   Effect.catchIf(
     attempt(dataDir, () => read(dataDir, nodeId)),
     ({ reason }) => reason === "corrupt",
@@ -95,16 +120,16 @@ const readConfirmed = (dataDir: string, nodeId: NodeId) =>
   )
 
 /** Reads and verifies the whole log. Returns its contents, and the connection, which the caller must close. */
-const read = (dataDir: string, nodeId: NodeId) => {
+const read = (dataDir: string, nodeId: NodeId | null) => {
   SqliteLogFile.checkHeader(dataDir)
   const reader = openReader(dataDir)
   try {
     SqliteLogFile.checkStructure(reader, dataDir)
-    const storeId = Recovery.readStore(reader, dataDir, nodeId)
+    const identity = Recovery.readStore(reader, dataDir, nodeId)
     const found = Recovery.recover(reader, dataDir)
-    checkWatermark(dataDir, storeId, found.sequence)
+    checkWatermark(dataDir, identity.storeId, found.sequence)
     reader.exec("PRAGMA shrink_memory")
-    return { reader, found: { ...found, storeId } }
+    return { reader, found: { ...found, ...identity } }
   } catch (thrown) {
     reader.close()
     throw thrown

@@ -7,22 +7,37 @@
 import { Deferred, Effect } from "effect"
 import type { DatabaseSync } from "node:sqlite"
 import { Worker } from "node:worker_threads"
-import type { Position } from "../../raft/Entry.ts"
+import type { StoreId } from "../../raft/Membership.ts"
 import type { LogStoreError } from "../LogStore.ts"
-import { classify, failure, failWith } from "./LogErrors.ts"
-import { bufferBytes, type Request, RequestBuffer, type Response, type Shared, signals } from "./thread/Protocol.ts"
+import { attempt, classify, failure, failWith } from "./LogErrors.ts"
+import { openReader } from "./SqliteConnection.ts"
+import {
+  bufferBytes,
+  type Request,
+  RequestBuffer,
+  type Response,
+  type Result,
+  type Shared,
+  signals
+} from "./thread/Protocol.ts"
 
 /** Starts a thread. Returns the function that sends it a request. */
 export type Start = (onResponse: (response: Response) => void) => (request: Request) => void
 
+type OnResponse = (response: Response) => void
+
 export class LogThread {
   readonly #dataDir: string
   /** The read-only connection, whose presence keeps SQLite from checkpointing when the thread's connection closes. */
-  readonly #reader: DatabaseSync
+  #reader: DatabaseSync
   readonly #send: (request: Request) => void
   /** Receives the response to the request in flight; null if there is none. */
-  #onResponse: ((response: Response) => void) | null = null
-  #hasFailed = false
+  #onResponse: OnResponse | null = null
+  /** A scrub's request and a write can overlap. The later one waits here. */
+  #queued: ReadonlyArray<readonly [Request, OnResponse]> = []
+  /** The first failure other than a full disk or corrupt data. Every later request gets this response. */
+  #fatal: Response = null
+  #isCorrupt = false
 
   constructor(dataDir: string, reader: DatabaseSync, start: Start) {
     this.#dataDir = dataDir
@@ -30,9 +45,33 @@ export class LogThread {
     this.#send = start((response) => this.#receive(response))
   }
 
-  /** Executes a request. Calls must not overlap. Interruption ends the wait, but not the request. */
-  call(request: Request): Effect.Effect<Position | null, LogStoreError> {
+  /** Executes a request. Interruption ends the wait, but not the request. */
+  call(request: Request): Effect.Effect<Result, LogStoreError> {
     return Effect.callback((resume) => this.#request(request, (response) => resume(this.#resultOf(response))))
+  }
+
+  /** Opens the log for writing. Corruption counts as an I/O error, because the log has just been verified. */
+  open(storeId: StoreId): Effect.Effect<unknown, LogStoreError> {
+    return Effect.mapError(
+      this.call({ _tag: "Open", dataDir: this.#dataDir, storeId }),
+      (error) => error.reason === "corrupt" ? this.#asIoError(error) : error
+    )
+  }
+
+  /** Opens the new log after `CommitRewrite`. `closeFiles` must close all other descriptors of the old log. */
+  reopen(storeId: StoreId, closeFiles: Effect.Effect<void>): Effect.Effect<void, LogStoreError> {
+    const dataDir = this.#dataDir
+    return Effect.gen({ self: this }, function*() {
+      this.#reader.close()
+      this.#isCorrupt = false
+      yield* closeFiles
+      yield* this.open(storeId)
+      // This reads only the first page, which the thread has just read.
+      this.#reader = yield* attempt(dataDir, () => openReader(dataDir))
+    }).pipe(
+      // No log is open, so not even a write that failed for lack of space can be retried.
+      Effect.mapError((error) => this.#asIoError(error))
+    )
   }
 
   /** Closes the log. If the disk does not respond in time, returns and lets the thread finish in the background. */
@@ -40,12 +79,13 @@ export class LogThread {
     return Effect.suspend(() => {
       const closed = Deferred.makeUnsafe<void>()
       const closeConnections = (): void => {
-        if (!this.#hasFailed) this.#reader.close()
+        if (this.#fatal === null && !this.#isCorrupt && this.#reader.isOpen) this.#reader.close()
         this.#request({ _tag: "Close" }, () => {
           if (this.#reader.isOpen) this.#reader.close()
           Deferred.doneUnsafe(closed, Effect.void)
         })
       }
+      this.#queued = []
       if (this.#onResponse === null) closeConnections()
       else this.#onResponse = closeConnections
       return Effect.timeoutOrElse(Deferred.await(closed), {
@@ -55,8 +95,13 @@ export class LogThread {
     })
   }
 
-  #request(request: Request, onResponse: (response: Response) => void): void {
-    if (this.#onResponse !== null) throw new Error("requests to the log thread must not overlap")
+  #asIoError(error: LogStoreError): LogStoreError {
+    return failure("io", this.#dataDir, error.detail ?? error.message, error)
+  }
+
+  #request(request: Request, onResponse: OnResponse): void {
+    if (this.#onResponse !== null) return void (this.#queued = [...this.#queued, [request, onResponse]])
+    if (this.#fatal !== null && request._tag !== "Close") return onResponse(this.#fatal)
     this.#onResponse = onResponse
     this.#send(request)
   }
@@ -64,27 +109,29 @@ export class LogThread {
   #receive(response: Response): void {
     if (response !== null && "failure" in response) {
       const { isSync, properties, thrown } = response.failure
-      this.#hasFailed ||= classify(Object.assign(thrown, properties))?.reason !== "full" || isSync
+      const reason = classify(Object.assign(thrown, properties))?.reason
+      if (isSync || (reason !== "full" && reason !== "corrupt")) this.#fatal ??= response
+      this.#isCorrupt ||= reason === "corrupt"
     }
-    const onResponse = this.#onResponse
+    const [onResponse, queued] = [this.#onResponse, this.#queued]
     this.#onResponse = null
+    if (queued.length > 0) this.#queued = []
+    for (const waiting of queued) this.#request(...waiting)
     onResponse?.(response)
   }
 
-  #resultOf(response: Response): Effect.Effect<Position | null, LogStoreError> {
+  #resultOf(response: Response): Effect.Effect<Result, LogStoreError> {
     if (response === null) return succeeded
-    if ("position" in response) return Effect.succeed(response.position)
+    if (!("failure" in response)) return Effect.succeed(response)
     const { isSync, thrown } = response.failure
-    // SQLite reports some failed reads as corruption. The next start finds out which it was.
-    const isIo = isSync || classify(thrown)?.reason === "corrupt"
-    return isIo ? Effect.fail(failure("io", this.#dataDir, thrown.message, thrown)) : failWith(this.#dataDir, thrown)
+    return isSync ? Effect.fail(failure("io", this.#dataDir, thrown.message, thrown)) : failWith(this.#dataDir, thrown)
   }
 }
 
 const succeeded = Effect.succeed(null)
 
 /** How long closing waits for the last write and the checkpoint. Ending without them is as safe as a crash. */
-const closeMillisMax = 2_000
+export const closeMillisMax = 2_000
 
 /** The package has the thread as a bundle of its own, next to the bundle that contains this module. */
 const entryPoint = (): URL =>

@@ -11,6 +11,7 @@ import { basename, join } from "node:path"
 import { describeFileError } from "../../config/FileErrors.ts"
 import * as DataDirectory from "./DataDirectory.ts"
 import * as Watermark from "./DurableWriteWatermark.ts"
+import { syncPath } from "./FileSync.ts"
 import { attempt, failure } from "./LogErrors.ts"
 import * as SqliteConnection from "./SqliteConnection.ts"
 
@@ -23,7 +24,7 @@ export const setAsideOnce = Effect.fnUntraced(function*(dataDir: string) {
   if (yield* orNotWritable(dataDir, fs.exists(marker))) {
     return yield* Effect.logWarning(
       "--rejoin has no effect because this node has already rejoined: start it without the flag. If " +
-        `its data is corrupt again, delete ${marker} first`
+        `its data is stale again, delete ${marker} first`
     )
   }
   const aside = yield* setAside(dataDir)
@@ -61,11 +62,11 @@ const move = (dataDir: string): string | null => {
   if (names.length === 0) return null
   const aside = unusedDirectory(dataDir)
   mkdirSync(aside, { mode: 0o700 })
-  DataDirectory.sync(dataDir)
+  syncPath(dataDir)
   for (const name of names) {
     renameSync(join(dataDir, name), join(aside, name))
-    DataDirectory.sync(aside)
-    DataDirectory.sync(dataDir)
+    syncPath(aside)
+    syncPath(dataDir)
   }
   return aside
 }

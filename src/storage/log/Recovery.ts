@@ -26,14 +26,18 @@ import {
 } from "./Row.ts"
 import { checkLastTerm, checkSuccessor } from "./WritePath.ts"
 
-/** Returns the store id after checking that the log belongs to this node. */
-export const readStore = (database: DatabaseSync, dataDir: string, self: NodeId): StoreId => {
+/** Returns the identity of the log, after checking that the log belongs to the given node, if any. */
+export const readStore = (
+  database: DatabaseSync,
+  dataDir: string,
+  self: NodeId | null
+): Pick<Recovered, "nodeId" | "storeId"> => {
   const row = database.prepare("SELECT node_id, store_id, checksum FROM store").get() as StoreRow | undefined
   if (row === undefined) throw failure("corrupt", dataDir, "table store has no row")
   const [nodeId, storeId] = [row.node_id as NodeId, row.store_id as StoreId]
   expectChecksum(dataDir, "table store", row.checksum, checksumOfStore(nodeId, storeId))
-  if (nodeId !== self) throw failure("wrong-node", dataDir, `belongs to node ${nodeId}, and this is node ${self}`)
-  return storeId
+  if (self === null || nodeId === self) return { nodeId, storeId }
+  throw failure("wrong-node", dataDir, `belongs to node ${nodeId}, and this is node ${self}`)
 }
 
 const expectChecksum = (dataDir: string, what: string, stored: number, computed: number): void => {
@@ -48,15 +52,21 @@ type Found = Omit<Recovered, "nodeId" | "storeId"> & {
 
 /** Reads all persistent state. */
 export const recover = (database: DatabaseSync, dataDir: string): Found => {
+  const entries: Array<Entry> = []
+  return { ...scan(database, dataDir, (entry) => entries.push(entry)), entries }
+}
+
+/** Verifies all persistent state, and passes each entry to `keep`. */
+export const scan = (database: DatabaseSync, dataDir: string, keep: (entry: Entry) => void): Omit<Found, "entries"> => {
   const { hardState, ...hard } = readHardState(database, dataDir)
   const { start, ...begin } = readStart(database, dataDir)
   const { boots, ...boot } = readBoots(database, dataDir)
   const { peers, ...others } = readPeers(database, dataDir)
-  const { entries, ...log } = readEntries(database, dataDir, start)
-  const violation = checkLastTerm(hardState, entries.at(-1) ?? start)
+  const { last, ...log } = readEntries(database, dataDir, start, keep)
+  const violation = checkLastTerm(hardState, last)
   if (violation !== undefined) throw failure("corrupt", dataDir, `in table entry, ${violation}`)
   const sequence = Math.max(...[hard, begin, boot, others, log].map(({ sequence }) => sequence))
-  return { hardState, start, boots, peers, entries, sequence }
+  return { hardState, start, boots, peers, sequence }
 }
 
 /** Reads the term and vote. A missing row is an error, because a node that forgot its vote could vote twice (§5.2). */
@@ -101,22 +111,21 @@ const readPeers = (database: DatabaseSync, dataDir: string) => {
 }
 
 /** Reads the entries after the start of the log. Compacted rows that have not been deleted yet are skipped. */
-const readEntries = (database: DatabaseSync, dataDir: string, start: Position) => {
+const readEntries = (database: DatabaseSync, dataDir: string, start: Position, keep: (entry: Entry) => void) => {
   const pageAfter = makePager(database)
   const copyToSlab = makeSlab()
-  const entries: Array<Entry> = []
   let [last, sequence] = [start, 0]
   for (let page = pageAfter(last.index); page.length > 0; page = pageAfter(last.index)) {
     for (const row of page) {
       const entry = readEntry(dataDir, row, copyToSlab)
       const violation = checkSuccessor(last, entry) ?? checkWriteOrder(sequence, row)
       if (violation !== undefined) throw failure("corrupt", dataDir, `in table entry, ${violation}`)
-      entries.push(entry)
+      keep(entry)
       last = entry
       sequence = row[5]
     }
   }
-  return { entries, sequence }
+  return { last, sequence }
 }
 
 /**

@@ -25,9 +25,12 @@ const uriOf = (dataDir: string): string =>
 /** Opens the connection that writes. A connection from `openReader` must be open. */
 export const openWriter = (dataDir: string): DatabaseSync => new DatabaseSync(uriOf(dataDir))
 
+/** Opens a read-only connection. Another connection of this process must hold the lock. */
+export const openReadOnly = (dataDir: string): DatabaseSync => new DatabaseSync(uriOf(dataDir), { readOnly: true })
+
 /** Locks the log for this process, and returns a read-only connection. */
 export const openReader = (dataDir: string): DatabaseSync => {
-  const reader = new DatabaseSync(uriOf(dataDir), { readOnly: true })
+  const reader = openReadOnly(dataDir)
   try {
     lock(dataDir, reader)
     return reader

@@ -2,8 +2,8 @@
  * Encodes each change to the log as checksummed rows, and has the log thread store them.
  */
 import { Effect } from "effect"
-import type { Position } from "../../raft/Entry.ts"
-import { peerMarksMax } from "../LogStore.ts"
+import { type Entry, entryBytes, type Position } from "../../raft/Entry.ts"
+import { type LogStoreError, peerMarksMax } from "../LogStore.ts"
 import type { LogThread } from "./LogThread.ts"
 import { checksumOfBoots, checksumOfHardState, checksumOfPeer, checksumOfStart, encodeEntry } from "./Row.ts"
 import type { Metadata } from "./thread/Protocol.ts"
@@ -15,23 +15,65 @@ interface Opened {
   readonly tail: Tail
   /** The sequence number of the last write. */
   readonly sequence: number
+  /** The SQL that creates an empty log with the identity of this one. */
+  readonly schema: string
+  /** Runs a rewrite while no scrub uses the old log. */
+  readonly withoutScrub: <A, E>(rewrite: Effect.Effect<A, E>) => Effect.Effect<A, E>
+  /** Opens the new log after a rewrite. */
+  readonly reopen: Effect.Effect<void, LogStoreError>
 }
 
-export const makeSqliteDisk = (thread: LogThread, opened: Opened): Disk => {
+export interface SqliteDisk extends Disk {
+  /** The sequence number of the last durable write. */
+  readonly sequence: () => number
+}
+
+export const makeSqliteDisk = (thread: LogThread, opened: Opened): SqliteDisk => {
   let { sequence, tail } = opened
+  const append = (change: Change, next: number) => {
+    const rows = change.entries.map((entry) => encodeEntry(entry, next))
+    // The first write records the boot count. That is early enough, because a node acknowledges nothing before it.
+    const metadata = metadataOf(change, sequence === opened.sequence ? opened.boots : null, next)
+    return thread.call({ _tag: "Write", sequence: next, rows, metadata })
+  }
   return {
     tail: () => tail,
-    positionAt: (index) => Effect.map(thread.call({ _tag: "Position", index }), (position) => position as Position),
+    sequence: () => sequence,
+    positionAt: (index) =>
+      Effect.map(thread.call({ _tag: "Position", index }), (result) => (result as { position: Position }).position),
     write: (change) => {
       const next = sequence + 1
-      const rows = change.entries.map((entry) => encodeEntry(entry, next))
-      // The first write records the boot count. That is early enough, because a node acknowledges nothing before it.
-      const metadata = metadataOf(change, sequence === opened.sequence ? opened.boots : null, next)
-      return Effect.map(thread.call({ _tag: "Write", sequence: next, rows, metadata }), () => {
+      const written = change.isRewrite
+        ? opened.withoutScrub(rewrite(thread, opened, change, next))
+        : append(change, next)
+      return Effect.map(written, () => {
         sequence = next
         tail = change.tail
       })
     }
+  }
+}
+
+/** Encodes the entries in small chunks, so that a long log does not pause the main thread. */
+const rewrite = Effect.fnUntraced(function*(thread: LogThread, opened: Opened, change: Change, sequence: number) {
+  const metadata = metadataOf({ ...change, hardState: change.tail.hardState }, opened.boots, sequence)
+  yield* thread.call({ _tag: "BeginRewrite", schema: opened.schema })
+  yield* thread.call({ _tag: "Write", sequence, rows: [], metadata })
+  for (const chunk of chunksOf(change.entries)) {
+    const rows = chunk.map((entry) => encodeEntry(entry, sequence))
+    yield* thread.call({ _tag: "Write", sequence, rows, metadata: null })
+  }
+  yield* thread.call({ _tag: "CommitRewrite", sequence })
+  yield* opened.reopen
+  return null
+})
+
+const chunkBytes = 262_144
+
+function* chunksOf(entries: ReadonlyArray<Entry>): Generator<ReadonlyArray<Entry>> {
+  for (let [from, to] = [0, 0]; from < entries.length; from = to) {
+    for (let bytes = 0; to < entries.length && bytes < chunkBytes; to++) bytes += entryBytes(entries[to]!)
+    yield entries.slice(from, to)
   }
 }
 

@@ -3,15 +3,16 @@
  *
  * The file is built under a temporary name and then renamed, so it is always complete. Only one process opens it.
  */
-import { closeSync, existsSync, openSync, readSync, renameSync, rmSync } from "node:fs"
-import { DatabaseSync } from "node:sqlite"
+import { closeSync, existsSync, openSync, readSync, renameSync } from "node:fs"
+import type { DatabaseSync } from "node:sqlite"
 import type { HardState } from "../../raft/Action.ts"
 import type { Term } from "../../raft/Entry.ts"
 import type { NodeId, StoreId } from "../../raft/Membership.ts"
-import * as DataDirectory from "./DataDirectory.ts"
+import { syncPath } from "./FileSync.ts"
 import { failure } from "./LogErrors.ts"
+import * as NewLogFile from "./NewLogFile.ts"
 import { checksumOfBoots, checksumOfHardState, checksumOfStart, checksumOfStore } from "./Row.ts"
-import { flushDriveCache, pathIn, walPathIn } from "./SqliteConnection.ts"
+import { pathIn, walPathIn } from "./SqliteConnection.ts"
 import { logStart } from "./WritePath.ts"
 
 /** The log file format. Increment it for any change that an older release cannot read. */
@@ -20,13 +21,15 @@ const formatVersion = 2
 /** "Hold" in ASCII, stored as SQLite's application id. */
 const applicationId = 0x486f6c64
 
-const schema = `
+/** The SQL that creates an empty log. */
+export const schemaFor = (nodeId: NodeId, storeId: StoreId): string => `
   CREATE TABLE store (
     id INTEGER PRIMARY KEY CHECK (id = 1),
     node_id TEXT NOT NULL,
     store_id TEXT NOT NULL,
     checksum INTEGER NOT NULL
   ) STRICT;
+  INSERT INTO store VALUES (1, ${literal(nodeId)}, ${literal(storeId)}, ${checksumOfStore(nodeId, storeId)});
   CREATE TABLE hard_state (
     id INTEGER PRIMARY KEY CHECK (id = 1),
     term INTEGER NOT NULL,
@@ -34,6 +37,7 @@ const schema = `
     sequence INTEGER NOT NULL,
     checksum INTEGER NOT NULL
   ) STRICT;
+  INSERT INTO hard_state VALUES (1, 0, NULL, 0, ${checksumOfHardState(noHardState, 0)});
   CREATE TABLE entry (
     log_index INTEGER PRIMARY KEY,
     term INTEGER NOT NULL,
@@ -70,24 +74,13 @@ const schema = `
   PRAGMA user_version = ${formatVersion};
 `
 
+const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`
+
 /** Creates an empty log atomically: a crash leaves either no log file or a complete log file. */
 export const create = (dataDir: string, nodeId: NodeId, storeId: StoreId): void => {
-  const path = pathIn(dataDir)
-  const unfinished = `${path}.new`
-  for (const suffix of ["", "-journal", "-wal"]) rmSync(`${unfinished}${suffix}`, { force: true })
-  // SQLite creates world-readable files. The write-ahead log inherits the permissions of the database file.
-  closeSync(openSync(unfinished, "w", 0o600))
-  const database = new DatabaseSync(unfinished)
-  try {
-    database.exec(`${flushDriveCache}; PRAGMA synchronous = FULL; BEGIN; ${schema}`)
-    database.prepare("INSERT INTO store VALUES (1, ?, ?, ?)").run(nodeId, storeId, checksumOfStore(nodeId, storeId))
-    database.prepare("INSERT INTO hard_state VALUES (1, 0, NULL, 0, ?)").run(checksumOfHardState(noHardState, 0))
-    database.exec("COMMIT; PRAGMA journal_mode = WAL")
-  } finally {
-    database.close()
-  }
-  renameSync(unfinished, path)
-  DataDirectory.sync(dataDir)
+  NewLogFile.begin(dataDir, schemaFor(nodeId, storeId)).close()
+  renameSync(NewLogFile.unfinishedPathIn(dataDir), pathIn(dataDir))
+  syncPath(dataDir)
 }
 
 const noHardState: HardState = { term: 0 as Term, votedFor: null }
@@ -118,13 +111,25 @@ const existingFiles = (dataDir: string): ReadonlyArray<string> =>
 export const checkHeader = (dataDir: string): void => {
   const path = pathIn(dataDir)
   const header = readStart(path, 100)
-  const isOurs = header.toString("latin1", 0, 16) === "SQLite format 3\0" && header.readInt32BE(68) === applicationId
-  if (!isOurs) throw failure("corrupt", dataDir, `${path} is not a Holdfast log`)
-  const version = header.readUInt32BE(60)
+  const version = formatOf(header)
+  if (version === null) throw failure("corrupt", dataDir, `${path} is not a Holdfast log`)
   if (version === formatVersion) return
   const known = `${path} has format ${version}, but this release supports format ${formatVersion}`
   throw failure(version > formatVersion ? "unsupported-version" : "corrupt", dataDir, known)
 }
+
+/** Whether the first 100 bytes of a file are those of a log that this release can read and write. */
+export const hasOwnHeader = (bytes: Uint8Array): boolean => {
+  const header = Buffer.from(bytes)
+  // SQLite opens a file with a newer write version, at byte 18, for reading only.
+  return header.length === 100 && formatOf(header) === formatVersion && header[18]! <= 2
+}
+
+/** The format of a log with this header; null if the file is not a log. */
+const formatOf = (header: Buffer): number | null =>
+  header.toString("latin1", 0, 16) === "SQLite format 3\0" && header.readInt32BE(68) === applicationId
+    ? header.readUInt32BE(60)
+    : null
 
 /** Reads the first `length` bytes of a file, padded with zeros if the file is shorter. */
 const readStart = (path: string, length: number): Buffer => {
@@ -143,8 +148,8 @@ const readStart = (path: string, length: number): Buffer => {
  * the node is about to treat those writes as durable.
  */
 export const sync = (dataDir: string): void => {
-  for (const file of existingFiles(dataDir)) DataDirectory.sync(file)
-  DataDirectory.sync(dataDir)
+  for (const file of existingFiles(dataDir)) syncPath(file)
+  syncPath(dataDir)
 }
 
 /**

@@ -33,6 +33,7 @@ export interface Change {
   readonly peers: ReadonlyMap<StoreId, PeerMark>
   /** The term, the vote and the bounds of the log after this change. */
   readonly tail: Tail
+  readonly isRewrite: boolean
 }
 
 /** Returns why `entry` cannot follow `before` in the log, or undefined if the order is valid. */
@@ -63,6 +64,7 @@ const findViolation = (tail: Tail, before: Position, write: LogWrite): string | 
   const violation = write.hardState && checkHardState(tail.hardState, write.hardState)
   if (violation) return violation
   const { compactTo, reset } = write
+  if (write.isRewrite && !reset) return "a rewrite lacks the start of the log"
   if (reset && reset.index < tail.start.index) {
     return `the log starts after entry ${reset.index}, and has started after entry ${tail.start.index}`
   }
@@ -85,7 +87,7 @@ export interface Disk {
   readonly write: (change: Change) => Effect.Effect<void, LogStoreError>
 }
 
-/** Validates writes and applies them to the disk. After any failure except `full`, all later writes fail. */
+/** Validates writes and applies them to the disk. After an I/O error, all later writes fail. */
 export const makeWritePath = (
   disk: Disk,
   toFatal: (first: LogStoreError) => LogStoreError
@@ -93,7 +95,7 @@ export const makeWritePath = (
   let fatal: LogStoreError | undefined
   // After a failed sync the contents of the disk are unknown.
   const latch = (error: LogStoreError) => {
-    if (error.reason !== "full") fatal ??= toFatal(error)
+    if (error.reason !== "full" && error.reason !== "corrupt") fatal ??= toFatal(error)
     return Effect.fail(error)
   }
   return Effect.fnUntraced(function*(write: LogWrite) {
@@ -134,7 +136,8 @@ function* changeOf(disk: Disk, write: LogWrite) {
       hardState: hardState ?? tail.hardState,
       start: compacted ?? start,
       last: positionOf(entries.at(-1) ?? last)
-    }
+    },
+    isRewrite: write.isRewrite === true
   } satisfies Change
 }
 

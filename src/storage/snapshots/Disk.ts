@@ -3,7 +3,7 @@
  *
  * File contents and directory entries survive a machine crash only after each has been synced.
  */
-import { Effect } from "effect"
+import { Effect, type Scope } from "effect"
 import type { SnapshotStoreError } from "../SnapshotStore.ts"
 
 export interface DiskFile {
@@ -22,12 +22,19 @@ export interface DiskFile {
   readonly close: Effect.Effect<void>
 }
 
+/** A file whose reads come from the disk. Lost data is reported as `corrupt`. */
+export interface StoredFile extends Pick<DiskFile, "read"> {
+  readonly bypassesCache: () => boolean
+}
+
 export interface SnapshotDisk {
   /** The directory's path, for error messages. */
   readonly path: string
   readonly names: Effect.Effect<ReadonlyArray<string>, SnapshotStoreError>
   /** Opens a file, and creates it if it is missing. */
   readonly open: (name: string) => Effect.Effect<DiskFile, SnapshotStoreError>
+  /** Opens a file for a scrub. `pause` runs after each megabyte that is read. */
+  readonly openStored: (name: string, pause: Effect.Effect<void>) => Effect.Effect<StoredFile, never, Scope.Scope>
   /** Renames a file, replacing any existing file with the new name. */
   readonly rename: (from: string, to: string) => Effect.Effect<void, SnapshotStoreError>
   /** Deletes a file. Does nothing if the file is missing. */

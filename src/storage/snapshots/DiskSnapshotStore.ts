@@ -7,6 +7,7 @@
 import { Effect, Semaphore, Stream } from "effect"
 import { version as release } from "../../config/ReleaseVersion.ts"
 import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
+import { intact, type Scrubbed, ScrubFailed } from "../Scrub.ts"
 import type { SnapshotStore, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
 import { copyName, readMarker, removeMarker, replace, writeMarker } from "./DivergenceFiles.ts"
@@ -32,6 +33,7 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
       return readBlocks({ ...SnapshotCatalog.sourceOf(file), read }, stored)
     }),
     read: catalog.read,
+    scrub: (pause) => scrub(disk, catalog, pause),
     setAside: catalog.setAside,
     receive: (stored) =>
       receiving.withPermit(Effect.gen(function*() {
@@ -50,6 +52,32 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
   }
   return store
 })
+
+const scrub = Effect.fnUntraced(function*(
+  disk: SnapshotDisk,
+  catalog: SnapshotCatalog.SnapshotCatalog,
+  pause: Effect.Effect<void>
+) {
+  const latest = catalog.latest()
+  if (latest === null) return intact
+  const { file: { path }, stored } = latest
+  const { bypassesCache, read } = yield* disk.openStored(SnapshotCatalog.nameOf(stored), pause)
+  const corruption = yield* Stream.runDrain(readBlocks({ path, read, bytes: () => stored.bytes, advice }, stored)).pipe(
+    Effect.andThen(read(stored.bytes, 1)),
+    Effect.map(({ length }) => length === 0 ? null : `${path} has trailing data after byte ${stored.bytes}`),
+    Effect.catch(({ message, reason }) =>
+      reason === "not-writable" ? Effect.fail(new ScrubFailed({ message })) : Effect.succeed(message)
+    )
+  )
+  // A newer snapshot deletes the file.
+  const scrubbed: Scrubbed = {
+    corruption: catalog.latest() === latest ? corruption : null,
+    bypassedCache: bypassesCache()
+  }
+  return scrubbed
+}, Effect.scoped)
+
+const advice = "Check the disk"
 
 /** The name of the file being written. After a crash its contents are discarded. */
 export const partName = "writing.part"

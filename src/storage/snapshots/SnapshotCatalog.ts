@@ -17,7 +17,7 @@ const advice = "Restore the data directory from a copy made after this node last
   "with --rejoin, which moves this data aside and joins as a new member"
 
 /** Returns a snapshot's file name: the index, which orders the files, and the checksum of the contents. */
-const nameOf = ({ checksum, snapshot }: StoredSnapshot): string => `${snapshot.index}-${checksum}.snapshot`
+export const nameOf = ({ checksum, snapshot }: StoredSnapshot): string => `${snapshot.index}-${checksum}.snapshot`
 
 const readName = (
   name: string
@@ -63,6 +63,12 @@ const quarantine = Effect.fnUntraced(function*(disk: SnapshotDisk, corrupt: stri
   yield* disk.rename(corrupt, corrupt + quarantineSuffix)
 })
 
+/** Durably deletes a replaced snapshot that the next start could otherwise choose. */
+const removeIfSameIndex = (disk: SnapshotDisk, replaced: StoredSnapshot, stored: StoredSnapshot) =>
+  replaced.snapshot.index === stored.snapshot.index && replaced.checksum !== stored.checksum
+    ? Effect.andThen(disk.remove(nameOf(replaced)), disk.sync)
+    : Effect.void
+
 /**
  * Reads a byte range of a snapshot. Fails if the file is truncated; a short read would make the caller retry forever.
  */
@@ -79,7 +85,8 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
   const mutex = yield* Semaphore.make(1)
   let latest = found
   let older: ReadonlyArray<OpenSnapshot> = []
-  const all = () => [...older, ...(latest === null ? [] : [latest])]
+  // The latest comes first, because it may have replaced a corrupt file with the same checksum.
+  const all = () => [...(latest === null ? [] : [latest]), ...older]
 
   const removeOlder = Effect.fnUntraced(function*() {
     const now = yield* Clock.monotonicTimeNanos
@@ -101,6 +108,7 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
     }
     yield* disk.rename(name, nameOf(stored))
     yield* disk.sync
+    if (latest !== null) yield* removeIfSameIndex(disk, latest.stored, stored)
     if (latest !== null) older = [...older, latest]
     latest = { stored, file: { ...file, path: `${disk.path}/${nameOf(stored)}` }, readAtNanos: null }
     yield* prune

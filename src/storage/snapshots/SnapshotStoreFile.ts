@@ -7,11 +7,12 @@ import { constants } from "node:fs"
 import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promises"
 import { dirname, join } from "node:path"
 import { isUnsyncable } from "../../config/FileErrors.ts"
+import { corruptionOf, DirectFile, windowBytes } from "../DirectFile.ts"
 import { LogStore } from "../LogStore.ts"
 import { SnapshotStore, type SnapshotStoreError } from "../SnapshotStore.ts"
-import type { DiskFile, SnapshotDisk } from "./Disk.ts"
+import type { DiskFile, SnapshotDisk, StoredFile } from "./Disk.ts"
 import * as Store from "./DiskSnapshotStore.ts"
-import { attempt, ofSync } from "./SnapshotErrors.ts"
+import { attempt, failure, ofSync } from "./SnapshotErrors.ts"
 
 export interface Options {
   readonly dataDir: string
@@ -35,6 +36,7 @@ export const makeDisk = Effect.fnUntraced(function*(path: string) {
     path,
     names: attempt(path, () => readdir(path)),
     open: (name) => openFile(join(path, name), constants.O_RDWR | constants.O_CREAT),
+    openStored: (name, pause) => openStored(join(path, name), pause),
     rename: (from, to) => attempt(path, () => rename(join(path, from), join(path, to))),
     remove: (name) => attempt(path, () => rm(join(path, name), { force: true })),
     sync: ofSync(path, attempt(path, () => syncDirectory(path)))
@@ -69,6 +71,35 @@ const openFile = Effect.fnUntraced(function*(path: string, flags: number) {
     // Not awaited, because closing waits for any sync in flight, and a node must stop even if its disk hangs.
     close: Effect.sync(() => void handle.close().catch(() => {}))
   } satisfies DiskFile
+})
+
+const openStored = Effect.fnUntraced(function*(path: string, pause: Effect.Effect<void>) {
+  const file = yield* Effect.acquireRelease(
+    Effect.sync(() => new DirectFile(path)),
+    (opened) => Effect.sync(() => void opened.close())
+  )
+  let window = { offset: -1, bytes: new Uint8Array(0) as Uint8Array }
+  const read = Effect.fnUntraced(
+    function*(offset: number, length: number) {
+      const bytes = new Uint8Array(length)
+      for (let done = 0; done < length;) {
+        const start = offset + done - (offset + done) % windowBytes
+        if (start !== window.offset) window = { offset: start, bytes: yield* Effect.tap(file.readStored(start), pause) }
+        const part = window.bytes.subarray(offset + done - start, offset + length - start)
+        if (part.length === 0) return bytes.subarray(0, done)
+        bytes.set(part, done)
+        done += part.length
+      }
+      return bytes
+    },
+    Effect.catch((error) =>
+      Effect.matchEffect(corruptionOf("it", error), {
+        onSuccess: (detail) => failure("corrupt", path, detail, error),
+        onFailure: () => failure("not-writable", path, error.message, error)
+      })
+    )
+  )
+  return { read, bypassesCache: () => file.bypassesCache } satisfies StoredFile
 })
 
 /** Writes all bytes, continuing after a partial write. On a full disk, the next write reports the actual error. */

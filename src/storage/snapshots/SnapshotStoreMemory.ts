@@ -47,6 +47,11 @@ const view = (disk: MemoryDisk): SnapshotDisk => {
     path,
     names: Effect.sync(() => [...disk.files.keys()]),
     open: (name) => attempt(() => viewFile(`${path}/${name}`, fileOf(disk, name), attempt)),
+    openStored: (name, pause) =>
+      Effect.map(pause, () => {
+        const { read } = viewFile(name, disk.files.get(name) ?? emptyFile(), attempt)
+        return { read, bypassesCache: () => true }
+      }),
     rename: (from, to) =>
       Effect.flatten(attempt(() => {
         const file = disk.files.get(from)
@@ -65,8 +70,10 @@ const view = (disk: MemoryDisk): SnapshotDisk => {
   }
 }
 
+const emptyFile = (): MemoryFile => ({ bytes: new Uint8Array(0), length: 0, syncedLength: 0, lostFrom: Infinity })
+
 const fileOf = (disk: MemoryDisk, name: string): MemoryFile => {
-  const file = disk.files.get(name) ?? { bytes: new Uint8Array(0), length: 0, syncedLength: 0, lostFrom: Infinity }
+  const file = disk.files.get(name) ?? emptyFile()
   disk.files.set(name, file)
   return file
 }

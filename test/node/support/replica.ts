@@ -50,7 +50,8 @@ export const makeReplica = Effect.fnUntraced(function*(state: RaftState, overrid
     lockStore: { ...Context.get(stores, LockStore), ...overrides.lockStore },
     logStore: LogStore.of({
       recovered: { ...LogStoreMemory.emptyContents(state.self, state.storeId), boots: 1 },
-      write: () => Effect.void
+      write: () => Effect.void,
+      scrub: () => Effect.never
     }),
     snapshotStore: { ...Context.get(stores, SnapshotStore), ...overrides.snapshotStore },
     versionStore: { recovered: [], save: () => {} },

@@ -10,6 +10,8 @@ import type { NodeId } from "../../../src/raft/Membership.ts"
 import * as LogStoreSqlite from "../../../src/storage/log/LogStoreSqlite.ts"
 import * as LogThread from "../../../src/storage/log/LogThread.ts"
 import { makeHandler } from "../../../src/storage/log/thread/RequestHandler.ts"
+import { findCorruption } from "../../../src/storage/log/verifier/OpenLogCheck.ts"
+import type { Verify } from "../../../src/storage/log/verifier/Verifier.ts"
 import { LogStore, type LogStoreError } from "../../../src/storage/LogStore.ts"
 
 export const tempDir: Effect.Effect<string, never, Scope.Scope> = Effect.acquireRelease(
@@ -17,17 +19,19 @@ export const tempDir: Effect.Effect<string, never, Scope.Scope> = Effect.acquire
   (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
 )
 
-/** Opens a store. By default, the log thread's code runs on the test's thread, where mocks can reach it. */
+const verify: Verify = (expected) => Effect.sync(() => findCorruption(expected))
+
+/** Opens a store. By default, the code of its threads runs on the test's thread, where mocks can reach it. */
 export const openSqlite = (
   dataDir: string,
   nodeId: NodeId,
   startThread: LogThread.Start = makeHandler
 ): Effect.Effect<LogStore["Service"], LogStoreError, Scope.Scope> =>
-  LogStoreSqlite.layer({ dataDir, nodeId, startThread }).pipe(
+  LogStoreSqlite.layer({ dataDir, nodeId, startThread, ...startThread === makeHandler ? { verify } : null }).pipe(
     Layer.provide(SecureRandom.layerWebCrypto),
     Layer.build,
     Effect.map(Context.get(LogStore))
   )
 
-/** Opens a store with a real log thread. */
+/** Opens a store with real threads. */
 export const openWithWorker = (dataDir: string, nodeId: NodeId) => openSqlite(dataDir, nodeId, LogThread.startWorker)

@@ -34,6 +34,11 @@ export type Request =
   | { readonly _tag: "Open"; readonly dataDir: string; readonly storeId: StoreId }
   | Write
   | { readonly _tag: "Position"; readonly index: number }
+  | { readonly _tag: "CheckWal" }
+  /** Creates a new log file, which receives the following writes. Any failure discards the file. */
+  | { readonly _tag: "BeginRewrite"; readonly schema: string }
+  /** Durably makes the new file the log, and closes the old file. `Open` must follow. */
+  | { readonly _tag: "CommitRewrite"; readonly sequence: number }
   | { readonly _tag: "Close" }
 
 /** An exception from Node or SQLite. A message between threads would drop the error's own properties. */
@@ -44,7 +49,9 @@ export interface Failure {
   readonly isSync: boolean
 }
 
-export type Response = null | { readonly position: Position } | { readonly failure: Failure }
+export type Result = null | { readonly position: Position } | { readonly corruption: string | null }
+
+export type Response = Result | { readonly failure: Failure }
 
 /** The size of the buffer for requests. A larger request gets a buffer of its own. */
 export const bufferBytes = 1_048_576

@@ -96,6 +96,11 @@ export class SqliteWriter {
     return { ...this.#statements.position.get(index) } as unknown as Position
   }
 
+  /** The number of committed frames in the write-ahead log. Before version 3.51, SQLite also checkpoints them. */
+  walFrames(): number {
+    return this.#database.prepare("PRAGMA wal_checkpoint(NOOP)").get()!["log"] as number
+  }
+
   /** Checkpoints the whole write-ahead log and empties its file. */
   truncateWal(): void {
     this.#database.exec("PRAGMA wal_checkpoint(TRUNCATE)")
