@@ -7,7 +7,7 @@ import { Worker } from "node:worker_threads"
 import { optionsOf, usageError } from "../CommandLine.ts"
 import { type Chunk, isHarness, type Report } from "./Chunk.ts"
 
-const usage = "npm run sim -- --seeds N [--from S] [--harness core|node|slow-node|divergence], " +
+const usage = "npm run sim -- --seeds N [--from S] [--harness core|node|slow-node|divergence|corruption], " +
   "where N and S are positive integers"
 
 const { values } = optionsOf(usage, {

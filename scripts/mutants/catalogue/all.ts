@@ -6,6 +6,7 @@ import { accessMutants } from "./access.ts"
 import { advancedMutants } from "./advanced.ts"
 import { comparisonMutants } from "./comparison.ts"
 import { coreMutants } from "./core.ts"
+import { corruptionMutants } from "./corruption.ts"
 import { etcdMutants } from "./etcd.ts"
 import { healthMutants } from "./health.ts"
 import { lockMutants } from "./locks.ts"
@@ -23,6 +24,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   ...snapshotMutants,
   ...nodeMutants,
   ...comparisonMutants,
+  ...corruptionMutants,
   ...healthMutants,
   ...accessMutants,
   ...redisMutants,

@@ -6,6 +6,7 @@ import { simulate } from "../../../src/sim/core/Simulation.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import { Violation } from "../../../src/sim/Violation.ts"
+import { simulateCorruption } from "../../../test/sim/corruption/CorruptionSimulation.ts"
 import { simulateDivergence } from "../../../test/sim/divergence/DivergenceSimulation.ts"
 import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
 import { simulateSlowNode } from "../../../test/sim/slow/SlowNodeSimulation.ts"
@@ -13,15 +14,22 @@ import type { Harness } from "../Chunk.ts"
 
 type Note = (atMillis: number, ...event: Parameters<SimRecorder["note"]>) => void
 
+const withNodes = {
+  node: simulateNodes,
+  "slow-node": simulateSlowNode,
+  divergence: simulateDivergence,
+  corruption: simulateCorruption
+}
+
 /** Returns the violation, or null if the run passes. */
 export const run = async (harness: Harness, scenario: Scenario, note?: Note): Promise<Violation | null> => {
   const recorder = (now: () => number): SimRecorder => ({
     isEnabled: note !== undefined,
     note: (...event) => note?.(now(), ...event)
   })
-  if (harness === "node") return violationOf(await Effect.runPromiseExit(simulateNodes(scenario, recorder)))
-  if (harness === "slow-node") return violationOf(await Effect.runPromiseExit(simulateSlowNode(scenario, recorder)))
-  if (harness === "divergence") return violationOf(await Effect.runPromiseExit(simulateDivergence(scenario, recorder)))
+  if (harness !== "core") {
+    return violationOf(await Effect.runPromiseExit<unknown, Violation>(withNodes[harness](scenario, recorder)))
+  }
   return violationOf(
     await Effect.runPromiseExit(
       Effect.sync(() => simulate(scenario, { recorder: (schedule) => recorder(() => schedule.now) }))

@@ -13,7 +13,7 @@ import { mutants } from "../../mutants/catalogue/all.ts"
 import { inject } from "../../mutants/inject.ts"
 import { isHarness } from "../Chunk.ts"
 
-const usage = "npm run sim:replay -- --seed N [--harness core|node|slow-node|divergence] " +
+const usage = "npm run sim:replay -- --seed N [--harness core|node|slow-node|divergence|corruption] " +
   "[--shrink] [--keep NAME] [--mutant WORD]"
 
 const { values } = optionsOf(usage, {
@@ -28,9 +28,9 @@ const { values } = optionsOf(usage, {
 const seed = Number(values.seed)
 const { harness } = values
 if (!Number.isSafeInteger(seed) || !isHarness(harness)) usageError(usage)
-const hasSingleFault = harness === "slow-node" || harness === "divergence"
-if (hasSingleFault && (values.shrink || values.keep !== undefined)) {
-  usageError(usage, `a ${harness} run has a single fault, and no schedule to shrink or keep`)
+const hasOwnFaults = harness !== "core" && harness !== "node"
+if (hasOwnFaults && (values.shrink || values.keep !== undefined)) {
+  usageError(usage, `a ${harness} run has no fault schedule to shrink or keep`)
 }
 if (values.mutant !== undefined) {
   const [mutant, another] = mutants.filter(({ name }) => name.includes(values.mutant!))
@@ -55,11 +55,11 @@ const scenario = values.shrink
   ? await Effect.runPromise(shrink(drawn, ruleOf, triesMax))
   : drawn
 const { faults, ...rest } = scenario
-if (!hasSingleFault) { for (const part of [rest, ...faults]) console.log(JSON.stringify(part)) }
+if (!hasOwnFaults) { for (const part of [rest, ...faults]) console.log(JSON.stringify(part)) }
 
 const paint = process.stdout.isTTY ? styleText : (_: unknown, text: string): string => text
 const timeline = new Timeline(
-  hasSingleFault ? 3 : scenario.voters + scenario.learners + scenario.spares,
+  hasOwnFaults ? 3 : scenario.voters + scenario.learners + scenario.spares,
   paint as ConstructorParameters<typeof Timeline>[1],
   (line) => console.log(line),
   true

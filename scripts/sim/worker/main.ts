@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import { parentPort } from "node:worker_threads"
 import { simulate } from "../../../src/sim/core/Simulation.ts"
 import { draw, type Scenario } from "../../../src/sim/Scenario.ts"
+import { simulateCorruption } from "../../../test/sim/corruption/CorruptionSimulation.ts"
 import { simulateDivergence } from "../../../test/sim/divergence/DivergenceSimulation.ts"
 import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
 import { simulateSlowNode } from "../../../test/sim/slow/SlowNodeSimulation.ts"
@@ -21,6 +22,13 @@ interface RunResult {
   readonly simulatedMillis: number
 }
 
+type Counts = Readonly<Record<string, number>> & { readonly simulatedMillis: number }
+
+const counted = (harness: (scenario: Scenario) => Effect.Effect<Counts, Error>) => async (scenario: Scenario) => {
+  const { simulatedMillis, ...counts } = await Effect.runPromise(harness(scenario))
+  return { counts, simulatedMillis } satisfies RunResult
+}
+
 const harnesses = {
   core: async (scenario: Scenario): Promise<RunResult> => {
     const stats = simulate(scenario)
@@ -30,14 +38,9 @@ const harnesses = {
     const { recoveryMillis, ...counts } = await Effect.runPromise(simulateNodes(scenario))
     return { counts, simulatedMillis: scenario.faultyMillis + recoveryMillis }
   },
-  "slow-node": async (scenario: Scenario): Promise<RunResult> => {
-    const { simulatedMillis, ...counts } = await Effect.runPromise(simulateSlowNode(scenario))
-    return { counts, simulatedMillis }
-  },
-  divergence: async (scenario: Scenario): Promise<RunResult> => {
-    const { simulatedMillis, ...counts } = await Effect.runPromise(simulateDivergence(scenario))
-    return { counts, simulatedMillis }
-  }
+  "slow-node": counted(simulateSlowNode),
+  divergence: counted(simulateDivergence),
+  corruption: counted(simulateCorruption)
 }
 
 const run = async ({ harness, from, to }: Chunk): Promise<Report> => {

@@ -10,11 +10,12 @@ import * as RaftLog from "../../../src/raft/RaftLog.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
 import type { Disk } from "../../../src/sim/World.ts"
 import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
-import { type LogStore, LogStoreError } from "../../../src/storage/LogStore.ts"
+import { LogStore, LogStoreError, type Recovered } from "../../../src/storage/LogStore.ts"
 import { PeerVersionStore } from "../../../src/storage/PeerVersionStore.ts"
+import type { Scrub } from "../../../src/storage/Scrub.ts"
 import { partName } from "../../../src/storage/snapshots/DiskSnapshotStore.ts"
 import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
-import { SnapshotStoreError } from "../../../src/storage/SnapshotStore.ts"
+import { SnapshotStore, SnapshotStoreError } from "../../../src/storage/SnapshotStore.ts"
 
 export class NodeDisk implements Disk {
   readonly #logDisk = LogStoreMemory.makeDisk()
@@ -32,7 +33,10 @@ export class NodeDisk implements Disk {
   isPerfect = false
   /** Whether some data is corrupt, which the node must detect when it starts. */
   isCorrupt = false
-  #isLogCorrupt = false
+  /** The snapshot file that became corrupt while its node was running. */
+  #rottenFile: unknown
+  /** The action for a step of the next repair. The steps are counted once a scrub has found corruption. */
+  #repairFault: { stepsLeft: number; isCounting: boolean; readonly action: Effect.Effect<void> } | null = null
   #wipes = 0
   /** The cached result of the last log read. */
   #read: { readonly entries: ReadonlyArray<Entry>; readonly log: RaftLog.RaftLog } | undefined
@@ -72,20 +76,43 @@ export class NodeDisk implements Disk {
     return newest === 0 ? null : { snapshot: { index: LogIndex.make(newest) } }
   }
 
-  /**
-   * Every log store must detect corruption. The in-memory store has no bytes to corrupt, so this layer fails on its
-   * behalf.
-   */
+  get contents(): Recovered {
+    return this.#logDisk.contents!
+  }
+
   get logLayer(): Layer.Layer<LogStore, LogStoreError> {
-    const corrupt = new LogStoreError({ reason: "corrupt", message: `the log of ${this.#nodeId} is corrupt` })
-    return this.#isLogCorrupt
-      ? Layer.effectContext(Effect.fail(corrupt))
-      : LogStoreMemory.layer({ nodeId: this.#nodeId, disk: this.#logDisk })
+    const watched = Effect.map(LogStore, (store) => ({ ...store, scrub: this.#watched(store.scrub) }))
+    const layer = LogStoreMemory.layer({ nodeId: this.#nodeId, disk: this.#logDisk })
+    return Layer.provide(Layer.effect(LogStore, watched), layer)
   }
 
   /** The snapshots, and the record of peer versions. */
   get snapshotLayer() {
-    return Layer.merge(SnapshotStoreMemory.layer(this.#snapshots), this.#versions)
+    const watched = Effect.map(SnapshotStore, (store) => ({ ...store, scrub: this.#watched(store.scrub) }))
+    const layer = Layer.provide(Layer.effect(SnapshotStore, watched), SnapshotStoreMemory.layer(this.#snapshots))
+    return Layer.merge(layer, this.#versions)
+  }
+
+  /** Whether a power failure could leave corrupt data that a running node has not repaired yet. */
+  get isRotten(): boolean {
+    const { files, syncedFiles } = this.#snapshots
+    const hasRottenFile = [files, syncedFiles].some((names) => this.#isRottenIn(names))
+    return !this.isCorrupt && (this.#logDisk.isCorrupt || hasRottenFile)
+  }
+
+  /** Corrupts the disk while its node is running. */
+  rot(store: "log" | "snapshot"): void {
+    const file = this.#newestSnapshot()!
+    if (store === "log") this.#logDisk.isCorrupt = true
+    else {
+      this.#rottenFile = file
+      flipBit(file.bytes, this.#rng.between(0, file.length - 1), this.#rng)
+    }
+  }
+
+  /** Runs the action before this disk operation of the next repair, counted from 0. */
+  duringRepair(step: number, action: Effect.Effect<void>): void {
+    this.#repairFault = { stepsLeft: step, isCounting: false, action }
   }
 
   /** Stalls the next write. */
@@ -112,6 +139,8 @@ export class NodeDisk implements Disk {
    * lost later.
    */
   kill(): void {
+    this.isCorrupt ||= this.#logDisk.isCorrupt || this.#isRottenIn(this.#snapshots.files)
+    this.#repairFault = null
     this.#operationsLeft = -1
     this.#stallMillis = 0
     this.#isFull = false
@@ -140,7 +169,7 @@ export class NodeDisk implements Disk {
     this.crash()
     this.#wipes += 1
     this.isCorrupt = false
-    this.#isLogCorrupt = false
+    this.#logDisk.isCorrupt = false
     this.#makeEmpty()
   }
 
@@ -149,14 +178,26 @@ export class NodeDisk implements Disk {
     this.isCorrupt = true
     const newest = this.#newestSnapshot()
     const kind = newest === undefined || newest.length === 0 ? "log" : this.#rng.pick(["log", "log", "bit", "stray"])
-    if (kind === "log") this.#isLogCorrupt = true
+    if (kind === "log") this.#logDisk.isCorrupt = true
     if (kind === "bit") flipBit(newest!.bytes, this.#rng.between(0, newest!.length - 1), this.#rng)
     if (kind === "stray") misdirectWrite(newest!.bytes.subarray(0, newest!.length), this.#rng)
   }
 
-  #newestSnapshot() {
-    const [newest] = [...this.#snapshots.files.keys()].toSorted((a, b) => indexOf(b) - indexOf(a))
-    return newest !== undefined && indexOf(newest) >= 0 ? this.#snapshots.files.get(newest) : undefined
+  #newestSnapshot(files = this.#snapshots.files) {
+    const [newest] = [...files.keys()].toSorted((a, b) => indexOf(b) - indexOf(a))
+    return newest !== undefined && indexOf(newest) >= 0 ? files.get(newest) : undefined
+  }
+
+  #isRottenIn(files: SnapshotStoreMemory.MemoryDisk["files"]): boolean {
+    return this.#rottenFile !== undefined && this.#newestSnapshot(files) === this.#rottenFile
+  }
+
+  #watched(scrub: Scrub): Scrub {
+    return (pause) =>
+      Effect.tap(scrub(pause), ({ corruption }) =>
+        Effect.sync(() => {
+          if (corruption !== null && this.#repairFault !== null) this.#repairFault.isCounting = true
+        }))
   }
 
   #makeEmpty(): void {
@@ -196,6 +237,8 @@ export class NodeDisk implements Disk {
   #wait(): Effect.Effect<void> {
     const millis = this.#stallMillis + (this.isPerfect ? 0 : Math.floor(this.#rng.next() * this.#syncMillisMax))
     this.#stallMillis = 0
+    const fault = this.#repairFault
+    if (fault?.isCounting && fault.stepsLeft-- === 0) return Effect.andThen(fault.action, Effect.sleep(millis + 1))
     return millis > 0 ? Effect.sleep(millis) : Effect.void
   }
 }

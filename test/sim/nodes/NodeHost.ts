@@ -221,6 +221,7 @@ export class NodeHost implements ObservedNode {
       timings: { ...timings, clockStepMillisMax: timings.electionMillisMin, leaderWaitMillis: 2000 },
       snapshots: { entries, bytesMin: 1, retainedEntries },
       compareIntervalMillis: 100 + 200 * (this.#context.scenario.seed % 3),
+      scrubIntervalMillis: this.#context.scenario.scrubIntervalMillis ?? 0,
       eventsKept: 100,
       historyKept: 100,
       limits
