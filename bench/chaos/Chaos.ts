@@ -19,6 +19,7 @@ import { redisWorker } from "../load/RedisWorkers.ts"
 import { checkRun, keepEvidence } from "../load/Verdict.ts"
 import { keeper, lastRound, reader, worker } from "../load/Workers.ts"
 import { faults } from "../nemesis/Faults.ts"
+import { flippedBits, repairsOf, scrubFlag } from "../nemesis/FlippedBits.ts"
 import * as Nemesis from "../nemesis/Nemesis.ts"
 import { operations } from "../nemesis/Operations.ts"
 import { partitions } from "../nemesis/Partitions.ts"
@@ -97,7 +98,8 @@ const cluster = Effect.fnUntraced(function*(count: number) {
   const diskObstacle = SlowDisk.obstacle()
   const disks = diskObstacle === null ? yield* Effect.replicateEffect(SlowDisk.make(), count) : []
   const nodes = yield* BenchCluster.make(
-    sites.map((site, at) => ({ ...site, within: [...site.within, ...disks[at]?.within ?? []] }))
+    sites.map((site, at) => ({ ...site, within: [...site.within, ...disks[at]?.within ?? []] })),
+    [scrubFlag]
   )
   const hardwareFaults = [
     ...obstacle === null ? partitions(cables) : [],
@@ -106,6 +108,11 @@ const cluster = Effect.fnUntraced(function*(count: number) {
   yield* BenchCluster.caughtUp(nodes)
   return { addresses: { etcd, redis }, disks, hardwareFaults, nodes, obstacles: { obstacle, diskObstacle } }
 })
+
+const timesOf = (minutes: number, gauges: boolean) => {
+  const overAt = nowMillis() + minutes * 60_000
+  return { calmAt: gauges ? overAt - calmShare * minutes * 60_000 : overAt, overAt }
+}
 
 const startAll = (workers: ReadonlyArray<Effect.Effect<unknown>>) =>
   Effect.forkScoped(Effect.all(workers, { concurrency: "unbounded", discard: true }))
@@ -119,10 +126,9 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
   const context: ChaosContext = { nodes: calls, recorder: new Recorder(), isOver: false }
   const externalContext: ChaosContext = { ...context }
   const externalWork = yield* externalWorkers(externalContext, external, nodes, addresses)
-  const processes = Nemesis.make(faults, operations)
+  const processes = Nemesis.make([...faults, flippedBits], operations)
   const hardware = Nemesis.make(hardwareFaults, [])
-  const overAt = nowMillis() + minutes * 60_000
-  const times = { calmAt: gauges ? overAt - calmShare * minutes * 60_000 : overAt, overAt }
+  const times = timesOf(minutes, gauges)
   const samples: Array<Gauges.Sample> = []
   if (gauges) yield* Effect.forkScoped(Gauges.watch(nodes, samples))
   const working = [yield* startAll(builtInWorkers(context, nodes, addresses)), yield* startAll(externalWork)] as const
@@ -161,6 +167,7 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
     nodes: count,
     ...obstacles,
     delayedCalls: yield* delayedCalls(disks),
+    repairs: repairsOf(nodes),
     recorder: context.recorder,
     actions: new Map([...processes.actions, ...hardware.actions]),
     lastRoundMillis,

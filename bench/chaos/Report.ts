@@ -18,6 +18,8 @@ export interface Chaos {
   /** Why the disks could not be slowed, or null if they were. */
   readonly diskObstacle: string | null
   readonly delayedCalls: DelayedCalls
+  /** How many corrupt logs and snapshots the nodes have rewritten. */
+  readonly repairs: number
   readonly recorder: Recorder
   readonly actions: ReadonlyMap<string, ActionCount>
   /** How long it took to acquire every lock once more after the faults were healed. */
@@ -35,6 +37,7 @@ export const format = (run: Chaos): string =>
     `seed ${run.seed}`,
     ...(run.obstacle === null ? [] : [`NO PARTITIONS WERE INJECTED: ${run.obstacle}`]),
     run.diskObstacle === null ? formatDelayed(run.delayedCalls) : `NO DISK FAULTS WERE INJECTED: ${run.diskObstacle}`,
+    `The nodes repaired ${run.repairs} corrupt files`,
     "",
     ...requests(run.recorder),
     "",

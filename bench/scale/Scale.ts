@@ -8,9 +8,10 @@ import * as HeldLocks from "./HeldLocks.ts"
 import * as LongLog from "./LongLog.ts"
 import * as ReconnectStorm from "./ReconnectStorm.ts"
 import * as Renewals from "./Renewals.ts"
+import * as Scrub from "./Scrub.ts"
 import * as Waiters from "./Waiters.ts"
 
-export const parts = ["held", "log", "renewals", "waiters", "crowd", "crowd-with-keys", "comparison"] as const
+export const parts = ["held", "log", "renewals", "waiters", "crowd", "crowd-with-keys", "comparison", "scrub"] as const
 
 export interface Options {
   readonly parts: ReadonlyArray<typeof parts[number]>
@@ -29,6 +30,7 @@ export interface Results {
   /** The results of the reconnect storm, without TLS and with TLS. */
   readonly crowds?: ReadonlyArray<ReconnectStorm.Results>
   readonly comparison?: Comparison.Results
+  readonly scrub?: Scrub.Results
 }
 
 export const defaults = { seconds: 3, runs: 5 }
@@ -55,13 +57,15 @@ export const measure = Effect.fnUntraced(function*({ parts, runs, seconds, share
   )
   const waiters = yield* part("waiters", Waiters.measure({ ...length, seconds, rounds: runs }))
   const comparison = yield* part("comparison", Comparison.measure(sessions * 100, sessions))
+  const scrub = yield* part("scrub", Scrub.measure(sessions * 100, sessions))
   return {
     ...(held === null ? {} : { held }),
     ...(log === null ? {} : { log }),
     renewals: renewals.filter((each) => each !== null),
     crowds: crowds.filter((each) => each !== null),
     ...(waiters === null ? {} : { waiters }),
-    ...(comparison === null ? {} : { comparison })
+    ...(comparison === null ? {} : { comparison }),
+    ...(scrub === null ? {} : { scrub })
   } satisfies Results as Results
 })
 

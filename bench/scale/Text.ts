@@ -7,6 +7,7 @@ import type { Summary } from "../profile/ProfileSummary.ts"
 import * as Comparison from "./Comparison.ts"
 import type { Start } from "./NodeProbe.ts"
 import type { Results } from "./Scale.ts"
+import * as Scrub from "./Scrub.ts"
 
 type Row = readonly [what: string, figure: string]
 
@@ -33,13 +34,16 @@ export const startRows = ({ held, log }: Results): ReadonlyArray<ReadonlyArray<s
 const shareMin = 0.02
 
 /** One row per measurement. */
-export const rowsOf = ({ held, log, renewals = [], crowds = [], waiters, comparison }: Results): ReadonlyArray<Row> => [
+export const rowsOf = (
+  { held, log, renewals = [], crowds = [], waiters, comparison, scrub }: Results
+): ReadonlyArray<Row> => [
   ...(held === undefined ? [] : heldRows(held)),
   ...(log === undefined ? [] : logRows(log)),
   ...renewals.flatMap(renewalRows),
   ...(waiters === undefined ? [] : waiterRows(waiters)),
   ...crowds.flatMap(crowdRows),
-  ...(comparison === undefined ? [] : Comparison.rowsOf(comparison))
+  ...(comparison === undefined ? [] : Comparison.rowsOf(comparison)),
+  ...(scrub === undefined ? [] : Scrub.rowsOf(scrub))
 ]
 
 const heldRows = (held: NonNullable<Results["held"]>): ReadonlyArray<Row> => {

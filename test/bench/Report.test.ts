@@ -28,6 +28,7 @@ const run = (rest: Partial<Chaos>): Chaos => ({
   obstacle: null,
   diskObstacle: null,
   delayedCalls: { sync: 0, write: 0, read: 0 },
+  repairs: 0,
   recorder: new Recorder(),
   actions: new Map(),
   lastRoundMillis: 0,
