@@ -5,6 +5,7 @@
 import { type Cause, Clock, Context, Deferred, Effect, Layer, Queue, Stream } from "effect"
 import type { SessionId } from "../../src/api/FieldSchemas.ts"
 import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
+import type { Group, Outcome, Problem } from "../../src/api/rpc/StreamProtocol.ts"
 import { NoAnswer } from "../../src/client/ClientErrors.ts"
 import type { ClientOptions } from "../../src/client/ClientOptions.ts"
 import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"
@@ -36,6 +37,8 @@ export interface Faults {
   readonly droppingResponses: Set<NodeId>
   /** How long each node delays its outcomes. Pongs and the leader's address are not delayed. */
   readonly slowMillis: Map<NodeId, number>
+  /** Nodes that immediately reject every operation except pings, with this error. */
+  readonly rejecting: Map<NodeId, Problem>
   /** Addresses of nodes that cannot be reached. */
   readonly unreachable: Set<NodeId>
   /** The sessions that clients have used, in order of first use. */
@@ -45,6 +48,11 @@ export interface Faults {
   /** How many milliseconds the clients' machine has been suspended. */
   asleepMillis: number
 }
+
+const rejectAll = (groups: ReadonlyArray<Group>, problem: Problem): ReadonlyArray<Outcome> =>
+  groups.flatMap(({ operations }) => operations).map(({ _tag, id }) =>
+    _tag === "Ping" ? { _tag: "Pong", id } : { _tag: "Failed", id, problem }
+  )
 
 const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null }: Settings) =>
   ClientTransport.of({
@@ -94,6 +102,8 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
         send: (groups) => {
           faults.batches += 1
           for (const { session } of groups) if (session !== undefined) faults.sessions.add(session)
+          const problem = faults.rejecting.get(id)
+          if (problem !== undefined) return Effect.sync(() => onOutcomes(rejectAll(groups, problem)))
           return faults.silent.has(id) ? Effect.never : Effect.sync(() => operate(BatchCodec.batch.encode(groups)))
         },
         ended: Deferred.await(ended)
@@ -113,6 +123,7 @@ export const makeClientCluster = Effect.fnUntraced(function*(settings: Settings 
     silent: new Set(),
     droppingResponses: new Set(),
     slowMillis: new Map(),
+    rejecting: new Map(),
     unreachable: new Set(),
     sessions: new Set(),
     connections: 0,

@@ -1,13 +1,16 @@
 /**
- * The client with nodes that answer pings at once but complete operations slowly. It leaves one slow node, and stays
- * where it is if all nodes are slow.
+ * The client with nodes that answer pings at once, but complete operations slowly or reject them. It leaves one such
+ * node, and stays where it is if all nodes are alike.
  */
 import { assert, describe } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
+import { InvalidRequest, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
+import type { Problem } from "../../src/api/rpc/StreamProtocol.ts"
 import type { LockClient } from "../../src/client/LockClient.ts"
+import type { NodeId } from "../../src/raft/Membership.ts"
 import { clusterTest, during, makeCluster } from "../cluster/Cluster.ts"
-import { makeClientCluster } from "./ClientCluster.ts"
+import { type Faults, makeClientCluster } from "./ClientCluster.ts"
 import { makeHttpClients } from "./HttpCluster.ts"
 
 const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(25), millis / 25, { discard: true })
@@ -105,6 +108,61 @@ describe("One slow node", () => {
     yield* during(lock.release)
     yield* during(Fiber.join(waiting), 1_000)
     assert.isUndefined(behind.pollUnsafe())
+  })
+})
+
+describe("Nodes that reject requests immediately", () => {
+  const overloaded = new Overloaded({})
+
+  /** The faults end before the clients close, because nothing advances the clock for their retries then. */
+  const reject = (faults: Faults, ids: ReadonlyArray<NodeId>, problem: Problem) =>
+    Effect.acquireRelease(
+      Effect.sync(() => ids.forEach((id) => faults.rejecting.set(id, problem))),
+      () => Effect.sync(() => [faults.rejecting, faults.slowMillis].forEach((map) => map.clear()))
+    )
+
+  for (const problem of [overloaded, new OutcomeUnknown({}), new InvalidRequest({ field: "body", detail: "proxy" })]) {
+    clusterTest(`a holder keeps its lock if only its node responds with ${problem._tag}`, function*() {
+      const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
+      const lock = yield* during((yield* client({ ttl: "5 seconds" })).acquire("a"))
+      const leader = (yield* cluster.leader)!
+      yield* reject(faults, [leader], problem)
+      // A copy then takes longer than the interval between two retries.
+      for (const id of cluster.others(leader)) faults.slowMillis.set(id, 300)
+      yield* pass(3_500)
+      faults.slowMillis.clear()
+      assert.lengthOf(linkedTo(), 1)
+      assert.notInclude(linkedTo(), leader)
+      yield* pass(5_000)
+      yield* lock.assertHeld
+    })
+  }
+
+  clusterTest("an acquire moves to another node long before the session's next renewal", function*() {
+    const { client, cluster, faults } = yield* makeClientCluster()
+    const one = yield* client({ ttl: "60 seconds" })
+    yield* during(one.acquire("a"))
+    yield* pass(100)
+    yield* reject(faults, [(yield* cluster.leader)!], overloaded)
+    const acquiring = yield* fork(one.acquire("b"))
+    yield* pass(1_500)
+    assert.strictEqual(acquiring.pollUnsafe()?._tag, "Success")
+  })
+
+  clusterTest("if all nodes reject its renewals, a client stays with the leader and sends few copies", function*() {
+    const { client, cluster, faults } = yield* makeClientCluster()
+    const lock = yield* during((yield* client({ ttl: "60 seconds" })).acquire("a"))
+    const [link] = faults.links
+    yield* reject(faults, cluster.ids, overloaded)
+    yield* pass(30_000)
+    const { connections } = faults
+    yield* pass(20_000)
+    // Two copies for each time that the delay halves.
+    assert.isAtMost(faults.connections - connections, 10)
+    faults.rejecting.clear()
+    yield* pass(10_000)
+    assert.isTrue(faults.links.has(link!))
+    yield* lock.assertHeld
   })
 })
 

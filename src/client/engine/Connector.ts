@@ -1,7 +1,8 @@
 /**
  * Keeps a client connected to the leader if possible, and otherwise to any node. Nodes are dialed concurrently with
  * staggered starts, and a new connection is opened before the current connection is closed. The client leaves a node
- * that is slower than another one, and then avoids that node for a while even if it is the leader.
+ * that is slower than another one, or rejects what another one accepts. It then avoids that node for a while, even if
+ * it is the leader.
  */
 import { Effect, Exit, type Fiber, Latch, Random, Scope } from "effect"
 import type { NoAnswer } from "../ClientErrors.ts"

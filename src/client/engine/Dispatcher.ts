@@ -122,6 +122,7 @@ export class Dispatcher {
       id: -1,
       sentAt: -1,
       waitedMillis: 0,
+      rejectedSince: Infinity,
       retryAt: Infinity,
       isInOutbox: false,
       isUpdated: false,
@@ -147,9 +148,14 @@ export class Dispatcher {
     return this.#isPending(call) && isInFlight(call) && !call.isInOutbox && isReady(call)
   }
 
-  /** Builds a duplicate of the call's latest attempt. */
-  copyOf(call: Call): Batch {
-    return batchOf(new Map([[call.session, [call.operation(call.id, this.now)]]]))
+  /** Whether the current node has failed to complete the call so far: it has not responded, or has rejected it. */
+  isOutstanding(call: Call): boolean {
+    return isRejected(call) ? this.#isPending(call) && isReady(call) : this.isAwaiting(call)
+  }
+
+  /** Builds a duplicate of one of the call's attempts. */
+  copyOf(call: Call, id: number): Batch {
+    return batchOf(new Map([[call.session, [call.operation(id, this.now)]]]))
   }
 
   /** Sends the calls that were waiting for this session to open. */
@@ -161,7 +167,10 @@ export class Dispatcher {
   connected(): void {
     this.#isConnected = true
     this.#silentTicks = 0
-    for (const call of this.#calls()) this.resend(call)
+    for (const call of this.#calls()) {
+      call.rejectedSince = Infinity
+      this.resend(call)
+    }
   }
 
   disconnected(): void {
@@ -222,7 +231,7 @@ export class Dispatcher {
       else if (call.retryAt <= now || isPresumedLost(call, now)) this.resend(call)
       else if (isInFlight(call)) nodeTimeout = Math.min(nodeTimeout, nodeTimeoutFor(call))
     }
-    this.overdue.tick(calls.filter((call) => this.isAwaiting(call)), now)
+    this.overdue.tick(calls.filter((call) => this.isOutstanding(call)), now)
     // If a call with a shorter TTL was just sent, the earlier silence does not count against its timeout.
     const isShorter = nodeTimeout < this.#nodeTimeout
     this.#nodeTimeout = nodeTimeout
@@ -268,7 +277,7 @@ export class Dispatcher {
   #enqueue(call: Call): void {
     this.#lastId += 1
     call.id = this.#lastId
-    call.waitedMillis = 0
+    if (!isRejected(call)) call.waitedMillis = 0
     call.retryAt = Infinity
     call.authFailure = null
     this.#pending.set(call.id, call)
@@ -298,7 +307,7 @@ export class Dispatcher {
   #fail(call: Call, problem: Problem): void {
     if (call.retryOn?.has(problem._tag) === true) {
       call.authFailure = null
-      call.retryAt = this.now + rejectedRetryMillis
+      this.#retryIn(call, rejectedRetryMillis)
       call.onRejected?.()
       return
     }
@@ -310,9 +319,16 @@ export class Dispatcher {
     call.problem = problem
     const hasDelay = "retryAfterMs" in problem && problem._tag === "Overloaded"
     const jitter = this.options.random()
-    call.retryAt = this.now +
-      (hasDelay ? withinLease(call, problem.retryAfterMs) * (1 + jitter / 2) : transientRetryMillis * (0.5 + jitter))
+    this.#retryIn(
+      call,
+      hasDelay ? withinLease(call, problem.retryAfterMs) * (1 + jitter / 2) : transientRetryMillis * (0.5 + jitter)
+    )
     if (problem._tag === "NoLeader") this.options.onNoLeader()
+  }
+
+  #retryIn(call: Call, millis: number): void {
+    call.retryAt = this.now + millis
+    call.rejectedSince = Math.min(call.rejectedSince, call.sentAt)
   }
 
   #timeOut(call: Call): void {
@@ -338,6 +354,8 @@ const isReady = ({ canSend, session }: Call): boolean =>
   (session === null || session.id !== null) && canSend?.() !== false
 
 const isInFlight = ({ retryAt, sentAt }: Call): boolean => sentAt >= 0 && retryAt === Infinity
+
+const isRejected = ({ rejectedSince }: Call): boolean => rejectedSince !== Infinity
 
 const isPresumedLost = (call: Call, now: number): boolean =>
   isInFlight(call) && now - call.sentAt >= (call.isBlocking ? blockingResendMillis : responseMillisMax)

@@ -1,14 +1,15 @@
 /**
  * Races an overdue call against copies of it on other nodes. All nodes commit through one log, and the original has a
- * head start, so a copy wins only if the current node itself is slow.
+ * head start, so a copy wins only if the current node itself is slow, or rejects what another node accepts.
  *
  * A copy has the ID of the original, and its outcome completes the same call. A lease thus counts from before the
- * original was sent, which is also before the copy was sent.
+ * original was sent, which is also before the copy was sent. If a rejected original has been retried in the meantime,
+ * the copy's outcome only selects the node, and the call is sent again there.
  */
 import { Effect, Latch } from "effect"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { Link } from "../transport/ClientTransport.ts"
-import { type Dispatcher, tickMillis } from "./Dispatcher.ts"
+import { type Batch, type Dispatcher, tickMillis } from "./Dispatcher.ts"
 import type { Call } from "./PendingCall.ts"
 import { staggered } from "./Staggered.ts"
 
@@ -16,6 +17,12 @@ export type OnOutcomes = (outcomes: ReadonlyArray<Outcome>) => void
 
 /** Opens a connection. The caller of `hedge` owns it. */
 type Open<A> = (address: string, onOutcomes: OnOutcomes) => Effect.Effect<A, unknown>
+
+interface Copy {
+  readonly id: number
+  readonly batch: () => Batch
+  readonly isAwaited: () => boolean
+}
 
 interface Winner<A> {
   readonly opened: A
@@ -25,7 +32,7 @@ interface Winner<A> {
 
 /**
  * Sends copies of the call to these nodes, each after the previous copy has failed or is overdue too. Returns the
- * connection whose copy succeeded first, or null if the original was answered first or all copies failed.
+ * connection whose copy succeeded first, or null if the call was completed first or all copies failed.
  */
 export const hedge = <A extends { readonly link: Link }>(
   dispatcher: Dispatcher,
@@ -34,8 +41,9 @@ export const hedge = <A extends { readonly link: Link }>(
   open: Open<A>
 ): Effect.Effect<Winner<A> | null> => {
   const { id } = call
-  const isAwaited = () => call.id === id && dispatcher.isAwaiting(call)
-  const copies = addresses.map((address) => sendCopy(dispatcher, call, isAwaited, (receive) => open(address, receive)))
+  const isAwaited = () => (call.id === id || call.rejectedSince !== Infinity) && dispatcher.isOutstanding(call)
+  const copy = { id, isAwaited, batch: () => dispatcher.copyOf(call, id) }
+  const copies = addresses.map((address) => sendCopy(dispatcher, copy, (receive) => open(address, receive)))
   const first = staggered(copies, dispatcher.overdue.delayFor(call, dispatcher.now))
   const answered = Effect.repeat(Effect.sleep(tickMillis), { while: isAwaited })
   return Effect.raceFirst(Effect.orElseSucceed(first, () => null), Effect.as(answered, null)).pipe(
@@ -46,11 +54,9 @@ export const hedge = <A extends { readonly link: Link }>(
 /** Succeeds if the copy succeeds. An error is not passed on, because the original may still succeed. */
 const sendCopy = Effect.fnUntraced(function*<A extends { readonly link: Link }>(
   dispatcher: Dispatcher,
-  call: Call,
-  isAwaited: () => boolean,
+  { batch, id, isAwaited }: Copy,
   open: (onOutcomes: OnOutcomes) => Effect.Effect<A, unknown>
 ): Effect.fn.Return<Winner<A>, unknown> {
-  const { id } = call
   const answered = Latch.makeUnsafe(false)
   let received: Array<Outcome> | null = []
   const outcome = () => received?.find((one) => "id" in one && one.id === id)
@@ -61,7 +67,7 @@ const sendCopy = Effect.fnUntraced(function*<A extends { readonly link: Link }>(
     if (outcome() !== undefined) answered.openUnsafe()
   })
   if (!isAwaited()) return yield* Effect.fail("answered")
-  yield* opened.link.send(dispatcher.copyOf(call))
+  yield* opened.link.send(batch())
   yield* Effect.raceFirst(answered.await, opened.link.ended)
   if (outcome()?._tag === "Failed") return yield* Effect.fail("rejected")
   const deliver = () => {

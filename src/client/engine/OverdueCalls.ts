@@ -1,6 +1,7 @@
 /**
  * Decides when a call has waited too long for the current node. A node can answer pings and still commit slowly,
- * so only the outcomes of real operations count.
+ * so only the outcomes of real operations count. A node can also reject what others would accept, so a call's waiting
+ * time continues across rejections.
  *
  * The hedge delay doubles with every hedge and decays slowly. If all nodes are slow, a client therefore sends about one
  * hedge in five seconds, whatever its request rate.
@@ -73,20 +74,25 @@ export class OverdueCalls {
     return withinLease(call, millis)
   }
 
-  /** Checks the calls that are in flight. Counts ticks and not time, because the client itself may have been paused. */
-  tick(inFlight: ReadonlyArray<Call>, now: number): void {
+  /** Checks the outstanding calls. Counts ticks and not time, because the client itself may have been paused. */
+  tick(outstanding: ReadonlyArray<Call>, now: number): void {
     const isBusy = this.#outcomesInTick >= busyOutcomesMin
     this.#outcomesInTick = 0
     if (this.#onOverdue === null) return
     let overdue: Call | null = null
-    for (const call of inFlight) {
+    for (const call of outstanding) {
       if (call.hedge === undefined) continue
       if (!isBusy) call.waitedMillis += this.#tickMillis
       if (!this.#isOverdue(call, now)) continue
       if (call.hedge === "renewal" || (call.hedge === "copy" && overdue === null)) overdue = call
-      else if (call.hedge === "renew instead" && !this.hasProgressSince(call)) call.session?.renewEarly()
+      else if (call.hedge === "renew instead" && this.#needsProbe(call)) call.session?.renewEarly()
     }
     if (overdue !== null) this.#onOverdue?.(overdue)
+  }
+
+  /** One successful renewal shows that the node works, however often it rejects the acquire afterward. */
+  #needsProbe({ rejectedSince, sentAt }: Call): boolean {
+    return this.#progressAt <= Math.min(sentAt, rejectedSince)
   }
 
   #isOverdue(call: Call, now: number): boolean {

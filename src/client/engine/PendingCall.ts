@@ -66,8 +66,10 @@ export interface Call extends CallOptions {
   id: number
   /** When the latest attempt was sent; -1 before the first. */
   sentAt: number
-  /** How long the latest attempt has waited for the node, as counted by `OverdueCalls`. */
+  /** How long the latest attempt, and the rejected ones before it, have waited, as counted by `OverdueCalls`. */
   waitedMillis: number
+  /** When the first attempt that the current node rejected was sent. `Infinity` if the node has rejected none. */
+  rejectedSince: number
   /** The time at which a rejected call is retried. `Infinity` while an attempt is in flight. */
   retryAt: number
   /** Whether the call is waiting in the outbox to be sent. */
