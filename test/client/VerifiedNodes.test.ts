@@ -72,6 +72,46 @@ describe("A client with an identity token and a CA", () => {
     }))
 })
 
+describe("A client with a CA and a key file that has never been readable", () => {
+  it.effect.each(["127.0.0.1:7081", "http://127.0.0.1:8081"])(
+    "the client does not connect to %s without TLS",
+    (address) =>
+      Effect.gen(function*() {
+        const { connect, tokenFile, used, watch } = yield* start(address, true)
+        rmSync(tokenFile)
+        const why = `cannot be verified, because ${tokenFile} cannot be read`
+        assert.include((yield* Effect.flip(connect)).why, why)
+        assert.include((yield* Effect.flip(watch)).message, why)
+        assert.isEmpty(used)
+      })
+  )
+
+  it.effect("the client verifies an https:// URL with the CA", () =>
+    Effect.gen(function*() {
+      const { connect, tokenFile, used } = yield* start("https://127.0.0.1:8081", true)
+      rmSync(tokenFile)
+      yield* connect
+      assert.deepStrictEqual(used, [{ pin: null, key: null, own: null, ca: certificate }])
+    }))
+
+  it.effect.each(
+    [["an identity token", token, { pin, key: null, own: null }], ["an access key", "hfk_1", undefined]] as const
+  )(
+    "the client connects once the file contains %s, and also after the file has disappeared again",
+    ([, key, credentials]) =>
+      Effect.gen(function*() {
+        const { connect, tokenFile, used } = yield* start("127.0.0.1:7081", true)
+        rmSync(tokenFile)
+        yield* Effect.flip(connect)
+        writeFileSync(tokenFile, key)
+        yield* connect
+        rmSync(tokenFile)
+        yield* connect
+        assert.deepStrictEqual(used, [credentials, credentials])
+      })
+  )
+})
+
 describe("A client with only a CA", () => {
   it.effect.each([["127.0.0.1:7081", 1], ["http://127.0.0.1:8081", 1], ["https://127.0.0.1:8081", 0]] as const)(
     "the client connects, and warns once if there is no TLS: %j",
@@ -83,10 +123,10 @@ describe("A client with only a CA", () => {
       })
   )
 
-  it.effect("the client warns if its token file has never existed", () =>
+  it.effect("the client connects and warns if its key file is empty", () =>
     Effect.gen(function*() {
       const { connect, tokenFile, warnings } = yield* start("127.0.0.1:7081", true)
-      rmSync(tokenFile)
+      writeFileSync(tokenFile, "")
       yield* connect
       assert.deepStrictEqual(warnings, [unverifiedWarning])
     }))

@@ -2,6 +2,7 @@
  * Reads the access key from `HOLDFAST_KEY`, or from the file named by `HOLDFAST_KEY_FILE`. CLI commands always use this
  * key. A client without a `key` option uses the key only after a node has required authentication. With an
  * identity token and a CA, that client verifies every node from the start, whether or not it sends the token.
+ * So does a client whose key file has never been readable, because that file may contain a token.
  */
 import { Config, Effect, Layer, Option, Result, Stream } from "effect"
 import type { Buffer } from "node:buffer"
@@ -106,24 +107,41 @@ const isBlankFile = (path: string): Effect.Effect<boolean> =>
     stat(path).then((stats) => stats.isFile() && readFile(path, "utf8").then((text) => text.trim() === ""))
   ).pipe(Effect.orElseSucceed(() => false))
 
+/** How a client with a key variable must verify nodes before a node has required its key. */
+type Verification =
+  /** Not at all: there is no CA, or the key is an access key. */
+  | { readonly _tag: "Optional" }
+  /** The key file is empty, which counts as having no key. */
+  | { readonly _tag: "NoKey" }
+  /** By sending the key from the start. */
+  | { readonly _tag: "WithKey" }
+  /** With these credentials, which contain no key. */
+  | { readonly _tag: "WithoutKey"; readonly lookup: CredentialsLookup }
+  /** By the CA, because the key file may contain an identity token. */
+  | { readonly _tag: "Unreadable"; readonly error: CredentialsError }
+
 /**
- * Creates the lookup of the credentials with which a client verifies nodes while it sends no key. There is a lookup if
- * there is a CA and the environment has ever had an identity token, so a token file that is briefly missing never turns
- * verification off. Otherwise the result is "with the key" if the client must send its key from the start, "no key yet"
- * if the key file is empty or unreadable, and null if no verification is required.
+ * Creates the function that determines the `Verification` for each connection. It remembers the kind of key that it has
+ * read, so a key file that is briefly missing changes nothing, and an identity token is never forgotten.
  */
-const makeVerification = (ca: string | undefined) => {
+const makeVerification = (ca: string | undefined): Effect.Effect<Verification> => {
   let token: string | null = null
+  let hadAccessKey = false
   return Effect.gen(function*() {
-    if (ca === undefined && (yield* caFile) === "") return null
+    if (ca === undefined && (yield* caFile) === "") return { _tag: "Optional" }
     const { HOLDFAST_KEY: key = "", HOLDFAST_KEY_FILE: file = "" } = yield* variables
     // A pipe may contain a token, but reading it here would consume the key.
-    if (key === "" && (yield* isSpecialFile(file))) return "with the key"
-    const text = key === "" ? yield* Effect.orElseSucceed(readKeyText(file), () => "") : key
-    if (isIdentityToken(text.trim())) token = text.trim()
-    if (token === null) return text.trim() === "" ? "no key yet" : null
-    const withToken = withTrustRoots({ ...anonymous, key: token }, ca)
-    return Effect.map(withToken, (all) => all.map((credentials) => ({ ...credentials, key: null })))
+    if (key === "" && (yield* isSpecialFile(file))) return { _tag: "WithKey" }
+    const read = key === "" ? yield* Effect.result(readKeyText(file)) : Result.succeed(key)
+    const text = Result.getOrElse(read, () => "").trim()
+    if (isIdentityToken(text)) token = text
+    else hadAccessKey ||= text !== ""
+    if (token !== null) {
+      const withToken = withTrustRoots({ ...anonymous, key: token }, ca)
+      return { _tag: "WithoutKey", lookup: Effect.map(withToken, (all) => all.map((one) => ({ ...one, key: null }))) }
+    }
+    if (hadAccessKey) return { _tag: "Optional" }
+    return Result.isFailure(read) ? { _tag: "Unreadable", error: read.failure } : { _tag: "NoKey" }
   })
 }
 
@@ -132,6 +150,10 @@ const isSpecialFile = (path: string): Effect.Effect<boolean> =>
 
 const isPlainHttp = (address: string): boolean => /^http:/i.test(address)
 
+/** Whether a client without a key connects to this address without TLS. */
+const isPlaintext = (address: string, ca: string | undefined): boolean =>
+  isPlainHttp(address) || (ca === undefined && !/^https:/i.test(address))
+
 const unverifiable = "does not use TLS, which a client with an identity token and a CA requires: use an https:// URL"
 
 /** Creates a function that warns once if a client has a CA and no key, and connects to this address without TLS. */
@@ -139,8 +161,7 @@ const makeUnverifiedWarning = (ca: string | undefined) => {
   let hasWarned = false
   return Effect.fnUntraced(function*(address: string) {
     const hasCa = ca !== undefined || (yield* caFile) !== ""
-    const isPlaintext = isPlainHttp(address) || (ca === undefined && !/^https:/i.test(address))
-    if (hasWarned || !hasCa || !isPlaintext) return
+    if (hasWarned || !hasCa || !isPlaintext(address, ca)) return
     hasWarned = true
     yield* Effect.logWarning(unverifiedWarning)
   })
@@ -155,20 +176,26 @@ const makeTransportLookup = (transport: Transport, ca: string | undefined) => {
   const unverified = ca === undefined ? transport : authenticated(transport, withTrustRoots(anonymous, ca))
   const verification = makeVerification(ca)
   const warn = makeUnverifiedWarning(ca)
+  const keylessFor = (required: Verification): Transport | null => {
+    if (required._tag === "WithKey") return null
+    if (required._tag === "WithoutKey") return authenticated(transport, required.lookup)
+    return required._tag === "Unreadable" ? authenticated(transport, withTrustRoots(anonymous, ca)) : unverified
+  }
   return Effect.fnUntraced(function*(address: string): Effect.fn.Return<Transports, NoAnswer> {
     // Credentials in the Effect context take precedence, even if they cannot be read.
     const current = yield* Effect.orElseSucceed(yield* CurrentCredentials, () => null)
     if (current?.length !== 0) return { keyless: unverified, keyed: null }
     const key = keyFromEnv(yield* variables, ca)
-    const found = key === null ? null : yield* verification
-    if (found === "no key yet") yield* warn(address)
-    const verify = found === "no key yet" ? null : found
-    if (verify !== null && isPlainHttp(address)) return yield* new NoAnswer({ address, why: unverifiable })
-    if (key === null || isPlainHttp(address)) {
-      return yield* Effect.as(warn(address), { keyless: unverified, keyed: null })
+    const required: Verification = key === null ? { _tag: "NoKey" } : yield* verification
+    if (required._tag === "Unreadable" && isPlaintext(address, ca)) {
+      return yield* new NoAnswer({ address, why: `cannot be verified, because ${required.error.message}` })
     }
-    const keyless = verify === null ? unverified : verify === "with the key" ? null : authenticated(transport, verify)
-    return { keyless, keyed: authenticated(transport, key) }
+    if (isPlainHttp(address) && (required._tag === "WithKey" || required._tag === "WithoutKey")) {
+      return yield* new NoAnswer({ address, why: unverifiable })
+    }
+    if (required._tag === "NoKey" || isPlainHttp(address)) yield* warn(address)
+    if (key === null || isPlainHttp(address)) return { keyless: unverified, keyed: null }
+    return { keyless: keylessFor(required), keyed: authenticated(transport, key) }
   })
 }
 
