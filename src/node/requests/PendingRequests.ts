@@ -6,6 +6,7 @@
  * commit.
  */
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
+import type { KeyTxn } from "../../lock/keys/EtcdTxnSchemas.ts"
 import type { TransactStep } from "../../lock/LockCommand.ts"
 import type { Term } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
@@ -82,10 +83,16 @@ export const capacityFor = ({ operation }: Pending, capacity: number): number =>
 
 const mayUseReserve = (command: Command): boolean => {
   if (command._tag === "Transact") return acquiresNothing(command)
+  if (command._tag === "KeyTxn") return onlyDeletes(command.txn)
   return command._tag === "TransactBatch" ? command.steps.every(acquiresNothing) : keepingOrFreeing.has(command._tag)
 }
 
 const acquiresNothing = ({ changes }: TransactStep): boolean => changes.every(({ _tag }) => _tag !== "Take")
+
+const onlyDeletes = ({ failure, success }: KeyTxn): boolean => {
+  const writes = [...success, ...failure].filter(({ _tag }) => _tag !== "Get")
+  return writes.length > 0 && writes.every(({ _tag }) => _tag === "Delete")
+}
 
 const keepingOrFreeing: ReadonlySet<Command["_tag"]> = new Set(["RenewSession", "Release", "EndSession", "Abandon"])
 

@@ -46,6 +46,17 @@ it("a Redis transaction or batch may use the reserve only if it acquires no lock
   assert.deepStrictEqual(capacities, [[16, 16], [16, 16], [14, 14]])
 })
 
+it.each([[["Get", "Delete"], ["Get"], 16], [[], ["Delete"], 16], [["Delete"], ["Put"], 14], [["Get"], [], 14]])(
+  "an etcd transaction may use the reserve only if it deletes a key and puts none: %j or %j",
+  (success, failure, expected) => {
+    const txn = { success: success.map((_tag) => ({ _tag })), failure: failure.map((_tag) => ({ _tag })) }
+    assert.strictEqual(
+      capacityFor({ operation: { command: { _tag: "KeyTxn", txn } } } as unknown as Pending, 16),
+      expected
+    )
+  }
+)
+
 /** Routes batches of commands at a leader whose limit is 800 uncommitted bytes. Returns the accepted request IDs. */
 const makeRouting = Effect.fnUntraced(function*(origin: NodeId | null) {
   const state = leader({ log: [1], settings: { ...defaultSettings, uncommittedBytesMax: 800 } })
@@ -60,9 +71,9 @@ const makeRouting = Effect.fnUntraced(function*(origin: NodeId | null) {
   }
 })
 
-it.effect.each([null, NodeId.make("n2")])(
-  "acquires leave an eighth of the uncommitted log to renewals and releases, forwarded by %s",
-  (origin) =>
+it.effect.each([["local", null], ["forwarded", NodeId.make("n2")]] as const)(
+  "acquires leave an eighth of the uncommitted log to renewals and releases: %j",
+  ([, origin]) =>
     Effect.gen(function*() {
       const route = yield* makeRouting(origin)
       const acceptedAt = (bytes: number) =>
