@@ -121,7 +121,7 @@ func (c *claim) request(session string, waited, left time.Duration, holding []fi
 	}
 	poll := c.pollInterval()
 	if len(holding) > 0 && waited < deadlockCheckAfter {
-		poll = deadlockCheckAfter - waited
+		poll = deadlockCheckAfter // Nodes reject a shorter poll.
 	} else if len(holding) > 0 {
 		body["holding"] = holding
 	}

@@ -136,3 +136,23 @@ func TestWithHoldingReplacesTheEnclosingLocks(t *testing.T) {
 		return nil
 	}), nil)
 }
+
+func TestNestedAcquireThatIsRetriedEarlyPollsForTheMinimumThatNodesAccept(t *testing.T) {
+	c, holding := &claim{ttl: time.Minute, wait: forever}, []fields{{"name": "outer", "token": 1}}
+	for _, waited := range []time.Duration{0, 2 * time.Millisecond, 999 * time.Millisecond} {
+		if body := c.request("session", waited, forever, holding).body; body["pollMs"] != millis(time.Second) {
+			t.Errorf("after %v: got pollMs %v, want 1000", waited, body["pollMs"])
+		}
+	}
+}
+
+func TestAcquireReportsNoMoreHeldLocksThanNodesAccept(t *testing.T) {
+	h := newHarness(t)
+	held := make([]*Lock, 65)
+	for i := range held {
+		held[i] = h.acquire(fmt.Sprint("held-", i))
+	}
+	if got := len(h.acquire("x", WithHolding(held...)).session.holding()); got != 64 {
+		t.Fatalf("the acquire reports %d locks, want 64", got)
+	}
+}
