@@ -23,6 +23,11 @@ func limitedContext(t *testing.T) context.Context {
 	return ctx
 }
 
+func eventResponse(body io.Reader) (*http.Response, error) {
+	header := http.Header{"Content-Type": {"text/event-stream"}}
+	return &http.Response{StatusCode: 200, Header: header, Body: io.NopCloser(body)}, nil
+}
+
 func TestWatchDeliversLaterEventsOfItsPrefix(t *testing.T) {
 	h := newHarness(t)
 	h.acquire("jobs/earlier")
@@ -44,10 +49,20 @@ func TestWatchResumesAfterItsLastEventWhenTheStreamBreaks(t *testing.T) {
 			return serve()
 		}
 		body := ": comment\r\nid: 0\r\nevent: at\r\ndata: {}\r\n\r\nid: 1\nevent: granted\ndata: {\"name\": \"first\"}\n\nid: 2\n"
-		header := http.Header{"Content-Type": {"text/event-stream"}}
-		return &http.Response{StatusCode: 200, Header: header, Body: io.NopCloser(strings.NewReader(body))}, nil
+		return eventResponse(strings.NewReader(body))
 	})
 	wantEvents(t, must(h.Watch(limitedContext(t), "")), "granted first", "granted second")
+}
+
+func TestIdleWatchResumesAtTheLatestPositionThatItsNodeReported(t *testing.T) {
+	h := newHarness(t)
+	h.inject("abc", on("/events", func(r *http.Request, _ func() (*http.Response, error)) (*http.Response, error) {
+		if id := r.URL.Query().Get("lastEventId"); id != "" {
+			return eventResponse(strings.NewReader("id: 9\nevent: granted\ndata: {\"name\": \"after " + id + "\"}\n\n"))
+		}
+		return eventResponse(strings.NewReader("id: 1\nevent: at\ndata: {}\n\nid: 7\nevent: at\ndata: {}\n\n"))
+	}))
+	wantEvents(t, must(h.Watch(limitedContext(t), "")), "granted after 7")
 }
 
 func TestWatchFollowsAFailover(t *testing.T) {
@@ -109,4 +124,22 @@ func TestObserveDeliversTheCurrentLeaderAndEachChange(t *testing.T) {
 	stream.Close()
 	_, err := stream.Next()
 	wantError(t, err, context.Canceled)
+}
+
+func TestObserveReadsTheLeaderAgainAfterAGap(t *testing.T) {
+	h := newHarness(t)
+	h.inject("abc", on("/events", func(r *http.Request, _ func() (*http.Response, error)) (*http.Response, error) {
+		if r.URL.Query().Get("lastEventId") == "7" {
+			return responding(403, `{"type": "/problems/forbidden"}`)(r, nil)
+		}
+		return eventResponse(strings.NewReader("id: 0\nevent: at\ndata: {}\n\nid: 7\nevent: gap\ndata: {}\n\n"))
+	}))
+	stream := must(h.Observe(limitedContext(t), "x"))
+	if leader := must(stream.Next()); leader != nil {
+		t.Fatalf("got %+v, want no leader", leader)
+	}
+	h.acquire("x", WithValue("elected in the gap"))
+	if leader, err := stream.Next(); err != nil || leader.Value != "elected in the gap" {
+		t.Fatalf("got %+v and %v", leader, err)
+	}
 }

@@ -53,4 +53,16 @@ describe("A connection with an identity token", () => {
       yield* TestClock.adjust("1 minute")
       assert.isTrue(hasNoticed())
     }).pipe(Effect.scoped))
+
+  it.effect("if every new token is rejected, the client retries with another one only once in ten seconds", () =>
+    Effect.gen(function*() {
+      let calls = 0
+      const lookup = yield* credentialsOf(() => tokenOf(`key ${++calls}`), "default")
+      const { hasOtherKey } = yield* authenticated(transport, lookup).connect("node", () => {})
+      const retries = yield* Effect.forEach(
+        [0, 9_999, 1, 9_999, 1],
+        (millis) => Effect.andThen(TestClock.adjust(millis), hasOtherKey!)
+      )
+      assert.deepStrictEqual(retries, [true, false, true, false, true])
+    }).pipe(Effect.scoped))
 })

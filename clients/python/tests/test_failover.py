@@ -5,8 +5,9 @@ from unittest.mock import patch
 
 import pytest
 
-from holdfast import Deadlock, InvalidRequest, Overloaded, Unavailable, WaitTimeout
+from holdfast import Deadlock, InvalidRequest, LockEvent, Overloaded, Unavailable, WaitTimeout
 from holdfast._transport import Response
+from holdfast._watch import Watch
 
 from simulation import Simulation, simulated
 
@@ -265,3 +266,23 @@ async def test_idle_watch_leaves_a_node_that_is_not_ready(sim: Simulation) -> No
     for _ in range(2):
         await watch.next()
     assert [sent.node for sent in sim.requests("/events")] == ["a", "b"]
+
+
+@simulated
+async def test_observation_reads_the_leader_again_after_a_gap(sim: Simulation) -> None:
+    observation = sim.engine.observe("x")
+    with patch.object(Watch, "next", side_effect=[LockEvent("0", "at", {}), LockEvent("7", "gap", {})]):
+        assert await observation.next() is None
+        session = await sim.acquire("x")
+        leader = await observation.next()
+    assert leader is not None
+    assert leader.token == session.token
+
+
+@simulated
+async def test_waiter_reports_no_more_held_locks_than_nodes_accept(sim: Simulation) -> None:
+    held = [await sim.acquire(f"held-{index}") for index in range(65)]
+    await sim.acquire("taken")
+    with pytest.raises(WaitTimeout):
+        await sim.acquire("taken", *held, wait=3)
+    assert len(sim.requests("/acquire")[-1].request.body["holding"]) == 64

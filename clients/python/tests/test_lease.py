@@ -1,13 +1,14 @@
 """The timing rules of a lease, in virtual time."""
 
 import asyncio
+from unittest.mock import patch
 
 import pytest
 
 from holdfast import LockLost, LossReason
 from holdfast._acquisition import Caller
 from holdfast._claim import Claim
-from holdfast._transport import Response
+from holdfast._transport import Node, Request, Response
 
 from simulation import Simulation, simulated
 
@@ -157,6 +158,25 @@ async def test_2500_locks_acquired_at_different_times_are_renewed_in_three_batch
     sim.sent.clear()
     await asyncio.sleep(10)
     assert sorted(len(sent.request.body["sessions"]) for sent in sim.sent) == [500, 1000, 1000]
+    assert not any(session.loss for session in sessions)
+
+
+@simulated
+async def test_batch_that_is_too_large_is_halved_and_later_batches_keep_that_size(sim: Simulation) -> None:
+    async def limited(node: Node, request: Request) -> Response:
+        if len(request.body.get("sessions", [])) > 4:
+            rejected.append(request)
+            return Response(413, {}, api=4)
+        return await send(node, request)
+
+    sessions = [await sim.acquire(f"lock-{index}") for index in range(8)]
+    rejected: list[Request] = []
+    send = sim.send
+    sim.sent.clear()
+    with patch.object(sim, "send", limited):
+        await asyncio.sleep(25)
+    assert [len(sent.request.body.get("sessions", [])) for sent in sim.sent] == [4, 4, 4, 4]
+    assert len(rejected) == 1
     assert not any(session.loss for session in sessions)
 
 

@@ -103,6 +103,21 @@ def test_rejection_is_retryable_while_the_key_cannot_be_reloaded(
     assert len(warnings) == 1
 
 
+def test_reload_that_fails_again_after_a_success_logs_another_warning(warnings: list[str]) -> None:
+    def fail() -> str:
+        raise OSError("the file is missing")
+
+    async def main() -> None:
+        for transport.source in (fail, fail, lambda: "eyJ.new.token", fail):
+            transport.now += 5
+            await transport.status()
+            await transport.settle()
+
+    transport = StubTransport("eyJ.old.token")
+    asyncio.run(main())
+    assert (transport.loads, len(warnings)) == (4, 2)
+
+
 def test_blocked_token_function_is_called_once_and_does_not_block_requests() -> None:
     async def main() -> None:
         try:

@@ -170,5 +170,26 @@ export const accessMutants: ReadonlyArray<Mutant> = [
     from: "limits === undefined ? undefined : { account: anonymous }",
     to: "limits === undefined ? undefined : undefined",
     test: "test/server/access/AccountIsolation.test.ts"
+  },
+  {
+    name: "a key ID stays unknown after a refresh that did not look for it",
+    file: "server/identity/IssuerKeys.ts",
+    from: "      this.#requested.clear()\n",
+    to: "",
+    test: "test/server/identity/IssuerKeys.test.ts"
+  },
+  {
+    name: "a refresh forgets which signing keys the verified tokens refer to",
+    file: "server/identity/IssuerKeys.ts",
+    from: "previous.get(thumbprint) ?? { isWithdrawn: false }",
+    to: "{ isWithdrawn: false }",
+    test: "test/server/identity/IssuerKeys.test.ts"
+  },
+  {
+    name: "an issuer counts as down after it has recovered",
+    file: "server/identity/IssuerKeys.ts",
+    from: "    this.#failure = null\n",
+    to: "",
+    test: "test/server/identity/IssuerKeys.test.ts"
   }
 ]

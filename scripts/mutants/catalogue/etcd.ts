@@ -40,5 +40,26 @@ export const etcdMutants: ReadonlyArray<Mutant> = [
     from: "    return true\n",
     to: "    return false\n",
     test: "test/ports/etcd/Handover.test.ts"
+  },
+  {
+    name: "a watch stops after its first page of events",
+    file: "ports/etcd/WatchHub.ts",
+    from: "page.more ? FairScheduler.turn(this.#takeTurn) : awaitChange(watcher)",
+    to: "awaitChange(watcher)",
+    test: "test/ports/etcd/WatchDelivery.test.ts"
+  },
+  {
+    name: "a range watch misses events that were compacted before the hub saw them",
+    file: "ports/etcd/WatchHub.ts",
+    from: "touched === null ? [this.#byKey, ...this.#byPrefix.values()] : []",
+    to: "touched === null ? [this.#byKey] : []",
+    test: "test/ports/etcd/WatchDelivery.test.ts"
+  },
+  {
+    name: "a progress response overtakes the events that it covers",
+    file: "ports/etcd/Watch.ts",
+    from: "through! >= revision",
+    to: "through! >= 0",
+    test: "test/ports/etcd/WatchDelivery.test.ts"
   }
 ]

@@ -46,8 +46,8 @@ export const redisMutants: ReadonlyArray<Mutant> = [
   {
     name: "a batch acquires locks without permission",
     file: "server/access/GuardedLocks.ts",
-    from: "denied < 0 ? operation.steps : operation.steps.slice(0, denied)",
-    to: "operation.steps",
+    from: "denied < 0 ? requested : requested.slice(0, denied)",
+    to: "requested",
     test: "test/ports/redis/LostPermission.test.ts"
   },
   {

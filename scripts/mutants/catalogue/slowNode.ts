@@ -1,5 +1,5 @@
 /**
- * Bugs that let one slow node harm the clients of a cluster, which the slow-node harness must find.
+ * Bugs that let one slow node harm the clients of a cluster, which the slow-node harness or a test must find.
  */
 import type { Mutant } from "../Mutant.ts"
 
@@ -19,5 +19,19 @@ export const slowNodeMutants: ReadonlyArray<Mutant> = [
     from: "this.#deps.writes.writingMillis)",
     to: "0)",
     drive
+  },
+  {
+    name: "a client's hedge delay never decays",
+    file: "client/engine/OverdueCalls.ts",
+    from: "this.#delayMillis / 2 ** Math.floor((now - this.#raisedAt) / halfLifeMillis)",
+    to: "this.#delayMillis",
+    test: "test/client/AfterDelays.test.ts"
+  },
+  {
+    name: "a client stays with a node that rejects its requests",
+    file: "client/engine/Dispatcher.ts",
+    from: "    call.rejectedSince = Math.min(call.rejectedSince, call.sentAt)\n",
+    to: "",
+    test: "test/client/SlowNodes.test.ts"
   }
 ]

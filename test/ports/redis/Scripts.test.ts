@@ -20,6 +20,14 @@ describe("The script cache", () => {
     }
   )
 
+  it("a flush makes the whole size limit available again", () => {
+    const cache = new ScriptCache()
+    const fill = () => Array.from({ length: 16 }, (_, at) => cache.load(`return ${at}`.padEnd(16_000), new Budget()))
+    fill()
+    cache.flush()
+    assert.isTrue(fill().every((sha) => cache.has(sha)))
+  })
+
   it.effect("after redis.setresp(3), a missing key is nil instead of false, until the script ends", () =>
     Effect.gen(function*() {
       const { pipeline } = yield* connect()

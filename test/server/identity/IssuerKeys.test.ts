@@ -116,3 +116,35 @@ it.effect("Saved keys that are read after the first download do not bring back a
     yield* TestClock.adjust("10 seconds")
     assert.deepStrictEqual([yield* find("a"), yield* find("withdrawn")], ["found", "unknown"])
   }))
+
+it.effect("A key ID that was unknown before a refresh is retryable again, and is found once it is published", () =>
+  Effect.gen(function*() {
+    const { find, issuer } = yield* start
+    yield* TestClock.adjust("10 seconds")
+    assert.strictEqual(yield* find("b"), "unknown")
+    yield* TestClock.adjust("5 minutes")
+    issuer.kids = ["a", "b"]
+    assert.deepStrictEqual([issuer.downloads, yield* find("b")], [3, "retry"])
+    yield* TestClock.adjust("10 seconds")
+    assert.strictEqual(yield* find("b"), "found")
+  }))
+
+it.effect("A key that was found several refreshes ago is marked when it is withdrawn", () =>
+  Effect.gen(function*() {
+    const { issuer, keys } = yield* start
+    const [a] = yield* keys.find("a")
+    yield* TestClock.adjust("10 minutes")
+    assert.isFalse(a?.signingKey.isWithdrawn)
+    issuer.kids = ["b"]
+    yield* TestClock.adjust("5 minutes")
+    assert.isTrue(a?.signingKey.isWithdrawn)
+  }))
+
+it.effect("After an outage, refreshes are five minutes apart again, and an unknown key ID is reported as unknown", () =>
+  Effect.gen(function*() {
+    const { find, issuer } = yield* startWith(true, Effect.undefined)
+    assert.strictEqual(yield* find("a"), "retry")
+    issuer.isDown = false
+    yield* TestClock.adjust("5 minutes")
+    assert.deepStrictEqual([issuer.downloads, yield* find("b")], [2, "unknown"])
+  }))
