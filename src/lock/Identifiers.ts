@@ -6,7 +6,7 @@
  * IDs.
  */
 import { Schema } from "effect"
-import { SchemaBinary } from "effect/encoding"
+import { withWireName } from "../data/WireName.ts"
 
 /** The name of a lock: 1 to 512 bytes of UTF-8, used as given. */
 export const LockName = Schema.String.pipe(Schema.brand("lock/LockName"))
@@ -47,16 +47,6 @@ export type LockMode = typeof LockMode.Type
 
 /** A duration in whole milliseconds. */
 export const Ms = Schema.Number
-
-/**
- * The binary encoding identifies a field by the FNV-1a hash of its name. A renamed field keeps its original name in the
- * encoding, so that nodes of all releases remain compatible.
- */
-export const withWireName = (name: string) => {
-  let hash = 0x811c_9dc5
-  for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), 0x0100_0193)
-  return SchemaBinary.fieldId(hash >>> 0)
-}
 
 export const msWithWireName = (name: string): typeof Ms => Ms.pipe(withWireName(name))
 

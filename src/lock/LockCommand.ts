@@ -5,18 +5,9 @@
  * contain no clock readings: the entry has a timestamp, and times in commands are durations.
  */
 import { Schema } from "effect"
+import { withWireName } from "../data/WireName.ts"
 import { AcquireParams, acquireParamsOf, newerParamNames, plain } from "./AcquireParams.ts"
-import {
-  FencingToken,
-  LockName,
-  Ms,
-  msWithWireName,
-  Owner,
-  RequestId,
-  Seq,
-  SessionHash,
-  withWireName
-} from "./Identifiers.ts"
+import { FencingToken, LockName, Ms, msWithWireName, Owner, RequestId, Seq, SessionHash } from "./Identifiers.ts"
 import { KeyTxn } from "./keys/EtcdTxnSchemas.ts"
 import { type FormatVersion, newerFormat } from "./snapshot/Format.ts"
 

@@ -5,17 +5,8 @@
  * request. Replies do not identify the session, because the node that received the call already knows it.
  */
 import { Schema } from "effect"
-import {
-  Count,
-  FencingToken,
-  LockMode,
-  LockName,
-  Ms,
-  msWithWireName,
-  Owner,
-  RequestId,
-  withWireName
-} from "./Identifiers.ts"
+import { withWireName } from "../data/WireName.ts"
+import { Count, FencingToken, LockMode, LockName, Ms, msWithWireName, Owner, RequestId } from "./Identifiers.ts"
 import { KeyOutcome } from "./keys/EtcdTxnSchemas.ts"
 
 /** The client's authenticated account. Absent if the client presented no key. */

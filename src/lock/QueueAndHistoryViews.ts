@@ -5,10 +5,11 @@
  * if unknown. Like all reads, these views are copies and do not identify sessions.
  */
 import { Schema } from "effect"
+import { withWireName } from "../data/WireName.ts"
 import { findDeadlock } from "./Deadlock.ts"
 import { endReasons } from "./EndReason.ts"
 import { noticesForLock } from "./ForceReleaseRules.ts"
-import { Count, FencingToken, LockMode, type LockName, Ms, msWithWireName, Owner, withWireName } from "./Identifiers.ts"
+import { Count, FencingToken, LockMode, type LockName, Ms, msWithWireName, Owner } from "./Identifiers.ts"
 import type { Lock } from "./Lock.ts"
 import * as LockReader from "./LockReader.ts"
 import { account, InCircle, Notice } from "./LockReply.ts"

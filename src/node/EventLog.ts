@@ -24,7 +24,7 @@ export interface Position {
 
 export interface PositionedEvent {
   readonly position: Position
-  readonly happening: ClusterEvent
+  readonly payload: ClusterEvent
 }
 
 /** Why events are missing: a snapshot replaced their log entries, or they were evicted from the ring buffer. */
@@ -146,7 +146,7 @@ export class EventLog {
   }
 
   #at(count: number): PositionedEvent {
-    return { position: this.#positionAt(count), happening: this.#events[count % this.#countMax]! }
+    return { position: this.#positionAt(count), payload: this.#events[count % this.#countMax]! }
   }
 
   #positionAt(count: number): Position {

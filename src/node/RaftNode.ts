@@ -289,7 +289,7 @@ const openTransport = Effect.fnUntraced(
         ...ownCompatAddresses(config),
         version,
         listed: [...peers.keys()],
-        room: replica.memoryLimit,
+        memoryLimit: replica.memoryLimit,
         processId
       })),
       admit: (hello) => Effect.sync(() => admission.check(replica.state, hello)),

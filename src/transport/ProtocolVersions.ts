@@ -55,13 +55,15 @@ const withEncoding = (encoding: number, bytes: Uint8Array): Uint8Array => {
   return body
 }
 
-const hello2 = schemaBinary(Schema.Struct(Struct.omit(Hello.fields, ["listed", "room", "processId", "redis", "etcd"])))
+const hello2 = schemaBinary(
+  Schema.Struct(Struct.omit(Hello.fields, ["listed", "memoryLimit", "processId", "redis", "etcd"]))
+)
 
 /** The protocol of the first release. */
 const version2: BodyLayouts = {
   hello: {
     encode: hello2.encode,
-    decode: (body) => ({ ...hello2.decode(body), listed: null, room: 0, processId: "" })
+    decode: (body) => ({ ...hello2.decode(body), listed: null, memoryLimit: 0, processId: "" })
   },
   refusal: schemaBinary(Refusal),
   messages,

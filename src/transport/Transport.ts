@@ -4,6 +4,7 @@
  * admitted nodes.
  */
 import { Context, Data, type Effect, Schema, type Scope } from "effect"
+import { withWireName } from "../data/WireName.ts"
 import { LogIndex } from "../raft/Entry.ts"
 import { ClusterId, NodeId, StoreId } from "../raft/Membership.ts"
 import { PeerMark } from "../storage/StoreHighWaterMark.ts"
@@ -39,7 +40,7 @@ export const Hello = Schema.Struct({
   /** The node IDs in the sender's `peers` setting; null if not reported. */
   listed: Schema.NullOr(Schema.Array(NodeId)),
   /** The sender's memory limit for lock state, in bytes; 0 if not reported. */
-  room: Schema.Natural,
+  memoryLimit: Schema.Natural.pipe(withWireName("room")),
   /** A random ID for each process start, which distinguishes cloned nodes; empty if not reported. */
   processId: Schema.String
 })

@@ -71,8 +71,8 @@ const logFaultsOf = (nodeId: NodeId, log: LogStoreMemory.MemoryDisk) => ({
     log.isCorrupt = true
   },
   failNextWrite: (reason: LogStoreError["reason"]) => {
-    log.room = Effect.suspend(() => {
-      log.room = Effect.void
+    log.beforeWrite = Effect.suspend(() => {
+      log.beforeWrite = Effect.void
       return Effect.fail(new LogStoreError({ reason, message: troubleOf(nodeId) }))
     })
   }
@@ -92,7 +92,7 @@ const makeDisk = (nodeId: NodeId) => {
       const failing = Effect.fail(
         new LogStoreError({ reason: now === "full" ? now : "io", message: troubleOf(nodeId) })
       )
-      log.room = now === "full" ? failing : Effect.void
+      log.beforeWrite = now === "full" ? failing : Effect.void
       log.sync = { io: failing, hangs: Effect.never, slow: Effect.sleep(100), full: Effect.void }[now ?? "full"]
     },
     ...logFaultsOf(nodeId, log),

@@ -13,9 +13,9 @@ const start: Position = { index: 0, n: 0 }
 const eventsOf = ({ events }: RaftNode["Service"]) => events.read(start, 1000).events
 
 /** Formats an event without the term's leader, which only the nodes that took part in that term know. */
-const line = ({ happening, position }: PositionedEvent) =>
+const line = ({ payload, position }: PositionedEvent) =>
   `${position.index}.${position.n} ` +
-  (happening.kind === "leader" ? `term ${happening.term}` : `${happening.kind} ${happening.lock} ${happening.token}`)
+  (payload.kind === "leader" ? `term ${payload.term}` : `${payload.kind} ${payload.lock} ${payload.token}`)
 
 describe("A cluster's events", () => {
   clusterTest("lock events are the same on every node, both live and after a restart", function*() {
@@ -35,7 +35,7 @@ describe("A cluster's events", () => {
       ".1 expired gate 2"
     ])
     for (const other of others) assert.deepStrictEqual(other, first)
-    assert.deepInclude(first![0]!.happening, { leaderId: leader })
+    assert.deepInclude(first![0]!.payload, { leaderId: leader })
     const [again] = cluster.others(leader)
     yield* cluster.crash(again!)
     yield* cluster.start(again!)
@@ -82,7 +82,7 @@ describe("A cluster's events", () => {
     yield* cluster.crash(old)
     const leaderId = yield* cluster.elect
     yield* TestClock.adjust(500)
-    const [{ happening } = assert.fail("nothing was told")] = events.read(before, 1).events
-    assert.deepInclude(happening, { kind: "leader", leaderId })
+    const [{ payload } = assert.fail("there is no event")] = events.read(before, 1).events
+    assert.deepInclude(payload, { kind: "leader", leaderId })
   })
 })

@@ -45,6 +45,7 @@ export const renamedProperties: Readonly<Record<string, ReadonlyArray<string>>> 
   lockDelayMillis: ["lockDelayMs"],
   maxHoldMillis: ["maxHoldMs"],
   mint: ["implicitSession"],
+  room: ["memoryLimit"],
   tells: ["repeatsNotice"],
   ttlMillis: ["ttlMs"],
   typicalHoldMillis: ["typicalHoldMs"],

@@ -192,7 +192,7 @@ const wire = (state: State) => {
           version: "",
           listed: null,
           processId: "",
-          room: 0
+          memoryLimit: 0
         },
         isEncrypted: false,
         version: 1

@@ -46,7 +46,7 @@ export const helloOf = (nodeId: NodeId, storeId: string, raft = ""): Hello => ({
   rpc: "127.0.0.1:7081",
   version: "0.1.0",
   listed: [nodeId],
-  room: 1_000_000,
+  memoryLimit: 1_000_000,
   processId: ""
 })
 

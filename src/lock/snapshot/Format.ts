@@ -20,9 +20,10 @@ import { Schema } from "effect"
 import type { ByteReader } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"
 import { bySchema } from "../../data/EmbeddedSchemaCodec.ts"
+import { withWireName } from "../../data/WireName.ts"
 import { AcquireParams } from "../AcquireParams.ts"
 import type { Phase } from "../Claim.ts"
-import { FencingToken, LockName, withWireName } from "../Identifiers.ts"
+import { FencingToken, LockName } from "../Identifiers.ts"
 import type { Outcome } from "../SessionDedup.ts"
 
 /** The snapshot format version. Every layout change needs a new version, so that no release misreads a snapshot. */

@@ -50,8 +50,8 @@ export class MemberVersions {
   }
 
   /** Records a handshake. Call after `Peers.connected`. */
-  connected(peer: NodeId, { boots, room, storeId }: Hello, protocol: number): void {
-    const record: PeerVersion = { storeId, boots, protocol, memoryLimit: room }
+  connected(peer: NodeId, { boots, memoryLimit, storeId }: Hello, protocol: number): void {
+    const record: PeerVersion = { storeId, boots, protocol, memoryLimit }
     const known = this.#records.get(storeId)
     if (known?.boots !== boots || known.protocol !== protocol) {
       this.#store([record])

@@ -75,7 +75,7 @@ interface SharedRead {
 const filter = ({ converted, read: { events, missing, upTo } }: SharedRead, view: View): ReadResult => {
   const matching: Array<SharedEvent> = []
   events.forEach((event, index) => {
-    if (!matches(view, event.happening)) return
+    if (!matches(view, event.payload)) return
     const shared = converted[index] ??= new SharedEvent(toWatchEvent(event))
     const supported = view.isLegacy ? shared.legacy : shared
     if (supported !== null) matching.push(supported)

@@ -74,13 +74,13 @@ export const positionOf = (id: string): Position => {
  * Converts a node event to an API event. The fields are in the order of the API's schemas, so `JSON.stringify` produces
  * the same output as schema encoding.
  */
-export const toWatchEvent = ({ happening, position }: PositionedEvent): WatchEvent => {
+export const toWatchEvent = ({ payload, position }: PositionedEvent): WatchEvent => {
   const id = idOf(position)
-  if (happening.kind === "leader") {
-    return { id, event: "leader", data: { term: happening.term, leaderId: happening.leaderId } }
+  if (payload.kind === "leader") {
+    return { id, event: "leader", data: { term: payload.term, leaderId: payload.leaderId } }
   }
   // The lock table records only the reasons that are valid for each kind.
-  return { id, event: happening.kind, data: dataOf(happening) } as WatchEvent
+  return { id, event: payload.kind, data: dataOf(payload) } as WatchEvent
 }
 
 const dataOf = (event: LockEvent) => {

@@ -15,7 +15,7 @@ export interface MemoryDisk {
   /** The synced contents; null until a store is first opened on this disk. */
   contents: Recovered | null
   /** A hook that runs before each write. A failure simulates a full disk, and the write is not stored. */
-  room: Effect.Effect<void, LogStoreError>
+  beforeWrite: Effect.Effect<void, LogStoreError>
   /** Runs before a write becomes durable. Use it to simulate a failing or slow sync. */
   sync: Effect.Effect<void, LogStoreError>
   /** Runs after a write is durable and before it returns. Use it to crash a node at that point. */
@@ -28,7 +28,7 @@ export interface MemoryDisk {
 
 export const makeDisk = (): MemoryDisk => ({
   contents: null,
-  room: Effect.void,
+  beforeWrite: Effect.void,
   sync: Effect.void,
   kept: Effect.void,
   isCorrupt: false,
@@ -104,7 +104,7 @@ const view = (disk: MemoryDisk, opened: Recovered): Disk => {
     },
     positionAt: (index) => Effect.sync(() => stored().entries[index - stored().start.index - 1] ?? stored().start),
     write: Effect.fnUntraced(function*(change) {
-      yield* disk.room
+      yield* disk.beforeWrite
       yield* disk.sync
       const before = change.isRewrite ? emptyContents(opened.nodeId, opened.storeId) : stored()
       disk.contents = applyChange(before, opened.boots, change)

@@ -40,7 +40,7 @@ const hello = (id: string, overrides: HelloOverrides = {}): Hello => ({
   boots: 1,
   listed: null,
   processId: "",
-  room: 0,
+  memoryLimit: 0,
   ...overrides,
   lastIndex: LogIndex.make(overrides.lastIndex ?? 3)
 })

@@ -20,7 +20,7 @@ const setUp = Effect.map(makeReplica(node({ log: [1] })), ({ replica: { memberVe
   protocolOf: (name: string, store = name) =>
     memberVersions.of({ nodeId: NodeId.make(name), storeId: storeOf(store) })?.protocol,
   handshake: (name: string, protocol: number) => {
-    const hello = { storeId: storeOf(name), boots: 1, room: 0 } as Hello
+    const hello = { storeId: storeOf(name), boots: 1, memoryLimit: 0 } as Hello
     connect(peers, name, hello, protocol)
     memberVersions.connected(NodeId.make(name), hello, protocol)
   }

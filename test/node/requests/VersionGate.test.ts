@@ -139,7 +139,7 @@ describe("An AccessChanges query", () => {
       const outcomes: Array<Outcome> = []
       const state = { ...follower(), role: { _tag: "Follower", leader: two } } as RaftState
       const { replica: { memberVersions, peers, requests, router } } = yield* makeReplica(state)
-      const hello = { storeId: storeOf("n2"), boots: 1, room: 0 } as Hello
+      const hello = { storeId: storeOf("n2"), boots: 1, memoryLimit: 0 } as Hello
       connect(peers, two, hello, 2)
       memberVersions.connected(two, hello, 2)
       const pending = makePending({

@@ -93,7 +93,7 @@ describe("A client's account", () => {
       assert.deepStrictEqual(sessions.map(({ account }) => account), ["ann", "bob"])
       assert.deepInclude((yield* locks.history("a", "stale")).history[0], { label, account })
       const { events } = yield* RaftNode
-      const told = events.read({ index: 0, n: 0 }, 99).events.map(({ happening }) => happening)
+      const told = events.read({ index: 0, n: 0 }, 99).events.map(({ payload }) => payload)
       assert.deepInclude(told[0], { kind: "granted", label, account })
       // The revocation notice names the account that force-releases the lock.
       yield* as(bob)(locks.free("a", free))

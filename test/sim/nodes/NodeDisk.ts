@@ -49,7 +49,7 @@ export class NodeDisk implements Disk {
     this.#rng = rng
     this.#syncMillisMax = syncMillisMax
     this.#makeEmpty()
-    this.#logDisk.room = Effect.suspend(() => this.#isFull ? Effect.fail(this.#error("full")) : Effect.void)
+    this.#logDisk.beforeWrite = Effect.suspend(() => this.#isFull ? Effect.fail(this.#error("full")) : Effect.void)
     this.#logDisk.sync = Effect.suspend(() => this.#shouldFail() ? Effect.fail(this.#error("io")) : this.#wait())
     this.#logDisk.kept = Effect.suspend(() => this.#wait())
     this.#snapshots.trouble = Effect.suspend(() => this.#beforeSnapshot())

@@ -21,7 +21,7 @@ const memoryFixture = Effect.sync((): Fixture => {
     fail: (reason) =>
       Effect.sync(() => {
         const failing = reason === null ? Effect.void : Effect.fail(new LogStoreError({ reason, message: reason }))
-        disk.room = reason === "full" ? failing : Effect.void
+        disk.beforeWrite = reason === "full" ? failing : Effect.void
         disk.sync = reason === "io" ? failing : Effect.void
       })
   }

@@ -134,5 +134,5 @@ export const pollOnEvents = <A, E>({ node }: Backend, subject: Subject, poll: Ef
     }
   })
 
-const concerns = ({ lock, owner }: Subject, { happening }: ReturnType<EventLog["read"]>["events"][number]): boolean =>
-  happening.kind !== "leader" && happening.lock === lock && (owner === undefined || happening.owner === owner)
+const concerns = ({ lock, owner }: Subject, { payload }: ReturnType<EventLog["read"]>["events"][number]): boolean =>
+  payload.kind !== "leader" && payload.lock === lock && (owner === undefined || payload.owner === owner)
