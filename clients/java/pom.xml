@@ -17,6 +17,7 @@
 
   <modules>
     <module>client</module>
+    <module>spring-boot-starter</module>
   </modules>
 
   <properties>
@@ -24,6 +25,8 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <gson.version>2.15.0</gson.version>
+    <shedlock.version>7.10.1</shedlock.version>
+    <spring-boot.version>4.2.0</spring-boot.version>
   </properties>
 
   <dependencies>

@@ -30,7 +30,8 @@ func sendInvoices(ctx context.Context, token int64) {
 	if err := exec.CommandContext(ctx, "sh", "work.sh", "Go").Run(); err != nil { log.Fatal(err) }
 }`
 
-const firstProgram = (folder: string, language: string, cluster: Cluster): string => {
+/** Returns the first program of a README, with the URLs of the cluster. */
+export const firstProgram = (folder: string, language: string, cluster: Cluster): string => {
   const [, program = ""] = readFileSync(join(folder, "README.md"), "utf8").split(`\`\`\`${language}\n`)
   const urls = cluster.urls()
   return program.split("```")[0]!.replaceAll(/http:\/\/127\.0\.0\.1:808(\d)/g, (_, node) => urls[Number(node) - 1]!)

@@ -1,13 +1,15 @@
 /**
  * `npm run check -- java`: checks the Java packages. It runs the formatter, the linter and the unit tests, builds the
- * jars of a release, and installs them in the local Maven repository. Without a JDK and Maven, it exits with 77.
- * `npm run check -- clients` runs the conformance suite.
+ * jars of a release, installs them in the local Maven repository, and runs a Spring Boot application on a cluster.
+ * Without a JDK and Maven, it exits with 77. `npm run check -- clients` runs the conformance suite.
  */
 import { Console, Effect } from "effect"
+import * as Cluster from "../../../test/conformance/Cluster.ts"
 import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
 import { optionsOf } from "../../CommandLine.ts"
 import { copyJavaSources, javaWithVirtualThreads, maven, missingJava } from "../maven.ts"
 import { step } from "../tools.ts"
+import * as Application from "./application.ts"
 
 optionsOf("npm run check -- java", { options: {} })
 
@@ -31,7 +33,14 @@ const checks = Effect.gen(function*() {
   const project = copyJavaSources(yield* tempDir)
   const title = "Spotless, Error Prone, NullAway, the unit tests and Javadoc pass"
   if (!(yield* step(title, maven(project, "--activate-profiles", "lint,release", "install")))) return [false]
-  return [yield* onNewerJava(project)]
+  const application = Effect.gen(function*() {
+    const directory = yield* Application.build
+    yield* Application.check(directory, yield* Cluster.make, project)
+  })
+  return [
+    yield* onNewerJava(project),
+    yield* step("three Spring Boot instances run a job once per period, and exclude holdfast run", application)
+  ]
 })
 
 process.exitCode = (await Effect.runPromise(Effect.scoped(checks))).every(Boolean) ? 0 : 1

@@ -20,8 +20,13 @@
   <dependencies>
     <dependency>
       <groupId>holdfast</groupId>
-      <artifactId>holdfast-client</artifactId>
+      <artifactId>holdfast-spring-boot-starter</artifactId>
       <version>${project.version}</version>
+    </dependency>
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-spring</artifactId>
+      <version>${shedlock.version}</version>
     </dependency>
     <!-- Gson's classes refer to these annotations. -->
     <dependency>

@@ -1,0 +1,162 @@
+package holdfast.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import holdfast.HoldfastClient;
+import holdfast.testing.FakeCluster;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
+import net.javacrumbs.shedlock.spring.annotation.SchedulerLock;
+import org.junit.jupiter.api.Test;
+import org.springframework.boot.autoconfigure.AutoConfigurations;
+import org.springframework.boot.health.contributor.Status;
+import org.springframework.boot.test.context.FilteredClassLoader;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.core.io.ClassPathResource;
+import org.springframework.integration.support.locks.DefaultLockRegistry;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
+
+class HoldfastAutoConfigurationTest {
+    private final FakeCluster cluster = new FakeCluster();
+    private final ApplicationContextRunner runner =
+            new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(HoldfastAutoConfiguration.class));
+    private final ApplicationContextRunner faked = runner.withBean(HoldfastClient.class, () -> cluster.client("test"));
+
+    @Configuration(proxyBeanMethods = false)
+    @EnableSchedulerLock(defaultLockAtMostFor = "1h")
+    static class Scheduling {}
+
+    static class Job {
+        @SchedulerLock(name = "job", lockAtLeastFor = "10m")
+        public void run(BlockingQueue<String> names) {
+            names.add(HoldfastLockProvider.currentLock().name());
+        }
+    }
+
+    @Test
+    void propertiesConfigureTheClientAndAllIntegrations() {
+        runner.withPropertyValues("holdfast.urls=http://127.0.0.1:8081,http://127.0.0.1:8082", "holdfast.ttl=30s")
+                .run(context -> assertThat(context)
+                        .hasSingleBean(HoldfastClient.class)
+                        .hasSingleBean(HoldfastLockProvider.class)
+                        .hasSingleBean(HoldfastLockRegistry.class)
+                        .hasSingleBean(HoldfastHealthIndicator.class)
+                        .hasSingleBean(HoldfastMetrics.class));
+    }
+
+    @Test
+    void integrationsAreAbsentWithoutTheirLibraries() {
+        var loader = new FilteredClassLoader(
+                "net.javacrumbs",
+                "org.springframework.integration",
+                "org.springframework.boot.health",
+                "io.micrometer.core");
+        faked.withClassLoader(loader)
+                .run(context -> assertThat(context)
+                        .hasSingleBean(HoldfastClient.class)
+                        .doesNotHaveBean("holdfastLockProvider")
+                        .doesNotHaveBean("holdfastLockRegistry")
+                        .doesNotHaveBean("holdfastHealthIndicator")
+                        .doesNotHaveBean("holdfastMetrics"));
+    }
+
+    @Test
+    void beansAndPropertiesOfTheApplicationTakePrecedence() {
+        faked.withBean(DefaultLockRegistry.class, DefaultLockRegistry::new)
+                .withPropertyValues("management.health.holdfast.enabled=false")
+                .run(context -> assertThat(context)
+                        .doesNotHaveBean(HoldfastLockRegistry.class)
+                        .doesNotHaveBean(HoldfastHealthIndicator.class));
+        runner.withPropertyValues("holdfast.enabled=false")
+                .run(context -> assertThat(context).doesNotHaveBean(HoldfastClient.class));
+    }
+
+    @Test
+    void invalidSettingsPreventTheStart() {
+        faked.withPropertyValues("holdfast.ttl=15")
+                .run(context -> assertThat(context).getFailure().rootCause().hasMessageContaining("with a unit"));
+        runner.withPropertyValues("holdfast.urls=https://127.0.0.1:8081", "holdfast.key-file=missing.key")
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("missing.key"));
+        runner.withPropertyValues("holdfast.urls=http://127.0.0.1:8081")
+                .withBean(HoldfastClientCustomizer.class, () -> builder -> builder.key("secret"))
+                .run(context -> assertThat(context).getFailure().hasMessageContaining("only over TLS"));
+    }
+
+    @Test
+    void annotatedMethodRunsOnceWithinLockAtLeastFor() {
+        faked.withUserConfiguration(Scheduling.class)
+                .withBean(Job.class)
+                .withPropertyValues("holdfast.shedlock.prefix=billing/")
+                .run(context -> {
+                    var names = new LinkedBlockingQueue<String>();
+                    context.getBean(Job.class).run(names);
+                    context.getBean(Job.class).run(names);
+                    assertThat(names).containsExactly("billing/job");
+                });
+    }
+
+    @Test
+    void clientStaysOpenUntilAnExecutorHasAwaitedItsTasks() {
+        var isReachable = new CompletableFuture<Boolean>();
+        var client = cluster.client("test");
+        var executor = new ThreadPoolTaskExecutor() {
+            @Override
+            public void destroy() {
+                isReachable.complete(client.holdersAsync("x")
+                        .handle((holders, error) -> error == null)
+                        .join());
+                super.destroy();
+            }
+        };
+        // Beans are otherwise destroyed in the reverse order of their creation.
+        runner.withBean(ThreadPoolTaskExecutor.class, () -> executor)
+                .withBean(HoldfastClient.class, () -> client)
+                .run(context -> assertThat(context).hasNotFailed());
+        assertThat(isReachable).isCompletedWithValue(true);
+        assertThatThrownBy(client.holdersAsync("x")::join).hasMessageContaining("closed");
+    }
+
+    @Test
+    void healthIsUpUntilTheClientCannotReachANode() {
+        var client = cluster.client("test");
+        var indicator = new HoldfastHealthIndicator(client);
+        assertThat(indicator.health().getDetails()).containsEntry("node", "http://memory");
+        client.close();
+        assertThat(indicator.health().getStatus()).isEqualTo(Status.DOWN);
+    }
+
+    @Test
+    void metricsCountGrantsContentionAndLosses() throws InterruptedException {
+        var client = cluster.client("test");
+        var registry = new SimpleMeterRegistry();
+        new HoldfastMetrics(client).bindTo(registry);
+        client.acquire("x");
+        client.acquire("y");
+        assertThat(client.tryAcquire("x")).isEmpty();
+        cluster.expire("x");
+        assertThat(registry.get("holdfast.locks.held").gauge().value()).isEqualTo(1);
+        assertThat(registry.get("holdfast.locks.lost").functionCounter().count())
+                .isEqualTo(1);
+        assertThat(registry.get("holdfast.acquires")
+                        .tag("outcome", "contended")
+                        .functionCounter()
+                        .count())
+                .isEqualTo(1);
+        assertThat(registry.get("holdfast.locks.wait").functionTimer().count()).isEqualTo(2);
+        client.close();
+    }
+
+    @Test
+    void metadataDescribesThePropertiesForIdes() throws IOException {
+        assertThat(new ClassPathResource("META-INF/spring-configuration-metadata.json")
+                        .getContentAsString(StandardCharsets.UTF_8))
+                .contains("holdfast.shedlock.enforce-lock-at-most-for", "Base URLs of the nodes", "holdfast.enabled");
+    }
+}

@@ -1,0 +1,115 @@
+package holdfast.spring;
+
+import static java.time.Duration.ZERO;
+import static java.time.Duration.ofDays;
+import static java.time.Duration.ofHours;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import holdfast.HoldfastClient;
+import holdfast.LockLostException;
+import holdfast.testing.FakeCluster;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.logging.Logger;
+import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockExtender;
+import net.javacrumbs.shedlock.core.LockProvider;
+import net.javacrumbs.shedlock.core.LockingTaskExecutor.Task;
+import org.junit.jupiter.api.Test;
+
+class HoldfastLockProviderTest {
+    private final FakeCluster cluster = new FakeCluster();
+    private final HoldfastClient client = cluster.client("test");
+    private final LockProvider enforcing = new HoldfastLockProvider(client);
+    private final LockProvider lenient = new HoldfastLockProvider(client, "", false);
+
+    private static LockConfiguration job(String name, Duration atMost, Duration atLeast) {
+        return new LockConfiguration(Instant.now(), name, atMost, atLeast);
+    }
+
+    private static void run(LockProvider provider, LockConfiguration job, Task task) throws Throwable {
+        var result = new DefaultLockingTaskExecutor(provider)
+                .executeWithLock(
+                        () -> {
+                            task.call();
+                            return true;
+                        },
+                        job);
+        assertThat(result.wasExecuted()).isTrue();
+    }
+
+    @Test
+    void jobExcludesOthersAndSeesItsInnermostLock() throws Throwable {
+        run(enforcing, job("outer", ofHours(1), ZERO), () -> {
+            assertThat(enforcing.lock(job("outer", ofHours(1), ZERO))).isEmpty();
+            run(
+                    enforcing,
+                    job("inner", ofHours(1), ZERO),
+                    () -> assertThat(HoldfastLockProvider.currentLock().name()).isEqualTo("inner"));
+            assertThat(client.check("outer", HoldfastLockProvider.currentLock().token()))
+                    .isTrue();
+        });
+        assertThatIllegalStateException().isThrownBy(HoldfastLockProvider::currentLock);
+        assertThat(client.holders("outer")).isEmpty();
+    }
+
+    @Test
+    void lockAtMostForLimitsTheLockOnlyIfItIsEnforced() throws Throwable {
+        run(
+                enforcing,
+                job("x", ofSeconds(10), ZERO),
+                () -> assertThat(HoldfastLockProvider.currentLock().remaining()).isLessThanOrEqualTo(ofSeconds(9)));
+        run(lenient, job("x", Duration.ofMillis(1), ZERO), () -> {
+            Thread.sleep(1_100);
+            HoldfastLockProvider.currentLock().check();
+        });
+    }
+
+    @Test
+    void lockAtLeastForOutlastsALoss() throws InterruptedException {
+        var lock = enforcing.lock(job("x", ofHours(2), ofHours(1))).orElseThrow();
+        client.close();
+        assertThatThrownBy(HoldfastLockProvider.currentLock()::check).isInstanceOf(LockLostException.class);
+        lock.unlock();
+        assertThat(cluster.client("rival").tryAcquire("x")).isEmpty();
+    }
+
+    @Test
+    void durationsAboveTheClusterLimitsAreLoggedOnceAndTheJobRuns() throws Throwable {
+        var warnings = new CopyOnWriteArrayList<String>();
+        Logger logger = Logger.getLogger(HoldfastLockProvider.class.getName());
+        logger.setFilter(record -> !warnings.add(record.getMessage()));
+        run(enforcing, job("long", ofDays(7), ZERO), () -> {});
+        run(enforcing, job("long", ofDays(7), ofDays(6)), () -> {});
+        logger.setFilter(null);
+        assertThat(String.join("\n", warnings))
+                .containsOnlyOnce("rejects lockAtMostFor = PT168H")
+                .contains("is kept only for PT24H");
+        assertThat(client.tryAcquire("long")).isEmpty();
+    }
+
+    @Test
+    void extensionWorksOnlyWithoutAMaximumHoldAndAFailedOneStillReleases() throws Throwable {
+        run(
+                enforcing,
+                job("x", ofHours(1), ZERO),
+                () -> assertThatThrownBy(() -> LockExtender.extendActiveLock(ofHours(2), ZERO))
+                        .hasMessageContaining("enforce-lock-at-most-for"));
+        run(lenient, job("x", ofHours(1), ZERO), () -> {
+            cluster.revoke("x", ZERO, "");
+            assertThatThrownBy(() -> LockExtender.extendActiveLock(ofHours(2), ZERO))
+                    .isInstanceOf(LockExtender.LockCanNotBeExtendedException.class);
+        });
+        run(lenient, job("x", ofHours(1), ZERO), () -> {
+            LockExtender.extendActiveLock(ofHours(2), ofHours(1));
+            HoldfastLockProvider.currentLock().check();
+        });
+        assertThatIllegalStateException().isThrownBy(HoldfastLockProvider::currentLock);
+        assertThat(client.tryAcquire("x")).isEmpty();
+    }
+}

@@ -1,0 +1,181 @@
+/**
+ * Uses the installed packages as a user would, outside the checkout. Three instances of a Spring Boot application share
+ * a scheduled job while the leader node and one instance are killed. The job then competes for its lock with
+ * `holdfast run` and with the first program of the README.
+ */
+import { Clock, Console, Effect, Fiber } from "effect"
+import assert from "node:assert/strict"
+import { spawn } from "node:child_process"
+import { appendFileSync, cpSync, openSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import packageJson from "../../../package.json" with { type: "json" }
+import type { Cluster } from "../../../test/conformance/Cluster.ts"
+import { launcher } from "../../../test/e2e/harness/Program.ts"
+import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
+import { firstProgram } from "../installed.ts"
+import { jvmOptions, maven } from "../maven.ts"
+import { exec } from "../tools.ts"
+
+const periodMillis = 6_000
+
+/** A line of the shared log. Only `Billing.java` reports the process and the time. */
+interface Entry {
+  readonly event: string
+  readonly token: number
+  readonly pid: number
+  readonly period: number
+}
+
+/** The shell script that `holdfast run` and the README's program run under the lock, for some seconds. */
+const work = `echo "begin $HOLDFAST_TOKEN" >> log; sleep "$1"; echo "end $HOLDFAST_TOKEN" >> log`
+
+const readmeProgram = (statements: string): string =>
+  `import holdfast.HoldfastClient;
+import java.util.List;
+
+class Invoices {
+  static void sendInvoices(long token) throws Exception {
+    var work = new ProcessBuilder("sh", "work.sh", "1");
+    work.environment().put("HOLDFAST_TOKEN", Long.toString(token));
+    work.start().waitFor();
+  }
+
+  public static void main(String[] args) throws Exception {
+    ${statements}
+  }
+}`
+
+/** Builds the application in a temporary directory, and returns that directory. */
+export const build = Effect.gen(function*() {
+  const directory = yield* tempDir
+  cpSync(join(import.meta.dirname, "application.pom.xml"), join(directory, "pom.xml"))
+  const sources = "src/main/java/billing"
+  cpSync(join(import.meta.dirname, sources), join(directory, sources), { recursive: true })
+  yield* maven(directory, `-Dholdfast.version=${packageJson.version}`, "-Dmaven.test.skip", "package")
+  writeFileSync(join(directory, "work.sh"), work)
+  return directory
+})
+
+const readLog = (directory: string): ReadonlyArray<Entry> =>
+  readFileSync(join(directory, "log"), "utf8").split("\n").slice(0, -1).map((line) => {
+    const [event = "", token, pid, time] = line.split(" ")
+    return { event, token: Number(token), pid: Number(pid), period: Math.floor(Number(time) / periodMillis) }
+  })
+
+const waitForLog = <A>(directory: string, what: string, find: (log: ReadonlyArray<Entry>) => A | undefined) =>
+  Effect.sync(() => find(readLog(directory))).pipe(
+    Effect.delay(50),
+    Effect.repeat({ until: (found): found is A => found !== undefined }),
+    Effect.timeoutOrElse({
+      duration: "3 minutes",
+      orElse: () =>
+        Effect.die(new Error(`Timed out until ${what}:\n${readFileSync(join(directory, "output"), "utf8")}`))
+    })
+  )
+
+const currentPeriod = Effect.map(Clock.currentTimeMillis, (now) => Math.floor(now / periodMillis))
+
+const untilPeriod = (period: number) =>
+  Effect.flatMap(Clock.currentTimeMillis, (now) => Effect.sleep(Math.max(0, period * periodMillis - now)))
+
+/** The first instance also runs the job that never ends. The others are a second late, as if their clocks were. */
+const startInstance = (directory: string, env: Record<string, string>, isFirst: boolean, archiveLock: string) =>
+  Effect.acquireRelease(
+    Effect.sync(() => {
+      const output = openSync(join(directory, "output"), "a")
+      const properties = [
+        "--holdfast.ttl=2500ms",
+        "--spring.task.scheduling.pool.size=2",
+        `--billing.invoices=${isFirst ? 0 : 1}/${periodMillis / 1_000} * * * * *`,
+        `--billing.archive=${isFirst ? "* * * * * *" : "-"}`,
+        `--billing.archive-lock=${archiveLock}`
+      ]
+      return spawn("java", [...jvmOptions, "-jar", "target/billing-1.jar", ...properties], {
+        cwd: directory,
+        env: { ...process.env, ...env },
+        stdio: ["ignore", output, output]
+      })
+    }),
+    (child) => Effect.sync(() => void child.kill("SIGKILL"))
+  )
+
+/** Asserts that the holders took turns, with rising tokens. A run that lost its lock in a stall is exempt. */
+const assertExclusion = (log: ReadonlyArray<Entry>): void => {
+  let [holder, lastToken] = [0, 0]
+  const lost = new Set(log.filter(({ event }) => event === "lost").map(({ token }) => token))
+  for (const { event, token } of log.filter((entry) => !lost.has(entry.token))) {
+    if (event === "begin") {
+      assert.ok(holder === 0 && token > lastToken, `token ${token} began out of turn: ${JSON.stringify(log)}`)
+      holder = lastToken = token
+    } else if ((event === "end" || event === "killed") && token === holder) holder = 0
+  }
+}
+
+/** Returns the number of runs in each period. The leader node and an instance are killed in the third. */
+const survive = Effect.fnUntraced(function*(directory: string, cluster: Cluster, env: Record<string, string>) {
+  yield* Effect.andThen(cluster.restart, cluster.refreshRoles)
+  writeFileSync(join(directory, "log"), "")
+  const archiveLock = `app/archive-${yield* currentPeriod}`
+  const [victim] = yield* Effect.forEach([true, false, false], (is) => startInstance(directory, env, is, archiveLock))
+  const count = (log: ReadonlyArray<Entry>, event: string) => log.filter((entry) => entry.event === event).length
+  yield* waitForLog(directory, "all run", (log) => count(log, "ready") === 3 && count(log, "archive") > 0 || undefined)
+
+  // The first acquire of an instance loads classes, so the measurement skips a period.
+  const first = (yield* currentPeriod) + 2
+  const last = yield* waitForLog(
+    directory,
+    "the job runs",
+    (log) => log.find(({ event, period }) => event === "begin" && period >= first + 2)
+  )
+  victim!.kill("SIGKILL")
+  for (const { token } of readLog(directory).filter(({ pid }) => pid === victim!.pid)) {
+    appendFileSync(join(directory, "log"), `killed ${token}\n`)
+  }
+  yield* cluster.nodes()[0]!.kill("SIGKILL")
+  yield* untilPeriod(first + 5)
+
+  const [archiver] = (yield* cluster.inspect(archiveLock)).holders
+  assert.ok(archiver !== undefined && archiver.expiresInMs > 3_000_000, "a crash ended lockAtLeastFor")
+  const runs = readLog(directory).filter(({ event }) => event === "begin")
+  return {
+    killedHolder: last.pid === victim!.pid,
+    runs: [0, 1, 2, 3, 4].map((index) => runs.filter(({ period }) => period === first + index).length)
+  }
+})
+
+const compete = Effect.fnUntraced(function*(directory: string, env: Record<string, string>, clientJar: string) {
+  const command = [process.execPath, launcher, "run", "invoices", "--", "sh", "work.sh", `${periodMillis / 1_000 + 1}`]
+  const program = ["java", ...jvmOptions, "-p", clientJar, "--add-modules", "holdfast.client", "Invoices.java"]
+  yield* Fiber.joinAll(
+    yield* Effect.forEach([command, program], (args) => Effect.forkScoped(exec(directory, args, env)))
+  )
+  const before = readLog(directory)
+  assert.equal(before.filter(({ event, pid }) => event === "end" && Number.isNaN(pid)).length, 2)
+  yield* waitForLog(
+    directory,
+    "the job resumes",
+    (log) => log.slice(before.length).find(({ event }) => event === "end")
+  )
+})
+
+export const check = Effect.fnUntraced(function*(directory: string, cluster: Cluster, project: string) {
+  const { key } = yield* cluster.createKey("billing")
+  const env = {
+    HOLDFAST_KEY: key,
+    HOLDFAST_HTTP: cluster.urls().join(),
+    HOLDFAST_NODES: cluster.nodes().map(({ rpcPort }) => `127.0.0.1:${rpcPort}`).join()
+  }
+  writeFileSync(join(directory, "Invoices.java"), readmeProgram(firstProgram(project, "java", cluster)))
+  const attempt = Effect.gen(function*() {
+    const { killedHolder, runs } = yield* survive(directory, cluster, env)
+    yield* Console.log(`       runs in each period: ${runs.join(", ")}; the kills were in the third`)
+    const isOnSchedule = killedHolder && runs.every((count) => count === 1)
+    const clientJar = join(project, `client/target/holdfast-client-${packageJson.version}.jar`)
+    if (isOnSchedule) yield* compete(directory, env, clientJar)
+    assertExclusion(readLog(directory))
+    return isOnSchedule
+  })
+  // A stall of seconds moves a run to another period, but not in every attempt. Exclusion must hold in all.
+  const isOnSchedule = yield* Effect.repeat(Effect.scoped(attempt), { until: (is) => is, times: 3 })
+  assert.ok(isOnSchedule, "the job did not run once in each period")
+})
