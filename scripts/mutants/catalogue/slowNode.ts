@@ -33,5 +33,12 @@ export const slowNodeMutants: ReadonlyArray<Mutant> = [
     from: "    call.rejectedSince = Math.min(call.rejectedSince, call.sentAt)\n",
     to: "",
     test: "test/client/SlowNodes.test.ts"
+  },
+  {
+    name: "a client renews too late to survive a slow node",
+    file: "client/engine/ClientSession.ts",
+    from: "const renewFraction = 1 / 3",
+    to: "const renewFraction = 0.85",
+    drive
   }
 ]
