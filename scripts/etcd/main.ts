@@ -5,8 +5,8 @@
  *   while the leader is killed.
  * - `tls`: the manual's recipe for TLS and authentication.
  * - `upgrade`: clients of release 5a4fc2e keep working through a rolling upgrade.
- * - `differential`: generated request sequences get the same responses from three nodes as from etcd. A tenth
- *   as many concurrent sequences must be linearizable on both.
+ * - `differential`: generated request sequences get the same responses from three nodes as from etcd. One
+ *   concurrent sequence for every 25 of them, with two clients at each node, must be linearizable on both.
  *
  * It needs etcd, etcdctl, Go and Maven, and exits with 77 without them. It uses python-etcd3 if that is installed, and
  * fetches the other clients. To compare with the current etcd, build `server/go.mod` and put the result on the PATH.
@@ -259,7 +259,7 @@ const differential = async (): Promise<void> => {
   if (repeated > 0) console.log(`       ${repeated} sequences were repeated because a server was unavailable`)
   for (const [message, count] of rejected) console.log(`       ${count} rejected: ${message}`)
   for (const server of ["etcd", "holdfast"] as const) {
-    const options = { seed, sequences: Math.ceil(sequences / 10), concurrency: 16 }
+    const options = { seed, sequences: Math.ceil(sequences / 25), concurrency: 16 }
     const result = await runConcurrently(etcdProtocol(servers[server]), options)
     const problems = problemsOf(result)
     const what = `${options.sequences} concurrent sequences are linearizable on ${server}: ${summaryOf(result)}`

@@ -209,6 +209,8 @@ const differenceIn = (exchange: Exchange, ourRank: ReturnType<typeof rankIn>, th
   if (theirs === undefined) {
     return step.isRecipe && !isPredecessorRead(step) ? { step, rejected: ours.message } : undefined
   }
+  // Documented: if both are missing, etcd 3.4 reports the key, and etcd 3.7 the lease.
+  if (ours.message.endsWith("key not found") && theirs.message.endsWith("lease not found")) return undefined
   const [left, right] = [normalized(ours, ourRank) as Normal, normalized(theirs, theirRank) as Normal]
   // The header of a lease response has the revision of whichever node answers.
   const mayBeEarlier = step.call.startsWith("Lease/") || mayHaveToken(exchange)
