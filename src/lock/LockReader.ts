@@ -136,3 +136,6 @@ const sessionView = (session: Session, now: number): SessionView => ({
   ...minimumHoldField(session),
   ...accountField(session)
 })
+
+export const waitersAhead = (state: LockState, name: LockName, session: SessionHash, owner: Owner): number =>
+  claim(state, name, session, owner) === null ? state.locks.get(name)?.waiting ?? 0 : 0

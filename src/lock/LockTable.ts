@@ -127,6 +127,8 @@ export interface LockTable {
   readonly session: (session: SessionHash, now: number) => SessionDetail | null
   /** Returns the queue position of a session and owner, or null if that owner is not waiting. */
   readonly place: (name: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
+  /** The number of waiters that a new acquire would queue behind; 0 if the owner already holds or waits. */
+  readonly waitersAhead: (name: LockName, session: SessionHash, owner: Owner) => number
   /** The whole state as text. Two tables with equal digests behave identically. */
   readonly digest: () => string
   /**
@@ -253,6 +255,7 @@ const readsOf = (state: () => LockState) =>
     session: (session, now) => LockReader.session(state(), session, now),
     check: (name, token) => LockReader.check(state(), name, token),
     place: (name, session, owner, now) => LockReader.place(state(), name, session, owner, now),
+    waitersAhead: (name, session, owner) => LockReader.waitersAhead(state(), name, session, owner),
     keys: (names, now) => lockKeys(state(), names, now),
     readKeys: (txn) => readKeys(state(), txn),
     keyEvents: (query) => keyEvents(state(), query),

@@ -52,6 +52,7 @@ export class LockStore extends Context.Service<LockStore, {
   readonly answer: (query: LockQuery.LockQuery, now: number) => LockQuery.LockQueryResult
   /** Returns the queue position of one of this node's waiting clients, according to the applied state. */
   readonly place: (lock: LockName, session: SessionHash, owner: Owner, now: number) => Place | null
+  readonly waitersAhead: LockTable["waitersAhead"]
   readonly hasSession: (session: SessionHash) => boolean
   /** The earliest expiry deadline, in replicated time. Any later log entry triggers the expiry, even an empty entry. */
   readonly nextDeadline: () => number | undefined
@@ -112,6 +113,7 @@ export class LockStore extends Context.Service<LockStore, {
       },
       answer: (query, now) => LockQuery.answer(table, query, now),
       place: (lock, session, owner, now) => table.place(lock, session, owner, now),
+      waitersAhead: (lock, session, owner) => table.waitersAhead(lock, session, owner),
       hasSession: (session) => table.hasSession(session),
       ...figuresOf(() => table),
       format: () => table.format === 2 && accessTable.needsPersisting ? 3 : table.format,

@@ -35,6 +35,7 @@ import { SnapshotFetcher } from "./snapshots/SnapshotFetcher.ts"
 import { SnapshotSender } from "./snapshots/SnapshotSender.ts"
 import { Snapshotter } from "./snapshots/Snapshotter.ts"
 import { ElectionTimer } from "./time/ElectionTimer.ts"
+import { WaiterBatcher } from "./WaiterBatcher.ts"
 import { WriteQueue } from "./WriteQueue.ts"
 
 export interface ReplicaOptions {
@@ -73,6 +74,7 @@ export interface Replica extends ReplicaOptions {
 
   readonly requests: Requests
   readonly router: Router
+  readonly waiterBatcher: WaiterBatcher
   readonly reads: Reads
   readonly memoryQuota: MemoryQuota
   readonly administration: Administration
@@ -131,6 +133,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     applier,
     requests,
     router: new Router({ env, inbox, leaderTracker, lockStore, memberVersions, memoryQuota, outbox, peers, requests }),
+    waiterBatcher: new WaiterBatcher({ env, lockStore, requests }),
     reads: new Reads({ applier, env, lockStore, requests }),
     memoryQuota,
     snapshotFetcher,

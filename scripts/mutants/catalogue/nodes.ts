@@ -107,6 +107,13 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
     to: ""
   },
   {
+    name: "a deferred waiter is overtaken by a later acquire",
+    file: "node/WaiterBatcher.ts",
+    from: "[...new Set([...pending, ...requests])]",
+    to: "[...new Set([...requests, ...pending])]",
+    test: "test/cluster/WaiterBatcher.test.ts"
+  },
+  {
     name: "a client measures its lease from the response",
     file: "client/engine/ClientSession.ts",
     from: "this.#renewedAt = Math.max(this.#renewedAt, call.sentAt)",

@@ -82,6 +82,7 @@ const lockStoreOf = ({ applied, machine }: ReplicaContext): LockStore["Service"]
   nextDeadline: () => machine().table.nextDeadline(),
   hasSessions: () => machine().table.hasSessions,
   latestKeyChanges: () => machine().table.latestKeyChanges(),
+  waitersAhead: (lock, session, owner) => machine().table.waitersAhead(lock, session, owner),
   heldBackMillis: () => machine().table.heldBackMillis,
   // All nodes run the current release, although no handshake has reported that.
   format: () => 4,
