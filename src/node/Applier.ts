@@ -83,7 +83,7 @@ export class Applier {
    */
   whenApplied(index: LogIndex, callback: () => void): () => void {
     this.#awaited = { index, callback }
-    if (index === this.#index) callback()
+    if (index === this.#index) this.#notifyAwaited()
     return () => void (this.#awaited = null)
   }
 
@@ -113,7 +113,7 @@ export class Applier {
     Queue.offerUnsafe(inbox, Event.HeartbeatDue({ term }))
   }
 
-  /** Called when an installed snapshot has replaced the state of the lock store. */
+  /** Called when an installed snapshot has replaced the state of the lock store. Only a repair can move backward. */
   skipTo(snapshot: Snapshot): void {
     this.#index = snapshot.index
     this.#term = snapshot.term
@@ -121,6 +121,12 @@ export class Applier {
     // The skipped entries may have decided requests, whose replies are now lost.
     this.#deps.requests.failSent()
     this.events.jump(snapshot.index)
+  }
+
+  #notifyAwaited(): void {
+    const { callback } = this.#awaited!
+    this.#awaited = null
+    callback()
   }
 
   #applyNext(state: RaftState): void {
@@ -134,7 +140,7 @@ export class Applier {
     this.#bytes += entryBytes(entry)
     this.#index = index
     this.#time = entry.time
-    if (this.#awaited?.index === index) this.#awaited.callback()
+    if (this.#awaited?.index === index) this.#notifyAwaited()
     const startsTerm = entry.term !== this.#term
     metrics.applied(index, now, settled, events)
     this.events.add(index, startsTerm ? [leaderEvent(state, entry.term), ...events] : events)

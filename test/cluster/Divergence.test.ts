@@ -174,6 +174,26 @@ describe("the repair of a diverged node", () => {
     assert.isFalse(yield* hasPhantom(id))
   })
 
+  clusterTest("without a leader, a diverged node is repaired from a node that has applied fewer entries", function*() {
+    const { cluster, countsAt, diverge, followers: [id, lagging], hasPhantom, leader, statusOf } = yield* setUp()
+    diverge(id)
+    yield* seconds(intervalSeconds - 2)
+    // The hash that completes the majority arrives only after the diverged node has applied another entry.
+    yield* cluster.network.delay(id, lagging, 400)
+    while ((yield* countsAt(leader))[0] === 0) yield* TestClock.adjust(10)
+    yield* cluster.network.partition(leader, lagging)
+    yield* during(cluster.at(leader).locks.acquire("held", { ...wanted, ttlMs: 3_600_000 }))
+    yield* TestClock.adjust(100)
+    yield* cluster.crash(leader)
+    yield* during(cluster.at(id).node.untilDiverged)
+    assert.isAbove((yield* statusOf(id)).lastApplied, (yield* statusOf(lagging)).lastApplied)
+    yield* cluster.network.delay(id, lagging, 0)
+    yield* seconds(8)
+    assert.isNotNull(yield* cluster.leader)
+    assert.isFalse(yield* hasPhantom(id))
+    assert.lengthOf((yield* during(cluster.at(id).locks.get("held", "stale"))).holders, 1)
+  })
+
   clusterTest("a node that restarts during its repair does not serve its stored state", function*() {
     const { cluster, hasPhantom, id } = yield* duringRepair()
     while (!cluster.disk(id).snapshotNames().includes(markerName)) yield* seconds(1)

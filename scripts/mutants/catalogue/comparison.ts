@@ -10,8 +10,8 @@ export const comparisonMutants: ReadonlyArray<Mutant> = [
   {
     name: "a replica is hashed before it has applied the compared entry",
     file: "node/Applier.ts",
-    from: "if (index === this.#index) callback()",
-    to: "if (index >= this.#index) callback()",
+    from: "if (index === this.#index) this.#notifyAwaited()",
+    to: "if (index >= this.#index) this.#notifyAwaited()",
     drive: "node"
   },
   {
@@ -68,6 +68,13 @@ export const comparisonMutants: ReadonlyArray<Mutant> = [
     file: "node/Dispatcher.ts",
     from: "if (replica.repair.isDiverged)",
     to: "if (false)",
+    test
+  },
+  {
+    name: "a diverged node cannot be repaired from a node that has applied fewer entries",
+    file: "node/comparison/Repair.ts",
+    from: "isStuck ? this.#oldestUsableIndex() : applier.index",
+    to: "applier.index",
     test
   },
   {

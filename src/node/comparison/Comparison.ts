@@ -123,6 +123,7 @@ export class Comparison {
     const { applier, env, repair } = this.#deps
     this.#postpone()
     if (repair.isDiverged || applier.index > round.index) return Effect.void
+    if (this.#round !== null) this.#recordMismatches(this.#hashesOf(this.#round.round))
     this.#round = round
     return Effect.andThen(env.fibers.interrupt(fiberName), env.fibers.run(fiberName, this.#hash(round)))
   }
@@ -152,23 +153,33 @@ export class Comparison {
   #record(from: NodeId, message: StateHash): Divergence | null {
     const { env: { metrics }, repair, state } = this.#deps
     this.#hashes.set(from, message)
-    const inRound = [...this.#hashes].filter(([, { round }]) => round === message.round)
-    const hashes = new Map(inRound.map(([id, { hash }]) => [id, hash]))
+    const hashes = this.#hashesOf(message.round)
     const majority = this.#majorityOf(hashes)
     if (majority !== null) repair.updateMajority(majority)
     const own = hashes.get(state().self)
     if (own === undefined || message.round !== this.#round?.round) return null
     if (majority === null) {
-      for (const [id, hash] of hashes) {
-        if (hash === own) this.#mismatches.delete(id)
-        else this.#mismatches.add(id)
-      }
+      // An outstanding hash may still complete a majority. If it never arrives, the next round records the mismatches.
+      if (this.#comparablePeers().every((id) => hashes.has(id))) this.#recordMismatches(hashes)
       return null
     }
     this.#round = null
     this.#mismatches.clear()
     metrics.comparisons++
     return hashes.get(majority[0]!) === own ? null : { index: message.index, majority }
+  }
+
+  #hashesOf(round: string): ReadonlyMap<NodeId, string> {
+    return new Map([...this.#hashes].flatMap(([id, message]) => message.round === round ? [[id, message.hash]] : []))
+  }
+
+  #recordMismatches(hashes: ReadonlyMap<NodeId, string>): void {
+    const own = hashes.get(this.#deps.state().self)
+    if (own === undefined) return
+    for (const [id, hash] of hashes) {
+      if (hash === own) this.#mismatches.delete(id)
+      else this.#mismatches.add(id)
+    }
   }
 
   /** Returns the voters that have the same hash, if they form a quorum. */

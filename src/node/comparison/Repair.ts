@@ -8,9 +8,10 @@
  */
 import { Deferred, Effect, Latch, Option, Queue, Schedule } from "effect"
 import { snapshotAt } from "../../raft/Compaction.ts"
+import { type LogIndex, logIndex } from "../../raft/Entry.ts"
 import { Event } from "../../raft/Event.ts"
 import type { NodeId } from "../../raft/Membership.ts"
-import type { RaftState } from "../../raft/RaftState.ts"
+import { leaderOf, type RaftState } from "../../raft/RaftState.ts"
 import type { Divergence, SnapshotStore, SnapshotStoreError } from "../../storage/SnapshotStore.ts"
 import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
 import { oldestWithComparison } from "../../transport/ProtocolVersions.ts"
@@ -31,7 +32,7 @@ interface Dependencies {
   readonly outbox: Pick<Outbox, "links">
   readonly peers: Pick<Peers, "get">
   readonly snapshotFetcher: Pick<SnapshotFetcher, "fetchForRepair" | "isBusy">
-  readonly snapshotStore: Pick<SnapshotStore["Service"], "divergence">
+  readonly snapshotStore: Pick<SnapshotStore["Service"], "divergence" | "latest">
   readonly state: () => RaftState
 }
 
@@ -97,9 +98,11 @@ export class Repair {
 
   receiveOffer(from: NodeId, { bytes, checksum, snapshot }: PeerMessageOf<"RepairOffer">): Effect.Effect<void> {
     return Effect.suspend(() => {
-      const { applier, snapshotFetcher } = this.#deps
+      const { snapshotFetcher } = this.#deps
       const installed = this.#installed
-      if (installed === null || !this.#sources().includes(from) || snapshot.index < applier.index) return Effect.void
+      if (installed === null || !this.#sources().includes(from) || snapshot.index < this.#oldestUsableIndex()) {
+        return Effect.void
+      }
       return snapshotFetcher.fetchForRepair(from, { snapshot, bytes, checksum }, () => {
         this.#installed = null
         Deferred.doneUnsafe(installed, Effect.succeed(from))
@@ -134,18 +137,27 @@ export class Repair {
   /** Requests a snapshot from each node of the majority in turn, until one is installed. Returns its sender. */
   #fetch(): Effect.Effect<NodeId> {
     return Effect.gen({ self: this }, function*() {
-      const { applier, outbox, snapshotFetcher } = this.#deps
+      const { applier, outbox, snapshotFetcher, state } = this.#deps
       const installed = this.#installed = Deferred.makeUnsafe<NodeId>()
       for (let attempt = 0;; attempt++) {
         const sources = this.#sources()
         const to = sources[attempt % sources.length]
         if (to !== undefined && !snapshotFetcher.isBusy) {
-          yield* outbox.links.offer(to, [{ _tag: "RepairWanted", index: applier.index }])
+          // Without a leader, a lagging source cannot catch up, and may need this node's longer log to get a leader.
+          const isStuck = attempt > 0 && leaderOf(state()) === null
+          const index = isStuck ? this.#oldestUsableIndex() : applier.index
+          yield* outbox.links.offer(to, [{ _tag: "RepairWanted", index }])
         }
         const source = yield* Effect.timeoutOption(Deferred.await(installed), retryMillis)
         if (Option.isSome(source)) return source.value
       }
     })
+  }
+
+  /** The log has every entry after this node's snapshot, and the store accepts no older snapshot. */
+  #oldestUsableIndex(): LogIndex {
+    const { snapshotStore, state } = this.#deps
+    return logIndex(Math.max(1, state().snapshot?.index ?? 0, snapshotStore.latest()?.snapshot.index ?? 0))
   }
 
   #sources(): ReadonlyArray<NodeId> {

@@ -48,6 +48,14 @@ describe("Comparison", () => {
       assert.isNull(comparison.receiveHash(NodeId.make("n3"), { ...other, round: "earlier" }))
     }))
 
+  it.effect("a mismatch is not reported while a hash is outstanding, until the next round starts", () =>
+    Effect.gen(function*() {
+      const { comparison } = yield* setUp("n3", {})
+      assert.isEmpty(comparison.diagnoses)
+      yield* comparison.start()
+      assert.include(comparison.diagnoses[0]?.message, "differs from that of n2")
+    }))
+
   it.effect("the leader does not ask a node of another release for its hash", () =>
     Effect.gen(function*() {
       const { recipients } = yield* setUp("n3", { version: "9.9.9" })
