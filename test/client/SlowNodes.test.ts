@@ -138,6 +138,19 @@ describe("Nodes that reject requests immediately", () => {
     })
   }
 
+  clusterTest("copies whose responses are lost are sent again after 15 seconds", function*() {
+    const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
+    yield* during((yield* client({ ttl: "45 seconds" })).acquire("a"))
+    const leader = (yield* cluster.leader)!
+    yield* reject(faults, [leader], overloaded)
+    for (const id of cluster.others(leader)) faults.droppingResponses.add(id)
+    // The renewal is sent at 15 s.
+    yield* pass(17_000)
+    faults.droppingResponses.clear()
+    yield* pass(15_000)
+    assert.notInclude(linkedTo(), leader)
+  })
+
   clusterTest("an acquire moves to another node long before the session's next renewal", function*() {
     const { client, cluster, faults } = yield* makeClientCluster()
     const one = yield* client({ ttl: "60 seconds" })

@@ -54,7 +54,7 @@ const rejectedRetryMillis = 1_000
 const unresponsiveMillisMax = 3_000
 
 /** The time after which a non-blocking call is presumed lost and resent. It exceeds a node's own request timeout. */
-const responseMillisMax = 15_000
+export const responseMillisMax = 15_000
 
 /**
  * A blocking acquire is resent at this interval, without losing its position in the queue. This is necessary because a

@@ -9,7 +9,7 @@
 import { Effect, Latch } from "effect"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { Link } from "../transport/ClientTransport.ts"
-import { type Batch, type Dispatcher, tickMillis } from "./Dispatcher.ts"
+import { type Batch, type Dispatcher, responseMillisMax, tickMillis } from "./Dispatcher.ts"
 import type { Call } from "./PendingCall.ts"
 import { staggered } from "./Staggered.ts"
 
@@ -32,7 +32,7 @@ interface Winner<A> {
 
 /**
  * Sends copies of the call to these nodes, each after the previous copy has failed or is overdue too. Returns the
- * connection whose copy succeeded first, or null if the call was completed first or all copies failed.
+ * connection whose copy succeeded first, or null if the call was completed first or no copy succeeded.
  */
 export const hedge = <A extends { readonly link: Link }>(
   dispatcher: Dispatcher,
@@ -45,8 +45,10 @@ export const hedge = <A extends { readonly link: Link }>(
   const copy = { id, isAwaited, batch: () => dispatcher.copyOf(call, id) }
   const copies = addresses.map((address) => sendCopy(dispatcher, copy, (receive) => open(address, receive)))
   const first = staggered(copies, dispatcher.overdue.delayFor(call, dispatcher.now))
-  const answered = Effect.repeat(Effect.sleep(tickMillis), { while: isAwaited })
-  return Effect.raceFirst(Effect.orElseSucceed(first, () => null), Effect.as(answered, null)).pipe(
+  // A call can be rejected indefinitely, and lost copies must not block the next hedge for that long.
+  const endsAt = dispatcher.now + responseMillisMax
+  const ended = Effect.repeat(Effect.sleep(tickMillis), { while: () => isAwaited() && dispatcher.now < endsAt })
+  return Effect.raceFirst(Effect.orElseSucceed(first, () => null), Effect.as(ended, null)).pipe(
     Effect.map((winner) => isAwaited() ? winner : null)
   )
 }
