@@ -1,7 +1,10 @@
 /**
- * Measures one scrub of an idle node with a large state. The CPU time includes the node's idle work.
+ * Measures a scrub of an idle node with a large state, and a rewrite of its log.
+ * The CPU time includes the node's idle work.
  */
 import { Effect } from "effect"
+import { statSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
 import { settings } from "../../src/config/Settings.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
@@ -15,6 +18,9 @@ export interface Results {
   readonly seconds: number
   readonly pauseMillisMax: number
   readonly cpuSeconds: number
+  readonly logBytes: number
+  /** How long the node acknowledged nothing. Includes its ordinary writes during one scrub. */
+  readonly rewriteSeconds: number
 }
 
 /** Long enough for a restarted node to become idle before its first scrub. */
@@ -28,26 +34,37 @@ export const measure = Effect.fnUntraced(function*(locks: number, sessions: numb
     const client = yield* BatchClient.make(BenchCluster.addressesOf([node])[0]!)
     yield* Sessions.hold(client, yield* Sessions.open(client, sessions, Sessions.longTtlMillis), locks / sessions)
   }))
-  yield* node.request("POST", "/cluster/snapshot")
-  yield* node.kill("SIGKILL")
+  yield* node.kill("SIGTERM")
   const { pid } = yield* node.startWith([`--scrub-interval-millis=${intervalMillis}`])
   yield* Effect.andThen(Effect.sleep(intervalMillis - 500), probe!.pauses)
   const [startedAt, cpuBefore] = [performance.now(), cpuMicrosOf([pid]) ?? Number.NaN]
   const scrubs = Effect.delay(NodeProbe.metric(node, "scrubs_total"), pollMillis)
-  yield* Effect.repeat(scrubs, { while: (count) => count === 0 })
-  return {
+  yield* Effect.repeat(scrubs, { until: (count) => count > 0 })
+  const seconds = (performance.now() - startedAt) / 1000
+  const cpuSeconds = ((cpuMicrosOf([pid]) ?? Number.NaN) - cpuBefore) / 1e6
+  const log = join(node.dataDir, "log.sqlite")
+  const [logBytes, writeSeconds] = [statSync(log).size, NodeProbe.metric(node, "log_append_duration_seconds_sum")]
+  const writtenBefore = yield* writeSeconds
+  writeFileSync(log, "corrupt", { flag: "r+" })
+  yield* Effect.repeat(Effect.sleep(pollMillis), { until: () => node.said().includes("rewrote the corrupt log") })
+  const rewriteSeconds = (yield* writeSeconds) - writtenBefore
+  const results: Results = {
     locks,
-    seconds: (performance.now() - startedAt) / 1000,
-    cpuSeconds: ((cpuMicrosOf([pid]) ?? Number.NaN) - cpuBefore) / 1e6,
+    seconds,
+    cpuSeconds,
+    logBytes,
+    rewriteSeconds,
     pauseMillisMax: (yield* probe!.pauses).maxMs
-  } satisfies Results as Results
+  }
+  return results
 }, Effect.scoped)
 
-export const rowsOf = ({ cpuSeconds, locks, pauseMillisMax, seconds }: Results) => {
+export const rowsOf = ({ cpuSeconds, locks, logBytes, pauseMillisMax, rewriteSeconds, seconds }: Results) => {
   const share = cpuSeconds / (seconds + settings.scrubIntervalMillis.fallback / 1000)
   return [
     [`scrub of ${locks.toLocaleString("en")} locks`, `${seconds.toFixed(0)} s (${cpuSeconds.toFixed(1)} s of CPU)`],
-    ["  longest pause during a scrub", `${pauseMillisMax.toFixed(0)} ms`],
-    ["  CPU use of scrubs at the default interval", `${(100 * share).toFixed(2)} % of a core`]
+    ["  longest pause during a scrub or a rewrite", `${pauseMillisMax.toFixed(0)} ms`],
+    ["  CPU use of scrubs at the default interval", `${(100 * share).toFixed(2)} % of a core`],
+    [`  time to rewrite its log of ${(logBytes / 2 ** 20).toFixed(0)} MiB`, `${rewriteSeconds.toFixed(1)} s`]
   ] as const
 }

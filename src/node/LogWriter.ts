@@ -9,7 +9,7 @@ import { Effect, Queue } from "effect"
 import type { Event } from "../raft/Event.ts"
 import * as RaftLog from "../raft/RaftLog.ts"
 import { hardStateOf, type RaftState } from "../raft/RaftState.ts"
-import type { LogStore, LogStoreError, LogWrite } from "../storage/LogStore.ts"
+import { isRecoverable, type LogStore, type LogStoreError, type LogWrite } from "../storage/LogStore.ts"
 import type { SnapshotStoreError } from "../storage/SnapshotStore.ts"
 import type { Environment } from "./Environment.ts"
 import type { Corruptions } from "./integrity/Corruptions.ts"
@@ -68,7 +68,7 @@ export class LogWriter {
     resume(Effect.void)
   }
 
-  /** Rewrites the whole log with the next batch. Fails if the disk has no space for a second copy. */
+  /** Rewrites the whole log with the next batch. After a recoverable failure, the old log stays in use. */
   rewrite(): Effect.Effect<void, LogStoreError> {
     return Effect.callback((resume) => {
       this.#onRewritten = resume
@@ -110,20 +110,21 @@ export class LogWriter {
   }
 
   #write(batch: LogWrite, after: RaftState): Effect.Effect<void, LogStoreError> {
-    const { corruptions, logStore } = this.#deps
-    return logStore.write(batch).pipe(Effect.catch((error) => {
-      if (error.reason !== "corrupt" || batch.isRewrite) {
-        return error.reason === "full" ? this.#retryWhenFull(batch, error) : Effect.fail(error)
-      }
-      return corruptions.repair("log", error.detail ?? error.message, this.#write(this.#whole(after), after))
-    }))
+    return this.#deps.logStore.write(batch).pipe(
+      Effect.catch((error) => error.reason === "full" ? this.#retryWhenFull(batch, error) : Effect.fail(error)),
+      Effect.catch((error) => error.reason === "corrupt" && !batch.isRewrite ? this.#repair(after, error) : error)
+    )
   }
 
-  /** Writes the whole log instead of the batch. Without the space for that, writes only the batch. */
+  #repair(after: RaftState, { detail, message }: LogStoreError): Effect.Effect<void, LogStoreError> {
+    return this.#deps.corruptions.repair("log", detail ?? message, this.#write(this.#whole(after), after))
+  }
+
+  /** Writes the whole log instead of the batch. If the new file cannot be written, writes only the batch. */
   #rewrite(batch: Batch, after: RaftState, onRewritten: OnRewritten): Effect.Effect<void, LogStoreError> {
     return this.#deps.logStore.write(this.#whole(after)).pipe(
       Effect.onExit((exit) => Effect.sync(() => onRewritten(exit))),
-      Effect.catchIf(({ reason }) => reason === "full", () => this.#write(batch, after))
+      Effect.catchIf(({ reason }) => isRecoverable(reason), () => this.#write(batch, after))
     )
   }
 
@@ -140,8 +141,8 @@ export class LogWriter {
       writes.fullReason = reason
       yield* Effect.annotateLogs(Effect.logError("the disk is full; writes are suspended"), { reason })
       const attempt = Effect.andThen(Effect.sleep(retryMillis), () => logStore.write(batch))
-      yield* Effect.retry(attempt, { while: (error) => error.reason === "full" })
-      writes.fullReason = null
+      const retried = Effect.retry(attempt, { while: (error) => error.reason === "full" })
+      yield* Effect.ensuring(retried, Effect.sync(() => void (writes.fullReason = null)))
       yield* Effect.logInfo("disk space is available again; writes have resumed")
     })
   }

@@ -16,81 +16,81 @@ import { LogStoreError } from "../storage/LogStore.ts"
 import { SnapshotStoreError } from "../storage/SnapshotStore.ts"
 
 type Node = Pick<RaftNode["Service"], "isAdmitted" | "join">
+type StoreError = LogStoreError | SnapshotStoreError
 
 /** Returns when a node is listening. The result's `join` lasts until the node fails, across the restart of a rejoin. */
 export const start = Effect.fnUntraced(function*<E, R>(build: Effect.Effect<Node, E, R>) {
-  const { joins } = yield* NodeConfig
   const scope = yield* Scope.fork(yield* Effect.scope)
-  const buildOrClose = Effect.flatMap(
-    Scope.fork(scope),
-    (own) => Effect.onError(Scope.provide(build, own), (cause) => Scope.close(own, Exit.failCause(cause)))
-  )
-  // The log store confirms corruption by a second read. A snapshot must show it twice too.
-  const confirmed = Effect.retry(buildOrClose, {
-    times: 1,
-    while: (error) => joins && isCorruption(error) && error._tag === "SnapshotStoreError"
-  })
-  return yield* Effect.catchIf(
-    confirmed,
-    (error): error is E & StoreError => joins && isCorruption(error),
-    (error) => rejoin(build, scope, error)
-  )
+  if (!(yield* NodeConfig).joins) return yield* Scope.provide(build, scope)
+  const started = yield* unlessCorrupt(build, scope)
+  return isCorruption(started) ? yield* rejoin(build, scope, started) : started
 })
-
-type StoreError = LogStoreError | SnapshotStoreError
 
 const isCorruption = (error: unknown): error is StoreError =>
   (error instanceof LogStoreError || error instanceof SnapshotStoreError) && error.reason === "corrupt"
 
-const rejoin = Effect.fnUntraced(
-  function*<E, R>(build: Effect.Effect<Node, E, R>, scope: Scope.Scope, error: StoreError) {
-    const config = yield* NodeConfig
-    const { dataDir } = config
-    const store = error._tag === "LogStoreError" ? "log" : "snapshot"
-    const lockScope = yield* Scope.fork(scope)
-    yield* Scope.provide(DataDirectory.acquire(dataDir), lockScope)
-    yield* prepare(dataDir, error)
-    const nodeScope = yield* Scope.fork(lockScope)
-    const applicant = yield* build.pipe(
-      Effect.provideService(NodeConfig, { ...config, dataDir: RejoinDirectory.pathIn(dataDir) }),
-      Effect.provideService(StartupCorruption, { store, hasRejoined: false }),
-      Scope.provide(nodeScope)
-    )
-    const admitted = Effect.repeat(Effect.sleep(pollMillis), { until: applicant.isAdmitted })
-    const join = Effect.gen(function*() {
-      yield* Effect.raceFirst(applicant.join, admitted)
-      // The files of an open store cannot move.
-      yield* Scope.close(nodeScope, Exit.void)
-      const nowMillis = yield* Clock.currentTimeMillis
-      const aside = yield* attempt(dataDir, () => RejoinDirectory.adopt(dataDir, nowMillis))
-      yield* Scope.close(lockScope, Exit.void)
-      yield* Effect.annotateLogs(Effect.logWarning("rejoined, and set the corrupt data aside; check the disk"), {
-        aside
-      })
-      const node = yield* Scope.provide(
-        Effect.provideService(build, StartupCorruption, { store, hasRejoined: true }),
-        scope
-      )
-      return yield* node.join
-    })
-    return { join }
+/** Returns the node, or the corruption that has made two attempts fail. A failed read can look like corruption once. */
+const unlessCorrupt = <E, R>(build: Effect.Effect<Node, E, R>, scope: Scope.Scope) =>
+  Scope.fork(scope).pipe(
+    Effect.flatMap((own) => Effect.onError(Scope.provide(build, own), () => Scope.close(own, Exit.void))),
+    Effect.retry({ times: 1, while: (error) => isCorruption(error) }),
+    Effect.catch((error) => isCorruption(error) ? Effect.succeed<StoreError>(error) : Effect.fail(error))
+  )
+
+const rejoin = Effect.fnUntraced(function*<E, R>(
+  build: Effect.Effect<Node, E, R>,
+  scope: Scope.Scope,
+  error: StoreError
+) {
+  const config = yield* NodeConfig
+  const { dataDir } = config
+  const store = error._tag === "LogStoreError" ? "log" : "snapshot"
+  const lockScope = yield* Scope.fork(scope)
+  yield* Scope.provide(DataDirectory.acquire(dataDir), lockScope)
+  const nodeScope = yield* Scope.fork(lockScope)
+  const onNewStore = unlessCorrupt(build, nodeScope).pipe(
+    Effect.provideService(NodeConfig, { ...config, dataDir: RejoinDirectory.pathIn(dataDir) }),
+    Effect.provideService(StartupCorruption, { store, hasRejoined: false })
+  )
+  const withTime = <A>(run: (dataDir: string, nowMillis: number) => A) =>
+    Effect.flatMap(Clock.currentTimeMillis, (nowMillis) => attempt(dataDir, () => run(dataDir, nowMillis)))
+  let applicant = yield* Effect.andThen(prepare(dataDir, error), onNewStore)
+  while (isCorruption(applicant)) {
+    yield* withTime(RejoinDirectory.abandon)
+    applicant = yield* Effect.andThen(prepare(dataDir, applicant), onNewStore)
   }
-)
+  const admitted = Effect.raceFirst(
+    applicant.join,
+    Effect.repeat(Effect.sleep(pollMillis), { until: applicant.isAdmitted })
+  )
+  const join = Effect.gen(function*() {
+    yield* admitted
+    // The files of an open store cannot move.
+    yield* Scope.close(nodeScope, Exit.void)
+    const aside = yield* withTime(RejoinDirectory.adopt)
+    yield* Scope.close(lockScope, Exit.void)
+    yield* Effect.annotateLogs(Effect.logWarning("rejoined, and set the corrupt data aside; check the disk"), { aside })
+    const restarted = Effect.provideService(build, StartupCorruption, { store, hasRejoined: true })
+    return yield* (yield* Scope.provide(restarted, scope)).join
+  })
+  return { join }
+})
 
 const pollMillis = 50
 const dayMillis = 86_400_000
 
 /** Creates the directory of the new store, unless this disk keeps corrupting data. */
 const prepare = Effect.fnUntraced(function*(dataDir: string, { message }: StoreError) {
+  // The rest of the message is advice for a node without `--join`.
+  const reason = message.replace(/\. Restore .*/s, "")
   const nowMillis = yield* Clock.currentTimeMillis
   const count = yield* attempt(dataDir, () => RejoinDirectory.countBetween(dataDir, nowMillis - dayMillis, nowMillis))
   if (count >= RejoinDirectory.copiesMax) {
     const limit = `The node has already rejoined ${count} times in 24 hours, so replace its disk.`
-    return yield* new LogStoreError({ reason: "corrupt", message: `${message} ${limit}` })
+    return yield* new LogStoreError({ reason: "corrupt", message: `${reason}. ${limit}` })
   }
   const found = Effect.logError("found corrupt data at startup; asking to rejoin as a new member")
-  // The first sentence names the problem. The second is advice for a node that cannot start.
-  yield* Effect.annotateLogs(found, { reason: message.replace(/\. Restore .*/s, "") })
+  yield* Effect.annotateLogs(found, { reason })
   const directory = RejoinDirectory.pathIn(dataDir)
   yield* attempt(dataDir, () => DataDirectory.make(directory))
   // The issuers may be down. If there is no such file, the node downloads the keys.

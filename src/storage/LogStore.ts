@@ -53,6 +53,7 @@ export class LogStoreError extends Schema.TaggedError<LogStoreError>()("LogStore
     "wrong-node",
     "unsupported-version",
     "unfinished",
+    "not-rewritten",
     "io"
   ]),
   message: Schema.String,
@@ -61,15 +62,19 @@ export class LogStoreError extends Schema.TaggedError<LogStoreError>()("LogStore
   cause: Schema.optional(Schema.Defect())
 }) {}
 
+/** Whether a store accepts further writes after this failure. */
+export const isRecoverable = (reason: LogStoreError["reason"] | undefined): boolean =>
+  reason === "full" || reason === "corrupt" || reason === "not-rewritten"
+
 export class LogStore extends Context.Service<LogStore, {
   readonly recovered: Recovered
   /**
    * Applies a write with one transaction and one sync. On success the whole write is durable; on failure the caller
    * must treat the write as not made. The write never blocks the thread. Calls must not overlap.
    *
-   * A write that fails with `full` may be retried, and one that fails with `corrupt` may be followed by a rewrite.
-   * After any other failure, every later write fails with `io`. A write that violates the log's invariants, for example
-   * by leaving a gap or changing a vote, is a defect.
+   * A write that fails with `full` may be retried, and one that fails with `corrupt` may be followed by a rewrite. A
+   * rewrite that fails with `not-rewritten` has left the store as it was. After any other failure, every later write
+   * fails with `io`. A write that violates the log's invariants, for example by leaving a gap, is a defect.
    */
   readonly write: (write: LogWrite) => Effect.Effect<void, LogStoreError>
   /** A rewrite makes a running scrub fail. */

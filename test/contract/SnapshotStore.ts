@@ -143,7 +143,7 @@ const corruption = (on: On) => {
         const error = yield* Effect.flip(use(fixture, loaded))
         assert.strictEqual(error.reason, "corrupt", `byte ${at}: ${error.message}`)
         assert.include(error.message, name)
-        assert.include(error.message, "or start the node with --rejoin")
+        assert.include(error.message, "or start the node with --join")
         yield* fixture.flip(name, at)
       }
       assert.deepStrictEqual(yield* use(fixture, loaded), blocksOf(6))

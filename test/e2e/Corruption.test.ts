@@ -4,7 +4,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { hash } from "node:crypto"
-import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from "node:fs"
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+  writeSync
+} from "node:fs"
 import { join } from "node:path"
 import { runToEnd } from "./harness/Holdfast.ts"
 import { acquire, show, tokensOf } from "./harness/Locks.ts"
@@ -84,18 +94,22 @@ describe("Corrupt data", () => {
       for (const [at, corrupt] of [corruptSnapshot, corruptLog].entries()) {
         yield* node.kill("SIGKILL")
         corrupt(node)
+        if (at === 1) {
+          // The new store of an interrupted rejoin may be corrupt too.
+          mkdirSync(join(node.dataDir, "rejoining"))
+          writeFileSync(join(node.dataDir, "rejoining", "log.sqlite"), "corrupt")
+        }
         yield* node.startWith(["--join"])
         yield* logs(node, "rejoined, and set the corrupt data aside", at + 1)
         yield* becomesVoter(node)
         assert.deepStrictEqual(tokensOf(yield* show(node, "kept")), [token])
-        assert.lengthOf(copiesOf(node), at + 1)
+        assert.lengthOf(copiesOf(node), 2 * at + 1)
         assert.isFalse(existsSync(join(node.dataDir, "rejoining")))
       }
       yield* diagnosed(node, /its corrupt log was repaired/)
       yield* node.kill("SIGTERM")
       assert.strictEqual((yield* node.process().ended).code, 0)
       corruptLog(node)
-      mkdirSync(join(node.dataDir, `set-aside-${new Date().toISOString().replaceAll(":", "-")}`))
       const { code, stderr } = yield* runToEnd([...argsOf(node), "--join"])
       assert.strictEqual(code, 1)
       assert.match(stderr, /is corrupt.* already rejoined 3 times in 24 hours/)

@@ -42,7 +42,7 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
         writeFileSync(join(damaged.dataDir, "log.sqlite"), "no log at all")
         const rejected = yield* runToEnd(argsOf(damaged))
         assert.strictEqual(rejected.code, 1)
-        assert.match(rejected.stderr, /is corrupt[^]*--rejoin/)
+        assert.match(rejected.stderr, /is corrupt[^]*--join/)
 
         const rejoining = yield* make({ ...damaged, flags: ["--rejoin"] })
         yield* rejoining.start

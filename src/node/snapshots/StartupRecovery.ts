@@ -77,7 +77,7 @@ const missing = ({ index }: Position) =>
     reason: "corrupt",
     message: `The log in the data directory starts after entry ${index}, but the snapshot of the earlier ` +
       "entries is missing. Restore the directory from a copy made after this node last stopped, or " +
-      "start the node with --rejoin."
+      "start the node with --join."
   })
 
 const clusterMismatch = (logCluster: ClusterId, snapshotCluster: ClusterId) =>
@@ -85,5 +85,5 @@ const clusterMismatch = (logCluster: ClusterId, snapshotCluster: ClusterId) =>
     reason: "corrupt",
     message: `The log in the data directory belongs to cluster ${logCluster}, but the snapshot belongs to cluster ` +
       `${snapshotCluster}: files from two directories were mixed. Restore the matching files, or start the ` +
-      "node with --rejoin, which moves this data aside and joins as a new member."
+      "node with --join, which rejoins as a new member and then moves this data aside (--rejoin moves it at once)."
   })

@@ -14,7 +14,7 @@ type Reason = LogStoreError["reason"]
 // An older copy of a data directory would start without an error, but lack later votes and acknowledged entries (§5.2).
 const corruptionAdvice =
   "Restore the directory from a copy made after this node last stopped, or start the node with " +
-  "--rejoin, which moves this data aside and joins as a new member"
+  "--join, which rejoins as a new member and then moves this data aside (--rejoin moves it at once)"
 
 const messageTemplates: Record<Reason, (dataDir: string, detail: string) => string> = {
   "in-use": (dataDir) =>
@@ -33,6 +33,7 @@ const messageTemplates: Record<Reason, (dataDir: string, detail: string) => stri
   unfinished: (dataDir) =>
     `The data directory ${dataDir} contains an interrupted restore, so no node can start on it. Run ` +
     "`holdfast snapshot restore` on it again, or choose another directory.",
+  "not-rewritten": (dataDir, detail) => `The log in ${dataDir} cannot be rewritten (${detail}). Check the disk.`,
   io: (dataDir, detail) =>
     `The disk that holds ${dataDir} has failed (${detail}). Nothing more is written to it; check the ` +
     "disk before restarting this node."
@@ -55,7 +56,7 @@ export const attempt = <A>(dataDir: string, run: () => A): Effect.Effect<A, LogS
   })
 
 /** Fails with an exception from Node.js or SQLite as `LogStoreError`. */
-export const failWith = (dataDir: string, thrown: unknown): Effect.Effect<never, LogStoreError> => {
+const failWith = (dataDir: string, thrown: unknown): Effect.Effect<never, LogStoreError> => {
   if (thrown instanceof LogStoreError) return Effect.fail(thrown)
   const classified = classify(thrown)
   if (classified === undefined) return Effect.die(thrown)

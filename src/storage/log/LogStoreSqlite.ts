@@ -69,6 +69,7 @@ const make = Effect.fnUntraced(function*(options: Options) {
   yield* thread.open(storeId)
   const boots = found.boots + 1
   const disk = makeSqliteDisk(thread, {
+    dataDir,
     boots,
     sequence,
     tail: { hardState: found.hardState, start: found.start, last: found.entries.at(-1) ?? found.start },

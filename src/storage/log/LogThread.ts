@@ -8,11 +8,12 @@ import { Deferred, Effect } from "effect"
 import type { DatabaseSync } from "node:sqlite"
 import { Worker } from "node:worker_threads"
 import type { StoreId } from "../../raft/Membership.ts"
-import type { LogStoreError } from "../LogStore.ts"
-import { attempt, classify, failure, failWith } from "./LogErrors.ts"
+import { isRecoverable, type LogStoreError } from "../LogStore.ts"
+import { attempt, classify, failure } from "./LogErrors.ts"
 import { openReader } from "./SqliteConnection.ts"
 import {
   bufferBytes,
+  type Failure,
   type Request,
   RequestBuffer,
   type Response,
@@ -35,7 +36,7 @@ export class LogThread {
   #onResponse: OnResponse | null = null
   /** A scrub's request and a write can overlap. The later one waits here. */
   #queued: ReadonlyArray<readonly [Request, OnResponse]> = []
-  /** The first failure other than a full disk or corrupt data. Every later request gets this response. */
+  /** The first failure that is not recoverable. Every later request gets this response. */
   #fatal: Response = null
   #isCorrupt = false
 
@@ -108,9 +109,9 @@ export class LogThread {
 
   #receive(response: Response): void {
     if (response !== null && "failure" in response) {
-      const { isSync, properties, thrown } = response.failure
-      const reason = classify(Object.assign(thrown, properties))?.reason
-      if (isSync || (reason !== "full" && reason !== "corrupt")) this.#fatal ??= response
+      Object.assign(response.failure.thrown, response.failure.properties)
+      const reason = reasonOf(response.failure)
+      if (!isRecoverable(reason)) this.#fatal ??= response
       this.#isCorrupt ||= reason === "corrupt"
     }
     const [onResponse, queued] = [this.#onResponse, this.#queued]
@@ -123,9 +124,16 @@ export class LogThread {
   #resultOf(response: Response): Effect.Effect<Result, LogStoreError> {
     if (response === null) return succeeded
     if (!("failure" in response)) return Effect.succeed(response)
-    const { isSync, thrown } = response.failure
-    return isSync ? Effect.fail(failure("io", this.#dataDir, thrown.message, thrown)) : failWith(this.#dataDir, thrown)
+    const [{ thrown }, reason] = [response.failure, reasonOf(response.failure)]
+    if (reason === undefined) return Effect.die(thrown)
+    return Effect.fail(failure(reason, this.#dataDir, classify(thrown)?.detail ?? thrown.message, thrown))
   }
+}
+
+/** Undefined for an exception that indicates a bug. */
+const reasonOf = ({ isRewrite, isSync, thrown }: Failure): LogStoreError["reason"] | undefined => {
+  const reason = isSync ? "io" : classify(thrown)?.reason
+  return isRewrite && reason !== undefined && reason !== "full" ? "not-rewritten" : reason
 }
 
 const succeeded = Effect.succeed(null)

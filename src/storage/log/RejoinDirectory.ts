@@ -37,6 +37,12 @@ export const adopt = (dataDir: string, wallMillis: number): string => {
   return join(dataDir, asidePrefix + stampOf(wallMillis))
 }
 
+/** Sets aside a new store that is corrupt itself. This counts as a rejoin. */
+export const abandon = (dataDir: string, wallMillis: number): void => {
+  renameSync(pathIn(dataDir), join(dataDir, asidePrefix + stampOf(wallMillis)))
+  syncPath(dataDir)
+}
+
 /** Finishes the move of an admitted store, if there is one. The data directory must be locked. */
 export const finishMove = (dataDir: string): void => {
   const [stamp] = stampsIn(dataDir, admittedPrefix)

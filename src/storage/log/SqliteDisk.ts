@@ -4,12 +4,22 @@
 import { Effect } from "effect"
 import { type Entry, entryBytes, type Position } from "../../raft/Entry.ts"
 import { type LogStoreError, peerMarksMax } from "../LogStore.ts"
+import { failure } from "./LogErrors.ts"
 import type { LogThread } from "./LogThread.ts"
-import { checksumOfBoots, checksumOfHardState, checksumOfPeer, checksumOfStart, encodeEntry } from "./Row.ts"
+import {
+  checksumOfBoots,
+  checksumOfEntry,
+  checksumOfHardState,
+  checksumOfPeer,
+  checksumOfStart,
+  encodeEntry,
+  type EntryRow
+} from "./Row.ts"
 import type { Metadata } from "./thread/Protocol.ts"
 import type { Change, Disk, Tail } from "./WritePath.ts"
 
 interface Opened {
+  readonly dataDir: string
   /** How many times the store has been opened, including this time. */
   readonly boots: number
   readonly tail: Tail
@@ -39,8 +49,7 @@ export const makeSqliteDisk = (thread: LogThread, opened: Opened): SqliteDisk =>
   return {
     tail: () => tail,
     sequence: () => sequence,
-    positionAt: (index) =>
-      Effect.map(thread.call({ _tag: "Position", index }), (result) => (result as { position: Position }).position),
+    positionAt: (index) => positionAt(thread, opened.dataDir, index),
     write: (change) => {
       const next = sequence + 1
       const written = change.isRewrite
@@ -53,6 +62,18 @@ export const makeSqliteDisk = (thread: LogThread, opened: Opened): SqliteDisk =>
     }
   }
 }
+
+/** Verifies the row, because a compaction stores its position again under a new checksum. */
+const positionAt = Effect.fnUntraced(function*(thread: LogThread, dataDir: string, wanted: number) {
+  const { row } = (yield* thread.call({ _tag: "Row", index: wanted })) as { readonly row: EntryRow | undefined }
+  if (row?.[4] instanceof Uint8Array) {
+    const [index, term, time, kind, payload, sequence, checksum] = row
+    if (checksum === checksumOfEntry(index, term, time, kind, payload, sequence)) {
+      return { index, term, time } as Position
+    }
+  }
+  return yield* failure("corrupt", dataDir, `entry ${wanted} in table entry is missing or has a wrong checksum`)
+})
 
 /** Encodes the entries in small chunks, so that a long log does not pause the main thread. */
 const rewrite = Effect.fnUntraced(function*(thread: LogThread, opened: Opened, change: Change, sequence: number) {

@@ -8,7 +8,7 @@ import { Effect } from "effect"
 import type { HardState } from "../../raft/Action.ts"
 import type { Entry, LogIndex, Position, Term } from "../../raft/Entry.ts"
 import type { StoreId } from "../../raft/Membership.ts"
-import type { LogStore, LogStoreError, LogWrite } from "../LogStore.ts"
+import { isRecoverable, type LogStore, type LogStoreError, type LogWrite } from "../LogStore.ts"
 import type { PeerMark } from "../StoreHighWaterMark.ts"
 
 /** The position before the first entry of a new log. */
@@ -95,7 +95,7 @@ export const makeWritePath = (
   let fatal: LogStoreError | undefined
   // After a failed sync the contents of the disk are unknown.
   const latch = (error: LogStoreError) => {
-    if (error.reason !== "full" && error.reason !== "corrupt") fatal ??= toFatal(error)
+    if (!isRecoverable(error.reason)) fatal ??= toFatal(error)
     return Effect.fail(error)
   }
   return Effect.fnUntraced(function*(write: LogWrite) {

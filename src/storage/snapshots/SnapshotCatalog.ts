@@ -14,7 +14,7 @@ import { readHeader, type Source } from "./SnapshotFile.ts"
 const retentionNanos = 60_000_000_000n
 
 const advice = "Restore the data directory from a copy made after this node last stopped, or start the node " +
-  "with --rejoin, which moves this data aside and joins as a new member"
+  "with --join, which rejoins as a new member and then moves this data aside (--rejoin moves it at once)"
 
 /** Returns a snapshot's file name: the index, which orders the files, and the checksum of the contents. */
 export const nameOf = ({ checksum, snapshot }: StoredSnapshot): string => `${snapshot.index}-${checksum}.snapshot`

@@ -210,18 +210,21 @@ describe("A rewrite of the log", () => {
     120_000
   )
 
-  it.live("a rewrite that fills the disk leaves no file, and the old log still accepts writes", () =>
-    Effect.gen(function*() {
-      const { dataDir, store } = yield* running()
-      const spy = vi.spyOn(StatementSync.prototype, "run").mockImplementationOnce(() => {
-        throw Object.assign(new Error("database or disk is full"), { code: "ERR_SQLITE_ERROR", errcode: 13 })
+  it.live.each([["full", 13], ["not-rewritten", 1034]] as const)(
+    "a rewrite that fails as %s leaves no file, and the old log still accepts writes",
+    ([reason, errcode]) =>
+      Effect.gen(function*() {
+        const { dataDir, store } = yield* running()
+        const spy = vi.spyOn(StatementSync.prototype, "run").mockImplementationOnce(() => {
+          throw Object.assign(new Error("on demand"), { code: "ERR_SQLITE_ERROR", errcode })
+        })
+        assert.strictEqual((yield* Effect.flip(store.write(rewriteOf(longer)))).reason, reason)
+        spy.mockRestore()
+        assert.deepStrictEqual(readdirSync(dataDir).filter((name) => name.includes(".new")), [])
+        yield* store.write({ hardState: null, entries: [entryAt(205)] })
+        assert.deepStrictEqual(modelOf(yield* afterCrash(dataDir)), longer)
       })
-      assert.strictEqual((yield* Effect.flip(store.write(rewriteOf(longer)))).reason, "full")
-      spy.mockRestore()
-      assert.deepStrictEqual(readdirSync(dataDir).filter((name) => name.includes(".new")), [])
-      yield* store.write({ hardState: null, entries: [entryAt(205)] })
-      assert.deepStrictEqual(modelOf(yield* afterCrash(dataDir)), longer)
-    }))
+  )
 
   it.live.each([1, 2, 3, 4])(
     "if directory sync %d of a rewrite fails for lack of space, no write follows",
@@ -240,6 +243,24 @@ describe("A rewrite of the log", () => {
         assert.deepStrictEqual(modelOf(yield* afterCrash(dataDir)), longer)
       })
   )
+})
+
+describe("A write to a corrupt log", () => {
+  it.live("a compaction to a corrupt entry fails, and a rewrite ends the running scrub and repairs the log", () =>
+    Effect.gen(function*() {
+      const dataDir = yield* tempDir
+      const write = { hardState: model.hardState, reset: model.start, entries: model.entries }
+      yield* Effect.scoped(Effect.flatMap(openSqlite(dataDir, n1), (store) => store.write(write)))
+      const store = yield* openSqlite(dataDir, n1)
+      flipText(logFile(dataDir), "command 50")
+      const compaction = store.write({ hardState: null, entries: [], compactTo: LogIndex.make(50) })
+      assert.strictEqual((yield* Effect.flip(compaction)).reason, "corrupt")
+      const scrub = yield* Effect.forkChild(Effect.result(store.scrub(Effect.sleep(5))), { startImmediately: true })
+      yield* store.write(rewriteOf(model))
+      assert.isDefined(scrub.pollUnsafe())
+      yield* compaction
+      assert.isNull(yield* corruptionIn(store))
+    }))
 })
 
 describe("DirectFile", () => {

@@ -4,7 +4,6 @@
  * A request is passed in shared memory, which costs a quarter as much as a message. The files in this folder do not
  * import Effect, which would double the thread's memory and startup time.
  */
-import type { Position } from "../../../raft/Entry.ts"
 import type { StoreId } from "../../../raft/Membership.ts"
 import type { EntryRow } from "../Row.ts"
 
@@ -33,7 +32,7 @@ export interface Write {
 export type Request =
   | { readonly _tag: "Open"; readonly dataDir: string; readonly storeId: StoreId }
   | Write
-  | { readonly _tag: "Position"; readonly index: number }
+  | { readonly _tag: "Row"; readonly index: number }
   | { readonly _tag: "CheckWal" }
   /** Creates a new log file, which receives the following writes. Any failure discards the file. */
   | { readonly _tag: "BeginRewrite"; readonly schema: string }
@@ -47,9 +46,11 @@ export interface Failure {
   readonly properties: object
   /** Whether a sync failed. The disk's contents are then unknown, whatever the error says. */
   readonly isSync: boolean
+  /** Whether only the new file of a rewrite is affected, which has been discarded. */
+  readonly isRewrite?: boolean
 }
 
-export type Result = null | { readonly position: Position } | { readonly corruption: string | null }
+export type Result = null | { readonly row: EntryRow | undefined } | { readonly corruption: string | null }
 
 export type Response = Result | { readonly failure: Failure }
 

@@ -36,10 +36,10 @@ export const makeHandler = (respond: (response: Response) => void): (request: Re
       case "Write":
         ;(rewrite ?? log).writer.write(request)
         return rewrite === null ? sync(() => fdatasyncSync(log.wal)) : null
-      case "Position":
-        return { position: log.writer.positionAt(request.index) }
+      case "Row":
+        return { row: log.writer.rowAt(request.index) }
       case "CheckWal":
-        return { corruption: checkWal(log, log.writer.walFrames()) }
+        return { corruption: checkWal(log, withSpaceCheck(log.dataDir, () => log.writer.walFrames())) }
       case "BeginRewrite":
         rewrite = beginRewrite(log, request.schema)
         return null
@@ -57,8 +57,9 @@ export const makeHandler = (respond: (response: Response) => void): (request: Re
     try {
       response = execute(request)
     } catch (thrown) {
-      response = { failure: failureOf(thrown) }
-      if (rewrite !== null || request._tag === "BeginRewrite") abandonRewrite(log, rewrite)
+      const isRewrite = rewrite !== null || request._tag === "BeginRewrite"
+      response = { failure: { ...failureOf(thrown), isRewrite } }
+      if (isRewrite) abandonRewrite(log, rewrite)
       rewrite = null
     }
     const isDurable = request._tag === "Write" && response === null && rewrite === null
@@ -117,13 +118,15 @@ const beginRewrite = ({ dataDir, storeId }: OpenLog, schema: string): Rewrite =>
   return { database, writer: new SqliteWriter(database, dataDir, storeId) }
 }
 
-/** Makes the new file the log. Once the file is renamed, every failure is final, because the old log is obsolete. */
+/** Makes the new file the log. From the rename on, every failure is final, because the old log may be obsolete. */
 const commitRewrite = ({ dataDir, watermark }: OpenLog, { database, writer }: Rewrite, sequence: number): Response => {
   // Closing checkpoints too, but does not report failures.
   withSpaceCheck(dataDir, () => writer.truncateWal())
   database.close()
-  renameSync(NewLogFile.unfinishedPathIn(dataDir), NewLogFile.repairedPathIn(dataDir))
-  const response = sync(() => syncPath(dataDir))
+  const response = sync(() => {
+    renameSync(NewLogFile.unfinishedPathIn(dataDir), NewLogFile.repairedPathIn(dataDir))
+    syncPath(dataDir)
+  })
   // An older release ignores the new file. The watermark keeps that release from starting on the old log.
   if (response === null) watermark.record(sequence)
   return response

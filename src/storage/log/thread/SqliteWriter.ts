@@ -7,9 +7,9 @@
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite"
 import { crc32 } from "node:zlib"
-import type { Position } from "../../../raft/Entry.ts"
 import type { StoreId } from "../../../raft/Membership.ts"
 import { unlessFull, withSpaceCheck } from "../DiskSpace.ts"
+import type { EntryRow } from "../Row.ts"
 import { flushDriveCache } from "../SqliteConnection.ts"
 import type { Metadata, Write } from "./Protocol.ts"
 
@@ -46,7 +46,7 @@ const sql = {
   begin: "BEGIN",
   commit: "COMMIT",
   checkpoint: "PRAGMA wal_checkpoint(PASSIVE)",
-  position: "SELECT log_index AS \"index\", term, time FROM entry WHERE log_index = ?",
+  row: "SELECT * FROM entry WHERE log_index = ?",
   insert: "INSERT INTO entry VALUES (?, ?, ?, ?, ?, ?, ?)",
   cut: "DELETE FROM entry WHERE log_index > ?",
   // One combined bound. With two, SQLite would seek by one and test the other on up to a million rows.
@@ -92,8 +92,9 @@ export class SqliteWriter {
     this.#bytesSinceCheckpoint += write.rows.reduce((sum, row) => sum + row[4].length, overheadBytes)
   }
 
-  positionAt(index: number): Position {
-    return { ...this.#statements.position.get(index) } as unknown as Position
+  rowAt(index: number): EntryRow | undefined {
+    const row = this.#statements.row.get(index)
+    return row && Object.values(row) as ReadonlyArray<unknown> as EntryRow
   }
 
   /** The number of committed frames in the write-ahead log. Before version 3.51, SQLite also checkpoints them. */

@@ -22,10 +22,14 @@ export const findCorruption = (expected: Expected): string | null => {
     // This release wrote every row, so a row of another node or release is corrupt too.
     if (thrown instanceof LogStoreError) return thrown.detail ?? thrown.message
     const classified = classify(thrown)
-    if (classified?.reason === "corrupt" || classified?.reason === "io") return classified.detail
+    const isUnreadable = failedReadCodes.has((thrown as { readonly errcode?: number }).errcode ?? 0)
+    if (classified !== undefined && (classified.reason === "corrupt" || isUnreadable)) return classified.detail
     throw thrown
   }
 }
+
+/** SQLITE_IOERR_READ and SQLITE_IOERR_CORRUPTFS. Other I/O errors say nothing about the data. */
+const failedReadCodes = new Set([266, 8458])
 
 const lastSequence = ({ dataDir, nodeId }: Expected): number => {
   const database = openReadOnly(dataDir)
