@@ -169,13 +169,14 @@ export const check = Effect.fnUntraced(function*(directory: string, cluster: Clu
   const attempt = Effect.gen(function*() {
     const { killedHolder, runs } = yield* survive(directory, cluster, env)
     yield* Console.log(`       runs in each period: ${runs.join(", ")}; the kills were in the third`)
-    const isOnSchedule = killedHolder && runs.every((count) => count === 1)
+    // The failover can extend the killed holder's lease into the next period.
+    const isOnSchedule = killedHolder && runs.every((count, index) => count === 1 || (count === 0 && index === 3))
     const clientJar = join(project, `client/target/holdfast-client-${packageJson.version}.jar`)
     if (isOnSchedule) yield* compete(directory, env, clientJar)
     assertExclusion(readLog(directory))
     return isOnSchedule
   })
   // A stall of seconds moves a run to another period, but not in every attempt. Exclusion must hold in all.
-  const isOnSchedule = yield* Effect.repeat(Effect.scoped(attempt), { until: (is) => is, times: 3 })
+  const isOnSchedule = yield* Effect.repeat(Effect.scoped(attempt), { until: (is) => is, times: 2 })
   assert.ok(isOnSchedule, "the job did not run once in each period")
 })

@@ -1,12 +1,13 @@
 package holdfast;
 
-import java.io.Serializable;
+/** A current holder of a lock. Holders with equal properties are equal. */
+public interface Holder {
+    /** Returns the display name of the holder's client. */
+    String label();
 
-/**
- * A current holder of a lock.
- *
- * @param label the display name of the holder's client
- * @param token the fencing token
- * @param value the string that the holder has attached, or an empty string
- */
-public record Holder(String label, long token, String value) implements Serializable {}
+    /** Returns the fencing token. */
+    long token();
+
+    /** Returns the string that the holder has attached, or an empty string. */
+    String value();
+}

@@ -30,6 +30,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A request can fail with {@link RejectedException}, {@link UnavailableException} or {@link ClosedException}.
  * Requests that do not wait for a lock are retried for 10 seconds. Futures complete on the client's own threads, where
  * dependent actions may block. Warnings go to the {@link System.Logger} named {@code holdfast}.
+ *
+ * <p>Later releases may add methods to this package's interfaces, so implement them only in tests.
  */
 public interface HoldfastClient extends AutoCloseable {
     /** Creates a client of the nodes in {@code HOLDFAST_HTTP}. It connects when it is first used. */
@@ -81,10 +83,18 @@ public interface HoldfastClient extends AutoCloseable {
     }
 
     /**
-     * Waits for a lock without blocking. To leave the queue, cancel the returned future or let it time out. Canceling a
-     * future that was derived from it has no such effect.
+     * Waits for a lock without blocking. The caller must close the lock, so prefer {@link #withLockAsync}.
+     *
+     * <p>To end the wait, set {@link LockOptions.Builder#maxWait}, or use {@code cancel} or {@code orTimeout} on the
+     * future or on a stage that was derived from it. A timeout of {@code get} does not end the wait: the lock would
+     * still be granted and renewed.
      */
     CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options);
+
+    /** The asynchronous variant of {@link #tryAcquire(String)}. */
+    default CompletableFuture<Optional<HoldfastLock>> tryAcquireAsync(String name) {
+        return tryAcquireAsync(name, LockOptions.defaults());
+    }
 
     /** The asynchronous variant of {@link #tryAcquire(String, LockOptions)}. */
     CompletableFuture<Optional<HoldfastLock>> tryAcquireAsync(String name, LockOptions options);
@@ -97,7 +107,8 @@ public interface HoldfastClient extends AutoCloseable {
 
     /**
      * Acquires a lock, calls the work on this thread, and releases the lock. If the lock is lost, the thread is
-     * interrupted. That interrupt is cleared before this method returns.
+     * interrupted. That interrupt is cleared before this method returns. A thread has one interrupt status, so an
+     * interrupt by the application between the loss and the return is cleared with it.
      *
      * @throws LockLostException if the lock was lost before the work ended; an exception of the work is suppressed
      * @throws IllegalArgumentException if the work returns a future, stream or publisher, which would run without the
@@ -140,6 +151,9 @@ public interface HoldfastClient extends AutoCloseable {
     /**
      * Campaigns for leadership, and runs the task when elected. A loss interrupts the task; when the task has ended,
      * the client campaigns again. This method returns or throws when a term ends without a loss.
+     *
+     * <p>To stop it reliably, {@linkplain #close close} the client. An interrupt stops it too, unless the interrupt
+     * arrives while the task is ending after a loss.
      */
     <E extends Exception> void lead(String name, LockOptions options, Task<E> task) throws E, InterruptedException;
 

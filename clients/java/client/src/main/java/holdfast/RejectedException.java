@@ -33,6 +33,8 @@ public final class RejectedException extends HoldfastException {
 
     private final String type;
     private final String field;
+
+    @SuppressWarnings("serial") // The client's holders are serializable.
     private final Holder[] holders;
 
     /** Creates the exception. The field is an empty string unless the request was invalid. */

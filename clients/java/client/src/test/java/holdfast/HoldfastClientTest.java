@@ -58,7 +58,9 @@ class HoldfastClientTest {
         try (var lock = client.acquire("x", LONG.toBuilder().value("v").build())) {
             token = lock.token();
             assertThat(rival.tryAcquire("x")).isEmpty();
-            assertThat(rival.leader("x")).contains(new Holder("test", token, "v"));
+            assertThat(rival.leader("x").orElseThrow())
+                    .extracting(Holder::label, Holder::token, Holder::value)
+                    .containsExactly("test", token, "v");
             assertThat(rival.check("x", token)).isTrue();
         }
         assertThat(rival.check("x", token)).isFalse();
@@ -334,5 +336,31 @@ class HoldfastClientTest {
         for (var waiter : waiters) {
             assertThat(waiter.get()).isEqualTo(1);
         }
+    }
+
+    @Test
+    @EnabledForJreRange(min = JRE.JAVA_21)
+    void virtualThreadsThatOccupyAllCarriersDelayNoNotification() throws Exception {
+        var virtual = (ExecutorService)
+                Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+        var released = client.acquire("released", LONG);
+        released.close();
+        var lock = client.acquire("x", LONG);
+        var lost = new CompletableFuture<LockLostException>();
+        lock.onLost(lost::complete);
+        // Each thread contends with the client briefly, and keeps its carrier unless that makes it park.
+        for (int i = 0; i < 50 * Runtime.getRuntime().availableProcessors(); i++) {
+            virtual.execute(() -> {
+                for (int step = 0; !lost.isDone(); step++) {
+                    if (step < 2_000) {
+                        released.close();
+                    }
+                    lock.remaining();
+                }
+            });
+        }
+        Thread.sleep(200);
+        cluster.expire("x");
+        assertThat(lost.get().reason()).isEqualTo(LockLostException.Reason.SESSION_ENDED);
     }
 }

@@ -55,7 +55,7 @@ final class Acquisition {
             call.cancel(false);
         }
         if (current != null) {
-            current.end(0, true);
+            current.abandon();
             current = null;
         }
     }
@@ -95,7 +95,8 @@ final class Acquisition {
                 session.reschedule();
             }
             if (session.lease.isValid()) {
-                result.complete(new Grant(session, response.body().number("token"), scheduler.now()));
+                session.token = response.body().number("token");
+                result.complete(new Grant(session, session.token, scheduler.now()));
             } else {
                 restart();
             }

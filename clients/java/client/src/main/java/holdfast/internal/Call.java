@@ -26,6 +26,7 @@ final class Call {
     private static final long FIRST_BACKOFF = 50;
     private static final long PROBE_AFTER = 500;
     private static final long WARN_AFTER = 3_000;
+    private static final long MIN_WARNING_INTERVAL = 30_000;
 
     private final Cluster cluster;
     private final Scheduler scheduler;
@@ -158,8 +159,9 @@ final class Call {
             warnAt = Millis.FOREVER;
         } else if (now < warnAt) {
             warnAt = Math.min(warnAt, now + WARN_AFTER);
-        } else if (!cluster.hasWarned) {
+        } else if (!cluster.hasWarned && now >= cluster.quietUntil) {
             cluster.hasWarned = true;
+            cluster.quietUntil = now + MIN_WARNING_INTERVAL;
             scheduler.warn(failure().getMessage() + "; still trying");
         }
         send(node);
@@ -287,12 +289,8 @@ final class Call {
         return new UnavailableException("no node is available: " + (causes.isEmpty() ? "no response" : causes));
     }
 
-    /** The JDK's client often throws exceptions without a message, whose innermost cause is the most specific. */
     private static String describe(Throwable error) {
         Throwable cause = Futures.unwrap(error);
-        if (cause.getMessage() != null) {
-            return cause.getMessage();
-        }
-        return cause.getClass().getSimpleName() + (cause.getCause() == null ? "" : ": " + describe(cause.getCause()));
+        return cause.getMessage() != null ? cause.getMessage() : cause.toString();
     }
 }

@@ -7,9 +7,9 @@ import java.util.List;
  * A request for a lock.
  *
  * @param maxWait the wait limit, which replaces that of the options
- * @param holding the locks that the caller holds while it waits, newest first
+ * @param holding the sessions of the locks that the caller holds while it waits, newest first
  */
-record Claim(String name, LockOptions options, long ttl, long maxWait, List<DefaultLock> holding) {
+record Claim(String name, LockOptions options, long ttl, long maxWait, List<Session> holding) {
     /** After waiting this long, an acquire reports the caller's locks for deadlock detection. Most end sooner. */
     private static final long DEADLOCK_CHECK_AFTER = 1_000;
 
@@ -57,9 +57,9 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Defa
         // If the response with a grant is lost, the lock is idle until the next poll. A crash costs as much time.
         long poll = Math.max(MIN_POLL, Math.min(ttl, MAX_POLL));
         List<Json> held = holding.stream()
-                .filter(DefaultLock::isHeld)
+                .filter(other -> other.lease.isValid())
                 .limit(MAX_HOLDING)
-                .map(lock -> new Json().with("name", lock.name()).with("token", lock.token()))
+                .map(other -> new Json().with("name", other.claim.name).with("token", other.token))
                 .toList();
         if (!held.isEmpty() && waited < DEADLOCK_CHECK_AFTER) {
             poll = MIN_POLL;

@@ -4,18 +4,19 @@ import holdfast.LockLostException;
 import holdfast.RejectedException;
 import holdfast.Statistics;
 import java.time.Duration;
+import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /** Counts acquires and their outcomes. It is thread-safe. */
 final class Counters {
-    private long held;
-    private long waiting;
-    private long acquired;
-    private long contended;
-    private long failed;
-    private long lost;
-    private long waitTime;
-    private long holdTime;
+    private final LongAdder held = new LongAdder();
+    private final LongAdder waiting = new LongAdder();
+    private final LongAdder acquired = new LongAdder();
+    private final LongAdder contended = new LongAdder();
+    private final LongAdder failed = new LongAdder();
+    private final LongAdder lost = new LongAdder();
+    private final LongAdder waitTime = new LongAdder();
+    private final LongAdder holdTime = new LongAdder();
 
     private record Snapshot(
             long held,
@@ -36,44 +37,44 @@ final class Counters {
                         || rejected.reason() == RejectedException.Reason.WAIT_TIMEOUT);
     }
 
-    synchronized void onAcquire() {
-        waiting++;
+    void onAcquire() {
+        waiting.increment();
     }
 
-    synchronized void onGrant(long waited) {
-        waiting--;
-        held++;
-        acquired++;
-        waitTime += waited;
+    void onGrant(long waited) {
+        waiting.decrement();
+        acquired.increment();
+        held.increment();
+        waitTime.add(waited);
     }
 
-    synchronized void onFailure(Throwable error, boolean isCanceled) {
-        waiting--;
+    void onFailure(Throwable error, boolean isCanceled) {
+        waiting.decrement();
         if (isContention(error)) {
-            contended++;
+            contended.increment();
         } else if (!isCanceled) {
-            failed++;
+            failed.increment();
         }
     }
 
-    synchronized void onStop(LockLostException.Reason reason, long heldFor) {
-        held--;
-        holdTime += heldFor;
+    void onStop(LockLostException.Reason reason, long heldFor) {
+        held.decrement();
+        holdTime.add(heldFor);
         if (reason != LockLostException.Reason.RELEASED && reason != LockLostException.Reason.CLOSED) {
-            lost++;
+            lost.increment();
         }
     }
 
-    synchronized Statistics snapshot(long failovers) {
+    Statistics snapshot(long failovers) {
         return new Snapshot(
-                held,
-                waiting,
-                acquired,
-                contended,
-                failed,
-                lost,
+                held.sum(),
+                waiting.sum(),
+                acquired.sum(),
+                contended.sum(),
+                failed.sum(),
+                lost.sum(),
                 failovers,
-                Duration.ofMillis(waitTime),
-                Duration.ofMillis(holdTime));
+                Duration.ofMillis(waitTime.sum()),
+                Duration.ofMillis(holdTime.sum()));
     }
 }

@@ -66,30 +66,36 @@ public final class DefaultClient implements HoldfastClient {
     private DefaultLock acquireBlocking(String name, LockOptions options, long maxWait, List<DefaultLock> earlier)
             throws InterruptedException {
         Futures.checkInterrupt();
-        var holding = new ArrayList<DefaultLock>();
+        var holding = new ArrayList<Session>();
         if (options.holding().isPresent()) {
-            holding.addAll(earlier);
+            earlier.forEach(lock -> holding.add(lock.session));
         } else if (maxWait > 0) {
             holding.addAll(threadLocks.ofCurrentThread());
         }
         CompletableFuture<DefaultLock> grant = engine.acquire(claim(name, options, maxWait, holding), lock -> lock);
         earlier.forEach(lock -> lock.onLost(grant::completeExceptionally));
         DefaultLock lock = Futures.await(grant, unused -> unused.release(true));
-        threadLocks.add(lock);
+        threadLocks.add(lock.session);
         return lock;
     }
 
     @Override
     public CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options) {
-        return engine.acquire(claim(name, options, maxWait(options, Millis.FOREVER), List.of()), lock -> {
-            lock.beat();
-            return lock;
-        });
+        var result = new AcquireFuture<HoldfastLock>();
+        acquireFor(result, claim(name, options, maxWait(options, Millis.FOREVER), List.of()))
+                .whenComplete((lock, error) -> {
+                    if (error != null) {
+                        result.completeExceptionally(error);
+                    } else if (!result.complete(lock)) {
+                        lock.release(true);
+                    }
+                });
+        return result;
     }
 
     @Override
     public CompletableFuture<Optional<HoldfastLock>> tryAcquireAsync(String name, LockOptions options) {
-        var result = new CompletableFuture<Optional<HoldfastLock>>();
+        var result = new AcquireFuture<Optional<HoldfastLock>>();
         CompletableFuture<DefaultLock> grant = acquireFor(result, claim(name, options, maxWait(options, 0), List.of()));
         grant.whenComplete((lock, error) -> {
             if (Counters.isContention(error)) {
@@ -107,7 +113,7 @@ public final class DefaultClient implements HoldfastClient {
     public <T extends @Nullable Object> CompletableFuture<T> withLockAsync(
             String name, LockOptions options, Function<HoldfastLock, ? extends CompletionStage<T>> work) {
         Objects.requireNonNull(work, "work");
-        var result = new CompletableFuture<T>();
+        var result = new AcquireFuture<T>();
         var claim = claim(name, options, maxWait(options, Millis.FOREVER), List.of());
         acquireFor(result, claim).whenComplete((lock, error) -> {
             if (error != null) {
@@ -201,6 +207,11 @@ public final class DefaultClient implements HoldfastClient {
                 if (lock.loss() == null) {
                     throw e; // The task has lost another lock.
                 }
+                for (Throwable failure : e.getSuppressed()) {
+                    if (!(failure instanceof InterruptedException || failure instanceof LockLostException)) {
+                        scheduler.warn("the leader's task has failed after it lost " + lock, failure);
+                    }
+                }
             }
         }
     }
@@ -255,8 +266,7 @@ public final class DefaultClient implements HoldfastClient {
 
     @Override
     public void close() {
-        engine.close(
-                threadLocks.ofCurrentThread().stream().map(lock -> lock.session).toList());
+        engine.close(threadLocks.ofCurrentThread());
     }
 
     CompletableFuture<Void> refresh() {
@@ -267,12 +277,12 @@ public final class DefaultClient implements HoldfastClient {
         return options.maxWait().map(Millis::of).orElse(otherwise);
     }
 
-    private Claim claim(String name, LockOptions options, long maxWait, List<DefaultLock> implicit) {
+    private Claim claim(String name, LockOptions options, long maxWait, List<Session> implicit) {
         var holding = new ArrayList<>(implicit);
         for (HoldfastLock lock : options.holding().orElse(List.of())) {
             // A lock of another client may belong to another cluster.
             if (lock instanceof DefaultLock own && engine.owns(own)) {
-                holding.add(own);
+                holding.add(own.session);
             }
         }
         return new Claim(name, options, options.ttl().map(Millis::of).orElse(ttl), maxWait, holding);

@@ -78,7 +78,7 @@ final class DefaultLock implements HoldfastLock {
         Objects.requireNonNull(listener, "listener");
         lease.onStop(reason -> {
             if (reason != Reason.RELEASED) {
-                scheduler.offload(() -> listener.accept(new LockLostException(name(), token, reason)));
+                scheduler.deliver(() -> listener.accept(new LockLostException(name(), token, reason)));
             }
         });
     }
@@ -86,7 +86,7 @@ final class DefaultLock implements HoldfastLock {
     @Override
     public void onNotice(Consumer<? super Notice> listener) {
         Objects.requireNonNull(listener, "listener");
-        lease.onNotice(notice -> scheduler.offload(() -> listener.accept(notice)));
+        lease.onNotice(notice -> scheduler.deliver(() -> listener.accept(notice)));
     }
 
     @Override
@@ -122,7 +122,7 @@ final class DefaultLock implements HoldfastLock {
     public CompletableFuture<Void> releaseAsync() {
         release(false);
         return session.ended
-                .whenCompleteAsync((done, error) -> {}, scheduler::offload)
+                .whenCompleteAsync((done, error) -> {}, scheduler::deliver)
                 .thenAccept(done -> {});
     }
 

@@ -70,7 +70,7 @@ final class Engine {
     <T> CompletableFuture<T> read(Request request, long timeout, Function<Response, T> decode) {
         return submit(
                 () -> cluster.call(request, Hedger.MAX_ATTEMPT_TIMEOUT, scheduler.now() + timeout)
-                        .start(),
+                        .start(cluster.reads),
                 response -> {
                     if (response.isRejection()) {
                         throw response.rejection();

@@ -10,8 +10,11 @@ interface EventSource {
 
     void close();
 
+    record Event(String id, String type, String name, String label, long token, String reason, long queueLength)
+            implements LockEvent {}
+
     static LockEvent event(String id, String type, Json data) {
-        return new LockEvent(
+        return new Event(
                 id,
                 type,
                 data.string("name"),

@@ -8,6 +8,7 @@ import java.util.concurrent.Flow;
 /** Parses server-sent events. It reads one message ahead, so a slow consumer slows the connection and uses no memory. */
 final class EventStream implements EventSource, Flow.Subscriber<String> {
     private final Scheduler scheduler;
+    private final Runnable onClosed;
     private final CompletableFuture<Flow.Subscription> subscription = new CompletableFuture<>();
     private final CompletableFuture<LockEvent> first = new CompletableFuture<>();
     private CompletableFuture<LockEvent> upcoming = first;
@@ -18,7 +19,8 @@ final class EventStream implements EventSource, Flow.Subscriber<String> {
     private String type = "";
     private String data = "";
 
-    EventStream(Scheduler scheduler) {
+    EventStream(Scheduler scheduler, Runnable onClosed) {
+        this.onClosed = onClosed;
         this.scheduler = scheduler;
     }
 
@@ -48,7 +50,9 @@ final class EventStream implements EventSource, Flow.Subscriber<String> {
             isClosed = true;
         }
         upcoming().completeExceptionally(new EOFException());
-        subscription.thenAcceptAsync(Flow.Subscription::cancel, scheduler::offload);
+        subscription
+                .thenAcceptAsync(Flow.Subscription::cancel, scheduler::offload)
+                .thenRun(onClosed);
     }
 
     @Override

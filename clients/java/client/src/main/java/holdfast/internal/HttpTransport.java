@@ -4,15 +4,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.net.UnknownHostException;
-import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodySubscriber;
 import java.net.http.HttpResponse.BodySubscribers;
 import java.net.http.HttpResponse.ResponseInfo;
+import java.nio.channels.UnresolvedAddressException;
 import java.security.GeneralSecurityException;
 import java.util.List;
 import java.util.Map;
@@ -148,10 +149,13 @@ final class HttpTransport implements Transport {
          */
         private void transmit(List<Trust> trusts) throws IOException, GeneralSecurityException, URISyntaxException {
             Trust trust = trusts.get(0);
-            HttpClient client = pools.client(trust);
-            var sent = client.sendAsync(encode(trust), head -> {
-                pools.onResponse(trust, client);
-                return subscriber(head);
+            HttpRequest message = encode(trust);
+            var user = new Object();
+            Pool pool = pools.enter(trust, user);
+            var sent = pool.client.sendAsync(message, head -> {
+                pools.onVerified(trust);
+                pool.onResponse();
+                return subscriber(head, () -> pool.leave(user, false));
             });
             result.whenComplete((response, error) -> {
                 if (error != null) {
@@ -159,6 +163,7 @@ final class HttpTransport implements Transport {
                 }
             });
             sent.whenComplete((response, error) -> {
+                pool.leave(user, result.isCancelled());
                 if (error != null) {
                     step(() -> onFailure(Futures.unwrap(error), trusts.subList(1, trusts.size())));
                 }
@@ -174,7 +179,7 @@ final class HttpTransport implements Transport {
             if (node.isEncrypted()) {
                 credentials.onConnectionFailure();
             }
-            result.completeExceptionally(error);
+            result.completeExceptionally(explain(error));
         }
 
         private HttpRequest encode(Trust trust) throws UnknownHostException, URISyntaxException {
@@ -203,12 +208,12 @@ final class HttpTransport implements Transport {
             return builder.build();
         }
 
-        private BodySubscriber<Void> subscriber(ResponseInfo head) {
+        private BodySubscriber<Void> subscriber(ResponseInfo head, Runnable onStreamClosed) {
             String type = head.headers().firstValue("Content-Type").orElse("");
             if (head.statusCode() == 200
                     && request.path().startsWith(Request.EVENTS)
                     && type.startsWith("text/event-stream")) {
-                var events = new EventStream(scheduler);
+                var events = new EventStream(scheduler, onStreamClosed);
                 // The first message shows that the node is serving the stream.
                 events.opened().thenRun(() -> complete(decode(head, "", events)));
                 return BodySubscribers.fromLineSubscriber(events);
@@ -257,6 +262,18 @@ final class HttpTransport implements Transport {
                     Json.parse(body),
                     events);
         }
+    }
+
+    /** The JDK's client reports a failure to connect without a message. */
+    private static Throwable explain(Throwable error) {
+        if (!(error instanceof ConnectException) || error.getMessage() != null) {
+            return error;
+        }
+        Throwable root = error;
+        while (root.getCause() != null) {
+            root = root.getCause();
+        }
+        return new IOException(root instanceof UnresolvedAddressException ? "unknown host" : "cannot connect", error);
     }
 
     private static int number(ResponseInfo head, String header) {

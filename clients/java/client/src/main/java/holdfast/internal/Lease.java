@@ -2,48 +2,57 @@ package holdfast.internal;
 
 import holdfast.LockLostException.Reason;
 import holdfast.Notice;
+import holdfast.internal.Scheduler.Timer;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a lock is held. It is thread-safe.
+ * Decides whether a lock is held. It is thread-safe, and has no lock on which the application could delay the client.
  *
  * <p>Every query reads the clock, so a process that was paused sees a loss before any timer fires. A lease that has
- * stopped never resumes. Listeners run on any thread and under the monitor, so they may only submit tasks.
+ * stopped never resumes. Listeners run on any thread, so they may only submit tasks.
  */
 final class Lease {
     private final Scheduler scheduler;
     private final long ttl;
-    private final List<Consumer<Reason>> stopListeners = new ArrayList<>();
-    private final List<Consumer<Notice>> noticeListeners = new ArrayList<>();
+    private final AtomicReference<State> state;
+    private final AtomicReference<Timer> alarm = new AtomicReference<>(Timer.NONE);
+    private final CompletableFuture<Reason> stopped = new CompletableFuture<>();
+    private final CompletableFuture<Notice> noticed = new CompletableFuture<>();
 
-    /** When the last successful renewal was sent. */
-    private long renewedAt;
-    /** When renewals stop, unless the work reports progress. */
-    private long stallsAt = Millis.FOREVER;
-    /** When a revocation or the maximum hold ends the lock, regardless of renewals. */
-    private long endsAt = Millis.FOREVER;
+    /**
+     * The times that determine the end of the lease.
+     *
+     * @param renewedAt when the last successful renewal was sent
+     * @param stallsAt when renewals stop, unless the work reports progress
+     * @param endsAt when the lease ends regardless of renewals
+     * @param reason the reason for {@code endsAt}, or for the stop
+     */
+    private record State(long renewedAt, long stallsAt, long endsAt, Reason reason, boolean isStopped) {
+        State stop(Reason why) {
+            return new State(renewedAt, stallsAt, endsAt, why, true);
+        }
+    }
 
-    private Reason endReason = Reason.EXPIRED;
-    private @Nullable Reason stopReason;
-    private @Nullable Notice notice;
+    private record ReceivedNotice(String by, String reason, Instant deadline) implements Notice {}
 
     Lease(Scheduler scheduler, long ttl, long openedAt) {
         this.scheduler = scheduler;
         this.ttl = ttl;
-        this.renewedAt = openedAt;
+        state = new AtomicReference<>(new State(openedAt, Millis.FOREVER, Millis.FOREVER, Reason.EXPIRED, false));
+        setAlarm();
     }
 
     /** Returns why the lease has stopped, or null while it is valid. */
-    synchronized @Nullable Reason stopReason() {
-        if (stopReason == null && scheduler.now() >= deadline()) {
-            long expiry = renewedAt + Millis.usable(ttl);
-            setStopped(endsAt <= expiry ? endReason : stallsAt <= expiry ? Reason.NO_PROGRESS : Reason.EXPIRED);
-        }
-        return stopReason;
+    @Nullable
+    Reason stopReason() {
+        State current = update(UnaryOperator.identity());
+        return current.isStopped ? current.reason : null;
     }
 
     boolean isValid() {
@@ -51,91 +60,105 @@ final class Lease {
     }
 
     /** Returns when the lease stops, if no further renewal succeeds. */
-    synchronized long deadline() {
-        return Math.min(endsAt, renewedAt + Millis.usable(ttl));
+    long deadline() {
+        State current = state();
+        return Math.min(current.endsAt, current.renewedAt + Millis.usable(ttl));
     }
 
-    synchronized long renewedAt() {
-        return renewedAt;
+    long renewedAt() {
+        return state().renewedAt;
     }
 
     /** Returns the earliest time at which the cluster can expire the session. */
-    synchronized long expiresAt() {
-        return renewedAt + ttl;
+    long expiresAt() {
+        return renewedAt() + ttl;
     }
 
-    synchronized boolean isStalled() {
-        return scheduler.now() >= stallsAt;
+    boolean isStalled() {
+        return scheduler.now() >= state().stallsAt;
     }
 
-    synchronized @Nullable Notice notice() {
-        return notice;
+    @Nullable
+    Notice notice() {
+        return noticed.isDone() ? noticed.join() : null;
     }
 
     /** Has no effect if the lease has stopped. */
-    synchronized void stop(Reason reason) {
-        if (isValid()) {
-            setStopped(reason);
-        }
+    void stop(Reason reason) {
+        update(old -> old.stop(reason));
     }
 
     /** Restarts the progress timeout, and returns whether it had run out. */
-    synchronized boolean beat(long interval) {
-        boolean wasStalled = isValid() && isStalled();
-        stallsAt = scheduler.now() + interval;
-        return wasStalled;
+    boolean beat(long interval) {
+        long stallsAt = state().stallsAt;
+        State next = update(old -> new State(old.renewedAt, scheduler.now() + interval, old.endsAt, old.reason, false));
+        return !next.isStopped && scheduler.now() >= stallsAt;
     }
 
-    synchronized void endBy(long time, Reason reason) {
-        if (time < endsAt) {
-            endsAt = time;
-            endReason = reason;
-        }
+    void endBy(long time, Reason reason) {
+        update(old -> time < old.endsAt ? new State(old.renewedAt, old.stallsAt, time, reason, false) : old);
+        setAlarm();
     }
 
     /** Applies the response to a renewal that was sent at this time. */
-    synchronized void extend(long sentAt, Json renewal) {
-        if (!isValid()) {
-            return;
+    void extend(long sentAt, Json renewal) {
+        // The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
+        for (Json notice : renewal.objects("notices")) {
+            if (isValid()) {
+                long endsAt = sentAt + Millis.usable(notice.number("endsInMs"));
+                Instant deadline = Instant.now().plusMillis(Math.min(endsAt, state().endsAt) - scheduler.now());
+                endBy(endsAt, Reason.FREED);
+                noticed.complete(new ReceivedNotice(notice.string("by"), notice.string("reason"), deadline));
+            }
         }
         // A retry that was sent after the work had stalled must not postpone the loss.
-        if (sentAt < stallsAt) {
-            renewedAt = Math.max(renewedAt, sentAt);
-        }
-        // The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
-        for (Json received : renewal.objects("notices")) {
-            endBy(sentAt + Millis.usable(received.number("endsInMs")), Reason.FREED);
-            if (notice == null) {
-                Instant deadline = Instant.now().plusMillis(endsAt - scheduler.now());
-                var first = new Notice(received.string("by"), received.string("reason"), deadline);
-                notice = first;
-                noticeListeners.forEach(listener -> listener.accept(first));
-                noticeListeners.clear();
+        update(old -> sentAt > old.renewedAt && sentAt < old.stallsAt
+                ? new State(sentAt, old.stallsAt, old.endsAt, old.reason, false)
+                : old);
+    }
+
+    void onStop(Consumer<Reason> listener) {
+        stopped.thenAccept(listener);
+        stopReason();
+    }
+
+    void onNotice(Consumer<Notice> listener) {
+        noticed.thenAccept(listener);
+    }
+
+    private State state() {
+        return Objects.requireNonNull(state.get());
+    }
+
+    /** Applies a change if the lease is valid, and stops the lease if it has run out. */
+    private State update(UnaryOperator<State> change) {
+        while (true) {
+            State old = state();
+            if (old.isStopped) {
+                return old;
+            }
+            long expiry = old.renewedAt + Millis.usable(ttl);
+            Reason reason =
+                    old.endsAt <= expiry ? old.reason : old.stallsAt <= expiry ? Reason.NO_PROGRESS : Reason.EXPIRED;
+            State next = scheduler.now() >= Math.min(old.endsAt, expiry) ? old.stop(reason) : change.apply(old);
+            if (next.equals(old) || state.compareAndSet(old, next)) {
+                if (next.isStopped) {
+                    stopped.complete(next.reason);
+                    alarm.getAndSet(Timer.NONE).cancel();
+                }
+                return next;
             }
         }
     }
 
-    synchronized void onStop(Consumer<Reason> listener) {
-        Reason reason = stopReason();
-        if (reason == null) {
-            stopListeners.add(listener);
-        } else {
-            listener.accept(reason);
+    /** The alarm stops the lease on time even if the event loop has a backlog. After a renewal, it sets itself again. */
+    private void setAlarm() {
+        if (isValid()) {
+            alarm.getAndSet(scheduler.alarm(deadline() - scheduler.now(), this::setAlarm))
+                    .cancel();
         }
-    }
-
-    synchronized void onNotice(Consumer<Notice> listener) {
-        if (notice != null) {
-            listener.accept(notice);
-        } else if (isValid()) {
-            noticeListeners.add(listener);
+        if (state().isStopped) {
+            alarm.getAndSet(Timer.NONE).cancel();
         }
-    }
-
-    private void setStopped(Reason reason) {
-        stopReason = reason;
-        stopListeners.forEach(listener -> listener.accept(reason));
-        stopListeners.clear();
-        noticeListeners.clear();
     }
 }

@@ -14,9 +14,8 @@ public final class MemoryCluster {
     private final MemoryServer server = new MemoryServer(scheduler);
     private final List<DefaultClient> clients = new CopyOnWriteArrayList<>();
 
-    public HoldfastClient client(String label) {
-        var client = new DefaultClient(
-                List.of(URI.create("http://memory")), Duration.ofSeconds(15), label, scheduler, server);
+    public HoldfastClient client(String label, Duration ttl) {
+        var client = new DefaultClient(List.of(URI.create("http://memory")), ttl, label, scheduler, server);
         clients.add(client);
         return client;
     }

@@ -2,6 +2,7 @@ package holdfast.internal;
 
 import holdfast.Holder;
 import holdfast.RejectedException;
+import java.io.Serializable;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -23,6 +24,8 @@ record Response(
     static final int BATCH_API = 4;
 
     private static final String PROBLEMS = "/problems/";
+
+    private record ReportedHolder(String label, long token, String value) implements Holder, Serializable {}
 
     static boolean isSessionExpired(Json body) {
         return body.string("type").equals(PROBLEMS + "session-expired");
@@ -47,7 +50,8 @@ record Response(
 
     List<Holder> holders() {
         return body.objects("holders").stream()
-                .map(holder -> new Holder(holder.string("label"), holder.number("token"), holder.string("value")))
+                .<Holder>map(holder ->
+                        new ReportedHolder(holder.string("label"), holder.number("token"), holder.string("value")))
                 .toList();
     }
 

@@ -13,8 +13,16 @@ interface Scheduler {
     /** Runs a task on the event loop after a delay. Unlike the clock, timers may stop during a suspend. */
     Timer schedule(long delay, Runnable task);
 
-    /** Runs a task that may block or call the application. It never waits for another such task. */
+    /** Runs a short task after a delay, on a thread that no backlog of requests can delay. */
+    Timer alarm(long delay, Runnable task);
+
+    /** Runs a task that may block or call the application, and never waits for another. Only for the client's threads. */
     void offload(Runnable task);
+
+    /** Like {@link #offload}, for any thread. A virtual thread must not queue for a lock that the client needs. */
+    default void deliver(Runnable task) {
+        alarm(0, () -> offload(task));
+    }
 
     void warn(String message, @Nullable Throwable cause);
 

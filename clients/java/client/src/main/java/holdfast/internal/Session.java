@@ -34,9 +34,13 @@ final class Session {
     private final Renewer renewer;
     private final Set<CompletableFuture<Response>> calls = new HashSet<>();
 
+    /** The fencing token, or 0 before the grant. */
+    long token;
+
     private long dueAt;
     private boolean isRenewing;
     private boolean hasWarned;
+    private boolean isAbandoned;
     private long reservedUntil;
     /** Whether the cluster may have a longer TTL than the claim's, because of a reservation. */
     private boolean hasLongTtl;
@@ -150,6 +154,12 @@ final class Session {
         });
     }
 
+    /** Ends a session whose lock the application has never received. */
+    void abandon() {
+        isAbandoned = true;
+        end(0, true);
+    }
+
     /**
      * Releases the lock or leaves the queue. Only the first call has an effect.
      *
@@ -185,7 +195,8 @@ final class Session {
         long rest = keepUntil - scheduler.now();
         if (rest <= 0) {
             var request = new Request(Request.END, new Json().with("session", id), reply -> reply.status() == 204, 0);
-            return cluster.call(request, claim.attemptTimeout(), deadline).start(cluster.ends);
+            return cluster.call(request, claim.attemptTimeout(), deadline)
+                    .start(isAbandoned ? cluster.withdrawals : cluster.releases);
         }
         if (rest < MIN_TTL && keepUntil <= lease.expiresAt()) {
             // The cluster cannot keep a lock for so short a time.

@@ -1,36 +1,38 @@
 package holdfast.internal;
 
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.HashMap;
-import java.util.LinkedHashSet;
+import holdfast.LockLostException.Reason;
+import java.lang.ref.WeakReference;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
+import java.util.Objects;
 
 /**
- * The locks that each thread has acquired with a blocking method and not released. It is thread-safe. Unlike a {@link
- * ThreadLocal}, it lets any thread release a lock, and keeps nothing for a thread without locks.
+ * The locks that each thread has acquired with a blocking method. It is thread-safe. Any thread can release such a
+ * lock, so the references are weak, and each thread removes its own obsolete entries.
  */
 final class ThreadLocks {
-    private final Map<Thread, Set<DefaultLock>> locks = new HashMap<>();
+    @SuppressWarnings("ThreadLocalUsage") // Each client has its own locks.
+    private final ThreadLocal<Deque<WeakReference<Session>>> sessions = ThreadLocal.withInitial(ArrayDeque::new);
 
-    void add(DefaultLock lock) {
-        Thread thread = Thread.currentThread();
-        synchronized (this) {
-            locks.computeIfAbsent(thread, unused -> new LinkedHashSet<>()).add(lock);
-        }
-        lock.session.ending.thenRun(() -> remove(thread, lock));
+    void add(Session session) {
+        pruned().addFirst(new WeakReference<>(session));
     }
 
-    /** Returns the locks, newest first. They may have been lost. */
-    synchronized List<DefaultLock> ofCurrentThread() {
-        var own = new ArrayList<>(locks.getOrDefault(Thread.currentThread(), Set.of()));
-        Collections.reverse(own);
+    /** Returns the sessions that were not released, newest first. They may have been lost. */
+    List<Session> ofCurrentThread() {
+        return pruned().stream()
+                .map(WeakReference::get)
+                .filter(Objects::nonNull)
+                .toList();
+    }
+
+    private Deque<WeakReference<Session>> pruned() {
+        var own = sessions.get();
+        own.removeIf(entry -> {
+            Session session = entry.get();
+            return session == null || session.ending.isDone() || session.lease.stopReason() == Reason.RELEASED;
+        });
         return own;
-    }
-
-    private synchronized void remove(Thread thread, DefaultLock lock) {
-        locks.computeIfPresent(thread, (unused, own) -> own.remove(lock) && own.isEmpty() ? null : own);
     }
 }

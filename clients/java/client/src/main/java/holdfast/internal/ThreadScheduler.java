@@ -5,7 +5,6 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -18,9 +17,11 @@ import org.jspecify.annotations.Nullable;
 final class ThreadScheduler implements Scheduler {
     private static final int MAX_QUEUED_WARNINGS = 256;
     private static final long IDLE_SECONDS = 30;
+    private static final long RETIRED_IDLE_MILLIS = 100;
 
     private final LeaseClock clock = LeaseClock.system();
-    private final ScheduledThreadPoolExecutor loop = new ScheduledThreadPoolExecutor(1, daemons("holdfast-loop"));
+    private final EventLoop loop = new EventLoop(daemons("holdfast-loop"), SECONDS.toMillis(IDLE_SECONDS));
+    private final EventLoop alarms = new EventLoop(daemons("holdfast-alarms"), SECONDS.toMillis(IDLE_SECONDS));
     private final ThreadPoolExecutor workers = new ThreadPoolExecutor(
             0, Integer.MAX_VALUE, IDLE_SECONDS, SECONDS, new SynchronousQueue<>(), daemons("holdfast-worker"));
     // A log handler may write to a full pipe or an unreachable server. Warnings are then dropped.
@@ -33,12 +34,6 @@ final class ThreadScheduler implements Scheduler {
             daemons("holdfast-log"),
             new ThreadPoolExecutor.DiscardPolicy());
 
-    ThreadScheduler() {
-        loop.setRemoveOnCancelPolicy(true);
-        loop.setKeepAliveTime(IDLE_SECONDS, SECONDS);
-        loop.allowCoreThreadTimeOut(true);
-    }
-
     @Override
     public long now() {
         return clock.now();
@@ -46,13 +41,17 @@ final class ThreadScheduler implements Scheduler {
 
     @Override
     public void execute(Runnable task) {
-        loop.execute(logFailure(task));
+        schedule(0, task);
     }
 
     @Override
     public Timer schedule(long delay, Runnable task) {
-        var scheduled = loop.schedule(logFailure(task), delay, MILLISECONDS);
-        return () -> scheduled.cancel(false);
+        return loop.schedule(delay, logFailure(task));
+    }
+
+    @Override
+    public Timer alarm(long delay, Runnable task) {
+        return alarms.schedule(delay, logFailure(task));
     }
 
     @Override
@@ -62,14 +61,21 @@ final class ThreadScheduler implements Scheduler {
 
     @Override
     public void warn(String message, @Nullable Throwable cause) {
-        log.execute(() -> System.getLogger("holdfast").log(System.Logger.Level.WARNING, message, cause));
+        Runnable write = () -> System.getLogger("holdfast").log(System.Logger.Level.WARNING, message, cause);
+        alarms.schedule(0, () -> {
+            try {
+                log.execute(write);
+            } catch (OutOfMemoryError e) {
+                // No thread can be started, and the alarms must continue.
+            }
+        });
     }
 
     @Override
     public void retire() {
-        for (var pool : List.of(loop, workers, log)) {
-            pool.setKeepAliveTime(100, MILLISECONDS);
-        }
+        loop.setIdleTimeout(RETIRED_IDLE_MILLIS);
+        alarms.setIdleTimeout(RETIRED_IDLE_MILLIS);
+        execute(() -> List.of(workers, log).forEach(pool -> pool.setKeepAliveTime(RETIRED_IDLE_MILLIS, MILLISECONDS)));
     }
 
     private Runnable logFailure(Runnable task) {
@@ -86,6 +92,7 @@ final class ThreadScheduler implements Scheduler {
         return task -> {
             var thread = new Thread(null, task, name, 0, /* inheritThreadLocals= */ false);
             thread.setDaemon(true);
+            thread.setContextClassLoader(ThreadScheduler.class.getClassLoader());
             return thread;
         };
     }

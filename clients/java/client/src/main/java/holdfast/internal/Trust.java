@@ -91,6 +91,7 @@ sealed interface Trust {
         @Override
         public SSLParameters parameters(Node node) {
             var parameters = new SSLParameters(null, new String[] {"TLSv1.3", "TLSv1.2"});
+            parameters.setEndpointIdentificationAlgorithm("HTTPS"); // A system property can turn off the JDK's default.
             if (node.address() != null) {
                 parameters.setServerNames(List.of(new SNIHostName(hostOf(node))));
             }

@@ -25,9 +25,14 @@ public final class FakeCluster {
     /** Creates a cluster without locks. */
     public FakeCluster() {}
 
-    /** Returns a new client of the cluster. */
+    /** Returns a new client of the cluster, with the default TTL of 15 seconds. */
     public HoldfastClient client(String label) {
-        return cluster.client(label);
+        return client(label, Duration.ofSeconds(15));
+    }
+
+    /** Returns a new client of the cluster with another TTL, for example one that outlasts a breakpoint. */
+    public HoldfastClient client(String label, Duration ttl) {
+        return cluster.client(label, ttl);
     }
 
     /** Returns the length of a lock's queue. */

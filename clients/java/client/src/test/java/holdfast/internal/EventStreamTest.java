@@ -2,7 +2,6 @@ package holdfast.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import holdfast.LockEvent;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -13,7 +12,7 @@ class EventStreamTest {
     @Test
     void readsOneMessageAheadAndFailsAfterTheLast() {
         var sim = new Simulation();
-        var stream = new EventStream(sim);
+        var stream = new EventStream(sim, () -> {});
         var lines = new ArrayList<>(List.of(
                 ": comment",
                 "id: 1.0",
@@ -39,7 +38,7 @@ class EventStreamTest {
         });
         assertThat(sim.result(stream.next()).type()).isEqualTo("at");
         assertThat(lines).hasSize(4);
-        assertThat(sim.result(stream.next())).isEqualTo(new LockEvent("2.1", "granted", "a:b", "", 7, "", 0));
+        assertThat(sim.result(stream.next())).isEqualTo(new EventSource.Event("2.1", "granted", "a:b", "", 7, "", 0));
         assertThat(sim.result(stream.next()).type()).isEqualTo("future");
         assertThat(sim.failure(stream.next())).isInstanceOf(IOException.class);
     }

@@ -3,6 +3,7 @@ package holdfast.internal;
 import static java.time.Duration.ofMillis;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import holdfast.HoldfastLock;
 import holdfast.LockOptions;
 import holdfast.UnavailableException;
 import java.io.IOException;
@@ -10,6 +11,8 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -127,6 +130,24 @@ class FailoverTest {
         sim.advance(100);
         assertThat(sim.isTaken("x")).isFalse();
         assertThat(client.statistics().held() + client.statistics().waiting()).isZero();
+    }
+
+    @Test
+    void timeoutOfADerivedStageEndsTheWait() {
+        sim.hold(sim.rival, "x");
+        var stage = client.acquireAsync("x").thenApply(HoldfastLock::token).thenAccept(token -> {});
+        sim.advance(0);
+        stage.completeExceptionally(new TimeoutException());
+        sim.advance(0);
+        assertThat(sim.server.waiters("x")).isZero();
+    }
+
+    @Test
+    void burstOfReadsUsesALimitedNumberOfConnections() {
+        sim.freeze("a");
+        IntStream.range(0, 1_000).forEach(i -> client.checkAsync("x", 1));
+        sim.advance(0);
+        assertThat(sim.sent).hasSize(Limiter.MAX_CALLS);
     }
 
     @Test

@@ -10,10 +10,15 @@ import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsExchange;
 import com.sun.net.httpserver.HttpsServer;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.net.URI;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -189,6 +194,30 @@ class HttpTransportTest {
     }
 
     @Test
+    void closedPoolFinishesItsRequestAndThenClosesItsConnection() throws Exception {
+        try (var server = new ServerSocket(0, 1, LOOPBACK)) {
+            var node = new Node(URI.create("http://localhost:" + server.getLocalPort()), null);
+            var pool = new Connections(node, scheduler).enter(Connections.NO_TLS, this);
+            var response =
+                    pool.client.sendAsync(HttpRequest.newBuilder(node.url()).build(), BodyHandlers.discarding());
+            try (var socket = server.accept()) {
+                socket.setSoTimeout(20_000); // Shorter than the idle timeout of any JDK.
+                var input = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
+                assertThat(input.lines().takeWhile(line -> !line.isEmpty()).toList())
+                        .first()
+                        .asString()
+                        .startsWith("GET");
+                pool.close();
+                socket.getOutputStream().write("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n".getBytes(UTF_8));
+                assertThat(response.join().statusCode()).isEqualTo(200);
+                pool.leave(this, false);
+                assertThat(input.read()).isEqualTo(-1);
+                assertThat(pool.enter(this)).isFalse();
+            }
+        }
+    }
+
+    @Test
     void accessKeyReachesOnlyThePinnedServerAndNamesItsPin() throws Exception {
         environment.put("HOLDFAST_KEY", accessKey(1, pin("named")));
         Node impostor = secure("addressed", "localhost");
@@ -206,6 +235,8 @@ class HttpTransportTest {
         Node addressed = secure("addressed", "eu.locks.test");
         assertThatThrownBy(() -> send(addressed)).hasMessageContaining("not for eu.locks.test");
         environment.put("HOLDFAST_CA_FILE", pemFile("named"));
+        Node byName = secure("named", "localhost");
+        assertThatThrownBy(() -> send(byName)).hasCauseInstanceOf(SSLException.class);
         Node other = secure("named", "other.test");
         assertThatThrownBy(() -> send(other)).hasCauseInstanceOf(SSLException.class);
         assertThat(authorizations).isEmpty();

@@ -91,6 +91,20 @@ class RenewerTest {
     }
 
     @Test
+    void burstOfCancellationsDelaysNoRelease() {
+        var lock = sim.hold(client, "x");
+        var waiters =
+                IntStream.range(0, 200).mapToObj(i -> client.acquireAsync("x")).toList();
+        sim.advance(0);
+        sim.freeze("a");
+        waiters.forEach(waiter -> waiter.cancel(false));
+        sim.advance(0);
+        assertThat(client.statistics().waiting()).isZero();
+        sim.faults.clear();
+        sim.result(lock.releaseAsync());
+    }
+
+    @Test
     void rejectedRenewalIsRetriedAndLoggedOnce() {
         var lock = sim.hold(client, "x");
         sim.faults.put("a", sim.responding("", 403, 4, 0, "{\"type\": \"/problems/forbidden\"}"));

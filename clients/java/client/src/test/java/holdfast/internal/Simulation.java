@@ -156,6 +156,11 @@ final class Simulation implements Scheduler {
     }
 
     @Override
+    public Timer alarm(long delay, Runnable task) {
+        return schedule(delay, task);
+    }
+
+    @Override
     public void offload(Runnable task) {
         execute(task);
     }

@@ -1,27 +1,33 @@
 package holdfast.spring;
 
 import holdfast.HoldfastClient;
+import holdfast.HoldfastException;
 import holdfast.HoldfastLock;
 import holdfast.LockLostException;
 import holdfast.LockOptions;
 import holdfast.RejectedException;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
+import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockExtender.LockCanNotBeExtendedException;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.LockException;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A ShedLock provider whose locks are renewed while the job runs. If the host crashes, its lock is freed after the
- * client's TTL, but never before {@code lockAtLeastFor} has passed. Both of ShedLock's durations count from the grant.
+ * client's TTL, but never before {@code lockAtLeastFor} has passed.
  *
- * <p>As with other providers, a job that loses its lock is not interrupted. It can use {@link #currentLock}.
+ * <p>A host that cannot reach the cluster for a TTL loses its lock too, and another host can then start the job. The
+ * first job is not interrupted, so it should check its {@link #currentLock}.
  */
 public final class HoldfastLockProvider implements LockProvider {
     private static final System.Logger LOGGER = System.getLogger(HoldfastLockProvider.class.getName());
@@ -37,6 +43,8 @@ public final class HoldfastLockProvider implements LockProvider {
     private final boolean enforceLockAtMostFor;
     private final Set<String> warnings = ConcurrentHashMap.newKeySet();
 
+    private record Grant(HoldfastLock lock, Instant atMostUntil) {}
+
     /** Creates a provider that enforces {@code lockAtMostFor}, and uses the names of the locks unchanged. */
     public HoldfastLockProvider(HoldfastClient client) {
         this(client, "", true);
@@ -46,8 +54,8 @@ public final class HoldfastLockProvider implements LockProvider {
      * Creates a provider.
      *
      * @param prefix the prefix of the lock names in the cluster
-     * @param enforceLockAtMostFor if true, {@code lockAtMostFor} is the {@linkplain LockOptions.Builder#maxHold maximum
-     *     hold}, which cannot be extended; if false, a lock lasts as long as its job
+     * @param enforceLockAtMostFor if true, a lock is lost after {@code lockAtMostFor}, which cannot be extended; if
+     *     false, a lock lasts as long as its job
      */
     public HoldfastLockProvider(HoldfastClient client, String prefix, boolean enforceLockAtMostFor) {
         this.client = client;
@@ -66,7 +74,7 @@ public final class HoldfastLockProvider implements LockProvider {
         if (innermost == null) {
             throw new IllegalStateException("this thread does not run a job under a ShedLock lock from Holdfast");
         }
-        return innermost.lock;
+        return innermost.grant.lock;
     }
 
     /** Skips locks that were released, because another thread may have done that. */
@@ -83,38 +91,49 @@ public final class HoldfastLockProvider implements LockProvider {
         return innermost;
     }
 
-    /** Returns an empty result if the lock is taken or the thread is interrupted. An outage is an exception. */
+    /**
+     * Returns an empty result if the lock is taken, if the thread is interrupted, or if the grant has arrived after
+     * {@code lockAtLeastFor}: another host may then have run the job in the meantime.
+     *
+     * @throws LockException if the cluster is unavailable or rejects the request
+     */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
         try {
-            HoldfastLock lock = tryAcquire(configuration).orElse(null);
-            if (lock == null) {
+            Grant grant = tryAcquire(configuration).orElse(null);
+            if (grant == null) {
                 return Optional.empty();
             }
+            boolean isReserved = false;
             try {
-                reserve(lock, configuration.getLockAtLeastFor());
-            } catch (InterruptedException | RuntimeException e) {
-                lock.releaseNow(); // The job does not run here, so another host may run it.
-                throw e;
+                isReserved = reserveIfOnTime(grant.lock, configuration);
+            } finally {
+                if (!isReserved) {
+                    grant.lock.releaseNow(); // The job does not run here, so another host may run it.
+                }
             }
-            lock.onLost(loss -> LOGGER.log(Level.WARNING, "A job is still running, but " + loss.getMessage()));
-            return Optional.of(enter(configuration, lock));
+            if (!isReserved) {
+                return Optional.empty();
+            }
+            grant.lock.onLost(loss -> LOGGER.log(Level.WARNING, "A job is still running, but " + loss.getMessage()));
+            return Optional.of(enter(configuration, grant));
+        } catch (HoldfastException e) {
+            throw new LockException("Cannot acquire lock \"" + prefix + configuration.getName() + "\"", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return Optional.empty();
         }
     }
 
-    private Optional<HoldfastLock> tryAcquire(LockConfiguration configuration) throws InterruptedException {
+    private Optional<Grant> tryAcquire(LockConfiguration configuration) throws InterruptedException {
         String name = prefix + configuration.getName();
         if (enforceLockAtMostFor) {
             Duration limit = configuration.getLockAtMostFor();
             try {
                 return client.tryAcquire(
-                        name,
-                        LockOptions.builder()
-                                .maxHold(limit.compareTo(DEFAULT_MIN) < 0 ? DEFAULT_MIN : limit)
-                                .build());
+                                name,
+                                LockOptions.builder().maxHold(maxHoldFor(limit)).build())
+                        .map(lock -> new Grant(lock, configuration.getLockAtMostUntil()));
             } catch (RejectedException e) {
                 if (!e.field().equals(Optional.of("maxHoldMs"))) {
                     throw e;
@@ -123,11 +142,37 @@ public final class HoldfastLockProvider implements LockProvider {
                         + "\" lasts as long as its job. " + e.getMessage());
             }
         }
-        return client.tryAcquire(name);
+        return client.tryAcquire(name).map(lock -> new Grant(lock, Instant.MAX));
+    }
+
+    /** A lock is lost after 90% of its maximum hold, but ShedLock promises a job all of {@code lockAtMostFor}. */
+    private static Duration maxHoldFor(Duration lockAtMostFor) {
+        if (lockAtMostFor.compareTo(DEFAULT_MAX) > 0) {
+            return lockAtMostFor.plus(lockAtMostFor.dividedBy(9));
+        }
+        long millis = lockAtMostFor.toMillis() * 10 / 9;
+        return Duration.ofMillis(Math.max(DEFAULT_MIN.toMillis(), Math.min(millis, DEFAULT_MAX.toMillis())));
+    }
+
+    private boolean reserveIfOnTime(HoldfastLock lock, LockConfiguration configuration) throws InterruptedException {
+        Duration atLeast = configuration.getLockAtLeastFor();
+        Duration rest = Duration.between(ClockProvider.now(), configuration.getLockAtLeastUntil());
+        Duration delay = atLeast.minus(rest);
+        // Without the second limit, a job whose lockAtLeastFor is shorter than a request would never run.
+        if (!atLeast.isZero() && rest.isNegative() && delay.compareTo(DEFAULT_MIN) > 0) {
+            LOGGER.log(
+                    Level.WARNING,
+                    "Skipping a job, because lock \"" + lock.name() + "\" was granted after " + delay
+                            + ", which exceeds lockAtLeastFor");
+            return false;
+        }
+        reserve(lock, configuration);
+        return true;
     }
 
     /** The cluster's limit is unknown, so after a rejection this method tries the default limit, and then halves it. */
-    private void reserve(HoldfastLock lock, Duration wanted) throws InterruptedException {
+    private void reserve(HoldfastLock lock, LockConfiguration configuration) throws InterruptedException {
+        Duration wanted = Duration.between(ClockProvider.now(), configuration.getLockAtLeastUntil());
         Duration duration = wanted;
         while (duration.compareTo(Duration.ZERO) > 0) {
             try {
@@ -141,8 +186,9 @@ public final class HoldfastLockProvider implements LockProvider {
             }
         }
         if (!duration.equals(wanted)) {
-            warnOnce("lockAtLeastFor = " + wanted + " exceeds the cluster's ttlMillisMax, so lock \"" + lock.name()
-                    + "\" is kept only for " + duration);
+            warnOnce("lockAtLeastFor = " + configuration.getLockAtLeastFor()
+                    + " exceeds the cluster's ttlMillisMax, so lock \"" + lock.name() + "\" is kept only for "
+                    + duration.truncatedTo(ChronoUnit.MINUTES));
         }
     }
 
@@ -155,20 +201,20 @@ public final class HoldfastLockProvider implements LockProvider {
         }
     }
 
-    private JobLock enter(LockConfiguration configuration, HoldfastLock lock) {
-        var entered = new JobLock(configuration, lock, innermost());
+    private JobLock enter(LockConfiguration configuration, Grant grant) {
+        var entered = new JobLock(configuration, grant, innermost());
         INNERMOST.set(entered);
         return entered;
     }
 
     private final class JobLock extends AbstractSimpleLock {
-        final HoldfastLock lock;
+        final Grant grant;
         final @Nullable JobLock enclosing;
         volatile boolean isOver;
 
-        JobLock(LockConfiguration configuration, HoldfastLock lock, @Nullable JobLock enclosing) {
+        JobLock(LockConfiguration configuration, Grant grant, @Nullable JobLock enclosing) {
             super(configuration);
-            this.lock = lock;
+            this.grant = grant;
             this.enclosing = enclosing;
         }
 
@@ -176,20 +222,20 @@ public final class HoldfastLockProvider implements LockProvider {
         protected void doUnlock() {
             isOver = true;
             innermost();
-            lock.close();
+            grant.lock.close();
         }
 
         /** A failure is an exception, because after an empty result ShedLock could no longer release the lock. */
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration extended) {
-            if (enforceLockAtMostFor) {
+            if (extended.getLockAtMostUntil().isAfter(grant.atMostUntil)) {
                 throw new UnsupportedOperationException(
                         "Holdfast cannot extend lockAtMostFor. Set"
                                 + " holdfast.shedlock.enforce-lock-at-most-for to false, so that a lock lasts as long as its job.");
             }
             try {
-                lock.check();
-                reserve(lock, extended.getLockAtLeastFor());
+                grant.lock.check();
+                reserve(grant.lock, extended);
             } catch (LockLostException e) {
                 throw new LockCanNotBeExtendedException();
             } catch (InterruptedException e) {
@@ -197,7 +243,7 @@ public final class HoldfastLockProvider implements LockProvider {
                 throw new LockCanNotBeExtendedException();
             }
             isOver = true;
-            return Optional.of(enter(extended, lock));
+            return Optional.of(enter(extended, grant));
         }
     }
 }

@@ -31,11 +31,16 @@ public final class HoldfastLockRegistry implements LockRegistry<DistributedLock>
     private static final class Hold {
         final HoldfastLock grant;
         int count = 1;
-        /** Whether {@code tryLock} has reported the loss, after which the thread may acquire the lock again. */
+        /** Whether {@code tryLock} has reported the loss. */
         boolean isReported;
 
         Hold(HoldfastLock grant) {
             this.grant = grant;
+        }
+
+        /** The leader initiator never unlocks a lost lock, and expects to acquire it again. */
+        boolean isReplaceable() {
+            return isReported && count == 1;
         }
     }
 
@@ -66,7 +71,7 @@ public final class HoldfastLockRegistry implements LockRegistry<DistributedLock>
      *
      * <p>After a loss, the holder's next {@code tryLock} returns false, which is how {@code
      * LockRegistryLeaderInitiator} learns of it. A nested {@code lock} and the last {@code unlock} throw {@link
-     * LockLostException}.
+     * LockLostException}. Keep the initiator's heartbeat below a tenth of the TTL, so that it steps down in time.
      */
     public final class RegistryLock implements DistributedLock {
         private final String name;
@@ -152,7 +157,7 @@ public final class HoldfastLockRegistry implements LockRegistry<DistributedLock>
         /** The grant is not released yet, because the caller's work has not stopped. */
         private boolean reportLoss() {
             Hold hold = holdsOfThread().get(name);
-            if (hold == null || hold.isReported || hold.grant.isHeld()) {
+            if (hold == null || hold.isReplaceable() || hold.grant.isHeld()) {
                 return false;
             }
             hold.isReported = true;
@@ -165,7 +170,7 @@ public final class HoldfastLockRegistry implements LockRegistry<DistributedLock>
             if (hold == null) {
                 return false;
             }
-            if (hold.isReported) {
+            if (hold.isReplaceable()) {
                 exit(hold);
                 return false;
             }
@@ -191,7 +196,11 @@ public final class HoldfastLockRegistry implements LockRegistry<DistributedLock>
             if (own.isEmpty()) {
                 holds.remove();
             }
-            hold.grant.close();
+            if (hold.grant.isHeld()) {
+                hold.grant.close();
+            } else {
+                hold.grant.releaseAsync(); // The cluster may be unreachable, and the caller must learn of the loss now.
+            }
         }
 
         private Hold requireHold() {

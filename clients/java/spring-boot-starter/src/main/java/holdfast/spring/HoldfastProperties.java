@@ -8,12 +8,13 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
  * The {@code holdfast.*} properties. The URLs are not called {@code nodes}, because Spring would bind that name to
- * {@code HOLDFAST_NODES}, which lists the RPC addresses for the command line.
+ * {@code HOLDFAST_NODES}, which lists the RPC addresses for the command line. The properties are public API, but
+ * this class is not.
  *
  * @param urls Base URLs of the nodes, such as http://127.0.0.1:8081. Defaults to the variable HOLDFAST_HTTP.
  * @param ttl How long a lock stays held after its holder crashes.
  * @param label Display name of this holder. Defaults to the user, host and process ID.
- * @param key Access key or identity token. Takes precedence over the key file.
+ * @param key Access key or identity token. Defaults to the variable HOLDFAST_KEY, unless the key file is set here.
  * @param keyFile File with the access key or identity token. It is read again, so the key can be rotated.
  * @param caFile PEM file with the CAs to trust or the cluster's certificate, or "default" for the JVM's trust store.
  * @param shedlock Settings of the ShedLock provider.

@@ -1,5 +1,6 @@
 package holdfast.spring;
 
+import static java.time.Duration.ofHours;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -27,7 +28,8 @@ class HoldfastAutoConfigurationTest {
     private final FakeCluster cluster = new FakeCluster();
     private final ApplicationContextRunner runner =
             new ApplicationContextRunner().withConfiguration(AutoConfigurations.of(HoldfastAutoConfiguration.class));
-    private final ApplicationContextRunner faked = runner.withBean(HoldfastClient.class, () -> cluster.client("test"));
+    private final ApplicationContextRunner faked =
+            runner.withBean(HoldfastClient.class, () -> cluster.client("test", ofHours(1)));
 
     @Configuration(proxyBeanMethods = false)
     @EnableSchedulerLock(defaultLockAtMostFor = "1h")
@@ -105,7 +107,7 @@ class HoldfastAutoConfigurationTest {
     @Test
     void clientStaysOpenUntilAnExecutorHasAwaitedItsTasks() {
         var isReachable = new CompletableFuture<Boolean>();
-        var client = cluster.client("test");
+        var client = cluster.client("test", ofHours(1));
         var executor = new ThreadPoolTaskExecutor() {
             @Override
             public void destroy() {
@@ -125,7 +127,7 @@ class HoldfastAutoConfigurationTest {
 
     @Test
     void healthIsUpUntilTheClientCannotReachANode() {
-        var client = cluster.client("test");
+        var client = cluster.client("test", ofHours(1));
         var indicator = new HoldfastHealthIndicator(client);
         assertThat(indicator.health().getDetails()).containsEntry("node", "http://memory");
         client.close();
@@ -134,7 +136,7 @@ class HoldfastAutoConfigurationTest {
 
     @Test
     void metricsCountGrantsContentionAndLosses() throws InterruptedException {
-        var client = cluster.client("test");
+        var client = cluster.client("test", ofHours(1));
         var registry = new SimpleMeterRegistry();
         new HoldfastMetrics(client).bindTo(registry);
         client.acquire("x");

@@ -3,6 +3,7 @@ package holdfast.spring;
 import static java.time.Duration.ZERO;
 import static java.time.Duration.ofDays;
 import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
@@ -20,11 +21,12 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockExtender;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.LockingTaskExecutor.Task;
+import net.javacrumbs.shedlock.support.LockException;
 import org.junit.jupiter.api.Test;
 
 class HoldfastLockProviderTest {
     private final FakeCluster cluster = new FakeCluster();
-    private final HoldfastClient client = cluster.client("test");
+    private final HoldfastClient client = cluster.client("test", ofHours(1));
     private final LockProvider enforcing = new HoldfastLockProvider(client);
     private final LockProvider lenient = new HoldfastLockProvider(client, "", false);
 
@@ -62,8 +64,9 @@ class HoldfastLockProviderTest {
     void lockAtMostForLimitsTheLockOnlyIfItIsEnforced() throws Throwable {
         run(
                 enforcing,
-                job("x", ofSeconds(10), ZERO),
-                () -> assertThat(HoldfastLockProvider.currentLock().remaining()).isLessThanOrEqualTo(ofSeconds(9)));
+                job("x", ofMinutes(30), ZERO),
+                () -> assertThat(HoldfastLockProvider.currentLock().remaining())
+                        .isBetween(ofMinutes(29), ofMinutes(30)));
         run(lenient, job("x", Duration.ofMillis(1), ZERO), () -> {
             Thread.sleep(1_100);
             HoldfastLockProvider.currentLock().check();
@@ -72,11 +75,29 @@ class HoldfastLockProviderTest {
 
     @Test
     void lockAtLeastForOutlastsALoss() throws InterruptedException {
-        var lock = enforcing.lock(job("x", ofHours(2), ofHours(1))).orElseThrow();
+        var lock = enforcing.lock(job("x", ofHours(3), ofHours(2))).orElseThrow();
         client.close();
         assertThatThrownBy(HoldfastLockProvider.currentLock()::check).isInstanceOf(LockLostException.class);
         lock.unlock();
         assertThat(cluster.client("rival").tryAcquire("x")).isEmpty();
+    }
+
+    @Test
+    void grantThatArrivesAfterLockAtLeastForIsReleasedAndTheJobIsSkipped() throws InterruptedException {
+        Instant fired = Instant.now().minusSeconds(4);
+        assertThat(enforcing.lock(new LockConfiguration(fired, "x", ofHours(1), ofSeconds(3))))
+                .isEmpty();
+        assertThat(client.holders("x")).isEmpty();
+        enforcing
+                .lock(new LockConfiguration(fired, "x", ofHours(1), ZERO))
+                .orElseThrow()
+                .unlock();
+    }
+
+    @Test
+    void failureOfTheClientIsALockException() {
+        client.close();
+        assertThatThrownBy(() -> enforcing.lock(job("x", ofHours(1), ZERO))).isInstanceOf(LockException.class);
     }
 
     @Test
@@ -94,7 +115,8 @@ class HoldfastLockProviderTest {
     }
 
     @Test
-    void extensionWorksOnlyWithoutAMaximumHoldAndAFailedOneStillReleases() throws Throwable {
+    void extensionWorksOnlyWithinTheMaximumHoldAndAFailedOneStillReleases() throws Throwable {
+        run(enforcing, job("x", ofHours(1), ZERO), () -> LockExtender.extendActiveLock(ofMinutes(30), ZERO));
         run(
                 enforcing,
                 job("x", ofHours(1), ZERO),

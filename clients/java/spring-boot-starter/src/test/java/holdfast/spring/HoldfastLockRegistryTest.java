@@ -1,5 +1,6 @@
 package holdfast.spring;
 
+import static java.time.Duration.ofHours;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -18,7 +19,7 @@ import org.springframework.integration.support.leader.LockRegistryLeaderInitiato
 
 class HoldfastLockRegistryTest {
     private final FakeCluster cluster = new FakeCluster();
-    private final HoldfastClient client = cluster.client("test");
+    private final HoldfastClient client = cluster.client("test", ofHours(1));
     private final HoldfastLockRegistry registry = new HoldfastLockRegistry(client, "app/");
 
     @Test
@@ -57,6 +58,18 @@ class HoldfastLockRegistryTest {
         assertThat(lock.tryLock()).isFalse();
         assertThatThrownBy(lock::unlock).isInstanceOf(LockLostException.class);
         assertThat(lock.tryLock()).isTrue();
+    }
+
+    @Test
+    void nestedRetriesDoNotReplaceALostLockThatWasReentered() {
+        var lock = registry.obtain("x");
+        assertThat(lock.tryLock()).isTrue();
+        assertThat(lock.tryLock()).isTrue();
+        cluster.expire("app/x");
+        assertThat(lock.tryLock()).isFalse();
+        assertThat(lock.tryLock()).isFalse();
+        lock.unlock();
+        assertThatThrownBy(lock::unlock).isInstanceOf(LockLostException.class);
     }
 
     @Test

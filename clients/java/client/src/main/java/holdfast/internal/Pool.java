@@ -1,0 +1,96 @@
+package holdfast.internal;
+
+import java.io.IOException;
+import java.net.http.HttpClient;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManager;
+import org.jspecify.annotations.Nullable;
+
+/** A JDK client for one node and one way to verify it, which can be closed on every Java version. It is thread-safe. */
+final class Pool {
+    private static final long CONNECT_TIMEOUT = 10_000;
+
+    final HttpClient client;
+
+    private final Scheduler scheduler;
+    private final Set<Object> users = new HashSet<>();
+    private volatile @Nullable Thread selector;
+    private long firstResponseAt = Millis.FOREVER;
+    /** Until this time, a canceled request may still be connecting, and only the client's own timer closes it. */
+    private long connectingUntil;
+
+    private boolean isClosed;
+
+    Pool(Node node, Trust trust, Scheduler scheduler) throws GeneralSecurityException, IOException {
+        this.scheduler = scheduler;
+        SSLContext tls = SSLContext.getInstance("TLS");
+        tls.init(null, new TrustManager[] {trust.manager(node)}, null);
+        client = HttpClient.newBuilder()
+                .version(HttpClient.Version.HTTP_1_1)
+                .proxy(HttpClient.Builder.NO_PROXY)
+                .connectTimeout(Duration.ofMillis(CONNECT_TIMEOUT))
+                .executor(this::execute)
+                .sslContext(tls)
+                .sslParameters(trust.parameters(node))
+                .build();
+    }
+
+    /** Keeps the pool open until the user leaves. Returns false if the pool is closed. */
+    synchronized boolean enter(Object user) {
+        return !isClosed && users.add(user);
+    }
+
+    /** Only a user's first call has an effect. */
+    synchronized void leave(Object user, boolean wasCanceled) {
+        if (users.remove(user)) {
+            connectingUntil = wasCanceled ? scheduler.now() + CONNECT_TIMEOUT + 1_000 : connectingUntil;
+            stopIfUnused();
+        }
+    }
+
+    synchronized void onResponse() {
+        firstResponseAt = Math.min(firstResponseAt, scheduler.now());
+    }
+
+    synchronized boolean mayHaveBeenIdleAt(long time) {
+        return firstResponseAt <= time;
+    }
+
+    /** Closes all connections when the requests in flight have ended. */
+    synchronized void close() {
+        isClosed = true;
+        stopIfUnused();
+    }
+
+    private void stopIfUnused() {
+        if (isClosed && users.isEmpty()) {
+            scheduler.schedule(connectingUntil - scheduler.now(), () -> scheduler.offload(this::stop));
+        }
+    }
+
+    private void execute(Runnable task) {
+        if (selector == null && Thread.currentThread().getName().endsWith("-SelectorManager")) {
+            selector = Thread.currentThread();
+        }
+        scheduler.offload(task);
+    }
+
+    /**
+     * Before Java 21, a client has no method to close it, and its connections stay open until a garbage collection that
+     * may be hours away. Interrupting its selector thread has the same effect as that collection.
+     */
+    private void stop() {
+        try {
+            HttpClient.class.getMethod("shutdownNow").invoke(client);
+        } catch (ReflectiveOperationException e) {
+            Thread thread = selector;
+            if (thread != null) {
+                thread.interrupt();
+            }
+        }
+    }
+}
