@@ -5,6 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
+import { LogIndex } from "../../src/raft/Entry.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import { Connection } from "../../src/transport/Connection.ts"
 import { Frame } from "../../src/transport/Frame.ts"
@@ -18,7 +19,7 @@ import { helloOf } from "./Node.ts"
 const [current, before, foreign] = [newKey([]), newKey([]), newKey([])]
 
 const localNode = (id: NodeId, keys: ReadonlyArray<typeof current>, hasEntries: boolean, versions = ourVersions) => ({
-  hello: Effect.succeed({ ...helloOf(id, "store"), hasEntries }),
+  hello: Effect.succeed({ ...helloOf(id, "store"), hasEntries, lastIndex: LogIndex.make(Number(hasEntries)) }),
   needsKey: () => false,
   admit: () => Effect.succeed(null),
   keys: Effect.succeed(keys),

@@ -30,7 +30,7 @@ export const save = Command.make(
   flags,
   Effect.fnUntraced(function*({ dataDir, file, json, nodes }) {
     if (Option.isSome(dataDir) && Option.isSome(nodes)) {
-      return yield* new UsageError({ message: "--data-dir and --nodes cannot be combined" })
+      return yield* new UsageError({ message: "use either --data-dir or --nodes" })
     }
     const saved = Option.isSome(dataDir) ? yield* fromDirectory(dataDir.value, file) : yield* fromCluster(nodes, file)
     const { bytes, index, nodeId } = saved

@@ -42,7 +42,7 @@ export interface Unconfirmed {
 /** Returns the contents of the backup, which are readable until the scope closes. The copy is made below `workDir`. */
 export const fromDataDirectory = Effect.fnUntraced(function*(dataDir: string, workDir: string) {
   if (!existsSync(SqliteConnection.pathIn(dataDir))) {
-    return yield* new BackupRefused({ message: `${dataDir} is not the data directory of a node: it has no log.` })
+    return yield* new BackupRefused({ message: `${dataDir} is not a data directory: it has no log. Check the path.` })
   }
   const copy = yield* Effect.acquireRelease(
     orRefused(`cannot write to ${workDir}`, () => mkdtempSync(join(workDir, ".holdfast-export-"))),
@@ -83,7 +83,9 @@ const replay = Effect.fnUntraced(function*(dataDir: string) {
   const { entries, snapshot } = yield* StartupRecovery.restore
   const newer = entries.filter(({ index }) => index > (snapshot?.index ?? 0))
   const last = snapshotAfter(snapshot, newer)
-  if (last === null) return yield* new BackupRefused({ message: `The log in ${dataDir} is empty.` })
+  if (last === null) {
+    return yield* new BackupRefused({ message: `The log in ${dataDir} is empty. Use another node's directory.` })
+  }
   const longestTtl = entries.reduce((longest, entry) => Math.max(longest, longestTtlIn(entry)), lockStore.longestTtl())
   for (const entry of newer) lockStore.apply(entry)
   lockStore.delayGrants(longestTtl)

@@ -79,7 +79,7 @@ export class Repair {
         Effect.annotateLogs(Effect.logWarning("failed to keep a copy of the diverged state"), { reason })
       )
     )
-    const mark = retry("mark the state as diverged", snapshotStore.divergence.mark(divergence))
+    const mark = retry(snapshotStore.divergence.mark(divergence))
     return env.fibers.run(fiberName, this.#repair(Effect.andThen(mark, copy)))
   }
 
@@ -124,7 +124,7 @@ export class Repair {
         .pipe(Effect.annotateLogs({ index, majority: majority.join() }))
       yield* prepare
       const source = yield* this.#fetch()
-      yield* retry("complete the repair", snapshotStore.divergence.clear)
+      yield* retry(snapshotStore.divergence.clear)
       yield* Queue.offer(inbox, Event.Repaired())
       applier.events.resume()
       this.#diverged.closeUnsafe()
@@ -169,12 +169,14 @@ export class Repair {
 }
 
 /** Retries a disk operation until it succeeds. The node keeps acknowledging entries in the meantime. */
-const retry = (what: string, operation: Effect.Effect<void, SnapshotStoreError>): Effect.Effect<void> =>
+const retry = (operation: Effect.Effect<void, SnapshotStoreError>): Effect.Effect<void> =>
   operation.pipe(
-    Effect.tapError(({ message: reason }) => Effect.annotateLogs(Effect.logError(`failed to ${what}`), { reason })),
+    Effect.tapError(({ message: reason }) => Effect.annotateLogs(markerFailed, { reason })),
     Effect.retry(Schedule.spaced(retryMillis)),
     Effect.orDie
   )
+
+const markerFailed = Effect.logError("failed to update the marker of a diverged state; retrying")
 
 const fiberName = "repair"
 const retryMillis = 2_000
