@@ -84,6 +84,8 @@ describe("holdfast snapshot save --data-dir", () => {
       const { code, stderr } = yield* save()
       assert.strictEqual(code, 1)
       assert.include(stderr, `The log in ${dataDir} is corrupt: entry 3`)
+      assert.notInclude(stderr, "--join")
+
       assert.deepStrictEqual(readdirSync(path), ["data"])
     }))
 

@@ -4,6 +4,8 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
+import { LogIndex } from "../../src/raft/Entry.ts"
+import { StoreId } from "../../src/raft/Membership.ts"
 import { clusterTest, during, makeCluster, type Running, wanted } from "./Cluster.ts"
 
 const intervalMillis = 10_000
@@ -48,6 +50,18 @@ describe("Scrubbing", () => {
     }
     for (const id of cluster.ids) yield* Effect.andThen(cluster.crash(id), cluster.start(id))
     yield* cluster.elect
+  })
+
+    clusterTest("a rewritten log keeps the high-water mark of a store that is not connected", function*() {
+    const { cluster, leader } = yield* start(1)
+    const [other, mark] = [StoreId.make("other"), { boots: 2, matchIndex: LogIndex.make(1) }]
+    yield* cluster.crash(leader)
+    Object.assign(cluster.disk(leader).stored(), { peers: new Map([[other, mark]]) })
+    yield* cluster.start(leader)
+    cluster.disk(leader).damageLog()
+    yield* wait(intervalMillis + 1_000)
+    assert.deepStrictEqual((yield* reportOf(cluster.at(leader))).repaired, { log: 1, snapshot: 0 })
+    assert.deepStrictEqual(cluster.disk(leader).stored().peers.get(other), mark)
   })
 
   clusterTest("a scrub replaces a corrupt snapshot of an idle node, also a second time", function*() {

@@ -55,9 +55,13 @@ export const fromDataDirectory = Effect.fnUntraced(function*(dataDir: string, wo
   )
   return yield* Layer.build(Layer.merge(stores, LockStore.layer)).pipe(
     Effect.flatMap((context) => Effect.provideContext(replay(dataDir), context)),
-    Effect.mapError(({ message }) => new BackupRefused({ message: message.replaceAll(copy, dataDir) }))
+    Effect.mapError(({ message }) => new BackupRefused({ message: withOwnAdvice(message.replaceAll(copy, dataDir)) }))
   )
 })
+
+/** The stores advise a corrupt node to rejoin, which is impossible when a backup is needed most. */
+const withOwnAdvice = (message: string): string =>
+  message.replace(/\. Restore .*/s, ". Use another node's directory, or an earlier backup.")
 
 const copyStores = (dataDir: string, to: string) =>
   orRefused(`cannot copy ${dataDir}`, () => {
