@@ -63,6 +63,8 @@ describe("A new waiter of a busy lock", () => {
     const { acquire, follower, queue, release } = yield* busyLock()
     queue.push(yield* acquire("forwarded", {}, follower.locks), yield* acquire("local"))
     yield* pass(300)
+    const { queue: waiters } = yield* during(follower.locks.explain("job", "linearizable"))
+    assert.deepStrictEqual(waiters.slice(-3).map(({ owner }) => owner), ["2", "forwarded", "local"])
     assert.deepStrictEqual((yield* Effect.replicateEffect(release, 7)).slice(-3), ["2", "forwarded", "local"])
   })
 
