@@ -6,6 +6,7 @@ import { existsSync, rmSync, writeFileSync } from "node:fs"
 import { Session } from "node:inspector/promises"
 import { createServer } from "node:net"
 import { monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks"
+import { isMainThread } from "node:worker_threads"
 import type { Pauses, ProbeRequest } from "../Probe.ts"
 
 /** A histogram of the time between event loop ticks, at the finest available resolution. */
@@ -47,7 +48,8 @@ const respond = async (request: ProbeRequest): Promise<object> => {
 }
 
 const path = process.env["BENCH_PROBE"]
-if (path !== undefined) {
+// A node's other threads load this module too, and would take over the socket.
+if (path !== undefined && isMainThread) {
   if (existsSync(`${path}.profile`)) await profileStart()
   delay.enable()
   collections.observe({ entryTypes: ["gc"] })
