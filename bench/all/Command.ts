@@ -45,7 +45,7 @@ interface Measurement<P extends Figures.Part> {
   readonly measure: (options: Options, seconds: number) => Effect.Effect<Figures.Results[P], NoAnswer, Scope.Scope>
 }
 
-const sizes = ["held", "renewals", "comparison", "scrub"] as const
+const sizes = ["held", "renewals"] as const
 
 const peerLoads = ["fleet", "contended", "single", "shared"] as const
 

@@ -24,8 +24,8 @@ export interface Results {
 }
 
 /** Long enough for a restarted node to become idle before its first scrub. */
-const intervalMillis = 15_000
-const pollMillis = 2_000
+const intervalMillis = 40_000
+const pollMillis = 4_000
 
 export const measure = Effect.fnUntraced(function*(locks: number, sessions: number) {
   const [probe] = yield* Probe.make(1)
@@ -34,6 +34,7 @@ export const measure = Effect.fnUntraced(function*(locks: number, sessions: numb
     const client = yield* BatchClient.make(BenchCluster.addressesOf([node])[0]!)
     yield* Sessions.hold(client, yield* Sessions.open(client, sessions, Sessions.longTtlMillis), locks / sessions)
   }))
+  // A snapshot on request would compact the log, and a rewrite of a long log is the worst case.
   yield* node.kill("SIGTERM")
   const { pid } = yield* node.startWith([`--scrub-interval-millis=${intervalMillis}`])
   yield* Effect.andThen(Effect.sleep(intervalMillis - 500), probe!.pauses)
