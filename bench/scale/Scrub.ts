@@ -21,11 +21,12 @@ export interface Results {
   readonly logBytes: number
   /** How long the node acknowledged nothing. Includes its ordinary writes during one scrub. */
   readonly rewriteSeconds: number
+  readonly rewritePauseMillisMax: number
 }
 
 /** Long enough for a restarted node to become idle before its first scrub. */
 const intervalMillis = 40_000
-const pollMillis = 4_000
+const pollMillis = 250
 
 export const measure = Effect.fnUntraced(function*(locks: number, sessions: number) {
   const [probe] = yield* Probe.make(1)
@@ -36,36 +37,42 @@ export const measure = Effect.fnUntraced(function*(locks: number, sessions: numb
   }))
   // A snapshot on request would compact the log, and a rewrite of a long log is the worst case.
   yield* node.kill("SIGTERM")
-  const { pid } = yield* node.startWith([`--scrub-interval-millis=${intervalMillis}`])
+  const { pid } = yield* node.startWith([`--scrub-interval-millis=${intervalMillis}`, "--log-level=debug"])
   yield* Effect.andThen(Effect.sleep(intervalMillis - 500), probe!.pauses)
   const [startedAt, cpuBefore] = [performance.now(), cpuMicrosOf([pid]) ?? Number.NaN]
-  const scrubs = Effect.delay(NodeProbe.metric(node, "scrubs_total"), pollMillis)
-  yield* Effect.repeat(scrubs, { until: (count) => count > 0 })
+  // A scrape of the metrics scans every lock, so none may fall into a measurement.
+  const logs = (text: string) => Effect.repeat(Effect.sleep(pollMillis), { until: () => node.said().includes(text) })
+  yield* logs("scrubbed the data directory")
   const seconds = (performance.now() - startedAt) / 1000
   const cpuSeconds = ((cpuMicrosOf([pid]) ?? Number.NaN) - cpuBefore) / 1e6
+  const { maxMs } = yield* probe!.pauses
   const log = join(node.dataDir, "log.sqlite")
   const [logBytes, writeSeconds] = [statSync(log).size, NodeProbe.metric(node, "log_append_duration_seconds_sum")]
   const writtenBefore = yield* writeSeconds
   writeFileSync(log, "corrupt", { flag: "r+" })
-  yield* Effect.repeat(Effect.sleep(pollMillis), { until: () => node.said().includes("rewrote the corrupt log") })
+  yield* Effect.andThen(probe!.pauses, logs("rewrote the corrupt log"))
+  const rewritePauseMillisMax = (yield* probe!.pauses).maxMs
   const rewriteSeconds = (yield* writeSeconds) - writtenBefore
   const results: Results = {
     locks,
     seconds,
     cpuSeconds,
+    pauseMillisMax: maxMs,
     logBytes,
     rewriteSeconds,
-    pauseMillisMax: (yield* probe!.pauses).maxMs
+    rewritePauseMillisMax
   }
   return results
 }, Effect.scoped)
 
-export const rowsOf = ({ cpuSeconds, locks, logBytes, pauseMillisMax, rewriteSeconds, seconds }: Results) => {
+export const rowsOf = (results: Results) => {
+  const { cpuSeconds, locks, logBytes, pauseMillisMax, rewritePauseMillisMax, rewriteSeconds, seconds } = results
   const share = cpuSeconds / (seconds + settings.scrubIntervalMillis.fallback / 1000)
   return [
     [`scrub of ${locks.toLocaleString("en")} locks`, `${seconds.toFixed(0)} s (${cpuSeconds.toFixed(1)} s of CPU)`],
-    ["  longest pause during a scrub or a rewrite", `${pauseMillisMax.toFixed(0)} ms`],
+    ["  longest pause during a scrub", `${pauseMillisMax.toFixed(0)} ms`],
     ["  CPU use of scrubs at the default interval", `${(100 * share).toFixed(2)} % of a core`],
-    [`  time to rewrite its log of ${(logBytes / 2 ** 20).toFixed(0)} MiB`, `${rewriteSeconds.toFixed(1)} s`]
+    [`  time to rewrite its log of ${(logBytes / 2 ** 20).toFixed(0)} MiB`, `${rewriteSeconds.toFixed(1)} s`],
+    ["  longest pause until the end of that rewrite", `${rewritePauseMillisMax.toFixed(0)} ms`]
   ] as const
 }

@@ -47,7 +47,9 @@ export const run = Effect.fnUntraced(function*(deps: Dependencies) {
     yield* Effect.sleep(Math.min(scrubIntervalMillis, corruptions.hasUnrepaired ? retryMillis : Infinity))
     const hasLog = yield* check("log", deps.logStore.scrub, deps.logWriter.rewrite())
     const hasSnapshot = yield* check("snapshot", deps.snapshotStore.scrub, deps.snapshotter.rewrite())
-    if (hasLog && hasSnapshot) metrics.scrubs++
+    if (!hasLog || !hasSnapshot) continue
+    metrics.scrubs++
+    yield* Effect.logDebug("scrubbed the data directory")
   }
 })
 
