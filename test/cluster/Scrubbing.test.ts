@@ -52,7 +52,7 @@ describe("Scrubbing", () => {
     yield* cluster.elect
   })
 
-    clusterTest("a rewritten log keeps the high-water mark of a store that is not connected", function*() {
+  clusterTest("a rewritten log keeps the high-water mark of a store that is not connected", function*() {
     const { cluster, leader } = yield* start(1)
     const [other, mark] = [StoreId.make("other"), { boots: 2, matchIndex: LogIndex.make(1) }]
     yield* cluster.crash(leader)
