@@ -269,28 +269,28 @@ class ClusterBackend implements Backend {
     })
   }
 
-  /** Extends a lock in two steps, while some member may be unable to read `Transact`. */
+  /**
+   * Extends a lock by renewing its session, while some member may be unable to read `Transact`. A session outlives its
+   * grant for a moment after a release, so the grant is read both before and after the renewal.
+   */
   #extend({ grant, name, ttlMs = null }: Update): Effect.Effect<Tokens | null, Failure> {
-    const requested = this.#sessionTtl(ttlMs)
-    const renewal = this.#perform(
-      { _tag: "RenewSession", ttlMs: requested },
-      grant.session
+    const readGrant = Effect.map(
+      Effect.suspend(() => this.#readHolder(name, "linearizable")),
+      (state) => state._tag === "Held" && state.grant?.token === grant.token ? state.grant : null
     )
-    return Effect.flatMap(Effect.catchTag(renewal, "SessionExpired", () => Effect.succeed(null)), (renewed) =>
-      // A session outlives its grant for a moment after a release, so a successful renewal alone proves nothing.
-      this.#readHolder(name, "linearizable").pipe(
-        // The TTL has changed, so the error must not claim that nothing was done.
-        Effect.mapError((error) => renewed === null ? error : new OutcomeUnknown({})),
-        Effect.flatMap((state): Effect.Effect<Tokens | null, Failure> => {
-          if (state._tag !== "Held" || state.grant?.token !== grant.token) {
-            // The grant may have ended before or after the renewal.
-            return renewed === null ? Effect.succeed(null) : Effect.fail(new OutcomeUnknown({}))
-          }
-          const isExtended = renewed !== null && (renewed.expires === "never" || renewed.ttlMs >= requested)
-          if (isExtended) return Effect.succeed(noTokens)
-          return state.grant.session === grant.session ? Effect.fail(beingRevoked) : Effect.succeed(null)
-        })
-      ))
+    return Effect.gen({ self: this }, function*() {
+      if ((yield* readGrant) === null) return null
+      const requested = this.#sessionTtl(ttlMs)
+      const renewed = yield* this.#perform({ _tag: "RenewSession", ttlMs: requested }, grant.session).pipe(
+        Effect.catchTag("SessionExpired", () => Effect.succeed(null))
+      )
+      // Once the TTL has changed, an error must not claim that nothing was done.
+      const current = yield* Effect.mapError(readGrant, (error) => renewed === null ? error : new OutcomeUnknown({}))
+      // The grant may have ended before or after the renewal.
+      if (current === null) return renewed === null ? null : yield* new OutcomeUnknown({})
+      if (renewed !== null && (renewed.expires === "never" || renewed.ttlMs >= requested)) return noTokens
+      return current.session === grant.session ? yield* Effect.fail(beingRevoked) : null
+    })
   }
 
   #release({ grant: { session, token }, name }: Release) {

@@ -71,11 +71,16 @@ describe("A Redis lock", () => {
     Effect.gen(function*() {
       const noLeader = Effect.fail(new NoLeader({}))
       const tooOld = new NodeTooOld({ node: "n2", detail: "n2 runs an older release." })
+      let isRenewed = false
       const client = yield* connect({
         locks: (locks) => ({
-          holders: (name, how) => how === "stale" ? locks.holders(name, how) : noLeader,
-          perform: (operation, inSession, settle) =>
-            operation._tag === "Transact" ? (settle(tooOld), () => {}) : locks.perform(operation, inSession, settle)
+          holders: (name, how) => isRenewed && how === "linearizable" ? noLeader : locks.holders(name, how),
+          perform: (operation, inSession, settle) => {
+            isRenewed ||= operation._tag === "RenewSession"
+            if (operation._tag !== "Transact") return locks.perform(operation, inSession, settle)
+            settle(tooOld)
+            return () => {}
+          }
         })
       })
       yield* client.ask(acquire)

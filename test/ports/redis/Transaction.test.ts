@@ -133,6 +133,23 @@ describe("A cluster with a member on an older release", () => {
       assert.strictEqual(yield* ask("SET a w XX"), "-REJECTED n2 runs an older release.")
     }).pipe(Effect.provide(cluster)))
 
+  it.effect("an extension of a released lock returns 0 if the node's copy is stale and the session still exists", () =>
+    Effect.gen(function*() {
+      const other = yield* connect()
+      yield* other.pipeline(...held)
+      const locks = yield* Locks
+      const stale = yield* locks.holders("a", "stale")
+      const { session, token } = stale[0]!
+      yield* locks.execute({ _tag: "Release", lock: "a", token }, { session: SessionHash.make(session) })
+      const { ask } = yield* connect({
+        locks: (real) => ({
+          ...withOlderMember.locks!(real),
+          holders: (name, how) => how === "stale" ? Effect.succeed(stale) : real.holders(name, how)
+        })
+      })
+      assert.strictEqual(yield* ask(script(extend, "a")), 0)
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("a multi-lock script is rejected instead of run in steps if the member's release is unknown", () =>
     Effect.gen(function*() {
       const unknown = new NodeTooOld({ node: "n2", detail: "n2 is not connected.", versionUnknown: true })
