@@ -78,8 +78,6 @@ export class SnapshotStore extends Context.Service<SnapshotStore, {
   ) => Effect.Effect<Uint8Array, SnapshotStoreError>
   /** Verifies the latest snapshot on the disk. Writing another snapshot repairs the store, even at the same index. */
   readonly scrub: Scrub
-  /** Quarantines the latest snapshot as corrupt, so that the store has no snapshot. The file is kept for diagnosis. */
-  readonly setAside: (stored: StoredSnapshot) => Effect.Effect<void, SnapshotStoreError>
   /** Starts receiving a snapshot, or resumes a partial transfer of the same file. Only one transfer runs at a time. */
   readonly receive: (stored: StoredSnapshot) => Effect.Effect<IncomingSnapshot, SnapshotStoreError>
   readonly divergence: DivergenceStore

@@ -105,7 +105,7 @@ describe("A corrupt snapshot on a running node", () => {
       yield* pass(5000)
       const { lastApplied } = yield* cluster.at(away).node.status
       assert.strictEqual(lastApplied, (yield* cluster.at(leader).node.status).commitIndex)
-      assert.sameMembers(namesOf(cluster, leader), [".snapshot.damaged", ".snapshot"])
+      assert.sameMembers(namesOf(cluster, leader), [".snapshot"])
       // The snapshot that the node would restart from is intact.
       yield* cluster.crash(leader)
       yield* cluster.start(leader)
@@ -124,6 +124,6 @@ describe("A corrupt snapshot on a running node", () => {
     assert.deepStrictEqual(after, [before, before])
     const bytes = yield* Stream.runFold(node.readSnapshot(before), createHash, (hash, chunk) => hash.update(chunk))
     assert.strictEqual(bytes.digest("hex"), before.checksum)
-    assert.sameMembers(namesOf(cluster, leader), [".snapshot.damaged", ".snapshot"])
+    assert.sameMembers(namesOf(cluster, leader), [".snapshot"])
   })
 })

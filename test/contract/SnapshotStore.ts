@@ -151,24 +151,16 @@ const corruption = (on: On) => {
   )
 
   it.effect(
-    "a snapshot store quarantines a corrupt snapshot, and accepts the same state again",
+    "writing the same state again replaces a corrupt snapshot",
     on(Effect.fnUntraced(function*(fixture) {
       const store = yield* fixture.open
-      const older = yield* writeAt(store, 5)
       const stored = yield* writeAt(store, 6)
-      yield* store.setAside(older)
-      assert.deepStrictEqual(store.latest(), stored)
       const [name = ""] = yield* fixture.names
       yield* fixture.flip(name, stored.bytes - 60)
-      for (let again = 0; again < 2; again++) {
-        yield* store.setAside(stored)
-        assert.isNull(store.latest())
-        assert.deepStrictEqual(yield* fixture.names, [`${name}.damaged`])
-        assert.strictEqual((yield* Effect.flip(store.read(stored, 0, 1))).reason, "gone")
-        assert.deepStrictEqual(yield* writeAt(store, 6), stored)
-        assert.deepStrictEqual(yield* loaded(store), blocksOf(6))
-      }
-      assert.sameMembers([...yield* fixture.names], [name, `${name}.damaged`])
+      assert.strictEqual((yield* Effect.flip(loaded(store))).reason, "corrupt")
+      assert.deepStrictEqual(yield* writeAt(store, 6), stored)
+      assert.deepStrictEqual(yield* loaded(store), blocksOf(6))
+      assert.deepStrictEqual(yield* fixture.names, [name])
       assert.deepStrictEqual(yield* use(fixture, loaded), blocksOf(6))
     }))
   )

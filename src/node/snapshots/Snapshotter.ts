@@ -3,8 +3,8 @@
  * loop chooses the log position, and a background fiber writes the file in small blocks.
  *
  * The latest snapshot is fully verified before it is used as a backup, and whenever a follower fails to load it. A
- * corrupt snapshot is quarantined and replaced with a new snapshot of the in-memory state. That state is trustworthy
- * because it was built from the log.
+ * corrupt snapshot is replaced with a new snapshot of the in-memory state. That state is trustworthy because it was
+ * built from the log.
  */
 import { Effect, Queue, Stream } from "effect"
 import { snapshotAt } from "../../raft/Compaction.ts"
@@ -26,12 +26,14 @@ export interface SnapshotRequested {
   readonly callback: Callback
 }
 
+type Result = StoredSnapshot | SnapshotStoreError | SnapshotRefused
+
 /** Receives the result of a snapshot request. Called exactly once. */
-type Callback = (result: StoredSnapshot | SnapshotStoreError | SnapshotRefused) => void
+type Callback = (result: Result) => void
 
 interface Dependencies {
   readonly applier: Pick<Applier, "bytes" | "index">
-  readonly corruptions: Pick<Corruptions, "add" | "resolve">
+  readonly corruptions: Pick<Corruptions, "repair" | "resolve">
   readonly env: Environment
   readonly inbox: Queue.Enqueue<Event | SnapshotRequested>
   readonly lockStore: Pick<LockStore["Service"], "snapshot">
@@ -54,7 +56,7 @@ export class Snapshotter {
   #write: Write | null = null
   #verification: { readonly stored: StoredSnapshot; readonly callbacks: Array<Callback> } | null = null
   #lastVerified: { readonly stored: StoredSnapshot; readonly atMillis: number } | null = null
-  /** The snapshot that a scrub has found corrupt. */
+  /** The snapshot that was last found corrupt. */
   #corrupt: StoredSnapshot | null = null
   /** After a failed write, no snapshot is taken automatically before this monotonic time. */
   #retryAtMillis = 0
@@ -127,7 +129,8 @@ export class Snapshotter {
       const { env, snapshotStore } = this.#deps
       const last = this.#lastVerified
       const isTrusted = last?.stored === stored && env.now() - last.atMillis < verifiedForMillis
-      return snapshotStore.latest() !== stored || isTrusted ? Effect.void : this.#verify(stored, [])
+      const isUnknown = !isTrusted && stored !== this.#corrupt
+      return isUnknown && stored === snapshotStore.latest() ? this.#verify(stored, []) : Effect.void
     })
   }
 
@@ -138,12 +141,12 @@ export class Snapshotter {
   }
 
   #isDue(isSending: boolean): boolean {
-    const { applier, env, snapshotStore, state, writes } = this.#deps
+    const { applier, env, snapshotStore, writes } = this.#deps
     // During an installation, the store does not have the received snapshot yet.
     if (this.#write !== null || writes.isInstalling || env.now() < this.#retryAtMillis) return false
     const latest = snapshotStore.latest()
-    // A corrupt snapshot was quarantined, and its replacement could not be written.
-    if (latest === null && state().snapshot !== null) return true
+    // The replacement of a corrupt snapshot could not be written.
+    if (latest !== null && latest === this.#corrupt) return true
     const required = Math.min(env.config.snapshots.entries, entriesMin) * (isSending ? entriesFactorWhileSending : 1)
     return this.isLogOverThreshold && applier.index - (latest?.snapshot.index ?? 0) >= required
   }
@@ -201,20 +204,24 @@ export class Snapshotter {
 
   /** Verifies a snapshot. The callbacks receive that snapshot if it is intact, and otherwise its replacement. */
   #verify(stored: StoredSnapshot, callbacks: ReadonlyArray<Callback>): Effect.Effect<void> {
-    const { env, snapshotStore } = this.#deps
+    const { corruptions, env, snapshotStore } = this.#deps
     const running = this.#verification
     this.#verification = { stored, callbacks: [...running?.callbacks ?? [], ...callbacks] }
     if (running?.stored === stored) return Effect.void
+    const finish = (result: Result) =>
+      Effect.sync(() => {
+        for (const callback of this.#endVerification()) callback(result)
+      })
+    const replace = this.rewrite().pipe(Effect.tap(finish), Effect.tapError(finish))
     const verified = Effect.matchEffect(Stream.runForEach(snapshotStore.blocks, () => Effect.yieldNow), {
-      onFailure: (error) =>
-        error.reason === "corrupt" || error.reason === "io"
-          ? this.#replace(stored, error)
+      onFailure: ({ message, reason }) =>
+        reason === "corrupt" || reason === "io"
+          ? Effect.ignore(corruptions.repair("snapshot", message, replace))
           : this.#requestAgain(this.#endVerification()),
-      onSuccess: () =>
-        Effect.sync(() => {
-          this.#lastVerified = { stored, atMillis: env.now() }
-          for (const callback of this.#endVerification()) callback(stored)
-        })
+      onSuccess: () => {
+        this.#lastVerified = { stored, atMillis: env.now() }
+        return finish(stored)
+      }
     })
     return env.fibers.run("verify", verified)
   }
@@ -224,33 +231,6 @@ export class Snapshotter {
     const callbacks = this.#verification?.callbacks ?? []
     this.#verification = null
     return callbacks
-  }
-
-  /**
-   * Quarantines a corrupt snapshot and requests a replacement. If the node crashes before the replacement is written,
-   * it cannot start. It could not have started from the corrupt file either.
-   */
-  #replace(stored: StoredSnapshot, { message }: SnapshotStoreError): Effect.Effect<void> {
-    this.#deps.corruptions.add("snapshot")
-    const quarantined = Effect.matchEffect(this.#deps.snapshotStore.setAside(stored), {
-      onSuccess: () => {
-        const callbacks = this.#endVerification()
-        // The replacement is needed even if no caller is waiting for it.
-        return this.#requestAgain(callbacks.length > 0 ? callbacks : [() => {}])
-      },
-      // Do not retry: until another entry is applied, that would read the same corrupt file.
-      onFailure: (error) =>
-        Effect.logError("failed to quarantine a corrupt snapshot").pipe(
-          Effect.annotateLogs({ reason: error.message }),
-          Effect.map(() => {
-            for (const callback of this.#endVerification()) callback(error)
-          })
-        )
-    })
-    return Effect.logError("the latest snapshot is corrupt; quarantining it and taking a new one").pipe(
-      Effect.annotateLogs({ index: stored.snapshot.index, reason: message }),
-      Effect.andThen(quarantined)
-    )
   }
 }
 

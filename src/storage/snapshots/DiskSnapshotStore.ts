@@ -34,7 +34,6 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
     }),
     read: catalog.read,
     scrub: (pause) => scrub(disk, catalog, pause),
-    setAside: catalog.setAside,
     receive: (stored) =>
       receiving.withPermit(Effect.gen(function*() {
         yield* closeReceiving

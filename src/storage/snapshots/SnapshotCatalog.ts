@@ -26,8 +26,6 @@ const readName = (
   return index === undefined || checksum === undefined ? null : { name, index: Number(index), checksum }
 }
 
-const quarantineSuffix = ".damaged"
-
 export interface OpenSnapshot {
   readonly stored: StoredSnapshot
   readonly file: DiskFile
@@ -55,12 +53,6 @@ export const open = Effect.fnUntraced(function*(disk: SnapshotDisk) {
     latest = { stored: { snapshot, bytes: file.bytes(), checksum: newest.checksum }, file, readAtNanos: null }
   }
   return yield* makeCatalog(disk, latest)
-})
-
-/** Quarantines a corrupt snapshot file, replacing any previously quarantined file. */
-const quarantine = Effect.fnUntraced(function*(disk: SnapshotDisk, corrupt: string) {
-  for (const name of yield* disk.names) if (name.endsWith(quarantineSuffix)) yield* disk.remove(name)
-  yield* disk.rename(corrupt, corrupt + quarantineSuffix)
 })
 
 /** Durably deletes a replaced snapshot that the next start could otherwise choose. */
@@ -115,14 +107,6 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
     return stored
   })
 
-  const setAside = Effect.fnUntraced(function*(corrupt: StoredSnapshot) {
-    if (latest?.stored.checksum !== corrupt.checksum) return
-    yield* quarantine(disk, nameOf(corrupt))
-    const { file } = latest
-    latest = null
-    yield* Effect.andThen(file.close, disk.sync)
-  })
-
   const read = Effect.fnUntraced(function*(wanted: StoredSnapshot, offset: number, length: number) {
     const entry = all().find(({ stored }) => stored.checksum === wanted.checksum)
     if (entry === undefined) return yield* failure("gone", disk.path, nameOf(wanted))
@@ -134,7 +118,6 @@ const makeCatalog = Effect.fnUntraced(function*(disk: SnapshotDisk, found: OpenS
     latest: () => latest,
     /** Renames a complete, synced file to become the latest snapshot, unless there is a newer one. */
     put: (stored: StoredSnapshot, file: DiskFile, name: string) => mutex.withPermit(put(stored, file, name)),
-    setAside: (corrupt: StoredSnapshot) => Effect.uninterruptible(mutex.withPermit(setAside(corrupt))),
     removeOlder: mutex.withPermit(Effect.suspend(removeOlder)),
     read,
     close: Effect.suspend(() => Effect.forEach(all(), ({ file }) => file.close))

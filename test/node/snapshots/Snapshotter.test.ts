@@ -1,5 +1,5 @@
 /**
- * Tests the snapshotter on a failing disk: a write that fails, and a corrupt snapshot that cannot be quarantined.
+ * Tests the snapshotter on a failing disk: a write that fails, and a corrupt snapshot that cannot be replaced.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue, Stream } from "effect"
@@ -53,30 +53,44 @@ describe("A snapshot from the leader", () => {
     }))
 })
 
-describe("A corrupt snapshot on a read-only disk", () => {
-  it.effect("a request for a corrupt snapshot fails with the disk's error if the file cannot be moved aside", () =>
-    Effect.gen(function*() {
-      const stored = { snapshot: snapshotAt(10), bytes: 1000, checksum: "c".repeat(64) }
-      const results: Array<unknown> = []
-      let reads = 0
-      const { replica: { inbox, snapshotter } } = yield* makeReplica(node(), {
-        applied: stored.snapshot,
-        snapshotStore: {
-          latest: () => stored,
-          blocks: Stream.suspend(() => {
-            reads += 1
-            return Stream.fail(failure("corrupt", "disk", "a flipped bit"))
-          }),
-          setAside: () => Effect.fail(failure("not-writable", "disk", "EROFS"))
-        }
+describe("A snapshot that fails verification on a read-only disk", () => {
+  it.effect.each(["corrupt", "io"] as const)(
+    "after a failure with `%s`, a request fails with the disk's error, and the write is retried after 30 seconds",
+    (reason) =>
+      Effect.gen(function*() {
+        const stored = { snapshot: snapshotAt(10), bytes: 1000, checksum: "c".repeat(64) }
+        const results: Array<unknown> = []
+        const calls = { reads: 0, writes: 0 }
+        const state = node({ log: Array.from({ length: 10 }, () => 1) })
+        const { replica: { inbox, snapshotter } } = yield* makeReplica(state, {
+          applied: stored.snapshot,
+          snapshotStore: {
+            latest: () => stored,
+            blocks: Stream.suspend(() => {
+              calls.reads += 1
+              return Stream.fail(failure(reason, "disk", "a bad sector"))
+            }),
+            write: () => {
+              calls.writes += 1
+              return failure("not-writable", "disk", "EROFS")
+            }
+          }
+        })
+        yield* snapshotter.request((result) => results.push(result))
+        const queued = yield* Queue.take(inbox)
+        assert(queued._tag === "SnapshotRequested")
+        yield* snapshotter.request(queued.callback)
+        yield* TestClock.adjust(0)
+        assert.lengthOf(results, 1)
+        assert.deepInclude(results[0] as object, { _tag: "SnapshotStoreError", reason: "not-writable" })
+
+        yield* snapshotter.verifyIfSuspect(stored)
+        yield* TestClock.adjust(29_999)
+        yield* snapshotter.takeIfDue(false)
+        assert.deepStrictEqual(calls, { reads: 1, writes: 1 })
+        yield* TestClock.adjust(1)
+        yield* snapshotter.takeIfDue(false)
+        assert.deepStrictEqual(calls, { reads: 1, writes: 2 })
       })
-      const request = Effect.andThen(snapshotter.request((result) => results.push(result)), TestClock.adjust(0))
-      yield* request
-      assert.lengthOf(results, 1)
-      assert.deepInclude(results[0] as object, { _tag: "SnapshotStoreError", reason: "not-writable" })
-      assert.strictEqual(yield* Queue.size(inbox), 0, "the request is not enqueued again")
-      yield* request
-      assert.lengthOf(results, 2)
-      assert.strictEqual(reads, 2)
-    }))
+  )
 })
