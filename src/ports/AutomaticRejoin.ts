@@ -80,9 +80,8 @@ const pollMillis = 50
 const dayMillis = 86_400_000
 
 /** Creates the directory of the new store, unless this disk keeps corrupting data. */
-const prepare = Effect.fnUntraced(function*(dataDir: string, { message }: StoreError) {
-  // The rest of the message is advice for a node without `--join`.
-  const reason = message.replace(/\. Restore .*/s, "")
+const prepare = Effect.fnUntraced(function*(dataDir: string, { message, problem }: StoreError) {
+  const reason = problem ?? message
   const nowMillis = yield* Clock.currentTimeMillis
   const count = yield* attempt(dataDir, () => RejoinDirectory.countBetween(dataDir, nowMillis - dayMillis, nowMillis))
   if (count >= RejoinDirectory.copiesMax) {

@@ -57,7 +57,9 @@ export class LogStoreError extends Schema.TaggedError<LogStoreError>()("LogStore
     "io"
   ]),
   message: Schema.String,
-  /** The problem alone, without the remedy. */
+  /** For `corrupt`, the message without its remedy, for a caller that has a different one. */
+  problem: Schema.optional(Schema.String),
+  /** The cause as a phrase, without the data directory and the remedy. */
   detail: Schema.optional(Schema.String),
   cause: Schema.optional(Schema.Defect())
 }) {}

@@ -24,6 +24,8 @@ export class SnapshotStoreError extends Schema.TaggedError<SnapshotStoreError>()
   /** `gone` means that a newer snapshot has replaced the requested one. */
   reason: Schema.Literals(["not-writable", "full", "corrupt", "unsupported-version", "io", "gone"]),
   message: Schema.String,
+  /** For `corrupt`, the message without its remedy, for a caller that has a different one. */
+  problem: Schema.optional(Schema.String),
   cause: Schema.optional(Schema.Defect())
 }) {}
 

@@ -55,13 +55,13 @@ export const fromDataDirectory = Effect.fnUntraced(function*(dataDir: string, wo
   )
   return yield* Layer.build(Layer.merge(stores, LockStore.layer)).pipe(
     Effect.flatMap((context) => Effect.provideContext(replay(dataDir), context)),
-    Effect.mapError(({ message }) => new BackupRefused({ message: withOwnAdvice(message.replaceAll(copy, dataDir)) }))
+    Effect.mapError((error) => new BackupRefused({ message: messageOf(error).replaceAll(copy, dataDir) }))
   )
 })
 
 /** The stores advise a corrupt node to rejoin, which is impossible when a backup is needed most. */
-const withOwnAdvice = (message: string): string =>
-  message.replace(/\. Restore .*/s, ". Use another node's directory, or an earlier backup.")
+const messageOf = ({ message, problem }: { readonly message: string; readonly problem?: string | undefined }): string =>
+  problem === undefined ? message : `${problem}. Use another node's directory, or an earlier backup.`
 
 const copyStores = (dataDir: string, to: string) =>
   orRefused(`cannot copy ${dataDir}`, () => {
@@ -90,14 +90,16 @@ const replay = Effect.fnUntraced(function*(dataDir: string) {
   if (last === null) {
     return yield* new BackupRefused({ message: `The log in ${dataDir} is empty. Use another node's directory.` })
   }
-  const longestTtl = entries.reduce((longest, entry) => Math.max(longest, longestTtlIn(entry)), lockStore.longestTtl())
+  const batches = entries.map(batchOf)
+  const ttls = batches.flatMap(({ commands }) => commands.flatMap(ttlsOf)).filter(Number.isFinite)
+  const longestTtl = ttls.reduce((a, b) => Math.max(a, b), lockStore.longestTtl())
   for (const entry of newer) lockStore.apply(entry)
   lockStore.delayGrants(longestTtl)
   const stored = yield* snapshots.write(last, blocksOf(lockStore.snapshot()))
   const committedIndex = Math.max(snapshot?.index ?? 0, knownCommitIndex(recovered, last))
   const exported: Exported = {
     nodeId: recovered.nodeId,
-    unconfirmed: summarize(newer.filter(({ index }) => index > committedIndex))
+    unconfirmed: summarize(batches.filter(({ index }) => index > committedIndex))
   }
   return { ...exported, contents: bytesOf(snapshots, stored) }
 })
@@ -119,17 +121,16 @@ const knownCommitIndex = ({ peers, storeId }: Recovered, { index, membership }: 
   return isSoleVoter ? index : peers.get(storeId)?.matchIndex ?? 0
 }
 
-const batchOf = ({ payload }: Entry): Pick<Codec.Batch, "access" | "commands"> =>
-  payload._tag === "Command" ? Codec.batch.decode(payload.bytes) : { commands: [] }
+type Batch = Pick<Entry, "index"> & Pick<Codec.Batch, "access" | "commands">
 
-const longestTtlIn = (entry: Entry): number =>
-  batchOf(entry).commands.flatMap(ttlsOf).filter(Number.isFinite).reduce((a, b) => Math.max(a, b), 0)
+const batchOf = ({ index, payload }: Entry): Batch =>
+  payload._tag === "Command" ? { ...Codec.batch.decode(payload.bytes), index } : { index, commands: [] }
 
-const summarize = (entries: ReadonlyArray<Entry>): Unconfirmed | null => {
-  if (entries.length === 0) return null
+const summarize = (batches: ReadonlyArray<Batch>): Unconfirmed | null => {
+  if (batches.length === 0) return null
   const commands: Record<string, number> = {}
-  for (const { access = [], commands: locks } of entries.map(batchOf)) {
+  for (const { access = [], commands: locks } of batches) {
     for (const { _tag } of [...locks, ...access]) if (_tag !== "Tick") commands[_tag] = (commands[_tag] ?? 0) + 1
   }
-  return { fromIndex: entries[0]!.index, toIndex: entries.at(-1)!.index, commands }
+  return { fromIndex: batches[0]!.index, toIndex: batches.at(-1)!.index, commands }
 }

@@ -8,7 +8,9 @@ import type { HardState } from "../../raft/Action.ts"
 import type { Entry, Position } from "../../raft/Entry.ts"
 import type { ClusterId } from "../../raft/Membership.ts"
 import type { Snapshot } from "../../raft/SnapshotMetadata.ts"
+import { corruptionAdvice } from "../../storage/log/LogErrors.ts"
 import { LogStore, type Recovered } from "../../storage/LogStore.ts"
+import { corruption } from "../../storage/snapshots/SnapshotErrors.ts"
 import { SnapshotStore, SnapshotStoreError } from "../../storage/SnapshotStore.ts"
 import { LockStore } from "../LockStore.ts"
 
@@ -73,17 +75,14 @@ const unreadable = (cause: unknown) =>
   })
 
 const missing = ({ index }: Position) =>
-  new SnapshotStoreError({
-    reason: "corrupt",
-    message: `The log in the data directory starts after entry ${index}, but the snapshot of the earlier ` +
-      "entries is missing. Restore the directory from a copy made after this node last stopped, or " +
-      "start the node with --join."
-  })
+  corruption(
+    `The log in the data directory starts after entry ${index}, but the snapshot of the earlier entries is missing`,
+    corruptionAdvice
+  )
 
 const clusterMismatch = (logCluster: ClusterId, snapshotCluster: ClusterId) =>
-  new SnapshotStoreError({
-    reason: "corrupt",
-    message: `The log in the data directory belongs to cluster ${logCluster}, but the snapshot belongs to cluster ` +
-      `${snapshotCluster}: files from two directories were mixed. Restore the matching files, or start the ` +
-      "node with --join, which rejoins as a new member and then moves this data aside (--rejoin moves it at once)."
-  })
+  corruption(
+    `The log in the data directory belongs to cluster ${logCluster}, but the snapshot belongs to cluster ` +
+      `${snapshotCluster}: files from two directories were mixed`,
+    corruptionAdvice
+  )

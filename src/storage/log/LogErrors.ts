@@ -12,9 +12,11 @@ import { LogStoreError } from "../LogStore.ts"
 type Reason = LogStoreError["reason"]
 
 // An older copy of a data directory would start without an error, but lack later votes and acknowledged entries (§5.2).
-const corruptionAdvice =
+export const corruptionAdvice =
   "Restore the directory from a copy made after this node last stopped, or start the node with " +
   "--join, which rejoins as a new member and then moves this data aside (--rejoin moves it at once)"
+
+const corruptLog = (dataDir: string, detail: string): string => `The log in ${dataDir} is corrupt: ${detail}`
 
 const messageTemplates: Record<Reason, (dataDir: string, detail: string) => string> = {
   "in-use": (dataDir) =>
@@ -25,7 +27,7 @@ const messageTemplates: Record<Reason, (dataDir: string, detail: string) => stri
   full: (dataDir, detail) =>
     `The disk that holds ${dataDir} is full (${detail}). The write was discarded; make space ` +
     "available to continue.",
-  corrupt: (dataDir, detail) => `The log in ${dataDir} is corrupt: ${detail}. ${corruptionAdvice}.`,
+  corrupt: (dataDir, detail) => `${corruptLog(dataDir, detail)}. ${corruptionAdvice}.`,
   "wrong-node": (dataDir, detail) =>
     `The data directory ${dataDir} ${detail}. Start the node that it belongs to, or choose another directory.`,
   "unsupported-version": (dataDir, detail) =>
@@ -42,7 +44,13 @@ const messageTemplates: Record<Reason, (dataDir: string, detail: string) => stri
 /** Builds a `LogStoreError`. `detail` describes the problem, and is inserted into the message. */
 export const failure = (reason: Reason, dataDir: string, detail: string, cause?: unknown): LogStoreError => {
   const message = messageTemplates[reason](dataDir, detail)
-  return new LogStoreError({ reason, message, detail, ...cause === undefined ? null : { cause } })
+  return new LogStoreError({
+    reason,
+    message,
+    detail,
+    ...reason === "corrupt" && { problem: corruptLog(dataDir, detail) },
+    ...cause !== undefined && { cause }
+  })
 }
 
 /** Runs code that calls Node.js or SQLite, and fails with its exceptions as `LogStoreError`. */

@@ -5,16 +5,14 @@
  * files are then unlinked, and stay readable through their open handles.
  */
 import { Clock, Effect, Semaphore } from "effect"
+import { corruptionAdvice } from "../log/LogErrors.ts"
 import type { StoredSnapshot } from "../SnapshotStore.ts"
 import type { DiskFile, SnapshotDisk } from "./Disk.ts"
-import { failure } from "./SnapshotErrors.ts"
+import { corruptFile, failure } from "./SnapshotErrors.ts"
 import { readHeader, type Source } from "./SnapshotFile.ts"
 
 /** How long an older snapshot stays open after its last read: longer than any pause in a transfer. */
 const retentionNanos = 60_000_000_000n
-
-const advice = "Restore the data directory from a copy made after this node last stopped, or start the node " +
-  "with --join, which rejoins as a new member and then moves this data aside (--rejoin moves it at once)"
 
 /** Returns a snapshot's file name: the index, which orders the files, and the checksum of the contents. */
 export const nameOf = ({ checksum, snapshot }: StoredSnapshot): string => `${snapshot.index}-${checksum}.snapshot`
@@ -33,7 +31,7 @@ export interface OpenSnapshot {
   readAtNanos: bigint | null
 }
 
-export const sourceOf = (file: DiskFile): Source => ({ ...file, advice })
+export const sourceOf = (file: DiskFile): Source => ({ ...file, advice: corruptionAdvice })
 
 /**
  * Opens the latest snapshot and deletes any older snapshots that a crash left behind.
@@ -68,7 +66,7 @@ const readExactly = Effect.fnUntraced(function*({ file, stored }: OpenSnapshot, 
   const bytes = yield* file.read(offset, length)
   if (bytes.length >= Math.min(length, stored.bytes - offset)) return bytes
   const end = `it ends at byte ${offset + bytes.length}, but should have ${stored.bytes} bytes`
-  return yield* failure("corrupt", file.path, `${end}. ${advice}.`)
+  return yield* corruptFile(sourceOf(file), end)
 })
 
 export type SnapshotCatalog = Effect.Success<ReturnType<typeof makeCatalog>>

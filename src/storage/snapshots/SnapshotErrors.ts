@@ -26,6 +26,14 @@ export const failure = (reason: Reason, path: string, detail: string, cause?: un
   return new SnapshotStoreError(cause === undefined ? { reason, message } : { reason, message, cause })
 }
 
+/** Builds the error for corrupt data. `problem` and `remedy` are sentences without a final period. */
+export const corruption = (problem: string, remedy: string): SnapshotStoreError =>
+  new SnapshotStoreError({ reason: "corrupt", message: `${problem}. ${remedy}.`, problem })
+
+/** Builds the error for a corrupt file, whose remedy depends on where the file comes from. */
+export const corruptFile = (file: { readonly path: string; readonly advice: string }, detail: string) =>
+  corruption(messageTemplates.corrupt(file.path, detail), file.advice)
+
 /** Runs a file system call and converts its errors to `SnapshotStoreError`. Other exceptions remain defects. */
 export const attempt = <A>(path: string, run: () => Promise<A>): Effect.Effect<A, SnapshotStoreError> =>
   Effect.tryPromise({ try: run, catch: (thrown) => thrown }).pipe(

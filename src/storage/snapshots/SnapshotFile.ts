@@ -14,7 +14,7 @@ import { crc32 } from "node:zlib"
 import { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import type { DiskFile } from "./Disk.ts"
-import { failure } from "./SnapshotErrors.ts"
+import { corruptFile, failure } from "./SnapshotErrors.ts"
 
 /** The snapshot file format. Increment it for any change that an older release cannot read. */
 const formatVersion = 1
@@ -92,15 +92,13 @@ export interface Source extends Pick<DiskFile, "path" | "bytes" | "read"> {
   readonly advice: string
 }
 
-const corrupt = ({ advice, path }: Source, what: string) => failure("corrupt", path, `${what}. ${advice}.`)
-
 const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 
 /** Reads exactly `length` bytes, or fails because the file is truncated. */
 const readExactly = Effect.fnUntraced(function*(source: Source, offset: number, length: number) {
   const bytes = yield* source.read(offset, length)
   if (bytes.length === length) return bytes
-  return yield* corrupt(source, `it is truncated at byte ${offset + bytes.length}`)
+  return yield* corruptFile(source, `it is truncated at byte ${offset + bytes.length}`)
 })
 
 const decodeHeader = Schema.decodeOption(Schema.fromJsonString(Header))
@@ -109,15 +107,15 @@ const decodeHeader = Schema.decodeOption(Schema.fromJsonString(Header))
 export const readHeader = Effect.fnUntraced(function*(source: Source) {
   const start = yield* readExactly(source, 0, startBytes)
   if (Buffer.compare(start.subarray(0, magic.length), magic) !== 0) {
-    return yield* corrupt(source, "it is not a Holdfast snapshot")
+    return yield* corruptFile(source, "it is not a Holdfast snapshot")
   }
   const version = viewOf(start).getUint32(8)
   const length = viewOf(start).getUint32(12)
-  if (length > headerBytesMax) return yield* corrupt(source, `its header has ${length} bytes`)
+  if (length > headerBytesMax) return yield* corruptFile(source, `its header has ${length} bytes`)
   const rest = yield* readExactly(source, startBytes, length + checksumBytes)
   const json = rest.subarray(0, length)
   if (viewOf(rest).getUint32(length) !== crc32(json, crc32(start))) {
-    return yield* corrupt(source, "its header has a wrong checksum")
+    return yield* corruptFile(source, "its header has a wrong checksum")
   }
   const header = decodeHeader(new TextDecoder().decode(json))
   if (version === formatVersion && Option.isSome(header)) {
@@ -131,7 +129,7 @@ export const readHeader = Effect.fnUntraced(function*(source: Source) {
 export const readBlocks = (source: Source, expected?: StoredSnapshot): Stream.Stream<Uint8Array, SnapshotStoreError> =>
   Stream.unwrap(Effect.gen(function*() {
     if (expected !== undefined && source.bytes() !== expected.bytes) {
-      return yield* corrupt(source, `it has ${source.bytes()} bytes, but should have ${expected.bytes}`)
+      return yield* corruptFile(source, `it has ${source.bytes()} bytes, but should have ${expected.bytes}`)
     }
     const { offset } = yield* readHeader(source)
     const hash = createHash("sha256").update(yield* source.read(0, offset))
@@ -145,11 +143,11 @@ const readNext = Effect.fnUntraced(function*(source: Source, at: number, hash: H
   const start = yield* readExactly(source, at, blockStartBytes)
   const length = viewOf(start).getUint32(0)
   if (length === 0) return yield* checkEnd(source, at, hash, expected)
-  if (length > blockBytesMax) return yield* corrupt(source, `at byte ${at} it claims a block of ${length} bytes`)
+  if (length > blockBytesMax) return yield* corruptFile(source, `at byte ${at} it claims a block of ${length} bytes`)
   const block = yield* readExactly(source, at + blockStartBytes, length)
   const [checksum, computed] = [viewOf(start).getUint32(4), crc32(block)]
   if (checksum !== computed) {
-    return yield* corrupt(
+    return yield* corruptFile(
       source,
       `the block at byte ${at} has checksum ${checksum}, but its contents give ${computed}`
     )
@@ -163,14 +161,14 @@ const checkEnd = Effect.fnUntraced(function*(source: Source, at: number, hash: H
   hash.update(end.subarray(0, 4))
   const recorded = end.subarray(4)
   if (Buffer.compare(recorded, hash.copy().digest()) !== 0) {
-    return yield* corrupt(source, "its contents do not match the recorded SHA-256")
+    return yield* corruptFile(source, "its contents do not match the recorded SHA-256")
   }
   if (source.bytes() !== at + endBytes) {
-    return yield* corrupt(source, `it has trailing data after byte ${at + endBytes}`)
+    return yield* corruptFile(source, `it has trailing data after byte ${at + endBytes}`)
   }
   const checksum = hash.update(recorded).digest("hex")
   if (expected !== undefined && checksum !== expected.checksum) {
-    return yield* corrupt(source, `it has the SHA-256 ${checksum}, but should have ${expected.checksum}`)
+    return yield* corruptFile(source, `it has the SHA-256 ${checksum}, but should have ${expected.checksum}`)
   }
   return undefined
 })

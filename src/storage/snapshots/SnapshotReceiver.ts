@@ -10,7 +10,7 @@ import { Snapshot } from "../../raft/SnapshotMetadata.ts"
 import type { IncomingSnapshot, SnapshotStoreError, StoredSnapshot } from "../SnapshotStore.ts"
 import { type DiskFile, makeAppend, type SnapshotDisk } from "./Disk.ts"
 import type { SnapshotCatalog } from "./SnapshotCatalog.ts"
-import { failure } from "./SnapshotErrors.ts"
+import { corruptFile, failure } from "./SnapshotErrors.ts"
 import { readBlocks, readHeader, type Source } from "./SnapshotFile.ts"
 
 const nameOf = ({ checksum }: StoredSnapshot): string => `${checksum}.part`
@@ -97,5 +97,5 @@ const makeIncoming = Effect.fnUntraced(function*(
 const readOffered = Effect.fnUntraced(function*(source: Source, stored: StoredSnapshot) {
   const { header } = yield* readHeader(source)
   if (isSame(header.snapshot, stored.snapshot)) return readBlocks(source, stored)
-  return yield* failure("corrupt", source.path, `its header does not match the offer. ${advice}.`)
+  return yield* corruptFile(source, "its header does not match the offer")
 })
