@@ -110,10 +110,13 @@ export class LogWriter {
   }
 
   #write(batch: LogWrite, after: RaftState): Effect.Effect<void, LogStoreError> {
-    return this.#deps.logStore.write(batch).pipe(
-      Effect.catch((error) => error.reason === "full" ? this.#retryWhenFull(batch, error) : Effect.fail(error)),
-      Effect.catch((error) => error.reason === "corrupt" && !batch.isRewrite ? this.#repair(after, error) : error)
-    )
+    return this.#deps.logStore.write(batch).pipe(Effect.catch((error) => this.#recover(batch, after, error)))
+  }
+
+  #recover(batch: LogWrite, after: RaftState, error: LogStoreError): Effect.Effect<void, LogStoreError> {
+    if (error.reason === "corrupt" && !batch.isRewrite) return this.#repair(after, error)
+    if (error.reason !== "full") return Effect.fail(error)
+    return this.#retryWhenFull(batch, error).pipe(Effect.catch((next) => this.#recover(batch, after, next)))
   }
 
   #repair(after: RaftState, { detail, message }: LogStoreError): Effect.Effect<void, LogStoreError> {

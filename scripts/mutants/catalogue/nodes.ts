@@ -19,14 +19,14 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   {
     name: "a failed write counts as successful",
     file: "node/LogWriter.ts",
-    from: "this.#retryWhenFull(batch, error) : Effect.fail(error)",
-    to: "this.#retryWhenFull(batch, error) : Effect.void"
+    from: "!== \"full\") return Effect.fail(error)",
+    to: "!== \"full\") return Effect.void"
   },
   {
     name: "a write to a full disk counts as successful",
     file: "node/LogWriter.ts",
-    from: "error.reason === \"full\" ? this.#retryWhenFull(batch, error)",
-    to: "error.reason === \"full\" ? Effect.void"
+    from: "return this.#retryWhenFull(batch, error).pipe(",
+    to: "return Effect.void.pipe("
   },
   {
     name: "only the last entries of a batch are written",
