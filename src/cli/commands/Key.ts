@@ -94,7 +94,8 @@ const make = Command.make(
       yield* show(json, { account, id, endsAt, ...place }, Option.getOrElse(file, () => key))
       // The note goes to stderr, so that stdout can be redirected to a key file.
       const end = endsAt === null ? "" : ` It expires at ${localTimeOf(endsAt)}.`
-      if (!json) yield* Console.error(`Created key ${id} for ${account}. Store it now: it cannot be shown again.${end}`)
+      const advice = Option.isNone(file) ? "Store it now: it cannot be shown again." : "The file is its only copy."
+      if (!json) yield* Console.error(`Created key ${id} for ${account}. ${advice}${end}`)
     })
 ).pipe(Command.withDescription("Create an access key, and its account if necessary; the key is shown only once"))
 
