@@ -19,7 +19,7 @@ export const raftState = {
   lastLogIndex: Schema.Natural
 }
 
-/** A slow node, a faulty link, an expiring certificate or damaged data. */
+/** A slow node, a faulty link, an expiring certificate or corrupt data. */
 export const Diagnosis = Schema.Struct({
   nodeId: Schema.String,
   cause: openEnum(["disk", "cpu", "link", "certificate", "corruption", "divergence"]),

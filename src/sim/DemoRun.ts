@@ -84,7 +84,7 @@ const scenarioOf = ({ hours, nodes, seed }: ShowOptions): Scenario => {
       thinkMillisMax: 6000,
       waitMillisMax: 20_000,
       holdMillisMax: 5000,
-      patienceMillis: 2000,
+      timeoutMillis: 2000,
       cancelRate: 0.05,
       pauseRate: 0.02,
       vanishRate: 0.01,

@@ -88,7 +88,7 @@ export interface Clients {
   readonly waitMillisMax: number
   readonly holdMillisMax: number
   /** The timeout after which a client retries a request. */
-  readonly patienceMillis: number
+  readonly timeoutMillis: number
   /** The probabilities that a client cancels an acquire, pauses, or crashes. */
   readonly cancelRate: number
   readonly pauseRate: number
@@ -229,7 +229,7 @@ const drawClients = (rng: Rng, scale: number): Clients =>
     thinkMillisMax: rng.pick([20, 200]) * scale,
     waitMillisMax: rng.pick([0, 300, 2000]) * scale,
     holdMillisMax: rng.pick([20, 150, 600]) * scale,
-    patienceMillis: rng.pick([60, 250]) * scale,
+    timeoutMillis: rng.pick([60, 250]) * scale,
     cancelRate: sometimes(rng, 0.5, () => 0.2),
     pauseRate: sometimes(rng, 0.5, () => 0.1),
     vanishRate: sometimes(rng, 0.5, () => 0.05),

@@ -1,7 +1,6 @@
 /**
  * Exchanges health reports with the other members. The reports also measure round trips, and announce leadership
- * transfers so that the next leader knows why it leads. They are independent of Raft's responses, which wait for the
- * disk.
+ * transfers with their reason to the next leader. They are independent of Raft's responses, which wait for the disk.
  */
 import type { Term } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"

@@ -63,7 +63,7 @@ export class ClientNetwork {
   #cancelAttempt(node: SimNode, make: (request: RequestId) => LockCommand): void {
     if (!this.#rng.chance(0.5)) return
     const { incarnation } = node
-    this.#scheduler.after(this.#rng.next() * this.#scenario.clients.patienceMillis * 2, () => {
+    this.#scheduler.after(this.#rng.next() * this.#scenario.clients.timeoutMillis * 2, () => {
       if (node.incarnation === incarnation) node.submit(make, () => {})
     })
   }

@@ -45,10 +45,10 @@ const wait = (scheduler: Scheduler, millisMax: number, isDone: () => boolean): b
  * lock for the maximum time.
  */
 const servedMillisMax = (scenario: Scenario): number => {
-  const { count, holdMillisMax, patienceMillis, powerRate, thinkMillisMax, ttlMillis, waitMillisMax } = scenario.clients
+  const { count, holdMillisMax, powerRate, thinkMillisMax, timeoutMillis, ttlMillis, waitMillisMax } = scenario.clients
   // Some clients hold a second lock before they release the first.
   const holds = count * (powerRate > 0 ? 2 : 1)
-  const longest = holds * (holdMillisMax + 100) + waitMillisMax + thinkMillisMax + 3 * ttlMillis + 8 * patienceMillis
+  const longest = holds * (holdMillisMax + 100) + waitMillisMax + thinkMillisMax + 3 * ttlMillis + 8 * timeoutMillis
   return longest / slowestRate(scenario) + 1000
 }
 

@@ -199,7 +199,7 @@ export class SimClient {
         lock,
         owner,
         params: acquireParamsOf(
-          this.#now() - requestedAt < clients.patienceMillis / 2 ? requested : { ...requested, holding }
+          this.#now() - requestedAt < clients.timeoutMillis / 2 ? requested : { ...requested, holding }
         ),
         // The remaining wait, so that a retry does not extend the timeout.
         waitMs: Math.max(0, Math.floor(waitsUntil - this.#now())),
@@ -218,7 +218,7 @@ export class SimClient {
       }
     })
     if (clients.powerRate > 0 && this.#rng.chance(clients.powerRate)) {
-      this.#later(this.#rng.next() * clients.patienceMillis, () => {
+      this.#later(this.#rng.next() * clients.timeoutMillis, () => {
         if (!isOver && !lease.isOver) this.#request(forceRelease(this.#context, this.#rng, this.id, lock))
       })
     }
@@ -316,12 +316,12 @@ export class SimClient {
     this.#context.scheduler.after(millis / this.#rate, () => this.#whenRunning(run))
 
   get #requestContext(): RequestContext {
-    const { link, nodes, scenario: { clients: { patienceMillis } } } = this.#context
+    const { link, nodes, scenario: { clients: { timeoutMillis } } } = this.#context
     return {
       nodes,
       link,
       rng: this.#rng,
-      patienceMillis,
+      timeoutMillis,
       now: this.#now,
       later: this.#later,
       whenRunning: this.#whenRunning

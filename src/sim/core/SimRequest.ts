@@ -14,7 +14,7 @@ export interface RequestContext {
   readonly nodes: ReadonlyArray<SimNode>
   readonly link: ClientNetwork
   readonly rng: Rng
-  readonly patienceMillis: number
+  readonly timeoutMillis: number
   readonly now: () => number
   /** Schedules a callback on the client's clock, deferred while the client is paused. */
   readonly later: (millis: number, run: () => void) => void
@@ -55,7 +55,7 @@ export class SimRequest {
 
   #send(): void {
     if (this.#isAnswered || this.#spec.isOver()) return
-    const { whenRunning, later, link, nodes, now, patienceMillis, rng } = this.#requestContext
+    const { whenRunning, later, link, nodes, now, rng, timeoutMillis } = this.#requestContext
     const attempt = this.#attempt += 1
     const sentAt = now()
     // The client usually knows the leader.
@@ -74,6 +74,6 @@ export class SimRequest {
       })
     const { abandon, make } = this.#spec
     this.#calls.push(link.call(leader ?? rng.pick(nodes), make, receive, abandon))
-    later(patienceMillis * (0.5 + rng.next()), retry)
+    later(timeoutMillis * (0.5 + rng.next()), retry)
   }
 }

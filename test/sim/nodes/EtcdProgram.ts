@@ -111,11 +111,11 @@ const callAnyNode = Effect.fnUntraced(function*<A>(
   const client: Client = {
     caller: callerOf(keyring, host),
     label: host.name,
-    timeoutMillis: clients.patienceMillis,
+    timeoutMillis: clients.timeoutMillis,
     isEncrypted: false,
     reserveWatch: () => null,
     onRejected: () => {}
   }
   const response = Effect.option(call(backend, client))
-  return Option.getOrNull(Option.flatten(yield* Effect.timeoutOption(response, clients.patienceMillis)))
+  return Option.getOrNull(Option.flatten(yield* Effect.timeoutOption(response, clients.timeoutMillis)))
 })

@@ -184,7 +184,7 @@ const send = Effect.fnUntraced(function*(context: SessionlessContext, ...text: R
   if (rng.chance(0.3)) sequencer.add(["EXISTS", ...pair])
   const successor = Effect.delay(Effect.sync(() => sequencer.add(["PING"])), Math.ceil(rng.next() * 50))
   const running = Effect.andThen(Effect.all([sequencer.run, successor], { concurrency: 2 }), Effect.never)
-  const reply = yield* Effect.timeoutOption(Effect.raceFirst(Deferred.await(response), running), clients.patienceMillis)
+  const reply = yield* Effect.timeoutOption(Effect.raceFirst(Deferred.await(response), running), clients.timeoutMillis)
   return Option.isNone(reply) || reply.value instanceof RedisError ? noReply : reply.value
 })
 

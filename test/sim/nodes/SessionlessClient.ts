@@ -129,7 +129,7 @@ const renew = Effect.fnUntraced(function*(context: SessionlessContext, { session
   const renewed = Effect.exit<unknown, unknown, never>(
     ttlMs === undefined ? SessionApi.renew(locks, session) : SessionApi.renewAs(locks, { session, ttlMs })
   )
-  const answer = Option.getOrUndefined(yield* Effect.timeoutOption(renewed, context.scenario.clients.patienceMillis))
+  const answer = Option.getOrUndefined(yield* Effect.timeoutOption(renewed, context.scenario.clients.timeoutMillis))
   if (answer === undefined) return
   if (answer._tag === "Success") lease.until = Math.max(lease.until, deadlineOf(context, sentAt, lease.ttlMillis))
   else if (JSON.stringify(answer.cause).includes("SessionExpired")) {
