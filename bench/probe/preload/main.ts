@@ -47,10 +47,13 @@ const respond = async (request: ProbeRequest): Promise<object> => {
   return {}
 }
 
+/** The launcher sets the heap limit by replacing its process, which a pending signal of the profiler would kill. */
+const isFinalProcess = process.execArgv.some((flag) => flag.startsWith("--max-old-space-size"))
+
 const path = process.env["BENCH_PROBE"]
 // A node's other threads load this module too, and would take over the socket.
 if (path !== undefined && isMainThread) {
-  if (existsSync(`${path}.profile`)) await profileStart()
+  if (isFinalProcess && existsSync(`${path}.profile`)) await profileStart()
   delay.enable()
   collections.observe({ entryTypes: ["gc"] })
   rmSync(path, { force: true })
