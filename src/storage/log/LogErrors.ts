@@ -16,8 +16,6 @@ export const corruptionAdvice =
   "Restore the directory from a copy made after this node last stopped, or start the node with " +
   "--join, which rejoins as a new member and then moves this data aside (--rejoin moves it at once)"
 
-const corruptLog = (dataDir: string, detail: string): string => `The log in ${dataDir} is corrupt: ${detail}`
-
 const messageTemplates: Record<Reason, (dataDir: string, detail: string) => string> = {
   "in-use": (dataDir) =>
     `The data directory ${dataDir} is in use by another process. Stop that process, or choose another directory.`,
@@ -27,7 +25,7 @@ const messageTemplates: Record<Reason, (dataDir: string, detail: string) => stri
   full: (dataDir, detail) =>
     `The disk that holds ${dataDir} is full (${detail}). The write was discarded; make space ` +
     "available to continue.",
-  corrupt: (dataDir, detail) => `${corruptLog(dataDir, detail)}. ${corruptionAdvice}.`,
+  corrupt: (dataDir, detail) => `The log in ${dataDir} is corrupt: ${detail}`,
   "wrong-node": (dataDir, detail) =>
     `The data directory ${dataDir} ${detail}. Start the node that it belongs to, or choose another directory.`,
   "unsupported-version": (dataDir, detail) =>
@@ -43,14 +41,9 @@ const messageTemplates: Record<Reason, (dataDir: string, detail: string) => stri
 
 /** Builds a `LogStoreError`. `detail` describes the problem, and is inserted into the message. */
 export const failure = (reason: Reason, dataDir: string, detail: string, cause?: unknown): LogStoreError => {
-  const message = messageTemplates[reason](dataDir, detail)
-  return new LogStoreError({
-    reason,
-    message,
-    detail,
-    ...reason === "corrupt" && { problem: corruptLog(dataDir, detail) },
-    ...cause !== undefined && { cause }
-  })
+  const text = messageTemplates[reason](dataDir, detail)
+  const texts = reason === "corrupt" ? { message: `${text}. ${corruptionAdvice}.`, problem: text } : { message: text }
+  return new LogStoreError({ reason, detail, ...texts, ...cause !== undefined && { cause } })
 }
 
 /** Runs code that calls Node.js or SQLite, and fails with its exceptions as `LogStoreError`. */
