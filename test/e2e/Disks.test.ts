@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
-import { readFileSync, writeFileSync } from "node:fs"
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { runToEnd } from "./harness/Holdfast.ts"
 import { acquire, show, tokensOf } from "./harness/Locks.ts"
@@ -63,6 +63,8 @@ describe("A data directory", { concurrent: true }, () => {
     }))
 })
 
+const appendingStderrTo = (file: string) => ["sh", "-c", `exec "$@" 2>>"$0"`, file]
+
 describe("A full disk", { concurrent: true }, () => {
   it.live.runIf(canMount)(
     "a full disk suspends writes until space is freed, and no acknowledged write is lost",
@@ -110,6 +112,25 @@ describe("A full disk", { concurrent: true }, () => {
         for (const name of [...acknowledged, "after all"]) assert.lengthOf(tokensOf(yield* show(node, name)), 1)
       })
   )
+
+  it.live.runIf(canMount)(
+    "a node whose stderr is a file on a full disk keeps serving, and logs again when space is freed",
+    () =>
+      Effect.gen(function*() {
+        const disk = yield* tmpfs(100)
+        const output = join(disk, "output")
+        yield* fill(disk, 0)
+        const [node] = yield* makeNodes(1, [], () => appendingStderrTo(output))
+        yield* node.start
+        yield* settled([node])
+        assert.strictEqual((yield* acquire(node, "a", { ttlMs: 600_000 })).status, 200)
+        assert.strictEqual(readFileSync(output, "utf8"), "")
+
+        yield* freeSpace(disk)
+        yield* node.kill("SIGHUP")
+        assert.match(readFileSync(output, "utf8"), /^holdfast: stopped by SIGHUP\. .*\n$/m)
+      })
+  )
 })
 
 const asProcess1 = ["unshare", "--pid", "--fork", "--kill-child"]
@@ -148,4 +169,21 @@ describe.skipIf(SlowDisk.obstacle() !== null)("A hung disk", { concurrent: true 
     "a node with a hung disk exits on SIGTERM as a container's main process",
     () => serveAndStop(asProcess1)
   )
+
+  it.live("a node whose stderr is a file on the hung disk keeps responding, and exits on SIGTERM", () =>
+    Effect.gen(function*() {
+      const disk = yield* SlowDisk.make()
+      const [place] = yield* makeNodes(1)
+      const output = join(place.dataDir, "output")
+      mkdirSync(place.dataDir, { recursive: true })
+      const node = yield* make({ ...place, within: [...disk.within, ...appendingStderrTo(output)] })
+      const { ended, kill } = yield* node.start
+      yield* settled([node])
+      yield* disk.delay({ write: Infinity })
+      yield* Effect.forkChild(Effect.ignoreCause(acquire(node, "pending", { ttlMs: 600_000 })))
+      yield* until("the entry and the diagnosis hang", Effect.map(disk.delayedCalls, ({ write }) => write >= 2 || null))
+      assert.strictEqual((yield* node.request("GET", "/healthz")).status, 200)
+      yield* kill("SIGTERM")
+      assert.strictEqual((yield* ended).code, 0)
+    }))
 })

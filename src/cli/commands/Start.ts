@@ -19,6 +19,7 @@ import { ProductionNode } from "../../ports/ProductionNode.ts"
 import { setAsideOnce } from "../../storage/log/MoveDataAside.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import * as AsyncContext from "../daemon/AsyncContext.ts"
+import * as BackgroundOutput from "../daemon/BackgroundOutput.ts"
 import * as HealthCheckSocket from "../daemon/HealthCheckSocket.ts"
 import * as HeapGrowthLimit from "../daemon/HeapGrowthLimit.ts"
 import * as HungDiskExit from "../daemon/HungDiskExit.ts"
@@ -99,8 +100,8 @@ const startNode = Effect.fnUntraced(function*(rejoin: boolean, untilStdinEnds: b
   yield* Effect.andThen(prepare, serve([...warnings, ...traces.warnings], untilStdinEnds)).pipe(
     Effect.provideService(MemoryLimit, LockStateMemoryLimit.forThisProcess(config)),
     Effect.provide(Otlp.layer(traces.settings, config.nodeId)),
-    Effect.annotateLogs({ node: config.nodeId }),
-    Effect.provide(LogOutput.layer(logging))
+    Effect.provide(LogOutput.layer(logging)),
+    Effect.annotateLogs({ node: config.nodeId })
   )
 })
 
@@ -129,6 +130,7 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   const config = yield* NodeConfig
   for (const warning of warnings) yield* Effect.logWarning(warning)
   yield* AsyncContext.initialize
+  yield* BackgroundOutput.install
   yield* HungDiskExit.install
   yield* YoungGeneration.limit()
   yield* YoungGeneration.disablePretenuring

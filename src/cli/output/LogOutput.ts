@@ -4,6 +4,7 @@
  */
 import { Cause, Effect, Formatter, Layer, Logger, References, Stdio } from "effect"
 import type { Logging } from "../../config/NodeConfig.ts"
+import * as LogBacklog from "./LogBacklog.ts"
 import { type Style, styleFor } from "./Style.ts"
 import { escapeForTerminal } from "./TerminalEscape.ts"
 
@@ -17,8 +18,8 @@ export const resolveFormat = Effect.fnUntraced(function*({ format }: Logging) {
 export const layer = (logging: Logging): Layer.Layer<never, never, Stdio.Stdio> =>
   Layer.unwrap(Effect.map(resolveFormat(logging), (format) => {
     const logger = format === "pretty" ? prettyLogger(styleFor(process.stderr)) : Logger.formatJson
-    return Layer.merge(
-      Logger.layer([Logger.withConsoleError(logger)]),
+    return Layer.provideMerge(
+      LogBacklog.layer(Logger.withConsoleError(logger), process.stderr),
       Layer.succeed(References.MinimumLogLevel, minimumLevels[logging.level])
     )
   }))

@@ -39,8 +39,10 @@ export const watch = Effect.fnUntraced(function*(
 export const exitWithin = (millis: number): void => void setTimeout(forceExit, millis, millis).unref()
 
 const forceExit = (millis: number) => {
-  if (process.exitCode === undefined) {
-    process.stderr.write(`holdfast: shutdown did not finish within ${millis / 1_000} s; exiting anyway\n`)
-  }
-  process.exit(process.exitCode ?? 1)
+  if (process.exitCode !== undefined) process.exit()
+  process.stderr.write(`holdfast: shutdown did not finish within ${millis / 1_000} s; exiting anyway\n`)
+  // The write is asynchronous, and may never complete.
+  setTimeout(() => process.exit(1), lastWriteMillis)
 }
+
+const lastWriteMillis = 100
