@@ -6,8 +6,9 @@ import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import type { Client } from "./Adapter.ts"
 import * as Proxy from "./Proxy.ts"
-import { avoidsNode, finish, granted, hold, isRenewed, renewedTtlMs, type Scenario } from "./Scenario.ts"
+import { avoidsNode, type Context, finish, granted, hold, isRenewed, renewedTtlMs, type Scenario } from "./Scenario.ts"
 
 export const slowNode: Scenario = {
   title: "slow node: a holder keeps its lock, and later acquires use another node",
@@ -66,23 +67,48 @@ export const oneName: Scenario = {
   })
 }
 
-const idleConnections = 16
+/** Leaves this many connections idle, drops all traffic on them, and checks that a lock is still renewed. */
+const survivesDeadConnections = Effect.fnUntraced(function*(
+  { cluster, name }: Context,
+  client: Client,
+  { forget }: Effect.Success<ReturnType<typeof Proxy.faulty>>,
+  idleConnections: number
+) {
+  // Waits that end together leave their connections idle.
+  const gate = { name: `${name}/gate`, shared: true, ttlMs: 600_000 }
+  const rival = yield* cluster.acquire(gate.name)
+  const readers = yield* Effect.replicateEffect(client.run(gate), idleConnections)
+  yield* cluster.waitFor(gate.name, "the readers are queued", ({ queueLength }) => queueLength === idleConnections)
+  yield* rival.release
+  yield* Effect.forEach(readers, (reader) => Effect.andThen(granted(reader), finish(reader)))
+  const holder = yield* hold(client, { name, ttlMs: renewedTtlMs })
+  yield* forget
+  yield* isRenewed(cluster, name, holder)
+  yield* finish(holder)
+})
+
+const overTls = (idleConnections: number) =>
+  Effect.fnUntraced(function*(context: Context) {
+    const proxy = yield* Proxy.faulty(context.cluster.nodes()[0]!.httpPort)
+    yield* survivesDeadConnections(context, yield* context.adapter.open([proxy.url]), proxy, idleConnections)
+  })
+
+export const deadConnection: Scenario = {
+  title: "dead connections: if one connection goes silent while new ones work, the holder keeps its lock",
+  run: overTls(0)
+}
 
 export const deadConnections: Scenario = {
   title: "dead connections: if all idle connections to the only URL go silent, the holder keeps its lock",
-  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+  run: overTls(16)
+}
+
+export const deadPlaintextConnections: Scenario = {
+  title: "dead connections: if all idle plaintext connections go silent, the holder keeps its lock",
+  run: Effect.fnUntraced(function*(context) {
+    const { account, adapter, cluster } = context
     const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
-    const client = yield* adapter.open([proxy.url])
-    // Waits that end together leave their connections idle.
-    const gate = { name: `${name}/gate`, shared: true, ttlMs: 600_000 }
-    const rival = yield* cluster.acquire(gate.name)
-    const readers = yield* Effect.replicateEffect(client.run(gate), idleConnections)
-    yield* cluster.waitFor(gate.name, "the readers are queued", ({ queueLength }) => queueLength === idleConnections)
-    yield* rival.release
-    yield* Effect.forEach(readers, (reader) => Effect.andThen(granted(reader), finish(reader)))
-    const holder = yield* hold(client, { name, ttlMs: renewedTtlMs })
-    yield* proxy.forget
-    yield* isRenewed(cluster, name, holder)
-    yield* finish(holder)
+    const { url } = yield* Proxy.plaintext(proxy.port, (yield* cluster.createKey(account.name)).key)
+    yield* survivesDeadConnections(context, yield* adapter.open([url]), proxy, 16)
   })
 }

@@ -53,7 +53,6 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
     Faults.blockedLog,
     Failover.slowNode,
     Failover.oneName,
-    Failover.deadConnections,
     Features.maxHold,
     Features.progress
   ],
@@ -67,6 +66,7 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
     Faults.impostor,
     Identity.rotation
   ],
+  [Failover.deadConnection, Failover.deadConnections, Failover.deadPlaintextConnections],
   [Faults.pausedClient],
   [Faults.revokedKey],
   [Faults.frozenNode],

@@ -217,17 +217,19 @@ export class Connector {
     })
   }
 
-  /** Hedges overdue calls, one at a time, and succeeds once another node has responded before the current node. */
-  #leaveIfSlow({ address }: Link, adopt: Adopt): Effect.Effect<void> {
+  /** Hedges overdue calls, one at a time, and succeeds once a new connection has responded before the current one. */
+  #leaveIfSlow({ address, isPooled = false }: Link, adopt: Adopt): Effect.Effect<void> {
     const dispatcher = this.#dispatcher
     const hedgeNext = Effect.gen({ self: this }, function*() {
       const call = yield* dispatcher.overdue.next
       dispatcher.overdue.backOff(dispatcher.now)
       const others = (yield* this.#candidates()).filter((other) => other !== address)
+      // The request may be on a dead connection, while pings get through on others.
+      const targets = isPooled && dispatcher.isAwaiting(call) ? [...others, address] : others
       const unused = new Set<OpenLink>()
       yield* Effect.addFinalizer(() => Effect.forEach(unused, ({ close }) => close, { discard: true }))
       const track: Adopt = (opened) => Effect.sync(() => (unused.add(opened), opened))
-      const winner = yield* hedge(dispatcher, call, others, (other, receive) => this.#open(other, track, receive))
+      const winner = yield* hedge(dispatcher, call, targets, (target, receive) => this.#open(target, track, receive))
       if (winner === null) return false
       yield* Effect.uninterruptible(
         Effect.tap(adopt(winner.opened), () => Effect.sync(() => unused.delete(winner.opened)))
@@ -236,11 +238,11 @@ export class Connector {
       winner.deliver()
       return true
     })
-    const hasOthers = () => this.#nodes.some((other) => other !== address)
+    const hasTargets = () => isPooled || this.#nodes.some((other) => other !== address)
     return Effect.gen({ self: this }, function*() {
       // Connecting may have revealed that a host name has several addresses.
-      if (!hasOthers()) yield* this.#candidates()
-      if (!hasOthers()) yield* Effect.never
+      if (!hasTargets()) yield* this.#candidates()
+      if (!hasTargets()) yield* Effect.never
       yield* Effect.repeat(Effect.scoped(hedgeNext), { until: (hasLeft) => hasLeft })
     })
   }

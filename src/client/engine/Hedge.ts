@@ -1,6 +1,6 @@
 /**
  * Races an overdue call against copies of it on other nodes. All nodes commit through one log, and the original has a
- * head start, so a copy wins only if the current node itself is slow, or rejects what another node accepts.
+ * head start, so a copy wins only if the current node or connection is slow, or the node rejects what another accepts.
  *
  * A copy has the ID of the original, and its outcome completes the same call. A lease thus counts from before the
  * original was sent, which is also before the copy was sent. If a rejected original has been retried in the meantime,

@@ -20,6 +20,8 @@ export interface Link {
    * cancels its waiting acquires.
    */
   readonly drained?: Effect.Effect<void>
+  /** Whether requests use separate connections. If so, a response to one request says nothing about the others. */
+  readonly isPooled?: boolean
   /** Whether the application's access key has changed since the connection was opened. Absent if no key was used. */
   readonly hasOtherKey?: Effect.Effect<boolean>
   /** Succeeds when the application has a newer identity token than the one that the connection uses. */

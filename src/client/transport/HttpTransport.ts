@@ -16,11 +16,22 @@ import { WatchCursor } from "../WatchCursor.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
 import { describeHttpError } from "./ConnectionErrorHints.ts"
 import { isSingleNode } from "./DnsDiscovery.ts"
-import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
+import {
+  directHttp,
+  isPermanentRejection,
+  makeApiClient,
+  type NodeClient,
+  outcomeOf,
+  problemOf,
+  usesGlobalFetch
+} from "./HttpOperations.ts"
 import type { HttpNode } from "./NodeUrl.ts"
 
 /** How long a node has to respond to the first request, excluding the DNS lookup. */
 const timeoutMillis = 3_000
+
+/** How long `fetch` may be silent during a reconnect before the client also connects directly. */
+const directAfterMillis = 500
 
 /** A URL, or one IP address of a URL whose host name has several. */
 interface Target extends HttpNode {
@@ -31,6 +42,7 @@ export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTranspo
   Layer.sync(ClientTransport, () => {
     const byUrl = new Map(nodes.map((node) => [node.url, node]))
     let found: ReadonlyMap<string, Target> = byUrl
+    const usedUrls = new Set<string>()
     return {
       nodes: [...byUrl.keys()],
       nodesNow: Effect.map(Effect.forEach(nodes, targetsOf), (targets) => {
@@ -38,12 +50,15 @@ export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTranspo
         return [...found.keys()]
       }),
       followsLeader: false,
-      connect: (address, onOutcomes) => {
+      connect: Effect.fnUntraced(function*(address, onOutcomes) {
         const target = found.get(address)
-        return target === undefined
-          ? Effect.fail(new NoAnswer({ address, why: "is no longer in DNS" }))
-          : connect(target, onOutcomes)
-      },
+        if (target === undefined) return yield* new NoAnswer({ address, why: "is no longer in DNS" })
+        const client = yield* usedUrls.has(target.url)
+          ? Effect.raceFirst(probe(target), bypassFetch(target))
+          : probe(target)
+        usedUrls.add(target.url)
+        return yield* makeLink(address, client, onOutcomes)
+      }),
       watch: (prefix) => watch(nodes, prefix)
     }
   })
@@ -64,9 +79,7 @@ const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g
 
 type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
 
-const connect = Effect.fnUntraced(function*(node: Target, onOutcomes: OnOutcomes) {
-  const address = addressOf(node)
-  const client = yield* probe(node)
+const makeLink = Effect.fnUntraced(function*(address: string, client: NodeClient, onOutcomes: OnOutcomes) {
   let isDraining = false
   const ended = Deferred.makeUnsafe<never, NoAnswer>()
   const requests = yield* FiberSet.make()
@@ -96,6 +109,7 @@ const connect = Effect.fnUntraced(function*(node: Target, onOutcomes: OnOutcomes
   }
   return {
     address,
+    isPooled: true,
     send: (groups) =>
       Effect.sync(() => {
         for (const group of groups) for (const operation of group.operations) fork(request(group, operation))
@@ -136,6 +150,20 @@ const probe = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<NodeCl
   yield* Effect.raceFirst(response, timeout(node))
   return { client, version }
 })
+
+/**
+ * `fetch` cannot be made to open a new connection, and after a network fault all of its idle connections may be dead.
+ * Succeeds if the node accepts a request over a direct connection. Never fails, because the URL may require a proxy.
+ */
+const bypassFetch = (node: Target): Effect.Effect<NodeClient> =>
+  Effect.gen(function*() {
+    yield* Effect.sleep(directAfterMillis)
+    if (!(yield* usesGlobalFetch(node.url, node.ip))) return yield* Effect.never
+    const client = yield* makeApiClient(node.url, node.headers, directHttp())
+    const version = new NodeVersion()
+    yield* version.note(client.cluster.status())
+    return { client, version }
+  }).pipe(Effect.catch(() => Effect.never))
 
 /** The connection timeout, excluding DNS. `fetch` does not expose its lookup, so a parallel lookup starts the timer. */
 const timeout = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<never, NoAnswer> {
