@@ -20,7 +20,9 @@ import type { Fact } from "../Fact.ts"
 
 enableCompileCache()
 const [library = "", program = "", nodes = "", keyFile] = process.argv.slice(2)
-const { createClient, LockHeld, Unavailable, WaitTimeout }: typeof Library = await import(pathToFileURL(library).href)
+const { createClient, LockHeld, NoLeader, OutcomeUnknown, Unavailable, WaitTimeout }: typeof Library = await import(
+  pathToFileURL(library).href
+)
 
 const report = (did: Fact["did"], more: Partial<Fact> = {}): void => {
   const fact: Fact = { at: Number(process.hrtime.bigint()) / 1e6, program, did, ...more }
@@ -69,11 +71,17 @@ const inspect = async ({ name, token }: Library.Lock): Promise<void> => {
   if (results.includes(false)) throw new Error(`wrong result of get, check, tryAcquire or wait: ${results.join(" ")}`)
 }
 
-/** Retries if no node responds within the short wait. */
+/** Retries if the short wait ends during a restart or an election. Fails with any other unexpected error. */
 const isRejected = (request: () => Promise<unknown>, by: typeof LockHeld | typeof WaitTimeout): Promise<boolean> =>
   request().then(
     () => false,
-    (error) => error instanceof by || (error instanceof Unavailable && isRejected(request, by))
+    (error) => {
+      if (error instanceof by) return true
+      if ([NoLeader, OutcomeUnknown, Unavailable].some((outage) => error instanceof outage)) {
+        return isRejected(request, by)
+      }
+      throw error
+    }
   )
 
 const contend = async (name: string): Promise<void> => {
