@@ -164,7 +164,7 @@ final class Engine {
             operations.put(result, operation);
             operation.whenComplete((value, error) -> {
                 operations.remove(result);
-                scheduler.offload(() -> {
+                Runnable deliver = () -> {
                     try {
                         if (error != null) {
                             result.completeExceptionally(Futures.unwrap(error));
@@ -174,7 +174,9 @@ final class Engine {
                     } catch (RuntimeException e) {
                         result.completeExceptionally(e);
                     }
-                });
+                };
+                // The operation's other callbacks, which update the statistics, must run before the caller continues.
+                scheduler.execute(() -> scheduler.offload(deliver));
             });
         });
         return result;

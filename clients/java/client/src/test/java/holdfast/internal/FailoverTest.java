@@ -151,6 +151,15 @@ class FailoverTest {
     }
 
     @Test
+    void statisticsIncludeAnAcquireByTheTimeItReturns() {
+        sim.hasEagerWorkers = true;
+        var held = client.acquireAsync("x").thenApply(lock -> client.statistics().held());
+        assertThat(sim.result(held)).isEqualTo(1);
+        var contended = client.tryAcquireAsync("x").thenApply(lock -> client.statistics().contended());
+        assertThat(sim.result(contended)).isEqualTo(1);
+    }
+
+    @Test
     void grantThatArrivesDuringACancellationIsReleased() {
         var holder = sim.hold(sim.rival, "x");
         var acquire = client.acquireAsync("x");

@@ -28,6 +28,9 @@ final class Simulation implements Scheduler {
     /** The behavior of each node, by host name or address. The default is healthy. */
     final Map<String, Transport> faults = new HashMap<>();
 
+    /** Whether a worker finishes its task before the event loop continues, as it may on another core. */
+    boolean hasEagerWorkers;
+
     final List<Node> discarded = new ArrayList<>();
     final Map<String, List<InetAddress>> dns = new HashMap<>();
     /** A client that no fault affects. */
@@ -162,7 +165,11 @@ final class Simulation implements Scheduler {
 
     @Override
     public void offload(Runnable task) {
-        execute(task);
+        if (hasEagerWorkers) {
+            task.run();
+        } else {
+            execute(task);
+        }
     }
 
     @Override
