@@ -153,9 +153,11 @@ class FailoverTest {
     @Test
     void statisticsIncludeAnAcquireByTheTimeItReturns() {
         sim.hasEagerWorkers = true;
-        var held = client.acquireAsync("x").thenApply(lock -> client.statistics().held());
+        var held =
+                client.acquireAsync("x").thenApply(lock -> client.statistics().held());
         assertThat(sim.result(held)).isEqualTo(1);
-        var contended = client.tryAcquireAsync("x").thenApply(lock -> client.statistics().contended());
+        var contended = client.tryAcquireAsync("x")
+                .thenApply(lock -> client.statistics().contended());
         assertThat(sim.result(contended)).isEqualTo(1);
     }
 
