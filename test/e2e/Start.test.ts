@@ -4,7 +4,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { writeFileSync } from "node:fs"
+import { readFileSync, writeFileSync } from "node:fs"
 import { connect } from "node:net"
 import { join } from "node:path"
 import { makeCollector, treeOf } from "../tracing/Collector.ts"
@@ -14,7 +14,26 @@ import { acquire } from "./harness/Locks.ts"
 import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
 import { argsOf, make } from "./harness/TestNode.ts"
 
+/** Preloaded into a node: on SIGUSR2, writes three lines and throws. */
+const crashOnSignal = `process.on("SIGUSR2", () => {
+  for (const line of ["one", "two", "three"]) console.error(line)
+  throw new Error("a bug")
+})`
+
 describe("A running node", { concurrent: true }, () => {
+  it.live("after an uncaught exception, a node writes its buffered log lines and the stack, and exits with 1", () =>
+    Effect.gen(function*() {
+      const directory = yield* tempDir
+      const [preload, output] = [join(directory, "crash.cjs"), join(directory, "output")]
+      writeFileSync(preload, crashOnSignal)
+      const within = ["env", `NODE_OPTIONS=--require=${preload}`, "sh", "-c", `exec "$@" 2>>"$0"`, output]
+      const [node] = yield* makeNodes(1, [], () => within)
+      const { ended, kill } = yield* node.start
+      yield* kill("SIGUSR2")
+      assert.strictEqual((yield* ended).code, 1)
+      assert.match(readFileSync(output, "utf8"), /^two\nthree\n[^]*^Error: a bug\n +at /m)
+    }))
+
   it.live("a node prints its addresses, and exits with 0 on SIGTERM and SIGINT and with 129 on SIGHUP", () =>
     Effect.forEach(
       [["SIGTERM", 0], ["SIGINT", 0], ["SIGHUP", 129]] as const,

@@ -20,6 +20,7 @@ import { setAsideOnce } from "../../storage/log/MoveDataAside.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import * as AsyncContext from "../daemon/AsyncContext.ts"
 import * as BackgroundOutput from "../daemon/BackgroundOutput.ts"
+import * as CrashReport from "../daemon/CrashReport.ts"
 import * as HealthCheckSocket from "../daemon/HealthCheckSocket.ts"
 import * as HeapGrowthLimit from "../daemon/HeapGrowthLimit.ts"
 import * as HungDiskExit from "../daemon/HungDiskExit.ts"
@@ -128,9 +129,10 @@ const stoppedBySighup = new ExitWith({
 
 const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   const config = yield* NodeConfig
+  yield* BackgroundOutput.install
   for (const warning of warnings) yield* Effect.logWarning(warning)
   yield* AsyncContext.initialize
-  yield* BackgroundOutput.install
+  yield* CrashReport.install
   yield* HungDiskExit.install
   yield* YoungGeneration.limit()
   yield* YoungGeneration.disablePretenuring

@@ -64,16 +64,6 @@ export const makeApiClient = Effect.fnUntraced(function*(
   )
 })
 
-/** Whether the API client for this URL would use the global `fetch`, and not an agent or the application's function. */
-export const usesGlobalFetch = Effect.fnUntraced(function*(baseUrl: string, ip: string | undefined) {
-  const [credentials] = yield* yield* CurrentCredentials
-  const isVerified = credentials !== undefined && baseUrl.startsWith("https:")
-  return !isVerified && ip === undefined && (yield* FetchHttpClient.Fetch) === globalThis.fetch
-})
-
-/** An HTTP client that has connections of its own. */
-export const directHttp = (): Layer.Layer<HttpClient.HttpClient> => HttpClient.layerMergedContext(makeVerifiedClient())
-
 /** An HTTP client that verifies each node before it sends a request. Idle connections close by themselves. */
 const verifiedHttp = (
   all: readonly [Credentials, ...ReadonlyArray<Credentials>],

@@ -16,22 +16,11 @@ import { WatchCursor } from "../WatchCursor.ts"
 import { ClientTransport, type Link } from "./ClientTransport.ts"
 import { describeHttpError } from "./ConnectionErrorHints.ts"
 import { isSingleNode } from "./DnsDiscovery.ts"
-import {
-  directHttp,
-  isPermanentRejection,
-  makeApiClient,
-  type NodeClient,
-  outcomeOf,
-  problemOf,
-  usesGlobalFetch
-} from "./HttpOperations.ts"
+import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
 import type { HttpNode } from "./NodeUrl.ts"
 
 /** How long a node has to respond to the first request, excluding the DNS lookup. */
 const timeoutMillis = 3_000
-
-/** How long `fetch` may be silent during a reconnect before the client also connects directly. */
-const directAfterMillis = 500
 
 /** A URL, or one IP address of a URL whose host name has several. */
 interface Target extends HttpNode {
@@ -42,7 +31,6 @@ export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTranspo
   Layer.sync(ClientTransport, () => {
     const byUrl = new Map(nodes.map((node) => [node.url, node]))
     let found: ReadonlyMap<string, Target> = byUrl
-    const usedUrls = new Set<string>()
     return {
       nodes: [...byUrl.keys()],
       nodesNow: Effect.map(Effect.forEach(nodes, targetsOf), (targets) => {
@@ -50,15 +38,12 @@ export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTranspo
         return [...found.keys()]
       }),
       followsLeader: false,
-      connect: Effect.fnUntraced(function*(address, onOutcomes) {
+      connect: (address, onOutcomes) => {
         const target = found.get(address)
-        if (target === undefined) return yield* new NoAnswer({ address, why: "is no longer in DNS" })
-        const client = yield* usedUrls.has(target.url)
-          ? Effect.raceFirst(probe(target), bypassFetch(target))
-          : probe(target)
-        usedUrls.add(target.url)
-        return yield* makeLink(address, client, onOutcomes)
-      }),
+        return target === undefined
+          ? Effect.fail(new NoAnswer({ address, why: "is no longer in DNS" }))
+          : connect(target, onOutcomes)
+      },
       watch: (prefix) => watch(nodes, prefix)
     }
   })
@@ -79,7 +64,9 @@ const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g
 
 type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
 
-const makeLink = Effect.fnUntraced(function*(address: string, client: NodeClient, onOutcomes: OnOutcomes) {
+const connect = Effect.fnUntraced(function*(node: Target, onOutcomes: OnOutcomes) {
+  const address = addressOf(node)
+  const client = yield* probe(node)
   let isDraining = false
   const ended = Deferred.makeUnsafe<never, NoAnswer>()
   const requests = yield* FiberSet.make()
@@ -109,7 +96,6 @@ const makeLink = Effect.fnUntraced(function*(address: string, client: NodeClient
   }
   return {
     address,
-    isPooled: true,
     send: (groups) =>
       Effect.sync(() => {
         for (const group of groups) for (const operation of group.operations) fork(request(group, operation))
@@ -150,20 +136,6 @@ const probe = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<NodeCl
   yield* Effect.raceFirst(response, timeout(node))
   return { client, version }
 })
-
-/**
- * `fetch` cannot be made to open a new connection, and after a network fault all of its idle connections may be dead.
- * Succeeds if the node accepts a request over a direct connection. Never fails, because the URL may require a proxy.
- */
-const bypassFetch = (node: Target): Effect.Effect<NodeClient> =>
-  Effect.gen(function*() {
-    yield* Effect.sleep(directAfterMillis)
-    if (!(yield* usesGlobalFetch(node.url, node.ip))) return yield* Effect.never
-    const client = yield* makeApiClient(node.url, node.headers, directHttp())
-    const version = new NodeVersion()
-    yield* version.note(client.cluster.status())
-    return { client, version }
-  }).pipe(Effect.catch(() => Effect.never))
 
 /** The connection timeout, excluding DNS. `fetch` does not expose its lookup, so a parallel lookup starts the timer. */
 const timeout = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<never, NoAnswer> {
