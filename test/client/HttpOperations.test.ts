@@ -141,7 +141,7 @@ const waiting = { ...place, waiting: true, position: 1, expiresInMs: 9000 }
 const grant = { ...place, name: "a/b", mode: "exclusive", token: 7, ttlMs: 9000, expiresInMs: 9000 }
 const unknownPath = { type: "/problems/not-found", title: "Not found", status: 404, detail: "Nothing is here." }
 
-const acquireOver = (responses: Parameters<typeof makeBalancer>[0], waitMs: number, isWanted?: () => boolean) =>
+const acquireOver = (responses: Parameters<typeof makeBalancer>[0], waitMs: number, isWanted = () => true) =>
   Effect.gen(function*() {
     const { fakeFetch, requests } = makeBalancer([[2, 200, { alive: true }], ...responses])
     const outcome = yield* Effect.gen(function*() {
@@ -151,7 +151,10 @@ const acquireOver = (responses: Parameters<typeof makeBalancer>[0], waitMs: numb
         version.note(client.locks.release({ params: { name: "z" }, payload: { session, token: 1 } }))
       )
       const acquire = { _tag: "Acquire", id: 1, seq: 1, lock: "a/b", owner: "me", waitMs } as const
-      return yield* outcomeOf({ client, version }, { session, operations: [acquire] }, acquire, isWanted)
+      return yield* outcomeOf({ client, version }, { session, operations: [acquire] }, acquire, {
+        isWanted,
+        onOverdue: Effect.void
+      })
     }).pipe(Effect.provideService(FetchHttpClient.Fetch, fakeFetch))
     return { outcome, requests: requests.slice(1) }
   })

@@ -1,7 +1,8 @@
-/** Which failed requests end a client's HTTP connection to a node. */
+/** Which failed or silent requests end a client's HTTP connection to a node, and what a reconnect leaves behind. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Layer, Redacted } from "effect"
+import { Context, Effect, Fiber, Layer, Redacted } from "effect"
 import { FetchHttpClient } from "effect/http"
+import { TestClock } from "effect/testing"
 import { SessionId } from "../../src/api/FieldSchemas.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
@@ -11,7 +12,62 @@ const status = JSON.stringify({ ...statusOfNobody, state: "LEADER" })
 
 const turns = Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 5)))
 
+const session = SessionId.make(Redacted.make("-".repeat(22)))
+
+/** Connects through a `fetch` that never responds to paths that match `silent`, and records the requests. */
+const connectWith = Effect.fnUntraced(function*(silent: RegExp) {
+  const requests: Array<Request> = []
+  const fetch: typeof globalThis.fetch = (url, init) => {
+    const request = new Request(url, init)
+    requests.push(request)
+    const headers = { "content-type": "application/json", "holdfast-api": "2" }
+    const body = request.url.endsWith("/healthz") ? JSON.stringify({ alive: true }) : status
+    return silent.test(request.url) ? new Promise(() => {}) : Promise.resolve(new Response(body, { headers }))
+  }
+  const layer = HttpTransport.layer([{ url: "http://node", headers: Effect.succeed({ authorization: "secret" }) }])
+  const transport = Context.get(yield* Layer.build(layer), ClientTransport)
+  const connect = Effect.provideService(transport.connect("http://node", () => {}), FetchHttpClient.Fetch, fetch)
+  const { ended, send } = yield* connect
+  return { connect, requests, send, end: yield* Effect.forkChild(Effect.flip(ended)) }
+})
+
 describe("The HTTP transport", () => {
+  it.effect("a ping that gets no response for 3 seconds ends the connection", () =>
+    Effect.gen(function*() {
+      const { end, send } = yield* connectWith(/healthz/)
+      yield* send([{ operations: [{ _tag: "Ping", id: 1 }] }])
+      yield* TestClock.adjust(2_999)
+      assert.isUndefined(end.pollUnsafe())
+      yield* TestClock.adjust(1)
+      assert.strictEqual((yield* Fiber.join(end)).why, "left a request unanswered")
+    }))
+
+  it.effect("a long poll that stays open for 50 seconds ends the connection, but is not aborted", () =>
+    Effect.gen(function*() {
+      const { end, requests, send } = yield* connectWith(/acquire/)
+      const acquire = { _tag: "Acquire", id: 1, seq: 1, lock: "a", owner: "me", waitMs: 3_600_000 } as const
+      yield* send([{ session, operations: [acquire] }])
+      yield* TestClock.adjust(49_999)
+      assert.isUndefined(end.pollUnsafe())
+      yield* TestClock.adjust(1)
+      assert.strictEqual((yield* Fiber.join(end)).why, "left a request unanswered")
+      assert.isFalse(requests.at(-1)!.signal.aborted)
+    }))
+
+  it.effect("a reconnect first closes the connections that earlier requests left idle, and only once", () =>
+    Effect.gen(function*() {
+      const { connect, requests, send } = yield* connectWith(/^$/)
+      yield* send([{ operations: [1, 2, 3, 4, 5].map((id) => ({ _tag: "Ping", id })) }])
+      yield* turns
+      const reconnect = Effect.gen(function*() {
+        requests.length = 0
+        yield* connect
+        return requests.map(({ headers }) => `${headers.get("connection")} ${headers.get("authorization")}`)
+      })
+      assert.deepStrictEqual(yield* reconnect, [...Array(10).fill("close secret"), "null secret"])
+      assert.deepStrictEqual(yield* reconnect, ["close secret", "close secret", "null secret"])
+    }))
+
   it.effect("a failed acquire request ends the connection only if no newer attempt has replaced it", () =>
     Effect.gen(function*() {
       const breakWait: Array<() => void> = []
@@ -23,7 +79,6 @@ describe("The HTTP transport", () => {
         const { connect } = yield* ClientTransport
         const { ended, send } = yield* connect("http://node", () => {})
         const end = yield* Effect.forkChild(Effect.flip(ended))
-        const session = SessionId.make(Redacted.make("-".repeat(22)))
         const acquire = (id: number, lock: string) =>
           send([{ session, operations: [{ _tag: "Acquire", id, seq: 1, lock, owner: "me", waitMs: 1000 }] }])
         yield* acquire(1, "a")

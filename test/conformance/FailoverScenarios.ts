@@ -8,7 +8,17 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Client } from "./Adapter.ts"
 import * as Proxy from "./Proxy.ts"
-import { avoidsNode, type Context, finish, granted, hold, isRenewed, renewedTtlMs, type Scenario } from "./Scenario.ts"
+import {
+  avoidsNode,
+  type Context,
+  enqueue,
+  finish,
+  granted,
+  hold,
+  isRenewed,
+  renewedTtlMs,
+  type Scenario
+} from "./Scenario.ts"
 
 export const slowNode: Scenario = {
   title: "slow node: a holder keeps its lock, and later acquires use another node",
@@ -110,5 +120,22 @@ export const deadPlaintextConnections: Scenario = {
     const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
     const { url } = yield* Proxy.plaintext(proxy.port, (yield* cluster.createKey(account.name)).key)
     yield* survivesDeadConnections(context, yield* adapter.open([url]), proxy, 16)
+  })
+}
+
+export const deadWait: Scenario = {
+  title: "dead connections: if all connections go silent during a wait, the waiter still gets its grant",
+  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
+    const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
+    const rival = yield* cluster.acquire(name)
+    const client = yield* adapter.open([proxy.url])
+    const waiter = yield* enqueue(cluster, client, { name, ttlMs: renewedTtlMs })
+    // This leaves an idle connection, as renewals do during a longer wait.
+    yield* finish(yield* hold(client, { name: `${name}/other` }))
+    yield* proxy.forget
+    yield* rival.release
+    const { holders } = yield* cluster.inspect(name)
+    assert.deepEqual([yield* granted(waiter)], holders.map(({ token }) => token))
+    yield* finish(waiter)
   })
 }

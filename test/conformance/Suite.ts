@@ -66,7 +66,7 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
     Faults.impostor,
     Identity.rotation
   ],
-  [Failover.deadConnection, Failover.deadConnections, Failover.deadPlaintextConnections],
+  [Failover.deadConnection, Failover.deadConnections, Failover.deadPlaintextConnections, Failover.deadWait],
   [Faults.pausedClient],
   [Faults.revokedKey],
   [Faults.frozenNode],

@@ -226,10 +226,14 @@ export class Connector {
       const others = (yield* this.#candidates()).filter((other) => other !== address)
       // The request may be on a dead connection, while pings get through on others.
       const targets = isPooled && dispatcher.isAwaiting(call) ? [...others, address] : others
+      // A node that has rejected the call in the meantime gets no copy, so that its `retryAfterMs` is honored.
+      const isWanted = ({ link }: OpenLink) => link.address !== address || dispatcher.isAwaiting(call)
       const unused = new Set<OpenLink>()
       yield* Effect.addFinalizer(() => Effect.forEach(unused, ({ close }) => close, { discard: true }))
       const track: Adopt = (opened) => Effect.sync(() => (unused.add(opened), opened))
-      const winner = yield* hedge(dispatcher, call, targets, (target, receive) => this.#open(target, track, receive))
+      const open = (target: string, receive: OnOutcomes) =>
+        Effect.filterOrFail(this.#open(target, track, receive), isWanted)
+      const winner = yield* hedge(dispatcher, call, targets, open)
       if (winner === null) return false
       yield* Effect.uninterruptible(
         Effect.tap(adopt(winner.opened), () => Effect.sync(() => unused.delete(winner.opened)))

@@ -42,7 +42,7 @@ export interface CallOptions {
   /** Whether the call waits for a lock, so that the node may take arbitrarily long to respond. */
   readonly isBlocking: boolean
   /**
-   * What to do if the call is overdue: send a copy to another node, in time for the lease if it is a renewal, or renew
+   * What to do if the call is overdue: send a copy over a new link, in time for the lease if it is a renewal, or renew
    * the session to test the node. An acquire is never copied, because abandoning a copy could withdraw the grant.
    */
   readonly hedge?: "copy" | "renewal" | "renew instead" | undefined

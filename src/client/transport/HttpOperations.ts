@@ -107,6 +107,14 @@ export interface NodeClient {
   readonly version: NodeVersion
 }
 
+/** Controls the long polls of a waiting acquire. */
+export interface Polling {
+  /** Whether to send another poll. */
+  readonly isWanted: () => boolean
+  /** Runs if a poll stays open for too long. The poll is not aborted, because that would cancel the acquire. */
+  readonly onOverdue: Effect.Effect<unknown>
+}
+
 /**
  * Sends one operation over HTTP and returns its outcome. Returns null for a waiting acquire that a newer attempt has
  * replaced. Fails with the node's error response, or with any other error from the request.
@@ -115,7 +123,7 @@ export const outcomeOf = (
   node: NodeClient,
   group: Group,
   operation: Operation,
-  isWanted: () => boolean = () => true
+  polling: Polling = { isWanted: () => true, onOverdue: Effect.void }
 ): Effect.Effect<Outcome | null, unknown> => {
   const { client, version } = node
   const { id } = operation
@@ -147,7 +155,7 @@ export const outcomeOf = (
     default:
       return group.session === undefined
         ? Effect.fail(new InvalidRequest({ field: "session", detail: "`session` is missing." }))
-        : inSession(node, group.session, group.seqDone, operation, isWanted)
+        : inSession(node, group.session, group.seqDone, operation, polling)
   }
 }
 
@@ -170,7 +178,7 @@ const inSession = (
   session: SessionId,
   seqDone: number | undefined,
   operation: Extract<Operation, { readonly _tag: "RenewSession" | "EndSession" | "Acquire" | "Release" }>,
-  isWanted: () => boolean
+  polling: Polling
 ): Effect.Effect<Outcome | null, unknown> => {
   const { id } = operation
   const done = seqDone === undefined ? {} : { seqDone }
@@ -180,7 +188,7 @@ const inSession = (
     case "EndSession":
       return Effect.as(endSession(node, session), { _tag: "SessionEnded", id })
     case "Acquire":
-      return acquire(node, { session, ...done }, operation, isWanted)
+      return acquire(node, { session, ...done }, operation, polling)
     case "Release":
       return release(node, { session, ...done }, operation)
   }
@@ -191,17 +199,25 @@ export interface InSession {
   readonly seqDone?: number
 }
 
-const acquire = (node: NodeClient, inSession: InSession, operation: Acquire, isWanted: () => boolean) => {
+const acquire = (node: NodeClient, inSession: InSession, operation: Acquire, polling: Polling) => {
   const { _tag, holding, id, lock: name, lockDelayMs = 0, mode = "exclusive", permits = 1, traceparent, ...rest } =
     operation
   const { client, version } = node
   const fields = { ...inSession, lockDelayMs, mode, permits, ...rest }
-  const granted = longPoll(operation.waitMs, isWanted, (wait, waitMs) =>
-    version.either(
-      waitingWithin({ ...fields, ...wait, ...(holding && { holding }) }, (payload) =>
-        client.locks.acquireNamed({ payload: { name, ...payload } })),
-      ifSupported(operation, acquireWithin(client, name, { ...fields, waitMs }))
-    ))
+  const overdue = Effect.andThen(Effect.delay(polling.onOverdue, pollMillisMax), Effect.never)
+  const poll = (wait: Wait) => {
+    const response = waitingWithin(
+      { ...fields, ...wait, ...(holding && { holding }) },
+      (payload) => client.locks.acquireNamed({ payload: { name, ...payload } })
+    )
+    return wait.pollMs === undefined ? response : Effect.raceFirst(response, overdue)
+  }
+  const granted = longPoll(
+    operation.waitMs,
+    polling.isWanted,
+    (wait, waitMs) =>
+      version.either(poll(wait), ifSupported(operation, acquireWithin(client, name, { ...fields, waitMs })))
+  )
   return Effect.map(withTraceparent(traceparent, granted), (grant): Outcome | null => {
     if (grant === null) return null
     const { expiresInMs, holdEndsInMs, token } = grant
@@ -244,6 +260,9 @@ const longPoll = (
   })
 
 const pollMs = 45_000
+
+/** After this time, the connection of a poll is presumed dead. */
+const pollMillisMax = pollMs + 5_000
 
 const isWaiting = (error: unknown): boolean => error instanceof Waiting
 

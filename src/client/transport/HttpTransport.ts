@@ -17,9 +17,10 @@ import { ClientTransport, type Link } from "./ClientTransport.ts"
 import { describeHttpError } from "./ConnectionErrorHints.ts"
 import { isSingleNode } from "./DnsDiscovery.ts"
 import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
+import * as IdleConnections from "./IdleConnections.ts"
 import type { HttpNode } from "./NodeUrl.ts"
 
-/** How long a node has to respond to the first request, excluding the DNS lookup. */
+/** How long a node has to respond to a ping, or to the first request, excluding the DNS lookup. */
 const timeoutMillis = 3_000
 
 /** A URL, or one IP address of a URL whose host name has several. */
@@ -28,25 +29,31 @@ interface Target extends HttpNode {
 }
 
 export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTransport> =>
-  Layer.sync(ClientTransport, () => {
-    const byUrl = new Map(nodes.map((node) => [node.url, node]))
-    let found: ReadonlyMap<string, Target> = byUrl
-    return {
-      nodes: [...byUrl.keys()],
-      nodesNow: Effect.map(Effect.forEach(nodes, targetsOf), (targets) => {
-        found = new Map(targets.flat().map((target) => [addressOf(target), target]))
-        return [...found.keys()]
-      }),
-      followsLeader: false,
-      connect: (address, onOutcomes) => {
-        const target = found.get(address)
-        return target === undefined
-          ? Effect.fail(new NoAnswer({ address, why: "is no longer in DNS" }))
-          : connect(target, onOutcomes)
-      },
-      watch: (prefix) => watch(nodes, prefix)
-    }
-  })
+  Layer.effect(
+    ClientTransport,
+    Effect.map(Effect.scope, (scope) => {
+      const byUrl = new Map(nodes.map((node) => [node.url, node]))
+      let found: ReadonlyMap<string, Target> = byUrl
+      const tried = new Set<string>()
+      return {
+        nodes: [...byUrl.keys()],
+        nodesNow: Effect.map(Effect.forEach(nodes, targetsOf), (targets) => {
+          found = new Map(targets.flat().map((target) => [addressOf(target), target]))
+          return [...found.keys()]
+        }),
+        followsLeader: false,
+        connect: Effect.fnUntraced(function*(address: string, onOutcomes: OnOutcomes) {
+          const target = found.get(address)
+          if (target === undefined) return yield* new NoAnswer({ address, why: "is no longer in DNS" })
+          // The client reconnects after a fault, which may have affected the idle connections too.
+          if (tried.has(address)) yield* IdleConnections.close(target, scope)
+          if (target.ip === undefined) tried.add(address)
+          return yield* connect(target, onOutcomes)
+        }),
+        watch: (prefix) => watch(nodes, prefix)
+      }
+    })
+  )
 
 /**
  * Each address of the host name is a node, as far as earlier connections have resolved the name. The URL itself remains
@@ -72,13 +79,21 @@ const connect = Effect.fnUntraced(function*(node: Target, onOutcomes: OnOutcomes
   const requests = yield* FiberSet.make()
   const fork = yield* FiberSet.runtime(requests)()
   const latest = new Map<string, number>()
+  // One silent connection shows that waiting acquires may never get their grants, even if other requests succeed.
+  const onSilence = Effect.asVoid(Deferred.fail(ended, new NoAnswer({ address, why: "left a request unanswered" })))
   const request = (group: Group, operation: Operation) => {
     const { id } = operation
     const claim = claimOf(group, operation)
     if (claim !== null) latest.set(claim, id)
     // If the acquire has since been resent, this request can fail only by running into the timeout of Node's `fetch`.
     const isReplaced = () => claim !== null && latest.get(claim) !== id
-    return outcomeOf(client, group, operation, () => !isDraining && !isReplaced()).pipe(
+    const isWanted = () => !isDraining && !isReplaced()
+    const response = outcomeOf(client, group, operation, {
+      isWanted,
+      onOverdue: Effect.when(onSilence, Effect.sync(isWanted))
+    })
+    const timeoutPing = { duration: timeoutMillis, orElse: () => Effect.as(onSilence, null) }
+    return (operation._tag === "Ping" ? Effect.timeoutOrElse(response, timeoutPing) : response).pipe(
       Effect.match({
         onSuccess: (outcome) => {
           if (outcome !== null) onOutcomes([outcome])
@@ -96,6 +111,7 @@ const connect = Effect.fnUntraced(function*(node: Target, onOutcomes: OnOutcomes
   }
   return {
     address,
+    isPooled: true,
     send: (groups) =>
       Effect.sync(() => {
         for (const group of groups) for (const operation of group.operations) fork(request(group, operation))
@@ -124,7 +140,7 @@ const lost = (address: string) => new NoAnswer({ address, why: "ended the connec
 const probe = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<NodeClient, NoAnswer> {
   const address = addressOf(node)
   const client = yield* Effect.mapError(
-    makeApiClient(node.url, node.headers, undefined, node.ip),
+    makeApiClient(node.url, node.headers, IdleConnections.layerFetch(node.url), node.ip),
     ({ message: why }) => new NoAnswer({ address, why })
   )
   const version = new NodeVersion()
