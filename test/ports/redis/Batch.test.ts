@@ -101,6 +101,19 @@ describe("A batch", () => {
       }).pipe(Effect.provide(cluster))
   )
 
+  it.effect("after a conflict ends a batch early, the next batches grow back to their full size", () =>
+    Effect.gen(function*() {
+      const [client, other] = [yield* connect(), yield* connect()]
+      yield* client.ask("SETNX a old")
+      client.operations.length = 0
+      yield* client.pause
+      yield* client.send("SETNX b v", "GETDEL a", ...acquires(1_000))
+      yield* other.ask("SET a changed XX")
+      yield* Effect.andThen(client.resume, client.receive(1_002))
+      // The first batch completes one command. The next have 2, 8, 32 and 128 commands, and then up to 256.
+      assert.deepStrictEqual(client.operations, times(9, () => "TransactBatch"))
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("a read behind a change sees what another client has changed before the commit", () =>
     Effect.gen(function*() {
       const [client, other] = [yield* connect(), yield* connect()]

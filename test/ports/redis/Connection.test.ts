@@ -3,8 +3,10 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Queue } from "effect"
+import { TestClock } from "effect/testing"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
 import { ClientMemory } from "../../../src/ports/redis/ClientMemoryLimit.ts"
+import { Connection } from "../../../src/ports/redis/Connection.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { cluster, connect, type Line, release } from "./support/MemoryPort.ts"
 import { encode } from "./support/RawRedis.ts"
@@ -105,6 +107,36 @@ describe("Reading ahead", () => {
         assert.deepStrictEqual(client.rejections, [])
       }).pipe(Effect.provide(cluster))
   )
+
+  it.effect("a full connection reads again only when the answered commands have freed enough memory", () =>
+    Effect.gen(function*() {
+      const replies = yield* Queue.make<string>()
+      let commandsRead = 0
+      const connection = new Connection({
+        socket: { writable: true, writableLength: 0, write: () => true, destroy: () => assert.fail("closed") },
+        dispatcher: {
+          prepare: () => null,
+          execute: () => Queue.take(replies),
+          executeBatch: () => Effect.die("every command runs alone"),
+          retainedBytes: 0
+        },
+        pacer: new Pacer((resume) => resume()),
+        memory: new ClientMemory(Infinity),
+        protocol: () => 2,
+        commandBytesMax: 500_000,
+        onCommand: () => commandsRead += 1,
+        onRejection: () => {}
+      })
+      const [small, large] = [Buffer.from(encode(["PING"])), Buffer.from(encode(["ECHO", "x".repeat(400_000)]))]
+      yield* Effect.forkChild(connection.serve([small, small], Effect.succeed([large])))
+      const readAfter = (count: number) =>
+        Queue.offerAll(replies, Array.from({ length: count }, () => "reply")).pipe(
+          Effect.andThen(TestClock.adjust(0)),
+          Effect.map(() => commandsRead)
+        )
+      // Three large commands exceed the limit of 1 MiB, with or without the two small ones.
+      assert.deepStrictEqual(yield* Effect.forEach([0, 1, 1, 1], readAfter), [5, 5, 5, 6])
+    }))
 })
 
 describe("The node's time slices", () => {

@@ -60,6 +60,17 @@ describe("A node with a quorum", () => {
       assert.deepStrictEqual(events, ["mymaster", "locks"].map((name) => `${name} 10.0.0.2 6379 10.0.0.1 6379`))
       assert.deepStrictEqual(hostsIn(yield* ask("CLUSTER SLOTS")), ["10.0.0.1", "10.0.0.3"])
     }).pipe(Effect.provide(cluster)))
+
+  it.effect("beyond 16 master names, a node stops announcing the name that was requested least recently", () =>
+    Effect.gen(function*() {
+      const { ask, change, events } = yield* setUp
+      const others = Array.from({ length: 14 }, (_, at) => `other${at}`)
+      for (const name of ["used", "unused", ...others, "used", "new"]) {
+        yield* ask(`SENTINEL get-master-addr-by-name ${name}`)
+      }
+      yield* change({ down: [2] })
+      assert.sameMembers(events.map((event) => event.split(" ")[0]), ["mymaster", "used", ...others, "new"])
+    }).pipe(Effect.provide(cluster)))
 })
 
 describe("A node that is too slow", () => {
