@@ -94,3 +94,19 @@ it.effect("A progress response waits until a slow client has received the events
     assert.deepStrictEqual(responses.slice(1).map(({ watchId }) => watchId), [0n, -1n])
     assert.isAtLeast(Number(responses[2]!.header!.revision), revision)
   }).pipe(Effect.provide(memoryCluster)))
+
+it.effect("An idle watch with progressNotify is sent the current revision every 30 seconds", () =>
+  Effect.gen(function*() {
+    const { put, request, responses } = yield* openStream
+    yield* request({ create: { key: Buffer.from("idle"), progressNotify: true } })
+    responses.length = 0
+    // The request has already taken 100 ms of the first interval.
+    for (const millis of [29_899, 29_999]) {
+      const revision = yield* put("busy")
+      yield* TestClock.adjust(millis)
+      assert.isEmpty(responses)
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(responses.map(({ events, watchId }) => [watchId, events]), [[0n, undefined]])
+      assert.isAtLeast(Number(responses.pop()!.header!.revision), revision)
+    }
+  }).pipe(Effect.provide(memoryCluster)))
