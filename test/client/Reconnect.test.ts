@@ -2,7 +2,7 @@
  * When a client leaves an unresponsive node, and how often it reconnects.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Latch, Logger, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { NoLeader, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
 import { NoAnswer } from "../../src/client/ClientErrors.ts"
@@ -106,6 +106,60 @@ describe("A node that closes every connection immediately", () => {
       yield* Effect.replicateEffect(TestClock.adjust(50), 200, { discard: true })
       assert.isAtLeast(connections, 10)
       assert.isAtMost(connections, 30)
+    }))
+})
+
+describe("A node with repeated outages", () => {
+  /** Runs a connector against a node that the test starts and stops. The node is down at first. */
+  const start = Effect.gen(function*() {
+    const client = makeManualEngine()
+    const down = Latch.makeUnsafe(true)
+    const counts = { attempts: 0, warnings: 0 }
+    const connector = new Connector(client.dispatcher, {
+      nodes: ["n"],
+      followsLeader: false,
+      watch: () => Stream.never,
+      connect: (address) =>
+        Effect.suspend(() => {
+          counts.attempts += 1
+          const failure = Effect.fail(new NoAnswer({ address, why: "is down" }))
+          const link = { address, send: () => Effect.void, ended: Effect.andThen(down.await, failure) }
+          return down.isOpen() ? failure : Effect.succeed(link)
+        })
+    })
+    const logger = Logger.make(({ logLevel }) => counts.warnings += Number(logLevel === "Warn"))
+    yield* Effect.forkChild(Effect.provide(connector.run, Logger.layer([logger])), { startImmediately: true })
+    const step = Effect.andThen(Effect.sync(() => client.pass(50)), TestClock.adjust(50))
+    const spend = (state: "up" | "down", millis: number) =>
+      (state === "down" ? down.open : down.close).pipe(
+        Effect.andThen(TestClock.adjust(0)),
+        Effect.andThen(Effect.replicateEffect(step, millis / 50, { discard: true }))
+      )
+    return { counts, spend }
+  })
+
+  it.effect("a client logs one warning for each outage that lasts three seconds", () =>
+    Effect.gen(function*() {
+      const { counts, spend } = yield* start
+      for (const earlier of [0, 1]) {
+        yield* spend("down", 2_950)
+        assert.strictEqual(counts.warnings, earlier)
+        yield* spend("down", 5_000)
+        assert.strictEqual(counts.warnings, earlier + 1)
+        yield* spend("up", 5_000)
+      }
+    }))
+
+  it.effect("when a lasting connection ends, a client reconnects without the backoff of the previous outage", () =>
+    Effect.gen(function*() {
+      const { counts, spend } = yield* start
+      yield* spend("down", 5_000)
+      yield* spend("up", 5_000)
+      counts.attempts = 0
+      yield* spend("down", 0)
+      assert.strictEqual(counts.attempts, 1)
+      yield* spend("down", 100)
+      assert.strictEqual(counts.attempts, 2)
     }))
 })
 
