@@ -171,3 +171,24 @@ func TestIdentityTokenIsRecognizedByItsHeader(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedReloadIsLoggedOnceAndAgainAfterASuccess(t *testing.T) {
+	var failure error
+	warnings := 0
+	cache := credentialCache{
+		load: func() (credentials, error) { return credentials{}, failure },
+		now:  func() time.Duration { return 0 },
+		logf: func(string, ...any) { warnings++ },
+	}
+	for i, step := range []struct {
+		failure  error
+		warnings int
+	}{{os.ErrNotExist, 1}, {os.ErrNotExist, 1}, {nil, 1}, {os.ErrNotExist, 2}} {
+		failure = step.failure
+		_, err := cache.reload(background)
+		wantError(t, err, step.failure)
+		if warnings != step.warnings {
+			t.Fatalf("reload %d: got %d warnings, want %d", i+1, warnings, step.warnings)
+		}
+	}
+}

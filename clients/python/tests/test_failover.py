@@ -184,6 +184,16 @@ async def test_each_address_of_a_name_is_a_node_and_a_failure_refreshes_the_addr
 
 
 @simulated
+async def test_addresses_are_refreshed_after_30_seconds_although_no_request_fails() -> None:
+    sim = Simulation("locks")
+    sim.dns = {"locks": ["a"]}
+    await sim.acquire(ttl=21)
+    sim.dns = {"locks": ["b"]}
+    await asyncio.sleep(43)  # The renewal at 35 starts the lookup, and does not wait for it.
+    assert [sent.node for sent in sim.requests("/renew")] == ["a", "a", "a", "a", "a", "b"]
+
+
+@simulated
 async def test_silence_of_the_only_node_discards_its_idle_connections_before_the_retry() -> None:
     sim = Simulation("a")
     await sim.acquire()
