@@ -176,7 +176,12 @@ public final class Clients {
     String script = "return redis.call('get', KEYS[1]) == 'v' and redis.call('expire', KEYS[1], 600)";
     long began = System.nanoTime();
     while (true) {
-      String outcome = outcomeOf(() -> client.run(script, prefix + name));
+      String outcome;
+      try {
+        outcome = String.valueOf(client.run(script, prefix + name));
+      } catch (RuntimeException error) {
+        outcome = error.toString();
+      }
       double seconds = (System.nanoTime() - began) / 1e9;
       if (outcome.equals("1")) {
         System.out.printf("ok    %s: %.1f s%n", name, seconds);

@@ -8,7 +8,7 @@ import { Cause, Deferred, Effect } from "effect"
 import { type Pacer, requestSteps } from "../CpuPacer.ts"
 import type { BatchQuota } from "./ClientMemoryLimit.ts"
 import { type CommandDispatcher, type Prepared, sizeOf } from "./CommandDispatcher.ts"
-import { Rejection } from "./Errors.ts"
+import { requiresFailover } from "./Errors.ts"
 import { type Pushes, RedisError, type Reply } from "./Reply.ts"
 import { type Command, oversized } from "./Resp.ts"
 import type { CommandTurn } from "./Transaction.ts"
@@ -26,8 +26,8 @@ export interface SequencerOptions {
   readonly quota: BatchQuota
   /** Called with the replies to the oldest commands, in order. */
   readonly onReplies: (replies: Replies) => void
-  /** Called if this node has no leader, after the commands that failed have been answered. */
-  readonly onNoLeader: () => void
+  /** Called if the client should use another node, after the commands that failed have been answered. */
+  readonly onFailover: () => void
 }
 
 interface Entry {
@@ -152,7 +152,7 @@ export class CommandSequencer {
   #complete(replies: Replies): void {
     for (const { bytes } of this.#entries.splice(0, replies.length)) this.#bytes -= bytes
     this.#options.onReplies(replies)
-    if (replies.some((reply) => reply instanceof Rejection && reply.reason === "NoLeader")) this.#options.onNoLeader()
+    if (replies.some(requiresFailover)) this.#options.onFailover()
     this.#notifyProgress()
   }
 

@@ -61,7 +61,7 @@ export class Connection implements MemoryUser {
       quota: options.memory.batches,
       onReplies: (replies) => this.#write(replies),
       // A sentinel client looks for another master only after it has lost its connection.
-      onNoLeader: () => this.stop()
+      onFailover: () => this.stop()
     })
   }
 

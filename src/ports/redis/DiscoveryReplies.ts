@@ -4,6 +4,7 @@
 import { version } from "../../config/ReleaseVersion.ts"
 import type { Address } from "../../transport/Transport.ts"
 import type { Client } from "./ClientState.ts"
+import { Redirect } from "./Errors.ts"
 import type { Layout, Member } from "./Failover.ts"
 import { MapReply, nullArray, RedisError, type Reply, Status } from "./Reply.ts"
 
@@ -102,7 +103,7 @@ export const clusterInfo = ({ hasQuorum, peers }: Layout): Reply =>
   )
 
 export const moved = (key: string, { host, port }: Address): RedisError =>
-  new RedisError(`MOVED ${slotOf(key)} ${host}:${port}`)
+  new Redirect(`MOVED ${slotOf(key)} ${host}:${port}`)
 
 /** Computes a key's hash slot from the CRC-16 of the key or its hash tag, per the Redis Cluster specification. */
 export const slotOf = (key: string): number => {

@@ -24,6 +24,13 @@ export class Rejection extends RedisError {
   }
 }
 
+/** `MOVED`, for a cluster client. A node recognizes such clients only by their host, so others can receive it too. */
+export class Redirect extends RedisError {}
+
+/** Whether the reply means that the client should use another node. */
+export const requiresFailover = (reply: unknown): boolean =>
+  reply instanceof Redirect || (reply instanceof Rejection && reply.reason === "NoLeader")
+
 /** Truncates client input and replaces unprintable bytes, so that the input can be quoted in a message. */
 export const printable = (bytes: string): string => bytes.slice(0, 64).replaceAll(/[^ -~]/g, "?")
 

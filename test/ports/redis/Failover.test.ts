@@ -115,7 +115,17 @@ describe("A node without a quorum", () => {
       assert.strictEqual(yield* ask("GET foo"), "-MOVED 12182 10.0.0.2:6379")
       assert.isNull(yield* standalone.ask("GET foo"))
       yield* change({ ageMillis: 0, down: [] })
-      assert.isNull(yield* ask("GET foo"))
+      assert.isNull(yield* (yield* connect({ failover })).ask("GET foo"))
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("MOVED closes the connection, so that a sentinel client on a cluster client's host moves too", () =>
+    Effect.gen(function*() {
+      const { ask, change, failover } = yield* setUp
+      yield* ask("CLUSTER SLOTS")
+      yield* change({ ageMillis: 2_000, down: [2, 3] })
+      const late = yield* connect({ failover })
+      assert.strictEqual(yield* late.ask("GET foo"), "-MOVED 12182 10.0.0.2:6379")
+      yield* late.closed
     }).pipe(Effect.provide(cluster)))
 })
 

@@ -178,7 +178,7 @@ const send = Effect.fnUntraced(function*(context: SessionlessContext, ...text: R
     pacer: new Pacer((resume) => resume()),
     quota: new BatchQuota(),
     onReplies: ([first]) => void Deferred.doneUnsafe(response, Effect.succeed(first ?? null)),
-    onNoLeader: () => sequencer.stop()
+    onFailover: () => sequencer.stop()
   })
   sequencer.add(text)
   if (rng.chance(0.3)) sequencer.add(["EXISTS", ...pair])
