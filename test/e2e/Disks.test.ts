@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { runToEnd } from "./harness/Holdfast.ts"
+import { appendingStderrTo, runToEnd } from "./harness/Holdfast.ts"
 import { acquire, show, tokensOf } from "./harness/Locks.ts"
 import * as SlowDisk from "./harness/SlowDisk.ts"
 import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
@@ -62,8 +62,6 @@ describe("A data directory", { concurrent: true }, () => {
       )
     }))
 })
-
-const appendingStderrTo = (file: string) => ["sh", "-c", `exec "$@" 2>>"$0"`, file]
 
 describe("A full disk", { concurrent: true }, () => {
   it.live.runIf(canMount)(

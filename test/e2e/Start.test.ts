@@ -9,7 +9,7 @@ import { connect } from "node:net"
 import { join } from "node:path"
 import { makeCollector, treeOf } from "../tracing/Collector.ts"
 import { occupy } from "./harness/FreePorts.ts"
-import { runToEnd } from "./harness/Holdfast.ts"
+import { appendingStderrTo, runToEnd } from "./harness/Holdfast.ts"
 import { acquire } from "./harness/Locks.ts"
 import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
 import { argsOf, make } from "./harness/TestNode.ts"
@@ -26,7 +26,7 @@ describe("A running node", { concurrent: true }, () => {
       const directory = yield* tempDir
       const [preload, output] = [join(directory, "crash.cjs"), join(directory, "output")]
       writeFileSync(preload, crashOnSignal)
-      const within = ["env", `NODE_OPTIONS=--require=${preload}`, "sh", "-c", `exec "$@" 2>>"$0"`, output]
+      const within = ["env", `NODE_OPTIONS=--require=${preload}`, ...appendingStderrTo(output)]
       const [node] = yield* makeNodes(1, [], () => within)
       const { ended, kill } = yield* node.start
       yield* kill("SIGUSR2")

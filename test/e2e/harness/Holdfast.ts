@@ -102,3 +102,6 @@ export const isAlive = (pid: number): boolean => {
     return error instanceof Error && error.message.includes("/proc") && !existsSync("/proc/self")
   }
 }
+
+/** A wrapper command, for `within`, that appends the stderr of the process to a file. */
+export const appendingStderrTo = (file: string) => ["sh", "-c", `exec "$@" 2>>"$0"`, file]
