@@ -2,6 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import packageJson from "../package.json" with { type: "json" }
 
 const root = join(import.meta.dirname, "..")
 const read = (path: string) => readFileSync(join(root, path), "utf8")
@@ -77,6 +78,12 @@ describe("The manual", () => {
     ["`npm run check -- lint`, `npm run check -- spelling`, `npm run bench -- speed`", ["spelling", "speed"]]
   ])("the check detects the wrong names in %j", (page, expected) => {
     assert.deepStrictEqual(missingIn(page), expected)
+  })
+
+  it("every package file that a command names has the current version", () => {
+    const text = [...pages, ...glob("clients/*/README.md")].map(read).join("\n")
+    const versions = new Set(captures(text, /\bholdfast[a-z-]*-([\d.]+)\.(?:tgz|jar)/g))
+    assert.deepStrictEqual([...versions], [packageJson.version])
   })
 
   it("every page that the source or a deployment file names exists", () => {

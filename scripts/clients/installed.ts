@@ -20,13 +20,11 @@ while [ ! -e killed ]; do sleep 0.1; done
 sleep 0.2
 echo "$1 ends" >> log`
 
-const pythonWork = `import subprocess
-def send_invoices(token): subprocess.run(["sh", "work.sh", "Python"], check=True)
-`
+const pythonWork = `import subprocess; subprocess.run(["sh", "work.sh", "Python"], check=True)`
 
 const goWork = `package main
 import ("context"; "log"; "os/exec")
-func sendInvoices(ctx context.Context, token int64) {
+func work(ctx context.Context) {
 	if err := exec.CommandContext(ctx, "sh", "work.sh", "Go").Run(); err != nil { log.Fatal(err) }
 }`
 
@@ -35,6 +33,13 @@ export const firstProgram = (folder: string, language: string, cluster: Cluster)
   const [, program = ""] = readFileSync(join(folder, "README.md"), "utf8").split(`\`\`\`${language}\n`)
   const urls = cluster.urls()
   return program.split("```")[0]!.replaceAll(/http:\/\/127\.0\.0\.1:808(\d)/g, (_, node) => urls[Number(node) - 1]!)
+}
+
+/** Inserts `statement` after the line that a README's program prints while it holds the lock. */
+export const withWork = (program: string, statement: string): string => {
+  const printLine = /^(\s*).*"sending invoices with fencing token.*$/m
+  assert.match(program, printLine)
+  return program.replace(printLine, `$&\n$1${statement}`)
 }
 
 /** Installs both programs in a temporary directory, and returns that directory. */
@@ -48,9 +53,9 @@ export const install = Effect.fnUntraced(function*(python: string, cluster: Clus
   const wheel = yield* buildWheel(directory)
   yield* run(python, "-m", "venv", "--system-site-packages", "--without-pip", "venv")
   yield* run("venv/bin/python", "-m", "pip", "install", "--no-index", wheel)
-  write("invoices.py", pythonWork + firstProgram(pythonPackage, "python", cluster))
+  write("invoices.py", withWork(firstProgram(pythonPackage, "python", cluster), pythonWork))
 
-  write("main.go", firstProgram(goPackage, "go", cluster))
+  write("main.go", withWork(firstProgram(goPackage, "go", cluster), "work(lock.Context())"))
   write("work.go", goWork)
   yield* run("go", "mod", "init", "invoices")
   yield* run("go", "mod", "edit", "-require", "holdfast@v0.0.0", "-replace", `holdfast=${goPackage}`)

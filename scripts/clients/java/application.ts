@@ -12,7 +12,7 @@ import packageJson from "../../../package.json" with { type: "json" }
 import type { Cluster } from "../../../test/conformance/Cluster.ts"
 import { launcher } from "../../../test/e2e/harness/Program.ts"
 import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
-import { firstProgram } from "../installed.ts"
+import { firstProgram, withWork } from "../installed.ts"
 import { jvmOptions, maven } from "../maven.ts"
 import { exec } from "../tools.ts"
 
@@ -29,21 +29,9 @@ interface Entry {
 /** The shell script that `holdfast run` and the README's program run under the lock, for some seconds. */
 const work = `echo "begin $HOLDFAST_TOKEN" >> log; sleep "$1"; echo "end $HOLDFAST_TOKEN" >> log`
 
-const readmeProgram = (statements: string): string =>
-  `import holdfast.HoldfastClient;
-import java.util.List;
-
-class Invoices {
-  static void sendInvoices(long token) throws Exception {
-    var work = new ProcessBuilder("sh", "work.sh", "1");
-    work.environment().put("HOLDFAST_TOKEN", Long.toString(token));
-    work.start().waitFor();
-  }
-
-  public static void main(String[] args) throws Exception {
-    ${statements}
-  }
-}`
+const javaWork = `var work = new ProcessBuilder("sh", "work.sh", "1");
+work.environment().put("HOLDFAST_TOKEN", Long.toString(lock.token()));
+try { work.start().waitFor(); } catch (java.io.IOException error) { throw new AssertionError(error); }`
 
 /** Builds the application in a temporary directory, and returns that directory. */
 export const build = Effect.gen(function*() {
@@ -165,7 +153,7 @@ export const check = Effect.fnUntraced(function*(directory: string, cluster: Clu
     HOLDFAST_HTTP: cluster.urls().join(),
     HOLDFAST_NODES: cluster.nodes().map(({ rpcPort }) => `127.0.0.1:${rpcPort}`).join()
   }
-  writeFileSync(join(directory, "Invoices.java"), readmeProgram(firstProgram(project, "java", cluster)))
+  writeFileSync(join(directory, "Invoices.java"), withWork(firstProgram(project, "java", cluster), javaWork))
   const attempt = Effect.gen(function*() {
     const { killedHolder, runs } = yield* survive(directory, cluster, env)
     yield* Console.log(`       runs in each period: ${runs.join(", ")}; the kills were in the third`)
