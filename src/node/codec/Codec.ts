@@ -92,8 +92,8 @@ export const batch = {
   decode: (bytes: Uint8Array): Batch => {
     const version = bytes[0]
     if (version === 1) return { commands: flatCommands.decode(bytes.slice(1)).map(gather), note: undefined }
-    if (version! >= 3 && version! <= 9) return readBatch(new ByteReader(bytes, 1), version!)
-    throw new Error(`entry format ${version} is not supported; this release supports 1 and 3 to 9`)
+    if (version! >= 3 && version! <= latestEntryFormat) return readBatch(new ByteReader(bytes, 1), version!)
+    throw new Error(`entry format ${version} is not supported; this release supports 1 and 3 to ${latestEntryFormat}`)
   }
 }
 
@@ -106,6 +106,7 @@ const entryFormats = { 2: [3, 5], 3: [4, 5], 4: [6, 7], 5: [8, 8], 6: [9, 9] } a
   FormatVersion,
   readonly [number, number]
 >
+const latestEntryFormat = Math.max(...Object.values(entryFormats).flat())
 
 const formatOf = (commands: Batch["commands"], access: Batch["access"]): number => {
   const needed = commands.reduce<FormatVersion>((latest, command) => newerFormat(latest, formatFor(command)), 2)
