@@ -31,10 +31,13 @@ const isRestored = ({ configs, log, snapshot, votedFor }: RaftState): boolean =>
   log.start.index === log.lastIndex && snapshot?.configIndex === log.lastIndex && votedFor === null &&
   configs.at(-1)?.membership.members.length === 1
 
-/** Whether the peer is connected, has an empty log, and asks to join this cluster and no other. */
+/**
+ * Whether the peer is connected, has an empty log, and asks to join this cluster and no other. A restored node that was
+ * started with `--join` is not among its own initial members.
+ */
 const isEmptyJoiner = (state: RaftState, link: Link | undefined): boolean =>
   link !== undefined && !link.hasEntries && link.joins !== null &&
-  (link.listed ?? []).every((id) => state.initialMembers.some(({ nodeId }) => nodeId === id))
+  (link.listed ?? []).every((id) => id === state.self || state.initialMembers.some(({ nodeId }) => nodeId === id))
 
 /**
  * Whether a node with an empty log may vote for a candidate to bootstrap the cluster. Both nodes must have the same

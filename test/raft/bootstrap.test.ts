@@ -110,6 +110,13 @@ describe("A node with a restored backup", () => {
     assert.strictEqual(roleOf(restored(), joins("n2"), joins("n3")), "Leader")
   })
 
+  it("a restored node that was started with --join waits for the same nodes, and then starts the cluster", () => {
+    const joining = { ...restored(), initialMembers: node().initialMembers.filter(({ nodeId }) => nodeId !== "n1") }
+    assert.notStrictEqual(roleOf(joining, joins("n2")), "Leader")
+    assert.notStrictEqual(roleOf(joining, joins("n2"), joins("n3", [...all, "n9"])), "Leader")
+    assert.strictEqual(roleOf(joining, joins("n2"), joins("n3")), "Leader")
+  })
+
   it("a restored node no longer waits for other nodes once it has started the cluster", () => {
     assert.strictEqual(roleOf(restored({ votedFor: "n1" })), "Leader")
     assert.strictEqual(roleOf({ ...restored(), snapshot: snapshotOf(2, 3) }), "Leader")
