@@ -27,7 +27,7 @@ describe("A data directory", { concurrent: true }, () => {
       assert.strictEqual(
         stderr,
         `holdfast: The data directory ${dataDir} cannot be written (${join(directory, "file")} is not a directory). ` +
-          "Give this user write permission, or choose another directory.\n"
+          "Check the path and this user's permissions, or choose another directory.\n"
       )
     }))
 

@@ -20,7 +20,7 @@ const messageTemplates: Record<Reason, (dataDir: string, detail: string) => stri
   "in-use": (dataDir) =>
     `The data directory ${dataDir} is in use by another process. Stop that process, or choose another directory.`,
   "not-writable": (dataDir, detail) =>
-    `The data directory ${dataDir} cannot be written (${detail}). Give this user write permission, ` +
+    `The data directory ${dataDir} cannot be written (${detail}). Check the path and this user's permissions, ` +
     "or choose another directory.",
   full: (dataDir, detail) =>
     `The disk that holds ${dataDir} is full (${detail}). The write was discarded; make space ` +
