@@ -20,7 +20,7 @@ import * as LogThread from "./LogThread.ts"
 import * as NewLogFile from "./NewLogFile.ts"
 import * as Recovery from "./Recovery.ts"
 import * as RejoinDirectory from "./RejoinDirectory.ts"
-import { openReader, pathIn, walPathIn } from "./SqliteConnection.ts"
+import { enableWal, openReader, pathIn, usesWal, walPathIn } from "./SqliteConnection.ts"
 import { makeSqliteDisk } from "./SqliteDisk.ts"
 import * as SqliteLogFile from "./SqliteLogFile.ts"
 import { type Verify, verifyOnThread } from "./verifier/Verifier.ts"
@@ -120,8 +120,17 @@ const readConfirmed = (dataDir: string, nodeId: NodeId | null) =>
       )
   )
 
-/** Reads and verifies the whole log. Returns its contents, and the connection, which the caller must close. */
+/** Returns the log's contents, and a connection in WAL mode, which the caller must close. */
 const read = (dataDir: string, nodeId: NodeId | null) => {
+  const verified = readAndVerify(dataDir, nodeId)
+  if (usesWal(verified.reader)) return verified
+  // The switch modifies the file, so it must follow the verification.
+  verified.reader.close()
+  enableWal(dataDir)
+  return readAndVerify(dataDir, nodeId)
+}
+
+const readAndVerify = (dataDir: string, nodeId: NodeId | null) => {
   SqliteLogFile.checkHeader(dataDir)
   const reader = openReader(dataDir)
   try {

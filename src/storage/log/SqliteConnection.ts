@@ -57,6 +57,21 @@ const lock = (dataDir: string, reader: DatabaseSync): void => {
 
 const firstRead = "PRAGMA schema_version"
 
+/** Whether the log is in WAL mode. A log leaves that mode if another tool rewrites it, as `VACUUM INTO` does. */
+export const usesWal = (connection: DatabaseSync): boolean =>
+  connection.prepare("PRAGMA journal_mode").get()!["journal_mode"] === "wal"
+
+/** Switches the log to WAL mode. No other connection may be open. */
+export const enableWal = (dataDir: string): void => {
+  const writer = openWriter(dataDir)
+  try {
+    writer.exec(`${flushDriveCache}; PRAGMA journal_mode = WAL`)
+    if (!usesWal(writer)) throw new Error(`SQLite cannot switch ${pathIn(dataDir)} to WAL mode`)
+  } finally {
+    writer.close()
+  }
+}
+
 /**
  * On macOS, `fsync` leaves data in the drive's cache, which a power failure loses. These pragmas make SQLite flush that
  * cache, as Node does in `fdatasync`. They have no effect elsewhere.

@@ -63,10 +63,14 @@ export const expectOpenFailure = Effect.fnUntraced(function*(dataDir: string, re
   assert.deepStrictEqual(logFilesIn(dataDir), files, "a failed open must not modify the log")
 })
 
-/** Flips one bit of a file, at a position given in ten-thousandths of its length, and opens the log. */
-export const expectDetectedOrHarmless = Effect.fnUntraced(function*(dataDir: string, name: string, at: Place) {
+/** Flips one bit of a file, at a position given in ten-thousandths of its length. */
+export const flipAt = (dataDir: string, name: string, at: Place): void => {
   const path = join(dataDir, name)
   flip(path, Math.floor(readFileSync(path).length * at.place / 10_000), 1 << at.bit)
+}
+
+/** Opens a damaged log, which must either be rejected and left unchanged, or have its original contents. */
+export const expectDetectedOrHarmless = Effect.fnUntraced(function*(dataDir: string) {
   const files = logFilesIn(dataDir)
   const result = yield* Effect.result(reopen(dataDir))
   if (Result.isSuccess(result)) return assert.deepStrictEqual(modelOf(result.success), filled)

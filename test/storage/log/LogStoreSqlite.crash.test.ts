@@ -16,6 +16,7 @@ import {
   expectOpenFailure,
   filled,
   FilledDirs,
+  flipAt,
   reopen
 } from "./FilledLog.ts"
 import { modelOf } from "./Model.ts"
@@ -105,7 +106,9 @@ layer(FilledDirs.layer)("A log after a crash", (it) => {
     anyPlace,
     (at) =>
       Effect.scoped(Effect.gen(function*() {
-        yield* expectDetectedOrHarmless(yield* copyOf("crashed"), "log.sqlite-wal", at)
+        const dataDir = yield* copyOf("crashed")
+        flipAt(dataDir, "log.sqlite-wal", at)
+        yield* expectDetectedOrHarmless(dataDir)
       })),
     { arbitrary: { runs: 60 } }
   )

@@ -1,15 +1,26 @@
 /**
  * Tests that corruption is detected and reported with its exact location, whether or not SQLite itself notices it.
  */
-import { layer } from "@effect/vitest"
+import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { rmSync, writeFileSync } from "node:fs"
 import type { SQLInputValue } from "node:sqlite"
 import type { Entry } from "../../../src/raft/Entry.ts"
 import { checksumOfEntry, checksumOfHardState, checksumOfStart, encodeEntry } from "../../../src/storage/log/Row.ts"
-import { cut, edit, flip, logFile } from "./Damage.ts"
+import { copyFiles, cut, edit, flip, logFile } from "./Damage.ts"
+import { openSqlite, tempDir } from "./Directory.ts"
 import { entryAt, hardStateOf, placeOf } from "./Entries.ts"
-import { anyPlace, copyOf, expectDetectedOrHarmless, expectOpenFailure, FilledDirs, n1 } from "./FilledLog.ts"
+import {
+  anyPlace,
+  copyOf,
+  expectDetectedOrHarmless,
+  expectOpenFailure,
+  filled,
+  FilledDirs,
+  flipAt,
+  n1,
+  reopen
+} from "./FilledLog.ts"
 
 /** Replaces a row by another one with a correct checksum. */
 const forge = (index: number, entry: Entry, sequence: number) =>
@@ -129,13 +140,38 @@ layer(FilledDirs.layer)("A closed log", (it) => {
       yield* expectOpenFailure(dataDir, "unsupported-version", message)
     }))
 
+  it.effect("a log that another tool has taken out of WAL mode opens, and keeps a later write through a crash", () =>
+    Effect.gen(function*() {
+      const [dataDir, crashed] = [yield* copyOf("closed"), yield* tempDir]
+      edit("PRAGMA journal_mode = DELETE")(dataDir)
+      const store = yield* openSqlite(dataDir, n1)
+      yield* store.write({ hardState: null, entries: [entryAt(7)] })
+      assert.isNull((yield* store.scrub(Effect.void)).corruption)
+      copyFiles(dataDir, crashed)
+      assert.deepStrictEqual((yield* reopen(crashed)).entries, [...filled.entries, entryAt(7)])
+    }))
+
   it.effect.prop(
     "a log is either rejected or read unchanged when any bit of its file is flipped",
     anyPlace,
     (at) =>
       Effect.scoped(Effect.gen(function*() {
-        yield* expectDetectedOrHarmless(yield* copyOf("closed"), "log.sqlite", at)
+        const dataDir = yield* copyOf("closed")
+        flipAt(dataDir, "log.sqlite", at)
+        yield* expectDetectedOrHarmless(dataDir)
       })),
     { arbitrary: { runs: 60 } }
+  )
+
+  // These bytes of SQLite's header select the page size, the journal mode and the page layout.
+  it.effect.each([16, 17, 18, 19, 20, 21, 22, 23])(
+    "a log is either rejected or read unchanged when any bit of header byte %i is flipped",
+    (byte) =>
+      Effect.forEach([1, 2, 4, 8, 16, 32, 64, 128], (mask) =>
+        Effect.scoped(Effect.gen(function*() {
+          const dataDir = yield* copyOf("closed")
+          flip(logFile(dataDir), byte, mask)
+          yield* expectDetectedOrHarmless(dataDir)
+        })))
   )
 })

@@ -31,8 +31,6 @@ const overheadBytes = 1024
 const [sweptMin, sweptPerEntry] = [64, 2]
 
 const settings = [
-  // Already set, unless another tool has rewritten the file, as `VACUUM INTO` does.
-  "PRAGMA journal_mode = WAL",
   // SQLite syncs only around checkpoints. `RequestHandler.ts` syncs each commit.
   "PRAGMA synchronous = NORMAL",
   flushDriveCache,
