@@ -98,6 +98,8 @@ class LongestFirst extends BaseSequencer {
 // No test needs more than a few seconds, but a busy machine may take a minute for them.
 const timeouts = { testTimeout: 120_000, hookTimeout: 120_000 }
 
+const setupFiles = ["test/support/PropertySeed.ts"]
+
 const inProcess = (name: string, include: Array<string>, exclude: Array<string>) => ({
   resolve: {
     alias: [
@@ -112,6 +114,7 @@ const inProcess = (name: string, include: Array<string>, exclude: Array<string>)
     include,
     exclude: [...exclude, ...withProcesses, ...withOwnHeap, "test/deploy/containers/**"],
     ...timeouts,
+    setupFiles,
     // Aliases apply only to inlined dependencies.
     server: { deps: { inline: ["@effect/vitest"] } },
     // One extra worker keeps the cores busy while a test waits.
@@ -150,6 +153,7 @@ export default defineConfig({
           name: "heap",
           include: withOwnHeap,
           ...timeouts,
+          setupFiles,
           maxWorkers: availableParallelism() + 1,
           sequence: { groupOrder: 0 }
         }
