@@ -123,10 +123,10 @@ const readConfirmed = (dataDir: string, nodeId: NodeId | null) =>
 /** Returns the log's contents, and a connection in WAL mode, which the caller must close. */
 const read = (dataDir: string, nodeId: NodeId | null) => {
   const verified = readAndVerify(dataDir, nodeId)
-  if (usesWal(verified.reader)) return verified
+  if (verified.isInWalMode) return verified
   // The switch modifies the file, so it must follow the verification.
   verified.reader.close()
-  enableWal(dataDir)
+  withSpaceCheck(dataDir, () => enableWal(dataDir))
   return readAndVerify(dataDir, nodeId)
 }
 
@@ -139,7 +139,7 @@ const readAndVerify = (dataDir: string, nodeId: NodeId | null) => {
     const found = Recovery.recover(reader, dataDir)
     checkWatermark(dataDir, identity.storeId, found.sequence)
     reader.exec("PRAGMA shrink_memory")
-    return { reader, found: { ...found, ...identity } }
+    return { reader, isInWalMode: usesWal(reader), found: { ...found, ...identity } }
   } catch (thrown) {
     reader.close()
     throw thrown

@@ -10,6 +10,7 @@ import { platform } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
+import { failure } from "./LogErrors.ts"
 
 export const pathIn = (dataDir: string): string => join(dataDir, "log.sqlite")
 
@@ -22,7 +23,7 @@ export const walPathIn = (dataDir: string): string => `${pathIn(dataDir)}-wal`
 const uriOf = (dataDir: string): string =>
   `${pathToFileURL(pathIn(dataDir)).href}${platform() === "win32" ? "" : "?vfs=unix-excl"}`
 
-/** Opens the connection that writes. A connection from `openReader` must be open. */
+/** Opens the connection that writes. In WAL mode, a connection from `openReader` must be open. */
 export const openWriter = (dataDir: string): DatabaseSync => new DatabaseSync(uriOf(dataDir))
 
 /** Opens a read-only connection. Another connection of this process must hold the lock. */
@@ -66,7 +67,7 @@ export const enableWal = (dataDir: string): void => {
   const writer = openWriter(dataDir)
   try {
     writer.exec(`${flushDriveCache}; PRAGMA journal_mode = WAL`)
-    if (!usesWal(writer)) throw new Error(`SQLite cannot switch ${pathIn(dataDir)} to WAL mode`)
+    if (!usesWal(writer)) throw failure("not-writable", dataDir, "SQLite cannot enable WAL mode")
   } finally {
     writer.close()
   }
