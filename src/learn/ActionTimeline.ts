@@ -61,6 +61,16 @@ export class Timeline {
     return Math.min(scheduled, action)
   }
 
+  /** The earliest time from `from` at which the state satisfies `predicate`, or `limit` if that comes first. */
+  until(from: number, limit: number, predicate: (world: World) => boolean): number {
+    let time = from
+    while (time < limit && !predicate(this.at(time))) {
+      const following = this.after(time)
+      time = following > time ? following : limit
+    }
+    return Math.min(time, limit)
+  }
+
   /** The time of the last event before `time`. */
   before(time: number): number {
     for (let slot = Math.ceil(time / checkpointIntervalMs) - 1; slot >= 0; slot--) {

@@ -113,6 +113,8 @@ export const onMessage = (draft: Draft, { from, to: name }: Arrival, message: Cl
     case "Renewed":
       return changeClient(draft, name, { hasResponse: true })
     case "Expired":
+      // A waiter has lost only its queue position, for example during an outage, so it requests the lock again.
+      if (wantsLock && token === 0) return sendRequest(draft, name, "acquire")
       if (token > 0) logEvent(draft, "lock", `${name} learns that its session has expired`)
       return changeClient(draft, name, { hasResponse: true, token: 0, wantsLock: false })
     case "Rejected":

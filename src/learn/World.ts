@@ -163,10 +163,10 @@ export const timings = {
   retryMin: 20,
   retryMax: 120,
   /**
-   * The interval of the leader's quorum check. It is at least twice the length of an election, so that a partitioned
-   * leader has not stepped down yet when its successor is elected.
+   * The interval of the leader's quorum check. It exceeds the longest election timeout and the votes that follow, so
+   * that a partitioned leader has not stepped down yet when its successor is elected.
    */
-  quorumCheck: 300,
+  quorumCheck: 450,
   /** How long after a node dies its peers drop the connection. */
   unlink: 200,
   sessionTtl: 450,

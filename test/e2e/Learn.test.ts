@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import type { Page } from "playwright-core"
 import { chapters } from "../../src/learn/Chapters.ts"
 import { noActions } from "../../src/learn/chapters/Chapter.ts"
+import { members } from "../../src/learn/chapters/Membership.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import { axeViolations } from "./harness/Axe.ts"
 import * as Browser from "./harness/Browser.ts"
@@ -76,6 +77,20 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
       assert.deepStrictEqual(errors, [])
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
+  it.live("a step completes even if its state lasts for less than one frame", () =>
+    Effect.gen(function*() {
+      const { errors, page } = yield* Browser.open(`${yield* served}#${members.id}`)
+      yield* Effect.promise(async () => {
+        await page.locator("footer").getByRole("button", { name: "Pause" }).click()
+        // At this speed, one frame covers the new node's whole time as a learner, as a slow frame can at 16×.
+        await page.evaluate(`document.querySelector("footer select").add(new Option("1000×", "1000"))`)
+        await page.getByLabel("Speed").selectOption("1000")
+        await page.getByRole("button", { name: "Show me" }).click()
+        await page.getByText(members.steps[0]!.explanation).waitFor({ state: "attached" })
+      })
+      assert.deepStrictEqual(errors, [])
+    }).pipe(Effect.provide(HttpTestServer.layer())))
+
   it.live("the tutorial pauses while an action panel is open, and continues after a manual action", () =>
     Effect.gen(function*() {
       const { page } = yield* Browser.open(`${yield* served}#cut-off`)
@@ -90,14 +105,13 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
       assert.strictEqual(yield* Effect.promise(() => page.locator(".panel").count()), 0)
       yield* press(page, "Enter")
       yield* press(page, "Escape")
-      // ann must send her request before the old leader steps down, so playback runs at normal speed.
-      const play = (speed: string) => Effect.promise(() => page.getByLabel("Speed").selectOption(speed))
-      yield* play("1")
+      // ann must send her request before the next election, so no simulated time passes between the two actions.
+      yield* click("Pause")
       yield* click("node5, leader")
       yield* click("Partition")
       yield* click("ann, idle")
+      yield* click("Play")
       yield* click("Let ann request the lock")
-      yield* play("4")
       yield* Effect.promise(() => page.getByText(chapters[3]!.steps[1]!.explanation).waitFor({ state: "attached" }))
     }).pipe(Effect.provide(HttpTestServer.layer())))
 

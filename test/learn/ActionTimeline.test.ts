@@ -83,6 +83,22 @@ describe("A timeline", () => {
     }
   })
 
+  it("a timeline stops at a state that lasts for only one event, and otherwise at the limit", () => {
+    const timeline = new Timeline(5)
+    const brief = timeline.after(timeline.after(300))
+    const { changes } = timeline.at(brief)
+    const isBrief = (world: World) => world.changes === changes
+    assert.strictEqual(timeline.until(300, 900, isBrief), brief)
+    assert.strictEqual(timeline.until(brief, 900, isBrief), brief)
+    assert.strictEqual(timeline.until(300, brief - 0.01, isBrief), brief - 0.01)
+    assert.strictEqual(timeline.until(timeline.after(brief), 900, isBrief), 900)
+  })
+
+  it("a timeline advances to the limit when all nodes are dead and nothing is scheduled", () => {
+    const timeline = new Timeline(5, nodes.map((node) => ({ at: 10, action: ["kill", node] })))
+    assert.strictEqual(timeline.until(0, 5000, () => false), 5000)
+  })
+
   it("a timeline ignores unknown or malformed actions", () => {
     const world = advance(begin(1), 500)
     for (

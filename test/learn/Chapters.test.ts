@@ -8,8 +8,10 @@ import { join } from "node:path"
 import { Timeline } from "../../src/learn/ActionTimeline.ts"
 import { chapters } from "../../src/learn/Chapters.ts"
 import type { Chapter, Step } from "../../src/learn/chapters/Chapter.ts"
+import { partition } from "../../src/learn/chapters/Partition.ts"
+import { quorum } from "../../src/learn/chapters/Quorum.ts"
 import { rules } from "../../src/learn/chapters/RaftRuleReferences.ts"
-import type { World } from "../../src/learn/World.ts"
+import { timings, type World } from "../../src/learn/World.ts"
 import { Rng } from "../../src/sim/Rng.ts"
 import { claims, type Trace } from "./Claims.ts"
 import { clicks } from "./ManualSteps.ts"
@@ -72,6 +74,24 @@ describe("The chapters", () => {
   it.each(chapters)("$id: every explanation is true after following the prompts manually", (chapter) => {
     for (let seed = 1; seed <= 10; seed++) completeChapter(chapter, new Rng(seed))
     assert.isAbove(chapter.rules.length, 1)
+  })
+
+  it("a partitioned leader is still leading when its successor is elected, at any phase of its quorum check", () => {
+    const [isolate, elect] = partition.steps
+    const { time, timeline } = opened(partition)
+    for (let delay = 0; delay < 2 * timings.quorumCheck; delay += 10) {
+      take(take({ timeline, time: time + delay }, isolate!, null).moment, elect!, null)
+    }
+  })
+
+  it("a waiter is queued after an outage, even if its session expires when the quorum returns", () => {
+    const [killTwo, acquire, killThird, restart] = quorum.steps
+    const { time, timeline } = take(take(opened(quorum), killTwo!, null).moment, acquire!, null).moment
+    // The leader keeps advancing log time until its next quorum check.
+    for (let delay = 0; delay < timings.quorumCheck; delay += 30) {
+      const outage = take({ timeline, time: time + delay }, killThird!, null).moment
+      take({ ...outage, time: outage.time + 2 * timings.sessionTtl }, restart!, null)
+    }
   })
 
   it("the chapters cite only functions that exist in the source", () => {

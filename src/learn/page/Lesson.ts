@@ -2,10 +2,10 @@
  * The text of a chapter: its steps, their explanations, and the rules behind them.
  */
 import { html } from "htm/preact"
-import { useEffect, useState } from "preact/hooks"
+import { useEffect, useLayoutEffect, useState } from "preact/hooks"
 import { chapters } from "../Chapters.ts"
 import { type Chapter, noActions, type Step } from "../chapters/Chapter.ts"
-import type { Player } from "./Player.ts"
+import { noBreakpoint, type Player } from "./Player.ts"
 
 interface Props {
   readonly chapter: Chapter
@@ -18,6 +18,11 @@ export const Lesson = ({ chapter, open, player }: Props) => {
   const [doneCount, setDone] = useState(0)
   const step = steps[doneCount]
   const isDone = step?.isDone(player.world) ?? false
+  // The state that completes a step may last for less than a frame.
+  useLayoutEffect(() => {
+    player.setBreakpoint(step?.isDone ?? noBreakpoint)
+    return () => player.setBreakpoint(noBreakpoint)
+  }, [step])
   useEffect(() => {
     if (isDone) setDone(doneCount + 1)
   }, [isDone, doneCount])

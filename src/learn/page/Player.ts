@@ -19,6 +19,8 @@ export interface Player {
   readonly play: (isPlaying: boolean) => void
   /** Suspends playback without changing `isPlaying`. */
   readonly hold: (isHeld: boolean) => void
+  /** Playback does not advance beyond a state that satisfies `predicate`, however much time a frame covers. */
+  readonly setBreakpoint: (predicate: (world: World) => boolean) => void
   readonly setSpeed: (speed: number) => void
   readonly go: (time: number) => void
   readonly forward: () => void
@@ -39,6 +41,8 @@ interface Moment {
 /** How long playback stays slow after a click, in real time. */
 const slowdownMs = 4000
 
+export const noBreakpoint = (): boolean => false
+
 const momentOf = ({ script, seed, time }: Scenario): Moment => ({
   timeline: new Timeline(seed, script),
   time,
@@ -52,6 +56,7 @@ export const usePlayer = (first: Scenario): Player => {
   const [isHeld, hold] = useState(false)
   const rate = useRef(0)
   const slowMsLeft = useRef(0)
+  const breakpoint = useRef<(world: World) => boolean>(noBreakpoint)
   // A layout effect, so that not even one more frame advances after a click pauses playback.
   useLayoutEffect(() => {
     if (!isPlaying || isHeld) return
@@ -64,7 +69,7 @@ export const usePlayer = (first: Scenario): Player => {
       setMoment((last) => {
         const wanted = rateOf(last.timeline.at(last.time), slowMsLeft.current > 0)
         rate.current += (wanted - rate.current) * (wanted < rate.current ? 0.5 : 0.08)
-        return at(last, last.time + elapsed * rate.current * speed)
+        return at(last, last.timeline.until(last.time, last.time + elapsed * rate.current * speed, breakpoint.current))
       })
       frame = requestAnimationFrame(draw)
     }
@@ -72,6 +77,9 @@ export const usePlayer = (first: Scenario): Player => {
     return () => cancelAnimationFrame(frame)
   }, [isPlaying, isHeld, speed])
   const moves = useMemo(() => ({
+    setBreakpoint: (predicate: (world: World) => boolean) => {
+      breakpoint.current = predicate
+    },
     go: (time: number) => setMoment((last) => at(last, time)),
     forward: () => setMoment((last) => at(last, last.timeline.after(last.time))),
     back: () => setMoment((last) => at(last, last.timeline.before(last.time))),
