@@ -46,6 +46,7 @@ const withOwnHeap = ["test/lock/RecordList.test.ts", "test/cli/daemon/LockStateM
  * mostly wait alternate with files that compute.
  */
 const longest = [
+  "e2e/Cluster",
   "transport/TransportTls",
   "sim/core",
   "cluster/RandomFaults",
@@ -78,7 +79,6 @@ const longest = [
   "cli/run/AtLeast",
   "e2e/Login",
   "cli/shell",
-  "e2e/Cluster",
   "e2e/Client",
   "e2e/Operations"
 ].map((name) => join(import.meta.dirname, `test/${name}.test.ts`))
@@ -100,6 +100,12 @@ const timeouts = { testTimeout: 120_000, hookTimeout: 120_000 }
 
 const setupFiles = ["test/support/PropertySeed.ts"]
 
+// One extra worker keeps the cores busy while a test waits.
+const firstGroup = { maxWorkers: availableParallelism() + 1, sequence: { groupOrder: 0 } }
+
+// Clusters mostly wait, so four files, with one test at a time each, keep two cores busy.
+const secondGroup = { maxWorkers: 4, sequence: { groupOrder: 1 } }
+
 const inProcess = (name: string, include: Array<string>, exclude: Array<string>) => ({
   resolve: {
     alias: [
@@ -115,28 +121,26 @@ const inProcess = (name: string, include: Array<string>, exclude: Array<string>)
     exclude: [...exclude, ...withProcesses, ...withOwnHeap, "test/deploy/containers/**"],
     ...timeouts,
     setupFiles,
+    // Each log on disk starts a thread, which would otherwise compile the source again.
+    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/node") },
     // Aliases apply only to inlined dependencies.
     server: { deps: { inline: ["@effect/vitest"] } },
-    // One extra worker keeps the cores busy while a test waits.
-    maxWorkers: availableParallelism() + 1,
     // Reloading Effect for each file would take longer than most files' tests. No test leaves state in a module.
     isolate: false,
-    sequence: { groupOrder: 0 }
+    ...firstGroup
   }
 })
 
-const withCluster = (name: string, include: Array<string>, exclude: Array<string>) => ({
+const withCluster = (name: string, include: Array<string>, exclude: Array<string>, group: typeof firstGroup) => ({
   test: {
     name,
     include,
     exclude,
     ...timeouts,
     globalSetup: "test/e2e/harness/build.ts",
-    // Clusters mostly wait, so four files, with one test at a time each, keep two cores busy.
     maxConcurrency: 1,
-    maxWorkers: 4,
     isolate: false,
-    sequence: { groupOrder: 1 }
+    ...group
   }
 })
 
@@ -148,18 +152,10 @@ export default defineConfig({
     projects: [
       inProcess("unit", ["test/**/*.test.ts", "examples/*.test.ts"], withRealTime),
       inProcess("real-time", withRealTime, []),
-      {
-        test: {
-          name: "heap",
-          include: withOwnHeap,
-          ...timeouts,
-          setupFiles,
-          maxWorkers: availableParallelism() + 1,
-          sequence: { groupOrder: 0 }
-        }
-      },
-      withCluster("smoke", smoke, []),
-      withCluster("e2e", withProcesses, smoke)
+      { test: { name: "heap", include: withOwnHeap, ...timeouts, setupFiles, ...firstGroup } },
+      // The smoke test mostly waits, so it shares the cores with the unit tests.
+      withCluster("smoke", smoke, [], firstGroup),
+      withCluster("e2e", withProcesses, smoke, secondGroup)
     ]
   }
 })
