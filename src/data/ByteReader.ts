@@ -1,15 +1,11 @@
 /**
- * Decodes the output of `ByteWriter`. Every read is checked: truncated or invalid input throws `MalformedSnapshot`.
+ * Decodes the output of `ByteWriter`. Every read is checked: truncated or invalid input throws `MalformedBytes`.
  * Missing data is never filled in.
  */
 import { floatMark, longMark, shortMax } from "./ByteWriter.ts"
 
-export class MalformedSnapshot extends Error {
-  override readonly name = "MalformedSnapshot"
-
-  constructor(reason: string) {
-    super(`the snapshot of the lock state cannot be read: ${reason}`)
-  }
+export class MalformedBytes extends Error {
+  override readonly name = "MalformedBytes"
 }
 
 export class ByteReader {
@@ -41,7 +37,7 @@ export class ByteReader {
   /** Reads a non-negative integer, such as a count, a length or a sequence number. */
   count(): number {
     const value = this.number()
-    if (!Number.isSafeInteger(value) || value < 0) throw new MalformedSnapshot(`invalid count ${value}`)
+    if (!Number.isSafeInteger(value) || value < 0) throw new MalformedBytes(`invalid count ${value}`)
     return value
   }
 
@@ -65,7 +61,7 @@ export class ByteReader {
   }
 
   #long(count: number): number {
-    if (count > longBytesMax) throw new MalformedSnapshot(`an integer of ${count} bytes is too long`)
+    if (count > longBytesMax) throw new MalformedBytes(`an integer of ${count} bytes is too long`)
     this.#ensure(count)
     let value = 0
     for (let left = count; left > 0; left--) value = value * 0x100 + this.#bytes[this.#at++]!
@@ -100,7 +96,7 @@ export class ByteReader {
   }
 
   #ensure(count: number): void {
-    if (this.#at + count > this.#bytes.length) throw new MalformedSnapshot("truncated record")
+    if (this.#at + count > this.#bytes.length) throw new MalformedBytes("truncated record")
   }
 }
 

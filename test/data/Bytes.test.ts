@@ -4,7 +4,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
 import zlib from "node:zlib"
-import { ByteReader, MalformedSnapshot } from "../../src/data/ByteReader.ts"
+import { ByteReader, MalformedBytes } from "../../src/data/ByteReader.ts"
 import { ByteWriter } from "../../src/data/ByteWriter.ts"
 import { crc32 } from "../../src/data/Checksum.ts"
 
@@ -48,7 +48,7 @@ describe("An encoded number", () => {
 
   it("an encoded number is rejected as a count if it is negative, fractional or unsafe", () => {
     for (const value of [-1, 0.5, NaN, 2 ** 53]) {
-      assert.throws(() => written((to) => to.number(value)).count(), MalformedSnapshot)
+      assert.throws(() => written((to) => to.number(value)).count(), MalformedBytes)
     }
   })
 })

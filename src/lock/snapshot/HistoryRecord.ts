@@ -2,12 +2,13 @@
  * Encodes and decodes the history of one lock. Tokens and times are stored relative to the values in the snapshot
  * header.
  */
-import { type ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
+import type { ByteReader } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"
 import { endReasons } from "../EndReason.ts"
 import type { FencingToken, LockName } from "../Identifiers.ts"
 import type { LockHistoryEntry, PastHold } from "../LockHistory.ts"
 import { endReasonMask, pastFlags, type SnapshotHeader } from "./Format.ts"
+import { MalformedSnapshot } from "./MalformedSnapshot.ts"
 
 export type Past = Pick<LockHistoryEntry, "name" | "holds">
 

@@ -4,7 +4,7 @@
  * The bytes are checksummed and come from this program, but are still validated: a dangling reference, a misplaced
  * record or a duplicate throws. No other code sees the tables until reading is complete.
  */
-import { type ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
+import type { ByteReader } from "../../data/ByteReader.ts"
 import { kindBySchema } from "../../data/EmbeddedSchemaCodec.ts"
 import { type AcquireParams, acquireParamsOf } from "../AcquireParams.ts"
 import { Claim, type Phase } from "../Claim.ts"
@@ -28,6 +28,7 @@ import {
   sessionFlags,
   type SnapshotHeader
 } from "./Format.ts"
+import { MalformedSnapshot } from "./MalformedSnapshot.ts"
 
 export class RecordReader {
   readonly #state: LockState

@@ -4,7 +4,7 @@
  * No other code sees the state before `finish`, which rejects an incomplete snapshot. After a malformed chunk, all
  * further chunks are rejected.
  */
-import { ByteReader, MalformedSnapshot } from "../../data/ByteReader.ts"
+import { ByteReader, MalformedBytes } from "../../data/ByteReader.ts"
 import { crc32 } from "../../data/Checksum.ts"
 import { LockState } from "../LockState.ts"
 import { collectDelayedLocks } from "../StateAfterRestore.ts"
@@ -21,6 +21,7 @@ import {
   type SnapshotHeader
 } from "./Format.ts"
 import { readHistory } from "./HistoryRecord.ts"
+import { MalformedSnapshot } from "./MalformedSnapshot.ts"
 import { RecordReader } from "./RecordReader.ts"
 
 export class SnapshotDecoder {
@@ -45,7 +46,7 @@ export class SnapshotDecoder {
       this.#read(chunk)
     } catch (error) {
       this.#phase = "broken"
-      throw error
+      throw error instanceof MalformedBytes ? new MalformedSnapshot(error.message) : error
     }
   }
 

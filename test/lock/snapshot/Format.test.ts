@@ -2,9 +2,9 @@
  * The snapshot encoding: format stability, integrity checks, and rejection of impossible states.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { MalformedSnapshot } from "../../../src/data/ByteReader.ts"
 import { crc32 } from "../../../src/data/Checksum.ts"
 import { makeLockTable, restoreLockTable } from "../../../src/lock/LockTable.ts"
+import { MalformedSnapshot } from "../../../src/lock/snapshot/MalformedSnapshot.ts"
 import { acquire, open, queue, release } from "../support/commands.ts"
 import { bytesOf, restored, snapshotChunksOf } from "../support/snapshots.ts"
 import * as golden from "./goldenVersion2.ts"

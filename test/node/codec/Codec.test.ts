@@ -128,6 +128,7 @@ describe("The log entry codec", () => {
     for (let length = 0; length < bytes.length; length++) {
       assert.throws(() => Codec.batch.decode(bytes.subarray(0, length)))
     }
+    assert.throws(() => Codec.batch.decode(bytes.subarray(0, -1)), /^truncated record$/)
     assert.throws(() => Codec.batch.decode(Uint8Array.of(...bytes, 0)), /unexpected bytes after its commands/)
     assert.throws(() => Codec.batch.decode(Uint8Array.of(10, 0)), /format 10 is not supported/)
     assert.throws(() => Codec.batch.decode(Uint8Array.of(3, 0, 0, 1, 3, 9)), /does not contain/)
