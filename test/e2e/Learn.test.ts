@@ -91,6 +91,22 @@ describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
       assert.deepStrictEqual(errors, [])
     }).pipe(Effect.provide(HttpTestServer.layer())))
 
+  it.live("playback starts from time zero, even if the first frame's timestamp precedes the click", () =>
+    Effect.gen(function*() {
+      const { errors, page } = yield* Browser.open(`${yield* served}#/1/0/`)
+      yield* Effect.promise(async () => {
+        // A busy browser handles a click after it has taken the timestamp of the next frame.
+        await page.evaluate(`{
+          const request = requestAnimationFrame
+          window.requestAnimationFrame = (draw) => request((now) => draw(now - 10_000))
+        }`)
+        await page.getByRole("button", { name: "Play", exact: true }).click()
+        await page.evaluate(frames(20))
+      })
+      assert.deepStrictEqual(errors, [])
+      assert.match((yield* Effect.promise(() => page.locator("footer output").textContent()))!, /^[1-9]\d* ms$/)
+    }).pipe(Effect.provide(HttpTestServer.layer())))
+
   it.live("the tutorial pauses while an action panel is open, and continues after a manual action", () =>
     Effect.gen(function*() {
       const { page } = yield* Browser.open(`${yield* served}#cut-off`)

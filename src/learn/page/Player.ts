@@ -60,10 +60,11 @@ export const usePlayer = (first: Scenario): Player => {
   // A layout effect, so that not even one more frame advances after a click pauses playback.
   useLayoutEffect(() => {
     if (!isPlaying || isHeld) return
-    let before = performance.now()
+    // Only frame timestamps are compared, because the first may precede the current value of `performance.now()`.
+    let before: number | undefined
     let frame = 0
     const draw = (now: number) => {
-      const elapsed = Math.min(100, now - before)
+      const elapsed = Math.min(100, now - (before ?? now))
       before = now
       slowMsLeft.current -= elapsed
       setMoment((last) => {
