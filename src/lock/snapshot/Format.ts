@@ -9,12 +9,6 @@
  * - The records in creation order. Each is prefixed with the difference between its `order` and the previous record's.
  *   No record spans blocks.
  * - An end marker (a difference of 0), the record count, the number of locks with a history, and those histories.
- *
- * A node writes a newer format only after a feature has required it. Until then, the node can be downgraded.
- *
- * - Format 3 supports the features added after the first release.
- * - Format 4 adds changeable TTLs, grants without expiry, and sessions in their minimum hold.
- * - Format 5 adds etcd revisions and keys. Format 6 has the same layout, and marks the use of entry format 9.
  */
 import { Schema } from "effect"
 import type { ByteReader } from "../../data/ByteReader.ts"
@@ -26,7 +20,16 @@ import type { Phase } from "../Claim.ts"
 import { FencingToken, LockName } from "../Identifiers.ts"
 import type { Outcome } from "../SessionDedup.ts"
 
-/** The snapshot format version. Every layout change needs a new version, so that no release misreads a snapshot. */
+/**
+ * The snapshot format version. Every layout change needs a new version, so that no release misreads a snapshot.
+ *
+ * A node writes a newer format only after a feature has required it. Until then, the node can be downgraded.
+ *
+ * - Format 3 supports the features added after the first release.
+ * - Format 4 adds changeable TTLs, grants without expiry, and sessions in their minimum hold.
+ * - Format 5 adds etcd revisions and keys.
+ * - Format 6 has the layout of format 5, and marks the use of entry format 9.
+ */
 export type FormatVersion = 2 | 3 | 4 | 5 | 6
 export const formatVersions: ReadonlyArray<FormatVersion> = [2, 3, 4, 5, 6]
 
