@@ -13,6 +13,7 @@ const report = process.env["HOLDFAST_TEST_REPORT"]
 /** Tests that start the `holdfast` command, which is built once for all of them. */
 const withProcesses = [
   "test/e2e/**/*.test.ts",
+  "test/support/SlowDisk.test.ts",
   "test/cli/run/{AtLeast,Run}.test.ts",
   "test/cli/shell.test.ts",
   "test/examples/**/*.test.ts"
@@ -137,7 +138,7 @@ const withCluster = (name: string, include: Array<string>, exclude: Array<string
     include,
     exclude,
     ...timeouts,
-    globalSetup: "test/e2e/harness/build.ts",
+    globalSetup: "test/support/build.ts",
     maxConcurrency: 1,
     isolate: false,
     ...group

@@ -6,7 +6,7 @@
 import { Cause, Console, Effect, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
 import { execFileSync } from "node:child_process"
-import type { NoAnswer } from "../../test/e2e/harness/Http.ts"
+import type { NoAnswer } from "../../test/support/Http.ts"
 import * as Failover from "../failover/Failover.ts"
 import * as Gray from "../gray/Gray.ts"
 import * as Stability from "../gray/Stability.ts"

@@ -4,9 +4,9 @@
  */
 import { Console, Effect } from "effect"
 import { join } from "node:path"
-import { runToEnd } from "../../test/e2e/harness/Holdfast.ts"
-import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import { runToEnd } from "../../test/support/Holdfast.ts"
+import { tempDir } from "../../test/support/TestCluster.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import { authenticatedInputs, etcdInputs } from "./EtcdInputs.ts"

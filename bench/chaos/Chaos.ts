@@ -4,9 +4,9 @@
  */
 import { Console, Effect, Fiber, Random } from "effect"
 import * as Adapter from "../../test/conformance/Adapter.ts"
-import * as SlowDisk from "../../test/e2e/harness/SlowDisk.ts"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
-import { until } from "../../test/e2e/harness/Until.ts"
+import * as SlowDisk from "../../test/support/SlowDisk.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
+import { until } from "../../test/support/Until.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as KeepAlive from "../lib/KeepAlive.ts"
 import * as Namespaces from "../lib/Namespaces.ts"

@@ -4,7 +4,7 @@
 import { Effect } from "effect"
 import { readdirSync, readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import { nowMillis } from "../lib/Now.ts"
 import * as Inside from "../scale/NodeProbe.ts"
 

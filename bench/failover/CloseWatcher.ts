@@ -4,7 +4,7 @@
  */
 import { Effect } from "effect"
 import { connect } from "node:net"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import { nowMillis } from "../lib/Now.ts"
 
 export interface CloseWatcher {

@@ -4,8 +4,8 @@
  * gap in a preceding interval without a transfer.
  */
 import { Effect } from "effect"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
-import { until } from "../../test/e2e/harness/Until.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
+import { until } from "../../test/support/Until.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import { type Distribution, distribution, formatMillis, histogram } from "../lib/Distribution.ts"
 import * as Machine from "../lib/Machine.ts"

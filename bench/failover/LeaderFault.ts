@@ -3,7 +3,7 @@
  * time is known to the microsecond.
  */
 import { Effect, type Scope } from "effect"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import { loopback, type Site } from "../lib/BenchCluster.ts"
 import * as Namespaces from "../lib/Namespaces.ts"
 

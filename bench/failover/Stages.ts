@@ -2,7 +2,7 @@
  * Extracts the stages of an election from the logs of the surviving nodes. Log timestamps are wall time with
  * millisecond resolution, so the failover measurement itself does not use them.
  */
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 
 /** The time of each election stage in milliseconds since the fault, or null if the stage was not logged. */
 export interface Stages {

@@ -3,9 +3,9 @@
  * connection. Every acquire and release is a write, timed until its response is complete.
  */
 import { Effect } from "effect"
-import type { Reply } from "../../test/e2e/harness/Http.ts"
-import { openSession } from "../../test/e2e/harness/Locks.ts"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { Reply } from "../../test/support/Http.ts"
+import { openSession } from "../../test/support/Locks.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import * as KeepAlive from "../lib/KeepAlive.ts"
 import { nowMillis } from "../lib/Now.ts"
 

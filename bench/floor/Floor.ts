@@ -5,8 +5,8 @@
  */
 import { Effect } from "effect"
 import { join } from "node:path"
-import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
-import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
+import { freePorts } from "../../test/support/FreePorts.ts"
+import { tempDir } from "../../test/support/TestCluster.ts"
 import * as Child from "../lib/Child.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import type { Measured } from "../lib/Measured.ts"

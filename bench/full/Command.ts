@@ -6,7 +6,7 @@
 import { Console, Effect, Fiber } from "effect"
 import { Command, Flag } from "effect/cli"
 import { createClient } from "../../src/promise.ts"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import { nowMillis } from "../lib/Now.ts"
 import { metric, residentBytes } from "../scale/NodeProbe.ts"

@@ -2,7 +2,7 @@
  * The faults that make one node slow. They act on the process from the outside, so they are the same for every system.
  */
 import { Effect, type Scope } from "effect"
-import * as SlowDisk from "../../test/e2e/harness/SlowDisk.ts"
+import * as SlowDisk from "../../test/support/SlowDisk.ts"
 import { loopback, type Site } from "../lib/BenchCluster.ts"
 import * as Namespaces from "../lib/Namespaces.ts"
 import * as SlowLink from "./SlowLink.ts"

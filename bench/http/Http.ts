@@ -3,7 +3,7 @@
  * that of `HttpApi`.
  */
 import { Console, Effect } from "effect"
-import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
+import { freePorts } from "../../test/support/FreePorts.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Child from "../lib/Child.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"

@@ -4,10 +4,10 @@
  */
 import { Array, Effect } from "effect"
 import { join } from "node:path"
-import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
-import { settled, tempDir } from "../../test/e2e/harness/TestCluster.ts"
-import * as TestNode from "../../test/e2e/harness/TestNode.ts"
-import { until } from "../../test/e2e/harness/Until.ts"
+import { freePorts } from "../../test/support/FreePorts.ts"
+import { settled, tempDir } from "../../test/support/TestCluster.ts"
+import * as TestNode from "../../test/support/TestNode.ts"
+import { until } from "../../test/support/Until.ts"
 
 /** Where a node runs: on the loopback interface, or in its own network namespace. */
 export interface Site {

@@ -4,7 +4,7 @@
  */
 import { Effect } from "effect"
 import { Agent, type IncomingMessage, request as send } from "node:http"
-import { NoAnswer, type Reply } from "../../test/e2e/harness/Http.ts"
+import { NoAnswer, type Reply } from "../../test/support/Http.ts"
 
 export interface KeepAlive {
   readonly call: (method: string, path: string, body?: object) => Effect.Effect<Reply, NoAnswer>

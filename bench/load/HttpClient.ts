@@ -3,7 +3,7 @@
  * time with an increasing `seq`, so that a duplicate takes effect only once.
  */
 import { Effect, Random } from "effect"
-import type { Reply } from "../../test/e2e/harness/Http.ts"
+import type { Reply } from "../../test/support/Http.ts"
 import type { KeepAlive } from "../lib/KeepAlive.ts"
 import type { Recorder } from "./Recorder.ts"
 import { type Exchange, type Grant, recordResponse } from "./ResponseHistory.ts"

@@ -4,7 +4,7 @@
  */
 import { Context, Effect, Exit, Layer, Random, Scope } from "effect"
 import { type Lock, LockClient } from "../../src/index.ts"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import type { ChaosContext } from "./HttpClient.ts"
 import { contended, oneOf, within } from "./Workers.ts"
 

@@ -2,8 +2,8 @@
  * Translates responses into history operations. A retried request produces several: an earlier attempt of an acquire
  * may have been granted and then withdrawn when its client disconnected.
  */
-import type { Reply } from "../../test/e2e/harness/Http.ts"
 import type { Operation } from "../../test/spec/history/Operation.ts"
+import type { Reply } from "../../test/support/Http.ts"
 import type { Session } from "./HttpClient.ts"
 import type { Recorder } from "./Recorder.ts"
 

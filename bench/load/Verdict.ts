@@ -6,10 +6,10 @@ import { Console, Effect } from "effect"
 import { mkdtempSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
 import { check, type Verdict } from "../../test/spec/history/Check.ts"
 import type { Operation } from "../../test/spec/history/Operation.ts"
 import { formatFault } from "../../test/spec/history/Report.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import { type Recorder, vacuousRunFaults } from "./Recorder.ts"
 
 export interface Finding {

@@ -3,7 +3,7 @@
  * quorum remains, except for killing all nodes at once, which loses no disk.
  */
 import { Effect, Random } from "effect"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import { leaderOf } from "./NodeStatus.ts"
 
 export interface Fault {

@@ -5,8 +5,8 @@
 import { Effect, Random } from "effect"
 import { closeSync, fstatSync, openSync, readdirSync, readSync, writeSync } from "node:fs"
 import { join } from "node:path"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
-import { until } from "../../test/e2e/harness/Until.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
+import { until } from "../../test/support/Until.ts"
 import { metric } from "../scale/NodeProbe.ts"
 import type { Fault } from "./Faults.ts"
 

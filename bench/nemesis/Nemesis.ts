@@ -3,7 +3,7 @@
  * last part of a run it terminates no process, so that processes live long enough to reveal leaks.
  */
 import { Console, Effect, Random } from "effect"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import { nowMillis } from "../lib/Now.ts"
 import type { Fault as Seen } from "../load/Recorder.ts"
 import type { Fault } from "./Faults.ts"

@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import type { Status } from "../../src/api/ClusterEndpoints.ts"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 
 const responseMillisMax = 1_000
 

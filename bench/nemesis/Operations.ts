@@ -4,9 +4,9 @@
  */
 import { Effect, Random } from "effect"
 import { rmSync } from "node:fs"
-import type { Reply } from "../../test/e2e/harness/Http.ts"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
-import { until } from "../../test/e2e/harness/Until.ts"
+import type { Reply } from "../../test/support/Http.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
+import { until } from "../../test/support/Until.ts"
 import { leaderOf, statusOf } from "./NodeStatus.ts"
 
 /** Null on success, otherwise the cluster's error. */

@@ -3,8 +3,8 @@
  * node, so a node may also be killed during a sync, or start on a disk that hangs.
  */
 import { Effect, Random } from "effect"
-import type { Delays, SlowDisk } from "../../test/e2e/harness/SlowDisk.ts"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import type { Delays, SlowDisk } from "../../test/support/SlowDisk.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import { type Fault, victim } from "./Faults.ts"
 
 const faultMillisMin = 500

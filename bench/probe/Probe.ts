@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { rmSync, writeFileSync } from "node:fs"
 import { connect } from "node:net"
 import { join } from "node:path"
-import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
+import { tempDir } from "../../test/support/TestCluster.ts"
 import { loopback, type Site } from "../lib/BenchCluster.ts"
 
 export type ProbeRequest =

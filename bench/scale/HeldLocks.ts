@@ -4,8 +4,8 @@
  */
 import { Console, Effect } from "effect"
 import { join } from "node:path"
-import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
+import { tempDir } from "../../test/support/TestCluster.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import { ratio, type Spread } from "../lib/Measured.ts"
 import * as Probe from "../probe/Probe.ts"

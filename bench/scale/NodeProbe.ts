@@ -3,8 +3,8 @@
  */
 import { Effect } from "effect"
 import { readFileSync } from "node:fs"
-import type { TestNode } from "../../test/e2e/harness/TestNode.ts"
-import { until } from "../../test/e2e/harness/Until.ts"
+import type { TestNode } from "../../test/support/TestNode.ts"
+import { until } from "../../test/support/Until.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 
 /** Resident memory, in bytes, from Linux's /proc. */

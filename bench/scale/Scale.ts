@@ -2,7 +2,7 @@
  * Runs the parts of the scale benchmark, at full size or at a fraction of it.
  */
 import { Cause, Console, Effect } from "effect"
-import type { NoAnswer } from "../../test/e2e/harness/Http.ts"
+import type { NoAnswer } from "../../test/support/Http.ts"
 import * as Comparison from "./Comparison.ts"
 import * as HeldLocks from "./HeldLocks.ts"
 import * as LongLog from "./LongLog.ts"

@@ -3,7 +3,7 @@
  * immediately.
  */
 import { Console, Effect } from "effect"
-import { until } from "../../test/e2e/harness/Until.ts"
+import { until } from "../../test/support/Until.ts"
 import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Flags from "../lib/Flags.ts"
 import { spread } from "../lib/Measured.ts"

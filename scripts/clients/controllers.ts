@@ -11,8 +11,8 @@ import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import type { Cluster } from "../../test/conformance/Cluster.ts"
-import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
-import { until } from "../../test/e2e/harness/Until.ts"
+import { tempDir } from "../../test/support/TestCluster.ts"
+import { until } from "../../test/support/Until.ts"
 import { exec, goPackage } from "./tools.ts"
 
 const kubernetesModule = join(goPackage, "kubernetes")

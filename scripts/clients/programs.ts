@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
 import type { Program } from "../../test/conformance/Adapter.ts"
-import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
+import { tempDir } from "../../test/support/TestCluster.ts"
 import { buildClientJar, copyJavaSources, javaPrograms, jvmOptions } from "./maven.ts"
 import { adapters, exec, findPython, goPackage, missingGo, pythonPackage } from "./tools.ts"
 

@@ -8,7 +8,7 @@ import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
-import { tempDir } from "../../test/e2e/harness/TestCluster.ts"
+import { tempDir } from "../../test/support/TestCluster.ts"
 import { exec, root } from "./tools.ts"
 
 const samples = join(root, "examples/other-languages")

@@ -7,7 +7,7 @@ import { once } from "node:events"
 import { mkdtempSync } from "node:fs"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
-import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
+import { freePorts } from "../../test/support/FreePorts.ts"
 
 export const currentSource = join(import.meta.dirname, "../..")
 

@@ -10,7 +10,7 @@ import { flags } from "../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../src/config/NodeConfig.ts"
 import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
 import { ProductionNode } from "../../src/ports/ProductionNode.ts"
-import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
+import { freePorts } from "../../test/support/FreePorts.ts"
 
 export interface Cluster {
   /** The ports of each node, on 127.0.0.1. */

@@ -12,7 +12,7 @@ import { tmpdir } from "node:os"
 import { delimiter, join } from "node:path"
 import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
-import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
+import { freePorts } from "../../test/support/FreePorts.ts"
 
 export interface Options {
   /** The `iss` claim of tokens. The default is the server's own URL, where it serves OIDC discovery. */

@@ -6,8 +6,8 @@ import { spawn } from "node:child_process"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
 import { setTimeout } from "node:timers/promises"
-import { type DevJson, makePlace, readDevJson, startDev } from "../../test/e2e/harness/DevCluster.ts"
-import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
+import { type DevJson, makePlace, readDevJson, startDev } from "../../test/support/DevCluster.ts"
+import { freePorts } from "../../test/support/FreePorts.ts"
 import type { Nodes } from "./programs.ts"
 
 type Work = (addresses: Nodes, nodes: DevJson["nodes"]) => Promise<void>

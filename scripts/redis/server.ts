@@ -2,8 +2,8 @@
 /* oxlint-disable no-await-in-loop -- polling */
 import { Effect } from "effect"
 import { setTimeout } from "node:timers/promises"
-import { freePorts } from "../../test/e2e/harness/FreePorts.ts"
 import { Link } from "../../test/ports/redis/differential/Link.ts"
+import { freePorts } from "../../test/support/FreePorts.ts"
 import { launch } from "../etcd/servers.ts"
 
 /** Sends a pipeline on a new connection. */

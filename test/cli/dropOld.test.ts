@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
-import { freePorts } from "../e2e/harness/FreePorts.ts"
+import { freePorts } from "../support/FreePorts.ts"
 import { directory } from "./support/Directory.ts"
 import * as KeyedNode from "./support/KeyedNode.ts"
 import { holdfast } from "./support/running.ts"

@@ -7,7 +7,7 @@ import { Clock, Effect } from "effect"
 import { execFileSync } from "node:child_process"
 import { subscribe, unsubscribe } from "node:diagnostics_channel"
 import type { ClientRequest } from "node:http"
-import { request } from "../e2e/harness/Http.ts"
+import { request } from "../support/Http.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 

@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { once } from "node:events"
 import { defaultEnvironment } from "../../src/client/promise/Environment.ts"
 import { createClient } from "../../src/promise.ts"
-import { freePorts } from "../e2e/harness/FreePorts.ts"
+import { freePorts } from "../support/FreePorts.ts"
 
 describe("The promise client", () => {
   afterEach(() => void vi.useRealTimers())

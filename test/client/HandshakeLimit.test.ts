@@ -10,7 +10,7 @@ import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import { CurrentCredentials } from "../../src/client/transport/Credentials.ts"
 import { dial } from "../../src/client/transport/Dial.ts"
 import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
-import { until } from "../e2e/harness/Until.ts"
+import { until } from "../support/Until.ts"
 
 const { certificate, pin, privateKey } = newKey([])
 const credentials = { pin, key: null, own: { key: privateKey, cert: certificate } }

@@ -16,7 +16,7 @@ import {
   WaitTimeout
 } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
-import { freePorts } from "../e2e/harness/FreePorts.ts"
+import { freePorts } from "../support/FreePorts.ts"
 
 const rejection = (promise: Promise<unknown>): Promise<unknown> =>
   promise.then(

@@ -7,11 +7,11 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKeyFile.ts"
-import { request } from "../e2e/harness/Http.ts"
-import { longTimeouts, makeNodes, settled, tempDir } from "../e2e/harness/TestCluster.ts"
-import type { TestNode } from "../e2e/harness/TestNode.ts"
-import { until } from "../e2e/harness/Until.ts"
 import * as MockIssuer from "../server/identity/MockIssuer.ts"
+import { request } from "../support/Http.ts"
+import { longTimeouts, makeNodes, settled, tempDir } from "../support/TestCluster.ts"
+import type { TestNode } from "../support/TestNode.ts"
+import { until } from "../support/Until.ts"
 
 interface Holder {
   readonly token: number

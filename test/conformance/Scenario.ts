@@ -7,7 +7,7 @@
 import { Effect, type Scope } from "effect"
 import assert from "node:assert/strict"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
-import { until } from "../e2e/harness/Until.ts"
+import { until } from "../support/Until.ts"
 import type { Adapter, Client, Run, RunOptions } from "./Adapter.ts"
 import type { Cluster } from "./Cluster.ts"
 import * as Proxy from "./Proxy.ts"

@@ -6,7 +6,7 @@ import { assert, layer } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { type Client, createClient, Unavailable } from "../../src/promise.ts"
 import { holdfast } from "../cli/support/running.ts"
-import { TestCluster } from "./harness/TestCluster.ts"
+import { TestCluster } from "../support/TestCluster.ts"
 
 /** The protected resource. It tracks its current users and records every token. */
 class Resource {

@@ -5,11 +5,11 @@
 import { assert, layer } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { connect } from "node:net"
-import { acquire, release, renew, show, tokensOf } from "./harness/Locks.ts"
-import { inEachLanguage, makePartitionProxy, startClient, whyNot } from "./harness/OtherLanguages.ts"
-import { TestCluster } from "./harness/TestCluster.ts"
-import type { TestNode } from "./harness/TestNode.ts"
-import { until } from "./harness/Until.ts"
+import { acquire, release, renew, show, tokensOf } from "../support/Locks.ts"
+import { inEachLanguage, makePartitionProxy, startClient, whyNot } from "../support/OtherLanguages.ts"
+import { TestCluster } from "../support/TestCluster.ts"
+import type { TestNode } from "../support/TestNode.ts"
+import { until } from "../support/Until.ts"
 
 const nowMillis = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos) / 1e6)
 

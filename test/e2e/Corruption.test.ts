@@ -16,11 +16,11 @@ import {
   writeSync
 } from "node:fs"
 import { join } from "node:path"
-import { runToEnd } from "./harness/Holdfast.ts"
-import { acquire, show, tokensOf } from "./harness/Locks.ts"
-import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
-import { argsOf, type TestNode } from "./harness/TestNode.ts"
-import { until } from "./harness/Until.ts"
+import { runToEnd } from "../support/Holdfast.ts"
+import { acquire, show, tokensOf } from "../support/Locks.ts"
+import { makeNodes, settled, tempDir } from "../support/TestCluster.ts"
+import { argsOf, type TestNode } from "../support/TestNode.ts"
+import { until } from "../support/Until.ts"
 
 const all = { concurrency: "unbounded", discard: true } as const
 

@@ -6,11 +6,11 @@ import { Effect, Fiber } from "effect"
 import { exec } from "node:child_process"
 import { promisify } from "node:util"
 import type { Page } from "playwright-core"
-import { axeViolations } from "./harness/Axe.ts"
-import * as Browser from "./harness/Browser.ts"
-import { makePlace, startDev } from "./harness/DevCluster.ts"
-import { request } from "./harness/Http.ts"
-import { until } from "./harness/Until.ts"
+import { axeViolations } from "../support/Axe.ts"
+import * as Browser from "../support/Browser.ts"
+import { makePlace, startDev } from "../support/DevCluster.ts"
+import { request } from "../support/Http.ts"
+import { until } from "../support/Until.ts"
 
 const waitForText = (page: Page, selector: string, pattern: RegExp) =>
   Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())

@@ -11,8 +11,8 @@ import * as ClusterLocks from "../../src/server/locks/ClusterLocks.ts"
 import * as MemoryNode from "../../src/testing/MemoryNode.ts"
 import { acquire, end, open, queue, release } from "../lock/support/commands.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
-import { axeViolations } from "./harness/Axe.ts"
-import * as Browser from "./harness/Browser.ts"
+import { axeViolations } from "../support/Axe.ts"
+import * as Browser from "../support/Browser.ts"
 
 const waitForText = (page: Page, selector: string, pattern: RegExp) =>
   Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())

@@ -7,9 +7,9 @@ import type { Page } from "playwright-core"
 import { FencingToken, LockName } from "../../src/lock/Identifiers.ts"
 import { EventLog } from "../../src/node/EventLog.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
-import * as Browser from "./harness/Browser.ts"
-import { freePorts } from "./harness/FreePorts.ts"
-import * as Nginx from "./harness/Nginx.ts"
+import * as Browser from "../support/Browser.ts"
+import { freePorts } from "../support/FreePorts.ts"
+import * as Nginx from "../support/servers/Nginx.ts"
 
 const waitForText = (page: Page, selector: string, pattern: RegExp) =>
   Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())

@@ -10,11 +10,11 @@ import * as DiskSnapshotStore from "../../src/storage/snapshots/DiskSnapshotStor
 import { copyName, markerName } from "../../src/storage/snapshots/DivergenceFiles.ts"
 import { makeDisk } from "../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { snapshotChunksOf } from "../lock/support/snapshots.ts"
+import { runToEnd } from "../support/Holdfast.ts"
+import { acquire, show, tokensOf } from "../support/Locks.ts"
 import { addPhantomSession, phantom } from "../support/PhantomSession.ts"
-import { runToEnd } from "./harness/Holdfast.ts"
-import { acquire, show, tokensOf } from "./harness/Locks.ts"
-import { longTimeouts, TestCluster } from "./harness/TestCluster.ts"
-import { until } from "./harness/Until.ts"
+import { longTimeouts, TestCluster } from "../support/TestCluster.ts"
+import { until } from "../support/Until.ts"
 
 const tamper = Effect.fnUntraced(
   function*(directory: string) {

@@ -5,11 +5,11 @@
 import { assert, layer } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { stagesSince } from "../../bench/failover/Stages.ts"
-import type { Reply } from "./harness/Http.ts"
-import { acquire, openSession, renew, show, tokensOf } from "./harness/Locks.ts"
-import { TestCluster } from "./harness/TestCluster.ts"
-import type { TestNode } from "./harness/TestNode.ts"
-import { until } from "./harness/Until.ts"
+import type { Reply } from "../support/Http.ts"
+import { acquire, openSession, renew, show, tokensOf } from "../support/Locks.ts"
+import { TestCluster } from "../support/TestCluster.ts"
+import type { TestNode } from "../support/TestNode.ts"
+import { until } from "../support/Until.ts"
 
 /**
  * The minimum election timeout. It is much longer than the default, so an earlier election proves that the leader's

@@ -8,8 +8,8 @@ import { chapters } from "../../src/learn/Chapters.ts"
 import { noActions } from "../../src/learn/chapters/Chapter.ts"
 import { members } from "../../src/learn/chapters/Membership.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
-import { axeViolations } from "./harness/Axe.ts"
-import * as Browser from "./harness/Browser.ts"
+import { axeViolations } from "../support/Axe.ts"
+import * as Browser from "../support/Browser.ts"
 
 const served = Effect.map(HttpTestServer.port, (port) => `http://127.0.0.1:${port}/learn`)
 

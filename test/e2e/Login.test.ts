@@ -8,9 +8,9 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Page } from "playwright-core"
 import { holdfastWith } from "../cli/support/running.ts"
-import { axeViolations } from "./harness/Axe.ts"
-import * as Browser from "./harness/Browser.ts"
-import { makePlace, startDev } from "./harness/DevCluster.ts"
+import { axeViolations } from "../support/Axe.ts"
+import * as Browser from "../support/Browser.ts"
+import { makePlace, startDev } from "../support/DevCluster.ts"
 
 const waitForText = (page: Page, selector: string, pattern: RegExp) =>
   Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())

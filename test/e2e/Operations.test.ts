@@ -4,10 +4,10 @@
  */
 import { assert, layer } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer } from "effect"
-import { acquire, openSession, release, show, tokensOf } from "./harness/Locks.ts"
-import { longTimeouts, makeNodes, settled } from "./harness/TestCluster.ts"
-import { make, type TestNode } from "./harness/TestNode.ts"
-import { until } from "./harness/Until.ts"
+import { acquire, openSession, release, show, tokensOf } from "../support/Locks.ts"
+import { longTimeouts, makeNodes, settled } from "../support/TestCluster.ts"
+import { make, type TestNode } from "../support/TestNode.ts"
+import { until } from "../support/Until.ts"
 
 /** Three running nodes, and a non-member that is configured with their addresses and its own. */
 const threeAndOne = Effect.fnUntraced(function*(flags: ReadonlyArray<string>) {

@@ -9,7 +9,7 @@ import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSy
 import { join } from "node:path"
 import { importAll } from "../../scripts/package/programs.ts"
 import { version } from "../../src/config/ReleaseVersion.ts"
-import { tempDir } from "./harness/TestCluster.ts"
+import { tempDir } from "../support/TestCluster.ts"
 
 const root = join(import.meta.dirname, "../..")
 

@@ -6,11 +6,11 @@ import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Fiber, Layer } from "effect"
 import { OwnOrigins } from "../../src/ports/http/CrossOriginCheck.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
-import * as Browser from "./harness/Browser.ts"
-import { freePorts } from "./harness/FreePorts.ts"
-import * as Nginx from "./harness/Nginx.ts"
-import { TestCluster } from "./harness/TestCluster.ts"
-import { until } from "./harness/Until.ts"
+import * as Browser from "../support/Browser.ts"
+import { freePorts } from "../support/FreePorts.ts"
+import * as Nginx from "../support/servers/Nginx.ts"
+import { TestCluster } from "../support/TestCluster.ts"
+import { until } from "../support/Until.ts"
 
 /** In seconds. Far below nginx's default of 60, so that a test can outlast it, but longer than a machine stall. */
 const proxyTimeoutSeconds = 4

@@ -7,11 +7,11 @@ import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { cpSync, existsSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { runToEnd } from "./harness/Holdfast.ts"
-import { acquire, show, tokensOf } from "./harness/Locks.ts"
-import { makeNodes, settled, TestCluster } from "./harness/TestCluster.ts"
-import { argsOf, make } from "./harness/TestNode.ts"
-import { until } from "./harness/Until.ts"
+import { runToEnd } from "../support/Holdfast.ts"
+import { acquire, show, tokensOf } from "../support/Locks.ts"
+import { makeNodes, settled, TestCluster } from "../support/TestCluster.ts"
+import { argsOf, make } from "../support/TestNode.ts"
+import { until } from "../support/Until.ts"
 
 layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000 })(
   "A node with a changed disk",

@@ -14,12 +14,12 @@ import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKeyFile.ts"
 import { createClient } from "../../src/promise.ts"
 import { hashOf } from "../../src/server/locks/SessionIds.ts"
+import { run, runToEnd, untilPrints } from "../support/Holdfast.ts"
+import { request } from "../support/Http.ts"
+import { makeNodes, settled, tempDir } from "../support/TestCluster.ts"
+import { make } from "../support/TestNode.ts"
+import { until } from "../support/Until.ts"
 import { makeCollector } from "../tracing/Collector.ts"
-import { run, runToEnd, untilPrints } from "./harness/Holdfast.ts"
-import { request } from "./harness/Http.ts"
-import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
-import { make } from "./harness/TestNode.ts"
-import { until } from "./harness/Until.ts"
 
 /** The same bytes in each plausible encoding. */
 const spellingsOf = (bytes: Buffer): ReadonlyArray<string> =>

@@ -7,12 +7,12 @@ import { Effect } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
 import { connect } from "node:net"
 import { join } from "node:path"
+import { occupy } from "../support/FreePorts.ts"
+import { appendingStderrTo, runToEnd } from "../support/Holdfast.ts"
+import { acquire } from "../support/Locks.ts"
+import { makeNodes, settled, tempDir } from "../support/TestCluster.ts"
+import { argsOf, make } from "../support/TestNode.ts"
 import { makeCollector, treeOf } from "../tracing/Collector.ts"
-import { occupy } from "./harness/FreePorts.ts"
-import { appendingStderrTo, runToEnd } from "./harness/Holdfast.ts"
-import { acquire } from "./harness/Locks.ts"
-import { makeNodes, settled, tempDir } from "./harness/TestCluster.ts"
-import { argsOf, make } from "./harness/TestNode.ts"
 
 /** Preloaded into a node: on SIGUSR2, writes three lines and throws. */
 const crashOnSignal = `process.on("SIGUSR2", () => {

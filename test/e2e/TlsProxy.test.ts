@@ -13,8 +13,8 @@ import * as MemoryNode from "../../src/testing/MemoryNode.ts"
 import { ClusterKeys } from "../../src/transport/keys/ClusterKeys.ts"
 import { OwnCertificate, parse } from "../../src/transport/keys/OperatorCertificate.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
-import * as Nginx from "./harness/Nginx.ts"
-import { until } from "./harness/Until.ts"
+import * as Nginx from "../support/servers/Nginx.ts"
+import { until } from "../support/Until.ts"
 
 const [clusterKey, ofNode, ofProxy] = [newKey([]), newKey(["127.0.0.1"]), newKey(["127.0.0.1"])]
 const secret = new Uint8Array(16).fill(7)

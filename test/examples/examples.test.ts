@@ -8,8 +8,8 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
 import { directory } from "../cli/support/Directory.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
-import { runToEnd } from "../e2e/harness/Holdfast.ts"
-import { until } from "../e2e/harness/Until.ts"
+import { runToEnd } from "../support/Holdfast.ts"
+import { until } from "../support/Until.ts"
 import { runExample, startExample } from "./runExample.ts"
 
 /** Allows for a busy machine. */

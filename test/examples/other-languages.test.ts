@@ -6,7 +6,7 @@ import { assert, describe, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import * as RealNode from "../cli/support/RealNode.ts"
-import { find, runProgram } from "../fencing/support/Server.ts"
+import { find, runProgram } from "../support/Process.ts"
 
 const examples = join(import.meta.dirname, "../../examples/other-languages")
 const [python, curl] = [find("python3"), find("curl")]

@@ -4,7 +4,7 @@
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import * as RealNode from "../cli/support/RealNode.ts"
-import { isInstalled, PostgreSqlServer } from "../fencing/support/PostgreSqlServer.ts"
+import { isInstalled, PostgreSqlServer } from "../support/servers/PostgreSqlServer.ts"
 import { runExample } from "./runExample.ts"
 
 /** Allows for a busy machine. */

@@ -6,8 +6,8 @@ import { spawn } from "node:child_process"
 import { chmodSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
 import { directory } from "../cli/support/Directory.ts"
-import { compileCache, launcher } from "../e2e/harness/Program.ts"
-import { runProgram } from "../fencing/support/Server.ts"
+import { runProgram } from "../support/Process.ts"
+import { compileCache, launcher } from "../support/Program.ts"
 
 const project = join(import.meta.dirname, "../..")
 const fromSource = join(import.meta.dirname, "fromSource.ts")

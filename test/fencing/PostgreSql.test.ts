@@ -6,8 +6,8 @@ import { Effect, Fiber } from "effect"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { postgresqlFence } from "../../src/fencing/PostgreSql.ts"
-import { until } from "../e2e/harness/Until.ts"
-import { isInstalled, PostgreSqlServer } from "./support/PostgreSqlServer.ts"
+import { isInstalled, PostgreSqlServer } from "../support/servers/PostgreSqlServer.ts"
+import { until } from "../support/Until.ts"
 
 const manual = readFileSync(join(import.meta.dirname, "../../docs/develop/fencing.md"), "utf8")
 

@@ -4,7 +4,7 @@
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { redisFence, redisStaleToken } from "../../src/fencing/Redis.ts"
-import { isInstalled, RedisServer } from "./support/RedisServer.ts"
+import { isInstalled, RedisServer } from "../support/servers/RedisServer.ts"
 
 describe.runIf(isInstalled)("The Redis script (needs redis-server and redis-cli)", () => {
   layer(RedisServer.layer, { excludeTestServices: true })((it) => {

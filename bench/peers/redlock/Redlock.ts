@@ -4,8 +4,8 @@
  */
 import { Effect } from "effect"
 import * as Net from "node:net"
-import { freePorts } from "../../../test/e2e/harness/FreePorts.ts"
-import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
+import { freePorts } from "../../../test/support/FreePorts.ts"
+import { tempDir } from "../../../test/support/TestCluster.ts"
 import type { PortAddress } from "../../lib/BenchCluster.ts"
 import { RedisConnection } from "../../lib/RedisConnection.ts"
 import { bindHost } from "../Network.ts"

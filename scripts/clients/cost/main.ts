@@ -8,7 +8,7 @@ import { spawn } from "node:child_process"
 import { cpSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
-import { tempDir, TestCluster } from "../../../test/e2e/harness/TestCluster.ts"
+import { tempDir, TestCluster } from "../../../test/support/TestCluster.ts"
 import { optionsOf, usageError } from "../../CommandLine.ts"
 import { adapters, exec, root } from "../tools.ts"
 

@@ -10,8 +10,8 @@ import { appendFileSync, cpSync, openSync, readFileSync, writeFileSync } from "n
 import { join } from "node:path"
 import packageJson from "../../../package.json" with { type: "json" }
 import type { Cluster } from "../../../test/conformance/Cluster.ts"
-import { launcher } from "../../../test/e2e/harness/Program.ts"
-import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
+import { launcher } from "../../../test/support/Program.ts"
+import { tempDir } from "../../../test/support/TestCluster.ts"
 import { firstProgram, withWork } from "../installed.ts"
 import { jvmOptions, maven } from "../maven.ts"
 import { exec } from "../tools.ts"

@@ -5,7 +5,7 @@
  */
 import { Console, Effect } from "effect"
 import * as Cluster from "../../../test/conformance/Cluster.ts"
-import { tempDir } from "../../../test/e2e/harness/TestCluster.ts"
+import { tempDir } from "../../../test/support/TestCluster.ts"
 import { optionsOf } from "../../CommandLine.ts"
 import { copyJavaSources, javaWithVirtualThreads, maven, missingJava } from "../maven.ts"
 import { step } from "../tools.ts"

@@ -4,7 +4,7 @@ import { Effect, Fiber, Logger } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as Systemd from "../../../src/cli/daemon/Systemd.ts"
-import { until } from "../../e2e/harness/Until.ts"
+import { until } from "../../support/Until.ts"
 import { directory } from "../support/Directory.ts"
 
 /** An environment in which `systemd-notify` is this script. */

@@ -11,7 +11,7 @@ import { deadlineAt, now } from "../../../src/cli/run/CrossProcessDeadline.ts"
 import { runUnderLease } from "../../../src/cli/run/RunningCommand.ts"
 import type { Signals } from "../../../src/cli/run/Signals.ts"
 import * as Supervisor from "../../../src/cli/run/Supervisor.ts"
-import { until } from "../../e2e/harness/Until.ts"
+import { until } from "../../support/Until.ts"
 import { directory } from "../support/Directory.ts"
 import { hasProcFs, marked, newMark, untilMarked } from "../support/Processes.ts"
 

@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import { existsSync, readdirSync, readFileSync } from "node:fs"
-import { until } from "../../e2e/harness/Until.ts"
+import { until } from "../../support/Until.ts"
 
 /** A unique argument for `sleep`, by which a test recognizes its own processes. */
 export const newMark = (): string => `7${process.pid}.${String(++next).padStart(4, "0")}`

@@ -8,7 +8,7 @@ import { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ProductionNode } from "../../../src/ports/ProductionNode.ts"
-import { freePorts } from "../../e2e/harness/FreePorts.ts"
+import { freePorts } from "../../support/FreePorts.ts"
 import { directory } from "./Directory.ts"
 
 export class RealNode extends Context.Service<RealNode, {

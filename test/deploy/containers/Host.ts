@@ -5,8 +5,8 @@
 import { Effect } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { tempDir } from "../../e2e/harness/TestCluster.ts"
-import { until } from "../../e2e/harness/Until.ts"
+import { tempDir } from "../../support/TestCluster.ts"
+import { until } from "../../support/Until.ts"
 import { image } from "./Image.ts"
 import { limits, podman } from "./Podman.ts"
 

@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import { chmodSync, cpSync, mkdirSync } from "node:fs"
 import { basename, join } from "node:path"
-import { tempDir } from "../../e2e/harness/TestCluster.ts"
+import { tempDir } from "../../support/TestCluster.ts"
 import { buildah, command, limits, podman } from "./Podman.ts"
 
 const project = join(import.meta.dirname, "../../..")

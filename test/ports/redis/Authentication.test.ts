@@ -9,11 +9,11 @@ import * as RedisPort from "../../../src/ports/redis/RedisPort.ts"
 import { LocalNode } from "../../../src/server/LocalNodeState.ts"
 import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
-import { freePorts } from "../../e2e/harness/FreePorts.ts"
-import { until } from "../../e2e/harness/Until.ts"
 import * as FakeGuard from "../../server/access/FakeGuard.ts"
 import { ClosedNode } from "../../server/access/SecuredNode.ts"
+import { freePorts } from "../../support/FreePorts.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
+import { until } from "../../support/Until.ts"
 import { open } from "./support/RawRedis.ts"
 
 layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("Redis authentication", (it) => {

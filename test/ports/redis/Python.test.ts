@@ -6,7 +6,7 @@ import { Effect, Layer } from "effect"
 import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import * as RealNode from "../../cli/support/RealNode.ts"
-import { runProgram } from "../../fencing/support/Server.ts"
+import { runProgram } from "../../support/Process.ts"
 import { isInstalled, RealRedis } from "./support/RealRedis.ts"
 
 /** Debian's package is installed only for Debian's Python. */

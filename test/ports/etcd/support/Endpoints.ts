@@ -4,8 +4,8 @@
 import { Effect } from "effect"
 import { directory } from "../../../cli/support/Directory.ts"
 import * as RealNode from "../../../cli/support/RealNode.ts"
-import { freePorts } from "../../../e2e/harness/FreePorts.ts"
-import { find, runProgram, serve } from "../../../fencing/support/Server.ts"
+import { freePorts } from "../../../support/FreePorts.ts"
+import { find, runProgram, serve } from "../../../support/Process.ts"
 
 const etcdctl = find("etcdctl") ?? ""
 const etcd = find("etcd") ?? ""

@@ -3,8 +3,8 @@
  */
 import { Context, Effect, Layer } from "effect"
 import { directory } from "../../../cli/support/Directory.ts"
-import { freePorts } from "../../../e2e/harness/FreePorts.ts"
-import { find, serve } from "../../../fencing/support/Server.ts"
+import { freePorts } from "../../../support/FreePorts.ts"
+import { find, serve } from "../../../support/Process.ts"
 import { open } from "./RawRedis.ts"
 
 const program = find("redis-server") ?? ""

@@ -7,11 +7,11 @@ import { once } from "node:events"
 import { connect, createServer, type Socket } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { find, runProgram } from "../../fencing/support/Server.ts"
+import { find, runProgram } from "./Process.ts"
 import { tempDir } from "./TestCluster.ts"
 import { until } from "./Until.ts"
 
-const examples = join(import.meta.dirname, "../../../examples/other-languages")
+const examples = join(import.meta.dirname, "../../examples/other-languages")
 
 const [python, go, java] = [find("python3"), find("go"), find("javac") && find("java")]
 

@@ -5,9 +5,9 @@ import { Effect } from "effect"
 import { spawn } from "node:child_process"
 import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { freePorts } from "./FreePorts.ts"
-import { tempDir } from "./TestCluster.ts"
-import { until } from "./Until.ts"
+import { freePorts } from "../FreePorts.ts"
+import { tempDir } from "../TestCluster.ts"
+import { until } from "../Until.ts"
 
 const program = ["/usr/sbin/nginx", "/usr/bin/nginx", "/usr/local/sbin/nginx"].find(existsSync)
 

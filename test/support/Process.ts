@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { execFile, spawn } from "node:child_process"
 import { accessSync, constants, globSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { until } from "../../e2e/harness/Until.ts"
+import { until } from "./Until.ts"
 
 export interface ProgramResult {
   readonly code: number
@@ -17,7 +17,7 @@ export interface ProgramResult {
 /** Finds a program on the PATH or in the given directories. */
 export const find = (program: string, elsewhere: ReadonlyArray<string> = []): string | null => {
   const directories = [...(process.env["PATH"] ?? "").split(delimiter), ...elsewhere]
-  return directories.map((folder) => join(folder, program)).findLast(isProgram) ?? null
+  return directories.map((folder) => join(folder, program)).find(isProgram) ?? null
 }
 
 /** The directories of Debian's PostgreSQL versions, which are not on the PATH. */

@@ -4,7 +4,7 @@
 import { Context, Effect, Layer } from "effect"
 import { join } from "node:path"
 import { directory } from "../../cli/support/Directory.ts"
-import { find, runProgram, serve } from "./Server.ts"
+import { find, runProgram, serve } from "../Process.ts"
 
 const programs = { server: find("redis-server") ?? "", cli: find("redis-cli") ?? "" }
 

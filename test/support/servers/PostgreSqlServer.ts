@@ -6,7 +6,7 @@ import { Context, Effect, Layer } from "effect"
 import { chmodSync, chownSync } from "node:fs"
 import { join } from "node:path"
 import { directory } from "../../cli/support/Directory.ts"
-import { type As, find, postgresqlDirectories, type ProgramResult, runProgram, serve } from "./Server.ts"
+import { type As, find, postgresqlDirectories, type ProgramResult, runProgram, serve } from "../Process.ts"
 
 const programs = {
   initdb: find("initdb", postgresqlDirectories) ?? "",

@@ -3,8 +3,8 @@
  */
 import { Effect, Result, Schema, Scope } from "effect"
 import { readFileSync } from "node:fs"
-import { type Status, Status as StatusSchema } from "../../../src/api/ClusterEndpoints.ts"
-import { type ClusterKey, parse } from "../../../src/net/ClusterKeyFile.ts"
+import { type Status, Status as StatusSchema } from "../../src/api/ClusterEndpoints.ts"
+import { type ClusterKey, parse } from "../../src/net/ClusterKeyFile.ts"
 import { type Holdfast, isAlive, run, untilPrints } from "./Holdfast.ts"
 import { NoAnswer, type Reply, request } from "./Http.ts"
 

@@ -5,7 +5,7 @@
 import { Data, Effect } from "effect"
 import { type IncomingMessage, request as send } from "node:http"
 import { request as sendEncrypted } from "node:https"
-import type { ClusterKey } from "../../../src/net/ClusterKeyFile.ts"
+import type { ClusterKey } from "../../src/net/ClusterKeyFile.ts"
 
 export interface Reply {
   readonly status: number

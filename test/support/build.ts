@@ -4,9 +4,9 @@
 import { cpSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { writeCommand } from "../../../scripts/build/bundles.ts"
+import { writeCommand } from "../../scripts/build/bundles.ts"
 
-const root = join(import.meta.dirname, "../../..")
+const root = join(import.meta.dirname, "../..")
 
 export default async (): Promise<() => void> => {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-program-"))

@@ -9,7 +9,7 @@ import { join } from "node:path"
 const built = process.env["HOLDFAST_TEST_PROGRAM"]
 
 /** This clone's launcher, which runs `src/` directly, as `npm start` does. */
-export const sourceLauncher = join(import.meta.dirname, "../../../bin/holdfast.js")
+export const sourceLauncher = join(import.meta.dirname, "../../bin/holdfast.js")
 
 export const launcher = built === undefined ? sourceLauncher : join(built, "bin/holdfast.js")
 
