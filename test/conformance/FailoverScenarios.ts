@@ -77,11 +77,11 @@ export const oneName: Scenario = {
   })
 }
 
-/** Leaves this many connections idle, drops all traffic on them, and checks that a lock is still renewed. */
+/** Leaves this many connections idle, breaks them, and checks that a lock is still renewed. */
 const survivesDeadConnections = Effect.fnUntraced(function*(
   { cluster, name }: Context,
   client: Client,
-  { forget }: Effect.Success<ReturnType<typeof Proxy.faulty>>,
+  breakConnections: Effect.Effect<void>,
   idleConnections: number
 ) {
   // Waits that end together leave their connections idle.
@@ -92,15 +92,15 @@ const survivesDeadConnections = Effect.fnUntraced(function*(
   yield* rival.release
   yield* Effect.forEach(readers, (reader) => Effect.andThen(granted(reader), finish(reader)))
   const holder = yield* hold(client, { name, ttlMs: renewedTtlMs })
-  yield* forget
+  yield* breakConnections
   yield* isRenewed(cluster, name, holder)
   yield* finish(holder)
 })
 
-const overTls = (idleConnections: number) =>
+const overTls = (idleConnections: number, fault: "forget" | "closeOnUse" = "forget") =>
   Effect.fnUntraced(function*(context: Context) {
     const proxy = yield* Proxy.faulty(context.cluster.nodes()[0]!.httpPort)
-    yield* survivesDeadConnections(context, yield* context.adapter.open([proxy.url]), proxy, idleConnections)
+    yield* survivesDeadConnections(context, yield* context.adapter.open([proxy.url]), proxy[fault], idleConnections)
   })
 
 export const deadConnection: Scenario = {
@@ -113,13 +113,18 @@ export const deadConnections: Scenario = {
   run: overTls(16)
 }
 
+export const staleConnections: Scenario = {
+  title: "dead connections: if each idle connection closes at its next use, the holder keeps its lock",
+  run: overTls(32, "closeOnUse")
+}
+
 export const deadPlaintextConnections: Scenario = {
   title: "dead connections: if all idle plaintext connections go silent, the holder keeps its lock",
   run: Effect.fnUntraced(function*(context) {
     const { account, adapter, cluster } = context
     const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
     const { url } = yield* Proxy.plaintext(proxy.port, (yield* cluster.createKey(account.name)).key)
-    yield* survivesDeadConnections(context, yield* adapter.open([url]), proxy, 16)
+    yield* survivesDeadConnections(context, yield* adapter.open([url]), proxy.forget, 16)
   })
 }
 

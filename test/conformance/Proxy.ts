@@ -11,7 +11,7 @@ import type { ClusterKey } from "../../src/net/ClusterKeyFile.ts"
 import { urlOf } from "./Cluster.ts"
 
 /** Listens on loopback until the scope closes. Returns the URL, and a function that registers a socket for cleanup. */
-const listen = Effect.fnUntraced(function*(server: Server, host = "127.0.0.1", port = 0) {
+export const listen = Effect.fnUntraced(function*(server: Server, host = "127.0.0.1", port = 0) {
   const sockets = new Set<Socket>()
   const track = (socket: Socket): Socket => {
     sockets.add(socket)
@@ -34,6 +34,7 @@ interface Link {
   readonly client: Socket
   dropsRequests: boolean
   dropsResponses: boolean
+  closesOnUse: boolean
 }
 
 export const faulty = Effect.fnUntraced(function*(port: number, at?: { readonly host: string; readonly port: number }) {
@@ -45,13 +46,14 @@ export const faulty = Effect.fnUntraced(function*(port: number, at?: { readonly 
   let refuses = false
   server.on("connection", (client) => {
     if (refuses) return void client.destroy()
-    const link: Link = { client, dropsRequests: false, dropsResponses: false }
+    const link: Link = { client, dropsRequests: false, dropsResponses: false, closesOnUse: false }
     links.push(link)
     const node = track(connect(port, "127.0.0.1"))
     const isIntact = () => !isPartitioned && !link.dropsResponses
     client.on("close", () => isIntact() && node.destroy()).on("data", (bytes) => {
       activeAt = performance.now()
-      if (!isPartitioned && !link.dropsRequests) node.write(bytes)
+      if (link.closesOnUse) client.destroy()
+      else if (!isPartitioned && !link.dropsRequests) node.write(bytes)
     })
     node.on("data", (bytes) => isIntact() && client.write(bytes)).on("close", () => isIntact() && client.destroy())
   })
@@ -68,9 +70,18 @@ export const faulty = Effect.fnUntraced(function*(port: number, at?: { readonly 
     dropResponses: Effect.sync(() => links.forEach((link) => (link.dropsResponses = true))),
     /** Drops all traffic on the open connections, as a firewall does that has lost its state. New connections work. */
     forget: Effect.sync(() => links.forEach((link) => (link.dropsRequests = link.dropsResponses = true))),
+    /** Closes each open connection at its next request, as a load balancer does that has lost its state. */
+    closeOnUse: Effect.sync(() => links.forEach((link) => (link.closesOnUse = true))),
     /** Closes the client's side of the connections that drop responses. */
     reset: Effect.sync(() => links.forEach(({ client, dropsResponses }) => dropsResponses && client.destroy()))
   }
+})
+
+/** Accepts connections and never responds, like a frozen node. */
+export const silent = Effect.gen(function*() {
+  const open = new Set<Socket>()
+  const server = createServer((socket) => open.add(socket.resume().on("close", () => open.delete(socket))))
+  return { url: (yield* listen(server)).url, openConnections: () => open.size }
 })
 
 const connectTls = (port: number) => Tls.connect({ host: "127.0.0.1", port, rejectUnauthorized: false })

@@ -14,6 +14,7 @@ import * as Features from "./FeatureScenarios.ts"
 import * as Identity from "./IdentityScenarios.ts"
 import * as Load from "./LoadScenarios.ts"
 import * as Locking from "./LockingScenarios.ts"
+import * as Ownership from "./OwnershipScenarios.ts"
 import { type Context, finish, hold, type Scenario, type Step } from "./Scenario.ts"
 import * as Workload from "./Workload.ts"
 
@@ -67,6 +68,9 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
     Identity.rotation
   ],
   [Failover.deadConnection, Failover.deadConnections, Failover.deadPlaintextConnections, Failover.deadWait],
+  [Ownership.rejectedRetry, Ownership.rejectedCleanup, Ownership.boundedRetries, Ownership.forbiddenCandidate],
+  [Ownership.rejectedGroup, Ownership.surplusSessions, Ownership.closedConnections, Ownership.falseRenewal],
+  [Ownership.rejectedRenewal, Ownership.blockedBatch, Ownership.releaseAfterOutage, Failover.staleConnections],
   [Faults.pausedClient],
   [Faults.revokedKey],
   [Faults.frozenNode],
