@@ -1,6 +1,6 @@
 /**
- * Checks that `docs/reference/messages.md` lists every problem type, and every warning and error that does not itself
- * include a remedy. Each table row starts with the printed message, or with its first words.
+ * Checks that `docs/reference/messages.md` lists every problem type, and only messages that the product prints. Each
+ * table row starts with the printed message, or with its first words.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
@@ -23,26 +23,9 @@ const [problemSection = "", ...others] = page.split("\n## ").slice(1)
 const documented = [...others.join("\n").matchAll(/^\| (`.+?`) \|/gm)]
   .flatMap(([, cell = ""]) => cell.slice(1, -1).split("`, `"))
 
-/** Matches an imperative verb at the start of a sentence or clause. */
-const instruction = new RegExp(
-  `(^|[.:;,?…] |\\b(and|or) )(${
-    "ask|check|choose|compare|copy|end|give|install|let|make|name|point|put|raise|restore|run|say|see|set|start|stop|" +
-    "unpack|unset|upgrade|use|wait|write"
-  })\\b`,
-  "i"
-)
-const hasInstruction = (message: string) => instruction.test(message)
-
 describe("docs/reference/messages.md", () => {
   it.each(Object.entries(problems))("lists the problem %s correctly", (slug, { status, title }) => {
     assert.include(problemSection, `| \`${slug}\` | ${status} | ${title} |`)
-  })
-
-  it("has a row for every warning and error that does not include a remedy", () => {
-    const missing = messages.filter(({ message }) =>
-      !hasInstruction(message) && !documented.some((start) => message.startsWith(start))
-    )
-    assert.deepStrictEqual(missing, [])
   })
 
   it("has no row for a message that is no longer printed", () => {

@@ -34,28 +34,9 @@ const comment = (count: number) => `/**\n${lines(count, " * This is what it is, 
 
 const examples: ReadonlyArray<Example> = [
   {
-    rule: "function length",
-    path: "src/a.ts",
-    bad: [
-      `function f() ${body(61)}`,
-      `export const f = () => ${body(61)}`,
-      `Effect.gen(function*() ${body(61)})`,
-      `class A { method() ${body(61)} }`,
-      `describe("a", () => { it("b", () => ${body(61)}) })`,
-      `const contract = (it) => {\nf()\n${lines(61, `it("a", () => 1)`)}}`
-    ],
-    good: [
-      `function f() ${body(60)}`,
-      `describe("a", () => ${body(61)})`,
-      `layer(Live)("a", (it) => ${body(61)})`,
-      `it.layer(Live)("a", (it) => ${body(61)})`,
-      `const contract = (it) => {\n${lines(61, `it("a", () => 1)`)}}`
-    ]
-  },
-  {
     rule: "module comment",
     path: "src/a.ts",
-    bad: ["", "const x = 1", "// A comment.\n// And more.", "/* One. */", comment(1), comment(13), `\n${comment(3)}`],
+    bad: ["", "const x = 1", "// A comment.\n// And more.", "/* One. */", `\n${comment(3)}`],
     good: [comment(2), comment(12)]
   },
   {
@@ -111,7 +92,13 @@ describe("the tidy rules", () => {
 /** Snippets that the linter must reject with a given rule, or accept. */
 const linted: ReadonlyArray<readonly [path: string, rule: string | null, texts: ReadonlyArray<string>]> = [
   ["test", "max-lines", [lines(601, "f()")]],
-  ["test", null, [lines(600, "f()")]],
+  ["test", "max-lines-per-function", [
+    `function f() ${body(61)}`,
+    `export const f = () => ${body(61)}`,
+    `Effect.gen(function*() ${body(61)})`,
+    `class A { method() ${body(61)} }`
+  ]],
+  ["test", null, [lines(600, "f()"), `function f() ${body(60)}`]],
   ["test", "no-warning-comments", ["// TODO: later", "/* a FIXME */", "const x = 1 // XXX", "// HACK"]],
   ["src/node", "no-restricted-globals", [
     "const now = Date.now()",

@@ -14,5 +14,3 @@ export interface Rule {
   readonly appliesTo: (path: string) => boolean
   readonly find: (source: Source) => ReadonlyArray<Finding>
 }
-
-export const anywhere = (): boolean => true

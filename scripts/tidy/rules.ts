@@ -4,13 +4,12 @@
  */
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { functionLength } from "./functionLength.ts"
 import { moduleComment } from "./moduleHeader.ts"
 import type { Rule } from "./Rule.ts"
 import { parse, type Source } from "./Source.ts"
 import { assertsSomething } from "./testAssertions.ts"
 
-export const rules: ReadonlyArray<Rule> = [functionLength, moduleComment, assertsSomething]
+export const rules: ReadonlyArray<Rule> = [moduleComment, assertsSomething]
 
 /** All source files of the project. */
 export const readProject = (root: string): ReadonlyArray<Source> =>
