@@ -21,6 +21,13 @@
       <version>${gson.version}</version>
       <optional>true</optional>
     </dependency>
+    <!-- For one annotation that the Kotlin compiler reads. Applications do not inherit this dependency. -->
+    <dependency>
+      <groupId>org.jetbrains.kotlin</groupId>
+      <artifactId>kotlin-stdlib</artifactId>
+      <version>2.4.21</version>
+      <scope>provided</scope>
+    </dependency>
   </dependencies>
 
   <build>

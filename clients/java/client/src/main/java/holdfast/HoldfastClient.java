@@ -11,6 +11,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
+import kotlin.internal.LowPriorityInOverloadResolution;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Later releases may add methods to this package's interfaces, so implement them only in tests.
  */
+@SuppressWarnings({"overloads", "FunctionalInterfaceClash"}) // See Block.
 public interface HoldfastClient extends AutoCloseable {
     /** Creates a client of the nodes in {@code HOLDFAST_HTTP}. It connects when it is first used. */
     static HoldfastClient connect() {
@@ -88,6 +90,11 @@ public interface HoldfastClient extends AutoCloseable {
      * <p>To end the wait, set {@link LockOptions.Builder#maxWait}, or use {@code cancel} or {@code orTimeout} on the
      * future or on a stage that was derived from it. A timeout of {@code get} does not end the wait: the lock would
      * still be granted and renewed.
+     *
+     * <p>If all stages that depend directly on the future end without running, for example by a timeout while their
+     * executor is busy, the lock is released and the future becomes canceled. Once any function has received the lock,
+     * only the application releases it. That includes the adapters of Reactor and Kotlin, so use {@link #withLockAsync}
+     * with those.
      */
     CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options);
 
@@ -100,6 +107,7 @@ public interface HoldfastClient extends AutoCloseable {
     CompletableFuture<Optional<HoldfastLock>> tryAcquireAsync(String name, LockOptions options);
 
     /** Calls a function under an exclusive lock. See {@link #withLock(String, LockOptions, Work)}. */
+    @LowPriorityInOverloadResolution
     default <T extends @Nullable Object, E extends Exception> T withLock(String name, Work<HoldfastLock, T, E> work)
             throws E, InterruptedException {
         return withLock(name, LockOptions.defaults(), work);
@@ -111,18 +119,21 @@ public interface HoldfastClient extends AutoCloseable {
      * interrupt by the application between the loss and the return is cleared with it.
      *
      * @throws LockLostException if the lock was lost before the work ended; an exception of the work is suppressed
-     * @throws IllegalArgumentException if the work returns a future, stream or publisher, which would run without the
-     *     lock
+     * @throws IllegalArgumentException if the work returns an unfinished future or job, a stream, a publisher, or a
+     *     Kotlin flow or sequence, which would run without the lock; the minimum hold still applies
      */
+    @LowPriorityInOverloadResolution
     <T extends @Nullable Object, E extends Exception> T withLock(
             String name, LockOptions options, Work<HoldfastLock, T, E> work) throws E, InterruptedException;
 
     /** Like {@link #withLock(String, Work)}, for work without a result. */
+    @LowPriorityInOverloadResolution
     default <E extends Exception> void runWithLock(String name, Task<E> task) throws E, InterruptedException {
         runWithLock(name, LockOptions.defaults(), task);
     }
 
     /** Like {@link #withLock(String, LockOptions, Work)}, for work without a result. */
+    @LowPriorityInOverloadResolution
     default <E extends Exception> void runWithLock(String name, LockOptions options, Task<E> task)
             throws E, InterruptedException {
         this.<Boolean, E>withLock(name, options, lock -> {
@@ -136,6 +147,7 @@ public interface HoldfastClient extends AutoCloseable {
      * names. Clients in all languages acquire a set of locks in the same order, so they cannot deadlock. The wait limit
      * applies to the total. If one lock cannot be acquired, or is lost during the wait for another, all are released.
      */
+    @LowPriorityInOverloadResolution
     <T extends @Nullable Object, E extends Exception> T withLocks(
             List<String> names, LockOptions options, Work<List<HoldfastLock>, T, E> work)
             throws E, InterruptedException;
@@ -144,6 +156,7 @@ public interface HoldfastClient extends AutoCloseable {
      * Acquires a lock, calls the work, and releases the lock when the work's stage has completed. The result fails with
      * {@link LockLostException} if the lock was lost by then. A stage cannot be interrupted, so the work should use
      * {@link HoldfastLock#onLost}. Canceling the result ends the wait, but never releases the lock of running work.
+     * If the value of the stage is itself unfinished work, the result fails with {@link IllegalArgumentException}.
      */
     <T extends @Nullable Object> CompletableFuture<T> withLockAsync(
             String name, LockOptions options, Function<HoldfastLock, ? extends CompletionStage<T>> work);
@@ -152,10 +165,20 @@ public interface HoldfastClient extends AutoCloseable {
      * Campaigns for leadership, and runs the task when elected. A loss interrupts the task; when the task has ended,
      * the client campaigns again. This method returns or throws when a term ends without a loss.
      *
-     * <p>To stop it reliably, {@linkplain #close close} the client. An interrupt stops it too, unless the interrupt
-     * arrives while the task is ending after a loss.
+     * <p>To stop it reliably, call {@link #stopLeading} or {@link #close}. An interrupt stops it too, unless the
+     * interrupt arrives while the task is ending after a loss.
      */
+    @LowPriorityInOverloadResolution
     <E extends Exception> void lead(String name, LockOptions options, Task<E> task) throws E, InterruptedException;
+
+    /**
+     * Ends all current and later calls of {@code lead} with {@link ClosedException}, and does not wait for them. The task
+     * of a leader is interrupted, as after a loss. Other locks are not affected, so a shutdown can call this method before
+     * it waits for its executors.
+     */
+    default void stopLeading() {
+        throw new UnsupportedOperationException(getClass().getName() + " does not implement stopLeading");
+    }
 
     /** Returns the current leader of an election. */
     default Optional<Holder> leader(String name) throws InterruptedException {
@@ -196,17 +219,80 @@ public interface HoldfastClient extends AutoCloseable {
      */
     String ping(Duration timeout) throws InterruptedException;
 
+    /**
+     * Returns the latest rejection of this client's credentials or permissions, for a health check. It sends no request.
+     * A rejection is cleared when the cluster accepts the credentials or permits the same request, or after 5 minutes. A
+     * missing permission to read does not count.
+     */
+    default Optional<RejectedException> accessFailure() {
+        return Optional.empty();
+    }
+
     /** Returns a snapshot of this client's counters. */
     Statistics statistics();
 
     /**
-     * Ends all waits and watches, marks all locks as lost, and stops renewing them.
+     * Ends all waits and watches, marks all locks as lost, and stops renewing them, except for those with {@link
+     * LockOptions.Builder#renewUntilReleased}.
      *
-     * <p>A lock is released only when its work has ended, and is otherwise left to expire. This method waits for
-     * either, except for the locks of the calling thread. If the thread is interrupted, it stops waiting.
+     * <p>A lock is released only when its work has ended, and is otherwise left to expire. This method waits up to a TTL
+     * for the work of other threads, and then up to 5 seconds for the releases. If the thread is interrupted, it stops
+     * waiting. Work that ends later still releases its lock.
      */
     @Override
     void close();
+
+    /** The Kotlin variant of {@link #withLock(String, Work)}. */
+    default <T extends @Nullable Object> T withLock(String name, Block<HoldfastLock, T> work) throws Exception {
+        return withLock(name, (Work<HoldfastLock, T, Exception>) work::call);
+    }
+
+    /** The Kotlin variant of {@link #withLock(String, LockOptions, Work)}. */
+    default <T extends @Nullable Object> T withLock(String name, LockOptions options, Block<HoldfastLock, T> work)
+            throws Exception {
+        return withLock(name, options, (Work<HoldfastLock, T, Exception>) work::call);
+    }
+
+    /** The Kotlin variant of {@link #withLocks(List, LockOptions, Work)}. */
+    default <T extends @Nullable Object> T withLocks(
+            List<String> names, LockOptions options, Block<List<HoldfastLock>, T> work) throws Exception {
+        return withLocks(names, options, (Work<List<HoldfastLock>, T, Exception>) work::call);
+    }
+
+    /** The Kotlin variant of {@link #runWithLock(String, Task)}. */
+    default void runWithLock(String name, Action task) throws Exception {
+        runWithLock(name, (Task<Exception>) task::run);
+    }
+
+    /** The Kotlin variant of {@link #runWithLock(String, LockOptions, Task)}. */
+    default void runWithLock(String name, LockOptions options, Action task) throws Exception {
+        runWithLock(name, options, (Task<Exception>) task::run);
+    }
+
+    /** The Kotlin variant of {@link #lead(String, LockOptions, Task)}. */
+    default void lead(String name, LockOptions options, Action task) throws Exception {
+        lead(name, options, (Task<Exception>) task::run);
+    }
+
+    /**
+     * A {@link Work} without the type of its exception, which Kotlin cannot infer. For a lambda, Java selects the overload
+     * with {@code Work}, because that type is more specific. An annotation makes Kotlin select the other overload.
+     *
+     * @param <L> a lock, or a list of locks
+     * @param <T> the result
+     */
+    @FunctionalInterface
+    interface Block<L, T extends @Nullable Object> {
+        /** Does the work. */
+        T call(L lock) throws Exception;
+    }
+
+    /** A {@link Task} without the type of its exception. See {@link Block}. */
+    @FunctionalInterface
+    interface Action {
+        /** Does the work. */
+        void run(HoldfastLock lock) throws Exception;
+    }
 
     /**
      * A function that runs while locks are held.
@@ -216,8 +302,8 @@ public interface HoldfastClient extends AutoCloseable {
      * @param <E> the checked exception of the work, if any
      */
     @FunctionalInterface
-    interface Work<L, T extends @Nullable Object, E extends Exception> {
-        /** Does the work. */
+    interface Work<L, T extends @Nullable Object, E extends Exception> extends Block<L, T> {
+        @Override
         T call(L lock) throws E, InterruptedException;
     }
 
@@ -227,8 +313,8 @@ public interface HoldfastClient extends AutoCloseable {
      * @param <E> the checked exception of the task, if any
      */
     @FunctionalInterface
-    interface Task<E extends Exception> {
-        /** Does the work. */
+    interface Task<E extends Exception> extends Action {
+        @Override
         void run(HoldfastLock lock) throws E, InterruptedException;
     }
 

@@ -48,8 +48,8 @@ public interface HoldfastLock extends AutoCloseable {
 
     /**
      * Keeps the lock taken for this long from now, even if it is released or this process crashes. With {@link
-     * LockOptions.Builder#atLeast} alone, a crash frees the lock after the TTL. A revocation, the maximum hold and
-     * {@link #releaseNow} still end the lock. A later call cannot shorten the reservation.
+     * LockOptions.Builder#atLeast} alone, a crash frees the lock after the TTL. A revocation, the maximum hold,
+     * {@link #releaseNow} and {@link #releaseAfter} still end the lock. A later call cannot shorten the reservation.
      *
      * @throws RejectedException if the duration exceeds the cluster's maximum TTL
      * @throws LockLostException if the lock is lost before the cluster has confirmed the reservation
@@ -60,14 +60,22 @@ public interface HoldfastLock extends AutoCloseable {
      * Releases the lock. With {@link LockOptions.Builder#atLeast}, the cluster keeps it for the rest of that time. Call
      * this method even after a loss; calling it again is harmless.
      *
-     * <p>It waits up to 5 seconds for the cluster, even if the thread is interrupted. It then logs a warning, and the
-     * client keeps trying until the lock expires. It does not report a loss; {@link #check} does.
+     * <p>It waits up to 5 seconds for the cluster, even if the thread is interrupted, and never for the minimum hold. It
+     * then logs a warning, and an open client keeps trying. It does not report a loss; {@link #check} does.
      */
     @Override
     void close();
 
     /** Like {@link #close}, but ignores the minimum hold, so that another host can retry a job that has failed. */
     void releaseNow();
+
+    /**
+     * Like {@link #close}, but the cluster keeps the lock for this long from now, in place of the minimum hold and any
+     * reservation. A duration that is not positive frees the lock. The duration must not exceed the cluster's maximum TTL.
+     */
+    default void releaseAfter(Duration hold) {
+        throw new UnsupportedOperationException(getClass().getName() + " does not implement releaseAfter");
+    }
 
     /** Like {@link #close}, but does not block. A failure means only that the lock may stay taken until it expires. */
     CompletableFuture<Void> releaseAsync();

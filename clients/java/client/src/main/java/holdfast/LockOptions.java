@@ -87,6 +87,11 @@ public final class LockOptions {
         return Optional.ofNullable(values.progress);
     }
 
+    /** Returns whether the lock is renewed even after a possible loss. */
+    public boolean renewsUntilReleased() {
+        return values.renewUntilReleased;
+    }
+
     /** Returns the caller's locks, unless those of the calling thread apply. */
     public Optional<List<HoldfastLock>> holding() {
         return Optional.ofNullable(values.holding);
@@ -111,6 +116,7 @@ public final class LockOptions {
         private Duration atLeast = Duration.ZERO;
         private @Nullable Duration maxHold;
         private @Nullable Duration progress;
+        private boolean renewUntilReleased;
         private @Nullable List<HoldfastLock> holding;
 
         private Builder() {}
@@ -182,6 +188,19 @@ public final class LockOptions {
         }
 
         /**
+         * Declares that the work cannot be stopped. The client then renews the lock even after an outage and after {@link
+         * HoldfastClient#close}, until the lock is released, the whole maximum hold has passed, or the cluster has ended
+         * the grant. The minimum hold applies in these cases too.
+         *
+         * <p>The holder is still notified of a possible loss, and {@link HoldfastLock#isHeld} stays false afterward. This
+         * option cannot be combined with {@link #progress}.
+         */
+        public Builder renewUntilReleased() {
+            this.renewUntilReleased = true;
+            return this;
+        }
+
+        /**
          * Names the locks that the caller holds until this acquire returns, for deadlock detection. For a blocking
          * acquire, the default is the locks that the calling thread has acquired with blocking methods.
          */
@@ -198,6 +217,9 @@ public final class LockOptions {
             if (shared && permits > 1) {
                 throw new IllegalArgumentException("a shared lock cannot be a semaphore");
             }
+            if (renewUntilReleased && progress != null) {
+                throw new IllegalArgumentException("renewUntilReleased cannot be combined with progress");
+            }
             return new LockOptions(copy());
         }
 
@@ -213,6 +235,7 @@ public final class LockOptions {
             copy.atLeast = atLeast;
             copy.maxHold = maxHold;
             copy.progress = progress;
+            copy.renewUntilReleased = renewUntilReleased;
             copy.holding = holding;
             return copy;
         }

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
  * The result of an acquire, which is canceled if a stage that was derived from it is canceled or times out. The JDK
  * skips the function of such a stage, so nobody would release the lock.
  */
-final class AcquireFuture<T extends @Nullable Object> extends CompletableFuture<T> {
+sealed class AcquireFuture<T extends @Nullable Object> extends CompletableFuture<T> permits GrantFuture {
     private final @Nullable CompletableFuture<?> source;
 
     AcquireFuture() {

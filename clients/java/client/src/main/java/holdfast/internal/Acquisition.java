@@ -24,11 +24,9 @@ final class Acquisition {
     private final String label;
     private final long waitUntil;
     private final long deadline;
-    private final CompletableFuture<Grant> result = new CompletableFuture<>();
+    private final CompletableFuture<DefaultLock> result = new CompletableFuture<>();
     private @Nullable CompletableFuture<Response> call;
     private @Nullable Session current;
-
-    record Grant(Session session, long token, long grantedAt) {}
 
     Acquisition(Cluster cluster, Renewer renewer, Claim claim, String label) {
         this.cluster = cluster;
@@ -37,11 +35,15 @@ final class Acquisition {
         this.claim = claim;
         this.label = label;
         waitUntil = scheduler.now() + claim.maxWait();
-        deadline = waitUntil + (claim.maxWait() == 0 ? REQUEST_TIMEOUT : WAIT_GRACE);
+        deadline = scheduler.now() + timeout(claim);
     }
 
-    CompletableFuture<Grant> start() {
-        result.whenComplete((grant, error) -> {
+    static long timeout(Claim claim) {
+        return claim.maxWait() == 0 ? REQUEST_TIMEOUT : claim.maxWait() + WAIT_GRACE;
+    }
+
+    CompletableFuture<DefaultLock> start() {
+        scheduler.when(result, (grant, error) -> {
             if (error != null) {
                 abandonSession();
             }
@@ -63,7 +65,8 @@ final class Acquisition {
     private void open() {
         var body = new Json().with("ttlMs", claim.ttl()).with("label", label).with("notices", true);
         var request = Request.post(Request.OPEN, body, "session");
-        await(cluster.call(request, claim.attemptTimeout(), deadline).start(cluster.opens), opened -> {
+        var open = cluster.call(request, claim.attemptTimeout(), deadline).onSurplus(cluster.surplusSessions::adopt);
+        await(open.start(cluster.opens), opened -> {
             var session = new Session(cluster, renewer, claim, opened);
             current = session;
             renewer.add(session);
@@ -95,8 +98,9 @@ final class Acquisition {
                 session.reschedule();
             }
             if (session.lease.isValid()) {
-                session.token = response.body().number("token");
-                result.complete(new Grant(session, session.token, scheduler.now()));
+                var lock = new DefaultLock(session, response.body().number("token"));
+                session.onGrant(lock.token(), hasMaxHold ? response.body().number("holdEndsInMs") : Millis.FOREVER);
+                result.complete(lock);
             } else {
                 restart();
             }
@@ -105,7 +109,7 @@ final class Acquisition {
 
     private void await(CompletableFuture<Response> next, Consumer<Response> onSuccess) {
         call = next;
-        next.whenComplete((response, error) -> {
+        scheduler.when(next, (response, error) -> {
             if (result.isDone()) {
                 return;
             }

@@ -10,15 +10,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Retries one request across the nodes until a node accepts or rejects it.
  *
- * <p>Every request of this client is idempotent, so it can be sent to several nodes. If a node is slow, the request
- * also goes to the next one, and the first attempt stays open. That matters for waiters: a node removes a waiter from
- * the queue when its connection closes, unless a newer attempt has taken over its place.
+ * <p>A duplicate of a request never affects another grant, so a request can be sent to several nodes. If a node is slow,
+ * the request also goes to the next one, and the first attempt stays open. That matters for waiters: a node removes a
+ * waiter from the queue when its connection closes, unless a newer attempt has taken over its place.
  */
 final class Call {
     private static final int MAX_ATTEMPTS_IN_FLIGHT = 6;
@@ -36,9 +37,13 @@ final class Call {
     private final CompletableFuture<Response> result = new CompletableFuture<>();
     private final List<Attempt> inFlight = new ArrayList<>();
     private final Map<String, String> failures = new TreeMap<>();
+    private final Runnable pacedRetry = this::retryAtNextNode;
+    private final Runnable pacedMove = this::moveToPreferredNode;
 
     private long timeout;
     private boolean isUrgent;
+    private boolean isLongPoll;
+    private Consumer<CompletableFuture<Response>> onSurplus = attempt -> attempt.cancel(false);
     private Runnable probe = () -> {};
     private Runnable leaveLimiter = () -> {};
     private Runnable unsubscribe = () -> {};
@@ -54,6 +59,7 @@ final class Call {
     /** The latest failure, if that was a 429. */
     private @Nullable Response overloaded;
 
+    private @Nullable Throwable lastError;
     private long responsesAtFailure;
     private long warnAt = Millis.FOREVER;
 
@@ -83,24 +89,38 @@ final class Call {
         return this;
     }
 
+    /** Sets the new owner of each attempt that the call no longer needs. By default, such an attempt is canceled. */
+    Call onSurplus(Consumer<CompletableFuture<Response>> owner) {
+        onSurplus = owner;
+        return this;
+    }
+
     /**
      * Returns a node's definite response, which may be a rejection. Without one by the deadline, the result fails with
      * a {@link HoldfastException}. Completing the result ends all attempts.
      */
     CompletableFuture<Response> start() {
-        result.whenComplete((response, error) -> cleanUp());
+        cluster.add(this);
+        scheduler.when(result, (response, error) -> cleanUp());
         begin();
         return result;
     }
 
     CompletableFuture<Response> start(Limiter limiter) {
-        result.whenComplete((response, error) -> cleanUp());
+        cluster.add(this);
+        scheduler.when(result, (response, error) -> cleanUp());
         nextAttempt = scheduler.schedule(
                 deadline - scheduler.now(),
                 () -> result.completeExceptionally(new UnavailableException(
                         "no node is available: " + Limiter.MAX_CALLS + " earlier requests are still unanswered")));
         leaveLimiter = limiter.enter(this::begin);
         return result;
+    }
+
+    /** Fails the call after an internal error, which may have interrupted an earlier cleanup. */
+    void abort(RuntimeException error) {
+        result.completeExceptionally(error);
+        cleanUp();
     }
 
     private void begin() {
@@ -113,31 +133,35 @@ final class Call {
     private void cleanUp() {
         cancelTimers();
         unsubscribe.run();
-        inFlight.forEach(attempt -> attempt.response.cancel(false));
+        inFlight.forEach(attempt -> onSurplus.accept(attempt.response));
         inFlight.clear();
         leaveLimiter.run();
+        cluster.remove(this);
     }
 
     private void cancelTimers() {
         nextAttempt.cancel();
         overdue.cancel();
+        cluster.pacer.remove(pacedRetry);
+        cluster.pacer.remove(pacedMove);
     }
 
     private void send(Node node) {
         cancelTimers();
         if (inFlight.size() == MAX_ATTEMPTS_IN_FLIGHT) {
             // The oldest attempt stays, so that a response can arrive however slow the nodes are.
-            inFlight.remove(1).response.cancel(false);
+            onSurplus.accept(inFlight.remove(1).response);
         }
         target = node;
         Request request = requests.get();
         long now = scheduler.now();
         var attempt = new Attempt(++attempts, node, request, now, cluster.transport.send(node, request));
         inFlight.add(attempt);
-        attempt.response.whenCompleteAsync((response, error) -> onResult(attempt, response, error), scheduler::execute);
-        nextAttempt =
-                scheduler.schedule(Math.min(request.blocks() + timeout, deadline - now), () -> onSilence(attempt));
-        if (request.blocks() > 0) {
+        scheduler.whenOnLoop(attempt.response, (response, error) -> onResult(attempt, response, error));
+        nextAttempt = scheduler.schedule(
+                Math.min(request.blocks() + attemptTimeout(now), deadline - now), () -> onSilence(attempt));
+        isLongPoll = request.blocks() > 0;
+        if (isLongPoll) {
             long responses = cluster.responses;
             overdue = scheduler.schedule(PROBE_AFTER, () -> {
                 if (cluster.responses == responses) {
@@ -146,6 +170,32 @@ final class Call {
             });
         } else {
             overdue = scheduler.schedule(Hedger.MIN_DELAY, () -> hedge(attempt));
+        }
+    }
+
+    /** While all nodes are slow, a retry must not precede the hedge, which would defeat the growing hedge delay. */
+    private long attemptTimeout(long now) {
+        return isUrgent || attempts >= nodes.all().size()
+                ? timeout
+                : Math.max(timeout, Math.min(cluster.hedger.delay(now) + Hedger.MIN_DELAY, (deadline - now) / 3));
+    }
+
+    private void retryInTurn() {
+        if (isLongPoll) {
+            nextAttempt = scheduler.schedule(deadline - scheduler.now(), pacedRetry);
+            cluster.pacer.add(pacedRetry);
+        } else {
+            retryAtNextNode();
+        }
+    }
+
+    private void retryAtNextNode() {
+        retry(staleThrough == attempts ? origin : nodes.after(target));
+    }
+
+    private void moveToPreferredNode() {
+        if (!origin.equals(target)) {
+            retry(origin);
         }
     }
 
@@ -168,14 +218,19 @@ final class Call {
     }
 
     private void hedge(Attempt attempt) {
-        if (attempts >= nodes.all().size()) {
+        Node next = nodes.after(target);
+        for (int skipped = 1; skipped < nodes.all().size() && nodes.isAvoided(next); skipped++) {
+            next = nodes.after(next);
+        }
+        boolean isUsed = inFlight.stream().map(Attempt::node).anyMatch(next::equals);
+        if (attempts >= nodes.all().size() || isUsed) {
             return;
         }
         long left = cluster.hedger.admit(attempt.sentAt, scheduler.now());
         if (left > 0) {
             overdue = scheduler.schedule(left, () -> hedge(attempt));
         } else {
-            retry(nodes.after(target));
+            retry(next);
         }
     }
 
@@ -189,7 +244,11 @@ final class Call {
             staleThrough = attempts - 1;
         } else {
             staleThrough = attempts;
-            retry(origin);
+            if (isLongPoll) {
+                cluster.pacer.add(pacedMove);
+            } else {
+                retry(origin);
+            }
         }
     }
 
@@ -201,7 +260,7 @@ final class Call {
         if (!isUrgent && latest.request.blocks() == 0 && attempts >= nodes.all().size()) {
             timeout = Math.min(2 * timeout, MAX_TIMEOUT); // All nodes are slow, and retries add to their load.
         }
-        retry(nodes.after(target));
+        retryInTurn();
     }
 
     private void onResult(Attempt attempt, @Nullable Response response, @Nullable Throwable error) {
@@ -212,7 +271,10 @@ final class Call {
             return;
         }
         boolean isLatest = attempt.number == attempts;
-        if (response != null) {
+        if (response == null) {
+            lastError = error;
+            cluster.transport.discardConnections(attempt.node, attempt.sentAt);
+        } else {
             nodes.recordVersion(response);
             if (attempt.request.isAnsweredBy(response)) {
                 // A 202 for an older attempt must not cancel the latest attempt, which holds the place in the queue.
@@ -235,6 +297,7 @@ final class Call {
     }
 
     private void accept(Attempt attempt, Response response) {
+        cluster.accessFailures.record(attempt.request, response);
         cluster.responses++;
         cluster.hasWarned = false;
         unsubscribe.run();
@@ -249,8 +312,8 @@ final class Call {
     private void backOff(@Nullable Response response) {
         int count = nodes.all().size();
         boolean endsRound = attempts % count == 0;
-        long delay =
-                endsRound ? Millis.jitter(Math.min(FIRST_BACKOFF << Math.min(attempts / count - 1, 10), timeout)) : 0;
+        long limit = endsRound ? Math.min(FIRST_BACKOFF << Math.min(attempts / count - 1, 10), timeout) : 0;
+        long delay = limit - Millis.jitter(limit / 2);
         if (response != null && !isUrgent && (endsRound || response.status() == 429)) {
             delay += response.retryAfter() + Millis.jitter(response.retryAfter() / 4);
         }
@@ -263,7 +326,7 @@ final class Call {
             leaveLimiter.run();
         }
         cancelTimers();
-        nextAttempt = scheduler.schedule(Math.min(delay, left), () -> retry(nodes.after(target)));
+        nextAttempt = scheduler.schedule(Math.min(delay, left), this::retryInTurn);
     }
 
     private void recordFailure(Node node, String failure, @Nullable Response response) {
@@ -286,7 +349,11 @@ final class Call {
         String causes = failures.entrySet().stream()
                 .map(failure -> failure.getKey() + " (" + failure.getValue() + ")")
                 .collect(joining(", "));
-        return new UnavailableException("no node is available: " + (causes.isEmpty() ? "no response" : causes));
+        var failure = new UnavailableException("no node is available: " + (causes.isEmpty() ? "no response" : causes));
+        if (lastError != null) {
+            failure.initCause(Futures.unwrap(lastError));
+        }
+        return failure;
     }
 
     private static String describe(Throwable error) {

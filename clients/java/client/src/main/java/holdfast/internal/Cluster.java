@@ -1,7 +1,11 @@
 package holdfast.internal;
 
 import java.net.URI;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentSkipListSet;
 
 /** The state that all calls of a client share. */
 final class Cluster {
@@ -9,6 +13,13 @@ final class Cluster {
     final Transport transport;
     final Nodes nodes;
     final Hedger hedger = new Hedger();
+    final AccessFailures accessFailures = new AccessFailures();
+    final Pacer pacer;
+    final Cleanups cleanups;
+    final SurplusSessions surplusSessions;
+
+    /** The application's calls in progress. Any thread may use this set, which has no lock. */
+    final Set<Operation<?>> operations = new ConcurrentSkipListSet<>(Comparator.comparingLong(each -> each.number));
 
     // Each kind of request has its own limit, so that a burst of acquires delays no renewal and no release.
     final Limiter opens = new Limiter();
@@ -26,14 +37,51 @@ final class Cluster {
     /** No outage is logged before this time, because an overloaded cluster alternates between silence and responses. */
     long quietUntil;
 
+    private final Set<Call> calls = new LinkedHashSet<>();
+    private boolean isClosed;
+
     Cluster(List<URI> urls, Scheduler scheduler, Transport transport) {
         this.scheduler = scheduler;
         this.transport = transport;
         this.nodes = new Nodes(urls, scheduler, transport);
+        pacer = new Pacer(scheduler);
+        cleanups = new Cleanups(scheduler, this::disconnectIfDone);
+        surplusSessions = new SurplusSessions(this);
     }
 
     /** Returns a call that uses the same request for every attempt. */
     Call call(Request request, long timeout, long deadline) {
         return new Call(this, () -> request, timeout, deadline);
+    }
+
+    void add(Call call) {
+        calls.add(call);
+    }
+
+    void remove(Call call) {
+        calls.remove(call);
+        disconnectIfDone();
+    }
+
+    void failCalls(RuntimeException error) {
+        List.of(opens, reads, renewals, releases, withdrawals).forEach(Limiter::clear);
+        List.copyOf(calls).forEach(call -> call.abort(error));
+    }
+
+    boolean isClosed() {
+        return isClosed;
+    }
+
+    void close() {
+        isClosed = true;
+        cleanups.close();
+        disconnectIfDone();
+    }
+
+    /** Work that outlasts the client still sends requests, so a closed client disconnects whenever it is idle. */
+    private void disconnectIfDone() {
+        if (isClosed && calls.isEmpty() && cleanups.drained().isDone()) {
+            nodes.all().forEach(transport::disconnect);
+        }
     }
 }

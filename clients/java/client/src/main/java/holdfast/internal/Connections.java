@@ -21,6 +21,7 @@ final class Connections {
     private final Scheduler scheduler;
     private final Map<Trust, Pool> pools = new ConcurrentHashMap<>();
     private volatile Trust lastVerified = NO_TLS;
+    private volatile boolean isClosed;
 
     Connections(Node node, Scheduler scheduler) {
         this.node = node;
@@ -43,6 +44,9 @@ final class Connections {
             pool = new Pool(node, trust, scheduler);
             pool.enter(user);
             pools.put(trust, pool);
+            if (isClosed) {
+                close(trust);
+            }
         }
         return pool;
     }
@@ -53,7 +57,7 @@ final class Connections {
 
     /**
      * Makes later requests open new connections. A firewall that has dropped one connection has probably dropped the
-     * idle ones too. A pool that had no idle connection when the unanswered request was sent is not suspect.
+     * idle ones too. A pool that had no idle connection when the failed request was sent is not suspect.
      */
     void discard(long sentAt) {
         pools.forEach((trust, pool) -> {
@@ -63,7 +67,9 @@ final class Connections {
         });
     }
 
+    /** A request that starts concurrently still gets a pool, which closes after that request. */
     void close() {
+        isClosed = true;
         pools.keySet().forEach(this::close);
     }
 

@@ -4,10 +4,6 @@ import holdfast.HoldfastClient.Work;
 import holdfast.LockLostException;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Flow;
-import java.util.concurrent.Future;
-import java.util.stream.BaseStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +29,7 @@ final class CriticalSection {
     <L, T extends @Nullable Object, E extends Exception> T run(L argument, Work<L, T, E> work)
             throws E, InterruptedException {
         T result;
+        IllegalArgumentException rejection;
         try {
             INNERMOST.set(this);
             for (DefaultLock lock : locks) {
@@ -41,6 +38,7 @@ final class CriticalSection {
             }
             locks.forEach(DefaultLock::check);
             result = work.call(argument);
+            rejection = LazyResults.rejection(result); // A future must have finished before the release.
         } catch (Throwable failure) {
             LockLostException loss = exit();
             if (loss == null || failure instanceof Error) {
@@ -56,13 +54,8 @@ final class CriticalSection {
         if (loss != null) {
             throw loss;
         }
-        if (result instanceof Future
-                || result instanceof CompletionStage
-                || result instanceof BaseStream
-                || result instanceof Flow.Publisher) {
-            throw new IllegalArgumentException(
-                    "the work returned a " + result.getClass().getName()
-                            + ", which would run without the lock: wait for the result in the work, or use withLockAsync");
+        if (rejection != null) {
+            throw rejection;
         }
         return result;
     }

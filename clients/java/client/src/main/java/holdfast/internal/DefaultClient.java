@@ -1,5 +1,6 @@
 package holdfast.internal;
 
+import holdfast.ClosedException;
 import holdfast.Holder;
 import holdfast.HoldfastClient;
 import holdfast.HoldfastLock;
@@ -15,11 +16,15 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.BaseStream;
 import org.jspecify.annotations.Nullable;
 
 /** The blocking and asynchronous API on top of the {@link Engine}. It is thread-safe. */
@@ -28,6 +33,10 @@ public final class DefaultClient implements HoldfastClient {
     private final Engine engine;
     private final long ttl;
     private final ThreadLocks threadLocks = new ThreadLocks();
+    /** For each call of {@link #lead}, a future whose completion ends the current campaign or term. */
+    private final Set<CompletableFuture<Boolean>> campaigns = ConcurrentHashMap.newKeySet();
+
+    private volatile boolean hasStoppedLeading;
 
     DefaultClient(List<URI> urls, Duration ttl, String label, Scheduler scheduler, Transport transport) {
         this.scheduler = scheduler;
@@ -65,6 +74,13 @@ public final class DefaultClient implements HoldfastClient {
     /** Fails if one of the earlier locks of the same set is lost during the wait. */
     private DefaultLock acquireBlocking(String name, LockOptions options, long maxWait, List<DefaultLock> earlier)
             throws InterruptedException {
+        Operation<DefaultLock> acquire = prepareBlocking(name, options, maxWait, earlier);
+        earlier.forEach(lock -> lock.onLost(acquire.result::completeExceptionally));
+        return runOnThisThread(acquire);
+    }
+
+    private Operation<DefaultLock> prepareBlocking(
+            String name, LockOptions options, long maxWait, List<DefaultLock> earlier) throws InterruptedException {
         Futures.checkInterrupt();
         var holding = new ArrayList<Session>();
         if (options.holding().isPresent()) {
@@ -72,38 +88,37 @@ public final class DefaultClient implements HoldfastClient {
         } else if (maxWait > 0) {
             holding.addAll(threadLocks.ofCurrentThread());
         }
-        CompletableFuture<DefaultLock> grant = engine.acquire(claim(name, options, maxWait, holding), lock -> lock);
-        earlier.forEach(lock -> lock.onLost(grant::completeExceptionally));
-        DefaultLock lock = Futures.await(grant, unused -> unused.release(true));
-        threadLocks.add(lock.session);
-        return lock;
+        return engine.acquire(claim(name, options, maxWait, holding));
+    }
+
+    private DefaultLock runOnThisThread(Operation<DefaultLock> acquire) throws InterruptedException {
+        DefaultLock lock = acquire.run();
+        try {
+            threadLocks.add(lock.session);
+            return lock;
+        } catch (OutOfMemoryError e) {
+            lock.release(true);
+            throw e;
+        }
     }
 
     @Override
     public CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options) {
-        var result = new AcquireFuture<HoldfastLock>();
-        acquireFor(result, claim(name, options, maxWait(options, Millis.FOREVER), List.of()))
-                .whenComplete((lock, error) -> {
-                    if (error != null) {
-                        result.completeExceptionally(error);
-                    } else if (!result.complete(lock)) {
-                        lock.release(true);
-                    }
-                });
+        var result = new GrantFuture<HoldfastLock>();
+        var claim = claim(name, options, maxWait(options, Millis.FOREVER), List.of());
+        acquireUntil(result.settled, claim, lock -> result.deliver(lock, lock), result::completeExceptionally);
         return result;
     }
 
     @Override
     public CompletableFuture<Optional<HoldfastLock>> tryAcquireAsync(String name, LockOptions options) {
-        var result = new AcquireFuture<Optional<HoldfastLock>>();
-        CompletableFuture<DefaultLock> grant = acquireFor(result, claim(name, options, maxWait(options, 0), List.of()));
-        grant.whenComplete((lock, error) -> {
+        var result = new GrantFuture<Optional<HoldfastLock>>();
+        var claim = claim(name, options, maxWait(options, 0), List.of());
+        acquireUntil(result.settled, claim, lock -> result.deliver(Optional.of(lock), lock), error -> {
             if (Counters.isContention(error)) {
                 result.complete(Optional.empty());
-            } else if (error != null) {
+            } else {
                 result.completeExceptionally(error);
-            } else if (!result.complete(Optional.of(lock))) {
-                lock.release(true);
             }
         });
         return result;
@@ -115,10 +130,8 @@ public final class DefaultClient implements HoldfastClient {
         Objects.requireNonNull(work, "work");
         var result = new AcquireFuture<T>();
         var claim = claim(name, options, maxWait(options, Millis.FOREVER), List.of());
-        acquireFor(result, claim).whenComplete((lock, error) -> {
-            if (error != null) {
-                result.completeExceptionally(error);
-            } else if (result.isDone()) {
+        Consumer<DefaultLock> onGrant = lock -> {
+            if (result.isDone()) {
                 lock.release(true);
             } else {
                 CompletableFuture.completedFuture(lock)
@@ -126,11 +139,22 @@ public final class DefaultClient implements HoldfastClient {
                             held.check();
                             return work.apply(held);
                         })
+                        .thenApply(DefaultClient::requireFinished)
                         .whenComplete((value, failure) -> lock.releaseAsync()
                                 .whenComplete((released, ignored) -> settle(result, value, failure, lock.loss())));
             }
-        });
+        };
+        acquireUntil(result, claim, onGrant, result::completeExceptionally);
         return result;
+    }
+
+    /** Release 0.3.0 accepts a stream here, which usually reads a finished collection. */
+    private static <T extends @Nullable Object> T requireFinished(T value) {
+        IllegalArgumentException rejection = value instanceof BaseStream ? null : LazyResults.rejection(value);
+        if (rejection != null) {
+            throw rejection;
+        }
+        return value;
     }
 
     private static <T extends @Nullable Object> void settle(
@@ -148,20 +172,30 @@ public final class DefaultClient implements HoldfastClient {
     }
 
     /** Starts an acquire that is canceled when the given future completes. */
-    private CompletableFuture<DefaultLock> acquireFor(CompletableFuture<?> result, Claim claim) {
-        CompletableFuture<DefaultLock> grant = engine.acquire(claim, lock -> {
-            lock.beat();
-            return lock;
+    private void acquireUntil(
+            CompletableFuture<?> end, Claim claim, Consumer<DefaultLock> onGrant, Consumer<Throwable> onFailure) {
+        Operation<DefaultLock> acquire = engine.acquire(claim);
+        scheduler.when(end, (value, error) -> acquire.result.cancel(false));
+        scheduler.when(acquire.result, (lock, error) -> {
+            if (error != null) {
+                onFailure.accept(error);
+            } else {
+                lock.beat();
+                onGrant.accept(lock);
+            }
         });
-        result.whenComplete((value, error) -> grant.cancel(false));
-        return grant;
+        acquire.start();
     }
 
     @Override
     public <T extends @Nullable Object, E extends Exception> T withLock(
             String name, LockOptions options, Work<HoldfastLock, T, E> work) throws E, InterruptedException {
         DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER), List.of());
-        return new CriticalSection(List.of(lock)).run(lock, work);
+        try {
+            return new CriticalSection(List.of(lock)).run(lock, work);
+        } finally {
+            lock.release(false); // The section cannot release the lock if memory has run out.
+        }
     }
 
     @Override
@@ -195,45 +229,80 @@ public final class DefaultClient implements HoldfastClient {
     @Override
     public <E extends Exception> void lead(String name, LockOptions options, Task<E> task)
             throws E, InterruptedException {
-        while (true) {
-            DefaultLock lock = acquireBlocking(name, options, maxWait(options, Millis.FOREVER), List.of());
+        boolean isOver = false;
+        while (!isOver) {
+            var stop = new CompletableFuture<Boolean>();
+            campaigns.add(stop);
             try {
-                new CriticalSection(List.of(lock)).<HoldfastLock, Boolean, E>run(lock, held -> {
-                    task.run(held);
-                    return true;
-                });
-                return;
-            } catch (LockLostException e) {
-                if (lock.loss() == null) {
-                    throw e; // The task has lost another lock.
+                var acquire = prepareBlocking(name, options, maxWait(options, Millis.FOREVER), List.of());
+                stop.thenRun(() ->
+                        acquire.result.completeExceptionally(new ClosedException("the client has stopped leading")));
+                if (hasStoppedLeading) {
+                    stop.complete(true);
                 }
-                for (Throwable failure : e.getSuppressed()) {
-                    if (!(failure instanceof InterruptedException || failure instanceof LockLostException)) {
-                        scheduler.warn("the leader's task has failed after it lost " + lock, failure);
-                    }
-                }
+                isOver = serveTerm(runOnThisThread(acquire), stop, task);
+            } finally {
+                campaigns.remove(stop);
             }
         }
     }
 
+    /** Returns false if the lock was lost. */
+    private <E extends Exception> boolean serveTerm(DefaultLock lock, CompletableFuture<Boolean> stop, Task<E> task)
+            throws E, InterruptedException {
+        try {
+            stop.thenRun(() -> lock.session.lease.stop(LockLostException.Reason.CLOSED));
+            return new CriticalSection(List.of(lock)).<HoldfastLock, Boolean, E>run(lock, held -> {
+                task.run(held);
+                return true;
+            });
+        } catch (LockLostException e) {
+            if (lock.loss() == null) {
+                throw e; // The task has lost another lock.
+            }
+            for (Throwable failure : e.getSuppressed()) {
+                if (!(failure instanceof InterruptedException || failure instanceof LockLostException)) {
+                    scheduler.warn("the leader's task has failed after it lost " + lock, failure);
+                }
+            }
+            return false;
+        } finally {
+            lock.release(false);
+        }
+    }
+
+    @Override
+    public void stopLeading() {
+        hasStoppedLeading = true;
+        campaigns.forEach(stop -> stop.complete(true));
+    }
+
     @Override
     public List<Holder> holders(String name) throws InterruptedException {
-        return Futures.await(holdersAsync(name));
+        return readHolders(name).run();
     }
 
     @Override
     public CompletableFuture<List<Holder>> holdersAsync(String name) {
+        return readHolders(name).start();
+    }
+
+    private Operation<List<Holder>> readHolders(String name) {
         var request = Request.holders(Request.requireUnicode("name", name));
         return engine.read(request, Acquisition.REQUEST_TIMEOUT, Response::holders);
     }
 
     @Override
     public boolean check(String name, long token) throws InterruptedException {
-        return Futures.await(checkAsync(name, token));
+        return checkToken(name, token).run();
     }
 
     @Override
     public CompletableFuture<Boolean> checkAsync(String name, long token) {
+        return checkToken(name, token).start();
+    }
+
+    private Operation<Boolean> checkToken(String name, long token) {
         var body = new Json().with("name", Request.requireUnicode("name", name)).with("token", token);
         var request = Request.post(Request.CHECK, body, "valid");
         return engine.read(
@@ -244,19 +313,24 @@ public final class DefaultClient implements HoldfastClient {
 
     @Override
     public Watch<LockEvent> watch(String prefix) throws InterruptedException {
-        return Futures.await(engine.watch(prefix, Watcher::nextEvent), Watch::close);
+        return engine.watch(prefix, Watcher::nextEvent).run();
     }
 
     @Override
     public Watch<Optional<Holder>> observe(String name) throws InterruptedException {
-        return Futures.await(engine.watch(name, Watcher::nextLeader), Watch::close);
+        return engine.watch(name, Watcher::nextLeader).run();
     }
 
     @Override
     public String ping(Duration timeout) throws InterruptedException {
-        return Futures.await(engine.read(Request.READY, Millis.of(timeout), response -> {
-            return response.node().url().toString();
-        }));
+        Node ready =
+                engine.read(Request.READY, Millis.of(timeout), Response::node).run();
+        return ready.url().toString();
+    }
+
+    @Override
+    public Optional<RejectedException> accessFailure() {
+        return engine.accessFailure();
     }
 
     @Override
@@ -267,6 +341,11 @@ public final class DefaultClient implements HoldfastClient {
     @Override
     public void close() {
         engine.close(threadLocks.ofCurrentThread());
+    }
+
+    /** Closes the client without waiting for any work. */
+    CompletableFuture<List<Session>> stop() {
+        return engine.stop();
     }
 
     CompletableFuture<Void> refresh() {

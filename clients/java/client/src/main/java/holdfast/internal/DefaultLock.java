@@ -1,5 +1,6 @@
 package holdfast.internal;
 
+import holdfast.ClosedException;
 import holdfast.HoldfastLock;
 import holdfast.LockLostException;
 import holdfast.LockLostException.Reason;
@@ -8,7 +9,8 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -19,15 +21,13 @@ final class DefaultLock implements HoldfastLock {
     private final Scheduler scheduler;
     private final Lease lease;
     private final long token;
-    private final long keepUntil;
     private final long progress;
 
-    DefaultLock(Scheduler scheduler, Acquisition.Grant grant) {
-        this.scheduler = scheduler;
-        session = grant.session();
+    DefaultLock(Session session, long token) {
+        this.session = session;
+        this.token = token;
+        scheduler = session.cluster.scheduler;
         lease = session.lease;
-        token = grant.token();
-        keepUntil = grant.grantedAt() + session.claim.atLeast();
         progress = session.claim.options().progress().map(Millis::of).orElse(0L);
     }
 
@@ -96,14 +96,18 @@ final class DefaultLock implements HoldfastLock {
 
     @Override
     public void reserve(Duration duration) throws InterruptedException {
-        Futures.await(reserveAsync(duration));
+        try {
+            reservation(duration).run();
+        } catch (ClosedException e) {
+            lease.stop(Reason.CLOSED);
+        }
         check();
     }
 
-    CompletableFuture<Boolean> reserveAsync(Duration duration) {
+    Operation<Boolean> reservation(Duration duration) {
         long until = scheduler.now() + Millis.of(duration);
-        return CompletableFuture.supplyAsync(() -> session.reserve(until), scheduler::execute)
-                .thenCompose(reserved -> reserved);
+        long timeout = Math.max(session.claim.ttl(), Acquisition.REQUEST_TIMEOUT);
+        return new Operation<>(session.cluster, timeout, () -> session.reserve(until));
     }
 
     @Override
@@ -119,6 +123,12 @@ final class DefaultLock implements HoldfastLock {
     }
 
     @Override
+    public void releaseAfter(Duration hold) {
+        session.release(scheduler.now() + Millis.of(hold));
+        awaitRelease();
+    }
+
+    @Override
     public CompletableFuture<Void> releaseAsync() {
         release(false);
         return session.ended
@@ -128,16 +138,17 @@ final class DefaultLock implements HoldfastLock {
 
     /** Ends the lease now, and releases the lock in the background. */
     void release(boolean isImmediate) {
-        lease.stop(Reason.RELEASED);
-        scheduler.execute(() -> session.end(keepUntil, isImmediate));
+        session.release(isImmediate ? 0 : Session.AFTER_HOLD);
     }
 
     void awaitRelease() {
         try {
-            session.ended.join();
-        } catch (CompletionException e) {
+            Futures.getUninterruptibly(session.ended, Release.TIMEOUT + Operation.GRACE);
+        } catch (ExecutionException e) {
             scheduler.warn(this + " may stay taken until it expires: "
                     + Futures.unwrap(e).getMessage());
+        } catch (TimeoutException e) {
+            scheduler.warn(this + " may stay taken until it expires: the client has not completed the release in time");
         }
     }
 

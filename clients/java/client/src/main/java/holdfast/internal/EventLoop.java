@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,9 +18,14 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The JDK's scheduled executor has a lock. If a virtual thread is next in line for it while all carriers are busy,
  * the executor's own thread waits behind that thread. This class has no lock.
+ *
+ * <p>The thread survives every error, including an {@link OutOfMemoryError} in the loop itself, and passes it to a handler.
  */
 final class EventLoop {
+    static final long PAUSE_AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
     private final ThreadFactory threads;
+    private final Consumer<Throwable> onFailure;
     private final long origin = System.nanoTime();
     private final AtomicLong submitted = new AtomicLong();
     private final AtomicReference<@Nullable Thread> thread = new AtomicReference<>();
@@ -30,8 +36,10 @@ final class EventLoop {
             new TreeSet<>(Comparator.<Task>comparingLong(task -> task.dueAt).thenComparingLong(task -> task.number));
 
     private volatile long idleNanos;
+    private volatile @Nullable Throwable failure;
 
-    EventLoop(ThreadFactory threads, long idleMillis) {
+    EventLoop(ThreadFactory threads, long idleMillis, Consumer<Throwable> onFailure) {
+        this.onFailure = onFailure;
         this.threads = threads;
         setIdleTimeout(idleMillis);
     }
@@ -41,7 +49,12 @@ final class EventLoop {
         LockSupport.unpark(thread.get());
     }
 
-    /** The action must not throw. */
+    /** Passes an error to the handler before the next task runs. This method needs no memory. */
+    void report(Throwable error) {
+        failure = error;
+        LockSupport.unpark(thread.get());
+    }
+
     Timer schedule(long delay, Runnable action) {
         long nanos = TimeUnit.MILLISECONDS.toNanos(Math.max(0, Math.min(delay, Millis.FOREVER)));
         var task = new Task(elapsed() + nanos, submitted.incrementAndGet(), action);
@@ -72,21 +85,37 @@ final class EventLoop {
     }
 
     private void run() {
-        do {
-            runUntilIdle();
+        while (true) {
+            try {
+                runUntilIdle();
+            } catch (Throwable e) {
+                failure = e;
+                LockSupport.parkNanos(this, PAUSE_AFTER_FAILURE_NANOS);
+                continue;
+            }
             thread.set(null);
-        } while (!changes.isEmpty() && thread.compareAndSet(null, Thread.currentThread()));
+            if ((changes.isEmpty() && failure == null) || !thread.compareAndSet(null, Thread.currentThread())) {
+                return;
+            }
+        }
     }
 
     private void runUntilIdle() {
         long busyAt = elapsed();
         while (true) {
-            for (Task task = changes.poll(); task != null; task = changes.poll()) {
+            Throwable error = failure;
+            if (error != null) {
+                failure = null;
+                onFailure.accept(error);
+            }
+            // A task leaves the queue last, because adding it to the set can run out of memory.
+            for (Task task = changes.peek(); task != null; task = changes.peek()) {
                 if (task.isOver) {
                     tasks.remove(task);
                 } else {
                     tasks.add(task);
                 }
+                changes.remove();
             }
             long wait = (tasks.isEmpty() ? busyAt + idleNanos : tasks.first().dueAt) - elapsed();
             if (wait > 0) {

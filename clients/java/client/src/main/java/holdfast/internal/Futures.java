@@ -4,26 +4,38 @@ import holdfast.HoldfastException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
-import java.util.function.Consumer;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 
-/** Waits for futures on the application's threads. */
+/** Utilities for futures. */
 final class Futures {
     private Futures() {}
 
-    static <T> T await(CompletableFuture<T> future) throws InterruptedException {
-        return await(future, value -> {});
+    /** Like {@code thenApply}, but a failure or cancellation of the result also ends the source. */
+    static <V, T> CompletableFuture<T> map(CompletableFuture<V> source, Function<V, T> convert) {
+        CompletableFuture<T> result = source.thenApply(convert);
+        result.whenComplete((value, error) -> source.cancel(false));
+        return result;
     }
 
-    /** An interrupt cancels the future. If the future has succeeded at that moment, its value is discarded. */
-    static <T> T await(CompletableFuture<T> future, Consumer<T> discard) throws InterruptedException {
+    /** Waits even if the thread is interrupted, and keeps the interrupt status. */
+    static <T> T getUninterruptibly(CompletableFuture<T> future, long timeout)
+            throws ExecutionException, TimeoutException {
+        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeout);
+        boolean wasInterrupted = false;
         try {
-            return future.get();
-        } catch (InterruptedException e) {
-            future.cancel(false);
-            future.thenAccept(discard);
-            throw e;
-        } catch (ExecutionException e) {
-            throw rethrow(e);
+            while (true) {
+                try {
+                    return future.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS);
+                } catch (InterruptedException e) {
+                    wasInterrupted = true;
+                }
+            }
+        } finally {
+            if (wasInterrupted) {
+                Thread.currentThread().interrupt();
+            }
         }
     }
 

@@ -8,21 +8,25 @@ final class Hedger {
     static final long MIN_DELAY = 100;
     static final long MAX_ATTEMPT_TIMEOUT = 1_000;
 
-    private static final long MAX_DELAY = 2 * MAX_ATTEMPT_TIMEOUT;
+    private static final long MAX_DELAY = 10_000;
     private static final long HALF_LIFE = 5_000;
 
     private long delay;
     private long hedgedAt;
 
-    /** Returns how long a request waits for a node at most. A renewal can try three nodes in time. */
+    /** Returns how long a request waits for a node. A renewal can try three nodes in time. */
     static long attemptTimeout(long ttl) {
         return Math.max(MIN_DELAY, Math.min(ttl / 6, MAX_ATTEMPT_TIMEOUT));
     }
 
+    long delay(long now) {
+        long halvings = Math.min((now - hedgedAt) / HALF_LIFE, Long.SIZE - 1);
+        return Math.max(delay >> halvings, MIN_DELAY);
+    }
+
     /** Returns 0 if a request that was sent at this time may be hedged now, and otherwise how long it must wait. */
     long admit(long sentAt, long now) {
-        long halvings = Math.min((now - hedgedAt) / HALF_LIFE, Long.SIZE - 1);
-        long current = Math.max(delay >> halvings, MIN_DELAY);
+        long current = delay(now);
         if (sentAt + current > now) {
             return sentAt + current - now;
         }

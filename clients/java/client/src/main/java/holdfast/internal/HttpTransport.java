@@ -145,18 +145,21 @@ final class HttpTransport implements Transport {
 
         /**
          * The JDK completes the future of {@code sendAsync} in the common pool, which the application can starve. So the
-         * response is taken from the body subscriber, and a failure that is delayed there counts as silence.
+         * response is taken from the body subscriber, and a failure that is delayed there counts as silence. With
+         * two cores or fewer, the JDK starts a thread for that completion instead, unless the future is already done.
          */
         private void transmit(List<Trust> trusts) throws IOException, GeneralSecurityException, URISyntaxException {
             Trust trust = trusts.get(0);
             HttpRequest message = encode(trust);
             var user = new Object();
             Pool pool = pools.enter(trust, user);
+            var received = new CompletableFuture<Boolean>();
             var sent = pool.client.sendAsync(message, head -> {
                 pools.onVerified(trust);
                 pool.onResponse();
-                return subscriber(head, () -> pool.leave(user, false));
+                return subscriber(head, () -> received.complete(true));
             });
+            received.thenRun(() -> sent.complete(null));
             result.whenComplete((response, error) -> {
                 if (error != null) {
                     scheduler.offload(() -> sent.cancel(true));
@@ -188,7 +191,7 @@ final class HttpTransport implements Transport {
             if (address == null && node.isEncrypted() && trust instanceof Trust.Pin) {
                 address = InetAddress.getByName(url.getHost()); // Otherwise the JDK sends the host as the server name.
             }
-            var builder = HttpRequest.newBuilder();
+            var builder = HttpRequest.newBuilder().header("Cache-Control", "no-cache, no-store");
             if (address == null) {
                 builder.uri(new URI(url + request.path()));
             } else {
@@ -208,19 +211,26 @@ final class HttpTransport implements Transport {
             return builder.build();
         }
 
-        private BodySubscriber<Void> subscriber(ResponseInfo head, Runnable onStreamClosed) {
+        private BodySubscriber<Void> subscriber(ResponseInfo head, Runnable onEnd) {
             String type = head.headers().firstValue("Content-Type").orElse("");
             if (head.statusCode() == 200
                     && request.path().startsWith(Request.EVENTS)
                     && type.startsWith("text/event-stream")) {
-                var events = new EventStream(scheduler, onStreamClosed);
+                var events = new EventStream(scheduler, onEnd);
                 // The first message shows that the node is serving the stream.
-                events.opened().thenRun(() -> complete(decode(head, "", events)));
+                events.opened().whenComplete((first, error) -> {
+                    if (error == null) {
+                        complete(decode(head, "", events));
+                    } else {
+                        result.completeExceptionally(error);
+                    }
+                });
                 return BodySubscribers.fromLineSubscriber(events);
             }
             var body = new ByteArrayOutputStream();
             return BodySubscribers.ofByteArrayConsumer(chunk -> {
                 if (chunk.isEmpty()) {
+                    onEnd.run();
                     step(() -> onResponse(decode(head, body.toString(UTF_8), null)));
                 } else if (body.size() < MAX_RESPONSE_BYTES) {
                     body.writeBytes(chunk.get());

@@ -28,10 +28,6 @@ final class Json {
         }
     }
 
-    Json copy() {
-        return new Json(fields.deepCopy());
-    }
-
     Json with(String name, String value) {
         fields.addProperty(name, value);
         return this;

@@ -118,7 +118,7 @@ final class Lease {
     }
 
     void onStop(Consumer<Reason> listener) {
-        stopped.thenAccept(listener);
+        scheduler.when(stopped, (reason, never) -> listener.accept(reason));
         stopReason();
     }
 

@@ -22,6 +22,11 @@ final class Limiter {
         };
     }
 
+    void clear() {
+        running.clear();
+        queued.clear();
+    }
+
     private void admit() {
         if (running.size() < MAX_CALLS && !queued.isEmpty()) {
             Runnable next = queued.iterator().next();

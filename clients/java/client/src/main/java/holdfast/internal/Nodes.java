@@ -5,8 +5,10 @@ import java.net.URI;
 import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /**
@@ -19,11 +21,13 @@ import java.util.Set;
 final class Nodes {
     private static final long MAX_AGE = 30_000;
     private static final long MAX_AGE_AFTER_FAILURE = 1_000;
+    private static final long AVOID_FOR = 10_000;
 
     private final Scheduler scheduler;
     private final Transport transport;
     private final List<Group> groups;
     private final Set<Runnable> listeners = new LinkedHashSet<>();
+    private final Map<Node, Long> avoidedUntil = new HashMap<>();
     private List<Node> all;
     private Node preferred;
     private int preferredApi;
@@ -47,6 +51,11 @@ final class Nodes {
 
     Node after(Node node) {
         return all.get((all.indexOf(node) + 1) % all.size());
+    }
+
+    /** Returns whether the client has recently left the node, which therefore gets retries but no hedges. */
+    boolean isAvoided(Node node) {
+        return scheduler.now() < avoidedUntil.getOrDefault(node, 0L);
     }
 
     /** Any thread may call this method. */
@@ -124,6 +133,8 @@ final class Nodes {
 
     @SuppressWarnings("NonAtomicVolatileUpdate") // Only the event loop writes.
     private void prefer(Node node) {
+        avoidedUntil.put(preferred, scheduler.now() + AVOID_FOR);
+        avoidedUntil.keySet().retainAll(all);
         preferred = node;
         preferredApi = 0;
         failovers++;

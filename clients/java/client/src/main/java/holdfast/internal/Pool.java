@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.net.http.HttpClient;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
 import javax.net.ssl.SSLContext;
@@ -18,7 +19,7 @@ final class Pool {
 
     private final Scheduler scheduler;
     private final Set<Object> users = new HashSet<>();
-    private volatile @Nullable Thread selector;
+    private final @Nullable Thread selector;
     private long firstResponseAt = Millis.FOREVER;
     /** Until this time, a canceled request may still be connecting, and only the client's own timer closes it. */
     private long connectingUntil;
@@ -33,15 +34,16 @@ final class Pool {
                 .version(HttpClient.Version.HTTP_1_1)
                 .proxy(HttpClient.Builder.NO_PROXY)
                 .connectTimeout(Duration.ofMillis(CONNECT_TIMEOUT))
-                .executor(this::execute)
+                .executor(scheduler::offload)
                 .sslContext(tls)
                 .sslParameters(trust.parameters(node))
                 .build();
+        selector = findSelector(client);
     }
 
-    /** Keeps the pool open until the user leaves. Returns false if the pool is closed. */
+    /** Keeps the pool open until the user leaves. Returns false if the pool is closed, or its thread has died. */
     synchronized boolean enter(Object user) {
-        return !isClosed && users.add(user);
+        return !isClosed && (selector == null || selector.isAlive()) && users.add(user);
     }
 
     /** Only a user's first call has an effect. */
@@ -72,11 +74,14 @@ final class Pool {
         }
     }
 
-    private void execute(Runnable task) {
-        if (selector == null && Thread.currentThread().getName().endsWith("-SelectorManager")) {
-            selector = Thread.currentThread();
-        }
-        scheduler.offload(task);
+    /** The JDK starts the thread in the caller's group, and names it after the number that ends the client's name. */
+    private static @Nullable Thread findSelector(HttpClient client) {
+        String name = client.toString().replaceFirst(".*\\((\\d+)\\)$", "HttpClient-$1-SelectorManager");
+        var threads = new Thread[2 * Thread.activeCount() + 64];
+        return Arrays.stream(threads, 0, Thread.enumerate(threads))
+                .filter(thread -> thread.getName().equals(name))
+                .findFirst()
+                .orElse(null);
     }
 
     /**
@@ -87,9 +92,8 @@ final class Pool {
         try {
             HttpClient.class.getMethod("shutdownNow").invoke(client);
         } catch (ReflectiveOperationException e) {
-            Thread thread = selector;
-            if (thread != null) {
-                thread.interrupt();
+            if (selector != null) {
+                selector.interrupt();
             }
         }
     }

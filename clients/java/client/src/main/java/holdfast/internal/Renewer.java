@@ -1,12 +1,14 @@
 package holdfast.internal;
 
-import holdfast.LockLostException.Reason;
+import static java.util.stream.Collectors.partitioningBy;
+
 import holdfast.internal.Scheduler.Timer;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /** Renews the sessions of a client in batches, and stops each session whose lease has run out. */
@@ -23,8 +25,6 @@ final class Renewer {
     private Timer timer = Timer.NONE;
     private long scanAt = Millis.FOREVER;
 
-    private record Batch(List<Session> sessions, CompletableFuture<Response> call) {}
-
     Renewer(Cluster cluster) {
         this.cluster = cluster;
         this.scheduler = cluster.scheduler;
@@ -39,8 +39,23 @@ final class Renewer {
         session.reschedule();
     }
 
-    void remove(Session session) {
-        sessions.remove(session);
+    /** Keeps a released session until its release has finished, so that a recovery finds it. */
+    void retain(Session session, CompletableFuture<Boolean> release) {
+        sessions.add(session);
+        scheduler.when(release, (done, error) -> {
+            sessions.remove(session);
+            if (cluster.isClosed()) {
+                scanBy(scheduler.now());
+            }
+        });
+    }
+
+    /** Continues after an internal error has failed all calls. */
+    void recover() {
+        batches.clear();
+        sessions().forEach(Session::recover);
+        scanAt = scheduler.now();
+        setTimer();
     }
 
     /** Schedules a scan for this time at the latest. */
@@ -60,12 +75,7 @@ final class Renewer {
         if (scheduler.now() >= scanAt || sessions.isEmpty()) {
             scan();
         }
-        // A batch is retried for as long as any of its sessions needs it.
-        for (Batch batch : List.copyOf(batches)) {
-            if (batch.sessions.stream().noneMatch(session -> session.lease.isValid())) {
-                batch.call.cancel(false);
-            }
-        }
+        List.copyOf(batches).forEach(Batch::cancelIfObsolete);
         if (scanAt < Millis.FOREVER) {
             setTimer();
         }
@@ -78,17 +88,22 @@ final class Renewer {
         var batch = new ArrayList<Session>();
         boolean isAnyDue = false;
         for (Session session : sessions()) {
-            if (!session.lease.isValid()) {
+            if (session.isReleased()) {
+                session.end();
+                continue;
+            }
+            if (!session.needsRenewals()) {
+                session.cancelObsoleteCalls();
                 // Until the cluster expires the session, closing the client waits for its work.
-                if (now < session.lease.expiresAt()) {
-                    scanAt = Math.min(scanAt, session.lease.expiresAt());
-                } else if (!session.ending.isDone()) {
+                if (now >= session.lease.expiresAt()) {
                     sessions.remove(session);
+                } else if (!cluster.isClosed()) {
+                    scanAt = Math.min(scanAt, session.lease.expiresAt());
                 }
                 continue;
             }
             long dueAt = session.dueAt();
-            scanAt = Math.min(scanAt, Math.min(session.lease.deadline(), dueAt > now ? dueAt : Millis.FOREVER));
+            scanAt = Math.min(scanAt, Math.min(session.deadline(), dueAt > now ? dueAt : Millis.FOREVER));
             isAnyDue |= dueAt <= now;
             if (dueAt <= now || (dueAt - session.claim.ttl() / 6 <= now && cluster.nodes.supportsBatches())) {
                 batch.add(session);
@@ -96,57 +111,95 @@ final class Renewer {
         }
         if (isAnyDue) {
             batch.forEach(Session::beginRenewal);
-            batch.stream().filter(session -> !session.canJoinBatch()).forEach(this::renewSingly);
-            batch.removeIf(session -> !session.canJoinBatch());
-            for (int start = 0; start < batch.size(); start += MAX_BATCH_SIZE) {
-                renew(batch.subList(start, Math.min(start + MAX_BATCH_SIZE, batch.size())));
+            var groups = batch.stream().collect(partitioningBy(Session::canJoinBatch));
+            groups.getOrDefault(false, List.of()).forEach(this::renewSingly);
+            List<Session> batched = groups.getOrDefault(true, List.of());
+            for (int start = 0; start < batched.size(); start += MAX_BATCH_SIZE) {
+                renew(batched.subList(start, Math.min(start + MAX_BATCH_SIZE, batched.size())));
             }
         }
     }
 
-    private void renewSingly(Session session) {
-        session.renew().whenComplete((response, error) -> session.endRenewal(response));
+    private CompletableFuture<Response> renewSingly(Session session) {
+        CompletableFuture<Response> renewal = session.renew();
+        scheduler.when(renewal, (response, error) -> session.endRenewal(response));
+        return renewal;
     }
 
     private void renew(List<Session> members) {
         if (members.size() == 1 || !cluster.nodes.supportsBatches()) {
             members.forEach(this::renewSingly);
-            return;
+        } else {
+            batches.add(new Batch(members));
         }
-        long timeout = members.stream()
-                .mapToLong(session -> session.claim.attemptTimeout())
-                .min()
-                .orElseThrow();
-        var call = new Call(cluster, () -> request(members), timeout, Millis.FOREVER)
-                .urgent()
-                .start();
-        var batch = new Batch(members, call);
-        batches.add(batch);
-        call.whenComplete((response, error) -> {
-            batches.remove(batch);
-            onResponse(members, response);
-        });
     }
 
-    private void onResponse(List<Session> members, @Nullable Response response) {
-        if (response != null && response.lacksBatches()) {
-            members.forEach(this::renewSingly);
-        } else if (response != null && response.status() == 413) {
-            renew(members.subList(0, members.size() / 2));
-            renew(members.subList(members.size() / 2, members.size()));
-        } else {
-            for (Session session : members) {
-                if (response != null && response.is("unauthenticated")) {
-                    session.lease.stop(Reason.SESSION_ENDED);
+    /**
+     * One batch renewal. A proxy may block the route in any way, so single renewals start after a third of the time that
+     * the leases have left. The batch is still retried, because after an outage it is much faster.
+     */
+    private final class Batch {
+        private final List<Session> members;
+        private final CompletableFuture<Response> call;
+        private final Timer fallback;
+        private List<CompletableFuture<Response>> singles = List.of();
+
+        Batch(List<Session> members) {
+            this.members = members;
+            long timeout = least(session -> session.claim.attemptTimeout());
+            long left =
+                    least(session -> session.lease.renewedAt() + Millis.usable(session.claim.ttl())) - scheduler.now();
+            call = new Call(cluster, () -> request(members), timeout, Millis.FOREVER)
+                    .urgent()
+                    .start();
+            fallback = scheduler.schedule(left / 3, this::fallBack);
+            scheduler.when(call, (response, error) -> onResult(response));
+        }
+
+        private long least(ToLongFunction<Session> property) {
+            return members.stream().mapToLong(property).min().orElseThrow();
+        }
+
+        void cancelIfObsolete() {
+            boolean isReplaced = !singles.isEmpty() && singles.stream().allMatch(CompletableFuture::isDone);
+            if (isReplaced || members.stream().noneMatch(Session::needsRenewals)) {
+                call.cancel(false);
+            }
+        }
+
+        private void fallBack() {
+            singles = members.stream()
+                    .filter(Session::needsRenewals)
+                    .map(Renewer.this::renewSingly)
+                    .toList();
+        }
+
+        private void onResult(@Nullable Response response) {
+            batches.remove(this);
+            fallback.cancel();
+            if (response == null) {
+                return;
+            }
+            boolean isRenewed = response.status() / 100 == 2;
+            if (!singles.isEmpty()) {
+                // In reverse, so that a canceled call does not admit a queued one.
+                for (int i = singles.size() - 1; isRenewed && i >= 0; i--) {
+                    singles.get(i).cancel(false);
                 }
-                session.endRenewal(response);
+            } else if (isRenewed) {
+                members.forEach(session -> session.endRenewal(response));
+            } else if (response.status() == 413) {
+                renew(members.subList(0, members.size() / 2));
+                renew(members.subList(members.size() / 2, members.size()));
+            } else {
+                fallBack();
             }
         }
     }
 
     /** Each result is applied when it arrives, and the request is retried as long as any session has none. */
     private static Request request(List<Session> members) {
-        var valid = members.stream().filter(session -> session.lease.isValid()).toList();
+        var valid = members.stream().filter(Session::needsRenewals).toList();
         var items = valid.stream()
                 .map(session -> new Json().with("session", session.id))
                 .toList();
@@ -162,7 +215,7 @@ final class Renewer {
         for (int i = 0; i < results.size(); i++) {
             Json result = results.get(i);
             if (Response.isSessionExpired(result)) {
-                members.get(i).lease.stop(Reason.SESSION_ENDED);
+                members.get(i).onExpired();
             } else if (!result.has("type") && result.has("expiresInMs")) {
                 members.get(i).extend(response.sentAt(), result);
             } else {

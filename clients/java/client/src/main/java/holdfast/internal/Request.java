@@ -22,11 +22,21 @@ record Request(String path, @Nullable Json body, Predicate<Response> isSuccess, 
     static final String CHECK = "/v1/locks/check";
     static final String LOCK = "/v1/lock";
     static final String EVENTS = "/v1/events";
-    static final Request READY = new Request("/readyz", null, response -> response.status() == 200, 0);
+    static final Request READY =
+            new Request("/readyz", null, response -> response.body().has("ready"), 0);
 
     /** Returns a request whose successful response has the given field. */
     static Request post(String path, Json body, String field) {
         return new Request(path, body, response -> response.body().has(field), 0);
+    }
+
+    /** Takes ownership of the fields, because a worker thread serializes them. */
+    static Request renew(String session, Json fields) {
+        return post(RENEW, fields.with("session", session), "expiresInMs");
+    }
+
+    static Request end(String session) {
+        return new Request(END, new Json().with("session", session), response -> response.status() == 204, 0);
     }
 
     static Request holders(String name) {
@@ -60,8 +70,8 @@ record Request(String path, @Nullable Json body, Predicate<Response> isSuccess, 
         if (status / 100 == 2) {
             return isSuccess.test(response);
         }
-        if (path.equals(RENEW_MANY) && (response.lacksBatches() || status == 413)) {
-            return true; // The caller splits the batch.
+        if (path.equals(RENEW_MANY) && status < 500 && status != 429) {
+            return true; // The caller splits the batch, whether a node or a proxy has rejected it.
         }
         return status / 100 == 4 && status != 429 && response.isProblem();
     }

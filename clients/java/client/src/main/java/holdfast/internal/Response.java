@@ -43,11 +43,6 @@ record Response(
         return status >= 400;
     }
 
-    /** Returns whether a node that predates batch renewals has rejected one. */
-    boolean lacksBatches() {
-        return api < BATCH_API && (status == 404 || status == 405);
-    }
-
     List<Holder> holders() {
         return body.objects("holders").stream()
                 .<Holder>map(holder ->

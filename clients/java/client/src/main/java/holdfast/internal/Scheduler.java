@@ -1,5 +1,8 @@
 package holdfast.internal;
 
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The client's clock, threads and log. It is thread-safe, and no method blocks. Tests substitute virtual time. */
@@ -13,7 +16,7 @@ interface Scheduler {
     /** Runs a task on the event loop after a delay. Unlike the clock, timers may stop during a suspend. */
     Timer schedule(long delay, Runnable task);
 
-    /** Runs a short task after a delay, on a thread that no backlog of requests can delay. */
+    /** Runs a short task after a delay, on a thread that no backlog can delay. It is repeated if memory runs out. */
     Timer alarm(long delay, Runnable task);
 
     /** Runs a task that may block or call the application, and never waits for another. Only for the client's threads. */
@@ -23,6 +26,28 @@ interface Scheduler {
     default void deliver(Runnable task) {
         alarm(0, () -> offload(task));
     }
+
+    /** Like {@code whenComplete}, which would hide a failure of the callback in a future that nothing reads. */
+    default <T> void when(CompletableFuture<T> future, BiConsumer<T, Throwable> callback) {
+        future.whenComplete((value, error) -> {
+            try {
+                callback.accept(value, error);
+            } catch (RuntimeException | Error e) {
+                report(e);
+            }
+        });
+    }
+
+    /** Like {@link #when}, but the callback is a separate task of the event loop. */
+    default <T> void whenOnLoop(CompletableFuture<T> future, BiConsumer<T, Throwable> callback) {
+        when(future, (value, error) -> execute(() -> callback.accept(value, error)));
+    }
+
+    /** Reports that a task of the client has stopped halfway. This method needs no memory. */
+    void report(Throwable error);
+
+    /** Runs the action on the event loop after each report. If the action runs out of memory, it runs again. */
+    void recoverWith(Consumer<Throwable> action);
 
     void warn(String message, @Nullable Throwable cause);
 

@@ -1,11 +1,12 @@
 package holdfast.internal;
 
 import holdfast.LockLostException.Reason;
-import holdfast.UnavailableException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -16,10 +17,11 @@ import org.jspecify.annotations.Nullable;
  * same grant, and a late duplicate finds that the session has ended.
  */
 final class Session {
-    private static final long RELEASE_TIMEOUT = 5_000;
+    /** For {@link #release}: keeps the lock for its minimum hold and its reservation. */
+    static final long AFTER_HOLD = -1;
+
+    private static final long NOT_RELEASED = -2;
     private static final long RETRY_DELAY = 250;
-    /** The default minimum TTL of a cluster. */
-    private static final long MIN_TTL = 1_000;
 
     final Cluster cluster;
     final String id;
@@ -33,6 +35,9 @@ final class Session {
     private final Scheduler scheduler;
     private final Renewer renewer;
     private final Set<CompletableFuture<Response>> calls = new HashSet<>();
+    private final Set<CompletableFuture<Response>> renewals = new HashSet<>();
+    /** The argument of the first release. */
+    private final AtomicLong releaseAt = new AtomicLong(NOT_RELEASED);
 
     /** The fencing token, or 0 before the grant. */
     long token;
@@ -40,7 +45,12 @@ final class Session {
     private long dueAt;
     private boolean isRenewing;
     private boolean hasWarned;
-    private boolean isAbandoned;
+    private boolean isRevoked;
+    private @Nullable Release release;
+    /** Until this time, the session is renewed even if its lease has stopped. */
+    private long renewUntil;
+
+    private long minimumHoldUntil;
     private long reservedUntil;
     /** Whether the cluster may have a longer TTL than the claim's, because of a reservation. */
     private boolean hasLongTtl;
@@ -55,7 +65,28 @@ final class Session {
         id = opened.body().string("session");
         lease = new Lease(scheduler, claim.ttl(), opened.sentAt());
         dueAt = opened.sentAt() + claim.ttl() / 3;
-        lease.onStop(reason -> scheduler.execute(() -> List.copyOf(calls).forEach(call -> call.cancel(false))));
+        lease.onStop(reason -> scheduler.execute(this::cancelObsoleteCalls));
+    }
+
+    void onGrant(long token, long maxHoldLeft) {
+        long now = scheduler.now();
+        minimumHoldUntil = now + claim.atLeast();
+        renewUntil = claim.options().renewsUntilReleased() ? now + maxHoldLeft : 0;
+        this.token = token;
+    }
+
+    /** Any thread may call this method. */
+    boolean isReleased() {
+        return releaseAt.get() != NOT_RELEASED;
+    }
+
+    boolean needsRenewals() {
+        return !isReleased() && (lease.isValid() || scheduler.now() < renewUntil);
+    }
+
+    /** Returns when the lease stops, or after that, when the renewals stop. */
+    long deadline() {
+        return lease.isValid() ? lease.deadline() : renewUntil;
     }
 
     /** Returns when the next renewal should start. */
@@ -64,7 +95,7 @@ final class Session {
     }
 
     boolean canJoinBatch() {
-        return !hasLongTtl;
+        return !hasLongTtl && lease.isValid();
     }
 
     void renewEarly() {
@@ -74,28 +105,39 @@ final class Session {
 
     /** Must be called after any change that can make a renewal or the end of the lease earlier. */
     void reschedule() {
-        renewer.scanBy(Math.min(dueAt(), lease.deadline()));
+        renewer.scanBy(Math.min(dueAt(), deadline()));
     }
 
     /** Cancels a call when the lease stops. */
     CompletableFuture<Response> whileValid(CompletableFuture<Response> call) {
-        calls.add(call);
-        call.whenComplete((response, error) -> calls.remove(call));
-        if (!lease.isValid()) {
-            call.cancel(false);
-        }
+        return track(calls, call);
+    }
+
+    private CompletableFuture<Response> track(Set<CompletableFuture<Response>> set, CompletableFuture<Response> call) {
+        set.add(call);
+        scheduler.when(call, (response, error) -> set.remove(call));
+        cancelObsoleteCalls();
         return call;
+    }
+
+    void cancelObsoleteCalls() {
+        if (!lease.isValid()) {
+            List.copyOf(calls).forEach(call -> call.cancel(false));
+        }
+        if (!needsRenewals()) {
+            List.copyOf(renewals).forEach(call -> call.cancel(false));
+        }
     }
 
     void beginRenewal() {
         isRenewing = true;
     }
 
-    /** After a rejection the session may still exist, so the lease stays valid and the renewal is retried. */
+    /** After a rejection the session may still exist, so the renewal is retried. */
     void endRenewal(@Nullable Response response) {
         isRenewing = false;
-        if (response != null && response.isRejection() && lease.isValid()) {
-            dueAt = scheduler.now() + Math.min(RETRY_DELAY, claim.ttl() / 6);
+        if (response != null && response.isRejection() && !response.is("session-expired")) {
+            dueAt = scheduler.now() + Math.min(lease.isValid() ? RETRY_DELAY : Millis.FOREVER, claim.ttl() / 6);
             if (!hasWarned) {
                 hasWarned = true;
                 scheduler.warn("cannot renew lock \"" + claim.name() + "\": "
@@ -105,20 +147,22 @@ final class Session {
         reschedule();
     }
 
-    /** Retries until the session is renewed, is rejected, or has stopped. The result completes after the update. */
+    /** Retries for as long as the session needs renewals. The result completes after the update. */
     CompletableFuture<Response> renew() {
-        var body = new Json();
-        long ttl = Math.max(claim.ttl(), reservedUntil - scheduler.now());
         long number = hasLongTtl ? ++seq : 0;
-        if (hasLongTtl) {
-            // The TTL shrinks with the reservation, so a crash frees the lock when both have run out.
-            body.with("ttlMs", ttl).with("seq", number).with("seqDone", number - 1);
-        }
-        return whileValid(sendRenewal(() -> body, Millis.FOREVER)).thenApply(response -> {
+        long until = reservedUntil;
+        boolean restoresTtl = until - scheduler.now() <= claim.ttl();
+        // The TTL shrinks with the reservation, so a crash frees the lock when both have run out.
+        Supplier<Json> fields = () -> number == 0
+                ? new Json()
+                : ttlChange(Math.max(claim.ttl(), until - scheduler.now()), number, number - 1);
+        return Futures.map(track(renewals, sendRenewal(fields, Millis.FOREVER)), response -> {
             if (!response.isRejection()) {
-                hasLongTtl &= number != seq || ttl > claim.ttl();
+                hasLongTtl &= number != seq || !restoresTtl;
                 extend(response.sentAt(), response.body());
-            } else if (response.is("session-expired") || response.is("unauthenticated")) {
+            } else if (response.is("session-expired")) {
+                onExpired();
+            } else if (response.is("unauthenticated")) {
                 lease.stop(Reason.SESSION_ENDED);
             }
             return response;
@@ -126,15 +170,24 @@ final class Session {
     }
 
     void extend(long sentAt, Json renewal) {
+        for (Json notice : renewal.objects("notices")) {
+            isRevoked = true;
+            renewUntil = Math.min(renewUntil, scheduler.now() + notice.number("endsInMs"));
+        }
         lease.extend(sentAt, renewal);
-        dueAt = lease.renewedAt() + claim.ttl() / 3;
+        dueAt = (lease.isValid() ? lease.renewedAt() : sentAt) + claim.ttl() / 3;
         reschedule();
+    }
+
+    void onExpired() {
+        renewUntil = 0;
+        lease.stop(Reason.SESSION_ENDED);
     }
 
     /** Has the cluster validate a TTL without applying it, by marking the sequence number as done. */
     CompletableFuture<Response> validateTtl(long ttl, long deadline) {
-        var body = new Json().with("ttlMs", ttl).with("seq", ++seq).with("seqDone", seq);
-        return whileValid(sendRenewal(() -> body, deadline));
+        long number = ++seq;
+        return whileValid(sendRenewal(() -> ttlChange(ttl, number, number), deadline));
     }
 
     /** Keeps the lock taken until this time. The result is false if the lease has stopped. */
@@ -145,89 +198,84 @@ final class Session {
             return CompletableFuture.completedFuture(lease.isValid());
         }
         hasLongTtl = true;
-        return renew().handle((response, error) -> {
-            if (response != null && response.isRejection() && lease.isValid()) {
-                reservedUntil = reservedUntil == until ? previous : reservedUntil;
-                throw response.rejection();
+        CompletableFuture<Response> renewal = whileValid(renew());
+        CompletableFuture<Boolean> confirmed = renewal.handle((response, error) -> {
+            if (error == null && !response.isRejection()) {
+                return lease.isValid();
             }
-            return lease.isValid();
+            // The TTL may be invalid, and every later renewal would then be rejected.
+            reservedUntil = reservedUntil == until ? previous : reservedUntil;
+            if (lease.isValid()) {
+                throw error == null ? response.rejection() : new CompletionException(error);
+            }
+            return false;
         });
+        return confirmed.copy(); // Canceling the original would skip its function.
     }
 
     /** Ends a session whose lock the application has never received. */
     void abandon() {
-        isAbandoned = true;
-        end(0, true);
+        releaseAt.set(0);
+        end();
     }
 
     /**
-     * Releases the lock or leaves the queue. Only the first call has an effect.
-     *
-     * @param keepUntil the end of the minimum hold, which applies unless the lock was lost
-     * @param isImmediate whether to ignore both the minimum hold and the reservation
+     * Stops the lease now, and frees the lock at this time. Any thread may call this method, and only the first call has
+     * an effect. The first step needs no memory, and suffices for the next scan to end the session.
      */
-    void end(long keepUntil, boolean isImmediate) {
-        if (ending.isDone()) {
-            return;
-        }
+    void release(long time) {
+        boolean isFirst = releaseAt.compareAndSet(NOT_RELEASED, time);
         lease.stop(Reason.RELEASED);
-        long now = scheduler.now();
-        long until = Math.max(reservedUntil, lease.stopReason() == Reason.RELEASED ? keepUntil : 0);
-        long deadline = Math.max(Math.max(lease.expiresAt(), reservedUntil), now + RELEASE_TIMEOUT);
-        var timeout = scheduler.schedule(
-                RELEASE_TIMEOUT,
-                () -> ended.completeExceptionally(new UnavailableException("no node has confirmed the release")));
+        if (isFirst) {
+            scheduler.execute(this::end);
+        }
+    }
+
+    /** Sends the release, unless it was sent before. */
+    void end() {
+        if (release == null) {
+            lease.stop(Reason.RELEASED);
+            cancelObsoleteCalls();
+            release = new Release(this, keepUntil(), Math.max(lease.expiresAt(), reservedUntil));
+            start(release);
+        }
+    }
+
+    private void start(Release pending) {
+        renewer.retain(this, pending.finished);
+        pending.start();
         ending.complete(true);
-        sendEnd(isImmediate || lease.notice() != null ? now : until, deadline).whenComplete((response, error) -> {
-            timeout.cancel();
-            renewer.remove(this);
-            if (error != null) {
-                ended.completeExceptionally(error);
-            } else if (response.isRejection() && !response.is("session-expired")) {
-                ended.completeExceptionally(response.rejection());
-            } else {
-                ended.complete(true);
-            }
-        });
     }
 
-    private CompletableFuture<Response> sendEnd(long keepUntil, long deadline) {
-        long rest = keepUntil - scheduler.now();
-        if (rest <= 0) {
-            var request = new Request(Request.END, new Json().with("session", id), reply -> reply.status() == 204, 0);
-            return cluster.call(request, claim.attemptTimeout(), deadline)
-                    .start(isAbandoned ? cluster.withdrawals : cluster.releases);
+    private long keepUntil() {
+        if (isRevoked) {
+            return 0;
         }
-        if (rest < MIN_TTL && keepUntil <= lease.expiresAt()) {
-            // The cluster cannot keep a lock for so short a time.
-            var elapsed = new CompletableFuture<Boolean>();
-            scheduler.schedule(rest, () -> elapsed.complete(true));
-            return elapsed.thenCompose(ignored -> sendEnd(0, deadline));
+        if (releaseAt.get() != AFTER_HOLD) {
+            return releaseAt.get();
         }
-        return leave(keepUntil, MIN_TTL, deadline)
-                // The cluster may have a higher minimum TTL, but it has accepted the session's own.
-                .thenCompose(response -> response.is("invalid-request")
-                        ? leave(keepUntil, claim.ttl(), deadline)
-                        : CompletableFuture.completedFuture(response))
-                // A lock that is being revoked is released instead of kept.
-                .thenCompose(response -> response.body().objects("notices").isEmpty()
-                        ? CompletableFuture.completedFuture(response)
-                        : sendEnd(0, deadline));
+        // Another host should repeat work that a loss has stopped.
+        boolean hasFinished =
+                lease.stopReason() == Reason.RELEASED || claim.options().renewsUntilReleased();
+        return Math.max(reservedUntil, hasFinished ? minimumHoldUntil : 0);
     }
 
-    private CompletableFuture<Response> leave(long keepUntil, long minTtl, long deadline) {
-        return sendRenewal(
-                () -> new Json()
-                        .with("ttlMs", Math.max(keepUntil - scheduler.now(), minTtl))
-                        .with("leaves", true),
-                deadline);
+    /** Continues after an internal error has failed all calls, and with them all acquires. */
+    void recover() {
+        isRenewing = false;
+        if (release != null) {
+            start(release);
+        } else if (token == 0) {
+            abandon();
+        }
+    }
+
+    private static Json ttlChange(long ttl, long seq, long seqDone) {
+        return new Json().with("ttlMs", ttl).with("seq", seq).with("seqDone", seqDone);
     }
 
     private CompletableFuture<Response> sendRenewal(Supplier<Json> fields, long deadline) {
-        // Each attempt gets its own copy, because a worker thread serializes the body.
-        Supplier<Request> request =
-                () -> Request.post(Request.RENEW, fields.get().copy().with("session", id), "expiresInMs");
-        return new Call(cluster, request, claim.attemptTimeout(), deadline)
+        return new Call(cluster, () -> Request.renew(id, fields.get()), claim.attemptTimeout(), deadline)
                 .urgent()
                 .start(cluster.renewals);
     }

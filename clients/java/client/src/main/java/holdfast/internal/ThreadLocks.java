@@ -1,6 +1,5 @@
 package holdfast.internal;
 
-import holdfast.LockLostException.Reason;
 import java.lang.ref.WeakReference;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -31,7 +30,7 @@ final class ThreadLocks {
         var own = sessions.get();
         own.removeIf(entry -> {
             Session session = entry.get();
-            return session == null || session.ending.isDone() || session.lease.stopReason() == Reason.RELEASED;
+            return session == null || session.isReleased();
         });
         return own;
     }

@@ -5,9 +5,12 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,8 +23,11 @@ final class ThreadScheduler implements Scheduler {
     private static final long RETIRED_IDLE_MILLIS = 100;
 
     private final LeaseClock clock = LeaseClock.system();
-    private final EventLoop loop = new EventLoop(daemons("holdfast-loop"), SECONDS.toMillis(IDLE_SECONDS));
-    private final EventLoop alarms = new EventLoop(daemons("holdfast-alarms"), SECONDS.toMillis(IDLE_SECONDS));
+    private final List<Consumer<Throwable>> recoveries = new CopyOnWriteArrayList<>();
+    private final EventLoop loop =
+            new EventLoop(daemons("holdfast-loop"), SECONDS.toMillis(IDLE_SECONDS), this::recover);
+    private final EventLoop alarms =
+            new EventLoop(daemons("holdfast-alarms"), SECONDS.toMillis(IDLE_SECONDS), loop::report);
     private final ThreadPoolExecutor workers = new ThreadPoolExecutor(
             0, Integer.MAX_VALUE, IDLE_SECONDS, SECONDS, new SynchronousQueue<>(), daemons("holdfast-worker"));
     // A log handler may write to a full pipe or an unreachable server. Warnings are then dropped.
@@ -46,17 +52,27 @@ final class ThreadScheduler implements Scheduler {
 
     @Override
     public Timer schedule(long delay, Runnable task) {
-        return loop.schedule(delay, logFailure(task));
+        return loop.schedule(delay, task);
     }
 
     @Override
     public Timer alarm(long delay, Runnable task) {
-        return alarms.schedule(delay, logFailure(task));
+        return alarms.schedule(delay, () -> runUntilMemorySuffices(task));
     }
 
     @Override
     public void offload(Runnable task) {
         workers.execute(logFailure(task));
+    }
+
+    @Override
+    public void report(Throwable error) {
+        loop.report(error);
+    }
+
+    @Override
+    public void recoverWith(Consumer<Throwable> action) {
+        recoveries.add(action);
     }
 
     @Override
@@ -78,10 +94,33 @@ final class ThreadScheduler implements Scheduler {
         execute(() -> List.of(workers, log).forEach(pool -> pool.setKeepAliveTime(RETIRED_IDLE_MILLIS, MILLISECONDS)));
     }
 
+    private void recover(Throwable error) {
+        try {
+            recoveries.forEach(action -> action.accept(error));
+            warn("the client has recovered from an internal error; the requests in progress have failed", error);
+        } catch (RuntimeException | LinkageError e) {
+            warn("the client cannot recover from " + error, e); // Another attempt would fail in the same way.
+        }
+    }
+
+    /** Alarms report the loss of a lock, so none may be dropped. */
+    private static void runUntilMemorySuffices(Runnable alarm) {
+        while (true) {
+            try {
+                alarm.run();
+                return;
+            } catch (OutOfMemoryError e) {
+                LockSupport.parkNanos(EventLoop.PAUSE_AFTER_FAILURE_NANOS);
+            }
+        }
+    }
+
     private Runnable logFailure(Runnable task) {
         return () -> {
             try {
                 task.run();
+            } catch (OutOfMemoryError e) {
+                report(e);
             } catch (RuntimeException | Error e) {
                 warn("a background task or listener has failed", e);
             }

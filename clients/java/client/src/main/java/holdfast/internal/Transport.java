@@ -15,7 +15,7 @@ interface Transport {
         return List.of();
     }
 
-    /** Stops using the idle connections to a node, because a request that was sent at this time has had no response. */
+    /** Stops using the idle connections to a node, because a request that was sent at this time has failed. */
     default void discardConnections(Node node, long sentAt) {}
 
     /** Frees all resources for a node. A later request allocates them again. */

@@ -24,6 +24,7 @@ final class Watcher {
     private final String prefix;
     private @Nullable Response stream;
     private @Nullable CompletableFuture<Response> call;
+    private @Nullable CompletableFuture<Response> probe;
     private @Nullable CompletableFuture<?> awaited;
     private Runnable unsubscribe = () -> {};
     private boolean isFirstMessage;
@@ -35,7 +36,7 @@ final class Watcher {
         this.cluster = cluster;
         this.scheduler = cluster.scheduler;
         this.prefix = Request.requireUnicode("prefix", prefix);
-        closed.whenComplete((never, error) -> {
+        scheduler.when(closed, (never, error) -> {
             disconnect();
             if (call != null) {
                 call.cancel(false);
@@ -67,13 +68,13 @@ final class Watcher {
     private <T> CompletableFuture<T> expect() {
         var result = new CompletableFuture<T>();
         awaited = result;
-        result.whenComplete((value, error) -> {
+        scheduler.when(result, (value, error) -> {
             if (error != null) {
                 closed.completeExceptionally(error);
             }
         });
         if (closed.isDone()) {
-            closed.whenComplete((never, error) -> failAwaited(error));
+            scheduler.when(closed, (never, error) -> failAwaited(error));
         }
         return result;
     }
@@ -114,28 +115,25 @@ final class Watcher {
             return;
         }
         var idle = scheduler.schedule(IDLE_TIMEOUT, events::close);
-        events.next()
-                .whenCompleteAsync(
-                        (event, error) -> {
-                            idle.cancel();
-                            boolean wasFirst = isFirstMessage;
-                            isFirstMessage = false;
-                            if (error != null || event.type().equals("cut-off")) {
-                                disconnect();
-                                scheduler.schedule(Millis.jitter(MAX_RECONNECT_DELAY), () -> read(consumer));
-                                return;
-                            }
-                            lastId = event.id().isEmpty() ? lastId : event.id();
-                            if (!event.type().equals("at")) {
-                                consumer.accept(event);
-                                return;
-                            }
-                            if (!wasFirst) {
-                                leaveIfNotReady(current);
-                            }
-                            read(consumer);
-                        },
-                        scheduler::execute);
+        scheduler.whenOnLoop(events.next(), (event, error) -> {
+            idle.cancel();
+            boolean wasFirst = isFirstMessage;
+            isFirstMessage = false;
+            if (error != null || event.type().equals("cut-off")) {
+                disconnect();
+                scheduler.schedule(Millis.jitter(MAX_RECONNECT_DELAY), () -> read(consumer));
+                return;
+            }
+            lastId = event.id().isEmpty() ? lastId : event.id();
+            if (!event.type().equals("at")) {
+                consumer.accept(event);
+                return;
+            }
+            if (!wasFirst) {
+                leaveIfNotReady(current);
+            }
+            read(consumer);
+        });
     }
 
     private void connect(long deadline, Runnable then) {
@@ -150,6 +148,9 @@ final class Watcher {
 
     private void disconnect() {
         unsubscribe.run();
+        if (probe != null) {
+            probe.cancel(false);
+        }
         if (stream != null) {
             stream.discard();
             stream = null;
@@ -161,7 +162,7 @@ final class Watcher {
             return;
         }
         call = cluster.call(request, Hedger.MAX_ATTEMPT_TIMEOUT, deadline).start();
-        call.whenComplete((response, error) -> {
+        scheduler.when(call, (response, error) -> {
             if (error != null || response.isRejection()) {
                 closed.completeExceptionally(error != null ? error : response.rejection());
             } else {
@@ -172,16 +173,18 @@ final class Watcher {
 
     /** A node that is partitioned from the others keeps its streams open, but has no new events. */
     private void leaveIfNotReady(Response idle) {
-        var probe = cluster.transport.send(idle.node(), Request.READY);
-        var timeout = scheduler.schedule(Acquisition.REQUEST_TIMEOUT, () -> probe.cancel(false));
-        probe.whenCompleteAsync(
-                (response, error) -> {
-                    timeout.cancel();
-                    if (response != null && response.status() == 503) {
-                        cluster.nodes.failOver(idle.node(), cluster.nodes.after(idle.node()));
-                        idle.discard();
-                    }
-                },
-                scheduler::execute);
+        if (closed.isDone() || (probe != null && !probe.isDone())) {
+            return;
+        }
+        var sent = cluster.transport.send(idle.node(), Request.READY);
+        probe = sent;
+        var timeout = scheduler.schedule(Acquisition.REQUEST_TIMEOUT, () -> sent.cancel(false));
+        scheduler.whenOnLoop(sent, (response, error) -> {
+            timeout.cancel();
+            if (response != null && response.status() == 503) {
+                cluster.nodes.failOver(idle.node(), cluster.nodes.after(idle.node()));
+                idle.discard();
+            }
+        });
     }
 }

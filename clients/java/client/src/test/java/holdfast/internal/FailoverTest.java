@@ -103,9 +103,10 @@ class FailoverTest {
         sim.advance(1);
         assertThat(sim.failure(attempt))
                 .isInstanceOf(UnavailableException.class)
+                .hasCauseInstanceOf(IOException.class)
                 .hasMessage("no node is available: http://a (no response), http://b (refused), http://c (status 200)");
         assertThat(sim.warnings).hasSize(1);
-        assertThat(sim.discarded).extracting(Node::toString).containsOnly("http://a");
+        assertThat(sim.discarded).extracting(Node::toString).containsOnly("http://a", "http://b");
     }
 
     @Test

@@ -29,7 +29,7 @@ class LeaseTest {
     }
 
     private CompletableFuture<Boolean> reserve(HoldfastLock lock, long millis) {
-        return ((DefaultLock) lock).reserveAsync(ofMillis(millis));
+        return ((DefaultLock) lock).reservation(ofMillis(millis)).start();
     }
 
     private void assertFreedIn(long millis) {

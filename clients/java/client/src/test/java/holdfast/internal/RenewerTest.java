@@ -49,12 +49,14 @@ class RenewerTest {
     }
 
     @Test
-    void timeoutOfABatchDoesNotSelectSingleRenewals() {
+    void batchesResumeAfterAnOutage() {
         var locks = hold(2);
         sim.freeze("a");
         sim.advance(9_500);
         sim.faults.clear();
-        sim.advance(10_000);
+        sim.advance(1_000);
+        sim.sent.clear();
+        sim.advance(20_000);
         assertThat(sim.sent(Request.RENEW)).isEmpty();
         assertThat(locks).allMatch(HoldfastLock::isHeld);
     }

@@ -14,12 +14,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Runs clients and a {@link MemoryServer} on the test's thread, in virtual time, with faults between them. */
 final class Simulation implements Scheduler {
     static final long TTL = 15_000;
+
+    private final List<Consumer<Throwable>> recoveries = new ArrayList<>();
+    private final List<Throwable> reported = new ArrayList<>();
 
     final MemoryServer server = new MemoryServer(this);
     final List<String> warnings = new ArrayList<>();
@@ -110,7 +114,16 @@ final class Simulation implements Scheduler {
         while (!tasks.isEmpty() && tasks.element().at <= end) {
             Task next = tasks.remove();
             time = next.at;
-            next.action.run();
+            try {
+                next.action.run();
+            } catch (OutOfMemoryError e) {
+                report(e);
+            }
+            while (!reported.isEmpty()) {
+                Throwable error = reported.remove(0);
+                assertThat(error).isInstanceOf(OutOfMemoryError.class);
+                recoveries.forEach(action -> action.accept(error));
+            }
         }
         time = end;
     }
@@ -175,5 +188,15 @@ final class Simulation implements Scheduler {
     @Override
     public void warn(String message, @Nullable Throwable cause) {
         warnings.add(message);
+    }
+
+    @Override
+    public void report(Throwable error) {
+        reported.add(error);
+    }
+
+    @Override
+    public void recoverWith(Consumer<Throwable> action) {
+        recoveries.add(action);
     }
 }

@@ -1,0 +1,159 @@
+package holdfast.internal;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import holdfast.ClosedException;
+import holdfast.UnavailableException;
+import holdfast.internal.Scheduler.Timer;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One call of the application, whose work runs on the event loop. It is thread-safe. The operation ends by its deadline
+ * even if the loop has failed, and its value either reaches the caller or is discarded.
+ */
+final class Operation<T> {
+    /** The work has the same deadline and a more precise error, so it gets this much time to fail first. */
+    static final long GRACE = 1_000;
+
+    private static final AtomicLong CREATED = new AtomicLong();
+
+    final long number = CREATED.incrementAndGet();
+    /** Completes on a worker, so that the application never runs on the loop. Completing it cancels the work. */
+    final CompletableFuture<T> result = new CompletableFuture<>();
+
+    private final Cluster cluster;
+    private final Scheduler scheduler;
+    private final long timeout;
+    private final Supplier<CompletableFuture<T>> startWork;
+    private final Consumer<T> discard;
+    private volatile @Nullable CompletableFuture<T> work;
+    private volatile Timer alarm = Timer.NONE;
+    private volatile boolean isAbandoned;
+
+    Operation(Cluster cluster, long timeout, Supplier<CompletableFuture<T>> startWork) {
+        this(cluster, timeout, startWork, value -> {});
+    }
+
+    /** The function that discards a value must be thread-safe and idempotent. */
+    Operation(Cluster cluster, long timeout, Supplier<CompletableFuture<T>> startWork, Consumer<T> discard) {
+        this.cluster = cluster;
+        this.scheduler = cluster.scheduler;
+        this.timeout = timeout + GRACE;
+        this.startWork = startWork;
+        this.discard = discard;
+    }
+
+    static ClosedException closed() {
+        return new ClosedException("the client is closed");
+    }
+
+    /** Starts the operation without blocking. */
+    CompletableFuture<T> start() {
+        try {
+            if (timeout < Millis.FOREVER) {
+                alarm = scheduler.alarm(timeout, () -> scheduler.offload(this::expire));
+            }
+            submit();
+            return result;
+        } catch (OutOfMemoryError e) {
+            abandon(e);
+            throw e;
+        }
+    }
+
+    /** Starts the operation and waits for its result. An interrupt cancels the operation. */
+    T run() throws InterruptedException {
+        try {
+            submit();
+            try {
+                return result.get(timeout, MILLISECONDS);
+            } catch (TimeoutException e) {
+                expire();
+                return result.get();
+            }
+        } catch (InterruptedException | OutOfMemoryError e) {
+            abandon(e);
+            throw e;
+        } catch (ExecutionException e) {
+            throw Futures.rethrow(e);
+        }
+    }
+
+    /** Fails the operation unless the caller already has the result. Only for the event loop. */
+    void fail(RuntimeException error) {
+        CompletableFuture<T> started = work;
+        if (started != null) {
+            started.completeExceptionally(error);
+        }
+        scheduler.offload(() -> {
+            if (!result.completeExceptionally(error)) {
+                scheduler.execute(this::finish);
+            }
+        });
+    }
+
+    private void submit() {
+        cluster.operations.add(this);
+        scheduler.whenOnLoop(result, (value, error) -> finish());
+        scheduler.execute(this::begin);
+    }
+
+    private void begin() {
+        if (result.isDone()) {
+            return;
+        }
+        CompletableFuture<T> started = cluster.isClosed() ? CompletableFuture.failedFuture(closed()) : startWork.get();
+        work = started;
+        // The work's other callbacks, which update the statistics, must run before the caller continues.
+        scheduler.whenOnLoop(
+                started,
+                (value, error) -> scheduler.offload(() -> {
+                    if (error != null) {
+                        result.completeExceptionally(Futures.unwrap(error));
+                    } else {
+                        result.complete(value);
+                    }
+                }));
+    }
+
+    private void expire() {
+        result.completeExceptionally(new UnavailableException("the client has not completed the request in time"));
+    }
+
+    /** The first steps need no memory, so that a caller that has run out of it leaves no lock behind. */
+    private void abandon(Throwable cause) {
+        isAbandoned = true;
+        if (cause instanceof OutOfMemoryError) {
+            scheduler.report(cause);
+        }
+        discardUnlessDelivered();
+        result.cancel(false);
+    }
+
+    private void finish() {
+        alarm.cancel();
+        CompletableFuture<T> started = work;
+        if (started != null) {
+            started.cancel(false);
+        }
+        discardUnlessDelivered();
+        cluster.operations.remove(this);
+    }
+
+    @SuppressWarnings("ReferenceEquality") // The caller may have completed the result with a value of its own.
+    private void discardUnlessDelivered() {
+        CompletableFuture<T> started = work;
+        if (started != null && started.isDone() && !started.isCompletedExceptionally()) {
+            T value = started.join();
+            if (isAbandoned || result.isCompletedExceptionally() || result.join() != value) {
+                discard.accept(value);
+            }
+        }
+    }
+}

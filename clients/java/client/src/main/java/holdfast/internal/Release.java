@@ -1,0 +1,125 @@
+package holdfast.internal;
+
+import holdfast.UnavailableException;
+import holdfast.internal.Scheduler.Timer;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Ends a session, now or after a minimum hold. The cluster keeps the lock for that hold, so no caller waits for it.
+ *
+ * <p>Sessions do not expire while the cluster is down, so the request is retried long after the end of the lease.
+ */
+final class Release {
+    /** How long a caller waits for the confirmation, and how long a closed client retries. */
+    static final long TIMEOUT = 5_000;
+    /** How long after the expected expiry of the session an open client retries. */
+    static final long MAX_OUTAGE = 3_600_000;
+    /** The default minimum TTL of a cluster. */
+    private static final long MIN_TTL = 1_000;
+
+    /** Completes when no further request will be sent. */
+    final CompletableFuture<Boolean> finished = new CompletableFuture<>();
+
+    private final Session session;
+    private final Cluster cluster;
+    private final Scheduler scheduler;
+    private final long keepUntil;
+    private final long confirmBy;
+    private final long deadline;
+    private @Nullable CompletableFuture<Response> call;
+    private Timer timeout = Timer.NONE;
+    private Timer endOfHold = Timer.NONE;
+
+    Release(Session session, long keepUntil, long expiresAt) {
+        this.session = session;
+        this.cluster = session.cluster;
+        this.scheduler = cluster.scheduler;
+        this.keepUntil = keepUntil;
+        confirmBy = scheduler.now() + TIMEOUT;
+        deadline = Math.max(expiresAt, scheduler.now()) + MAX_OUTAGE;
+        scheduler.when(finished, (done, error) -> {
+            cancelSteps();
+            failUnlessConfirmed();
+        });
+    }
+
+    /** Starts the release, or restarts it after an internal error. */
+    void start() {
+        cancelSteps();
+        if (finished.isDone()) {
+            failUnlessConfirmed();
+            return;
+        }
+        cluster.cleanups.add(finished, confirmBy);
+        timeout = scheduler.schedule(confirmBy - scheduler.now(), () -> {
+            timeout = scheduler.schedule(deadline - scheduler.now(), () -> finished.cancel(false));
+            failUnlessConfirmed();
+        });
+        if (keepUntil > scheduler.now()) {
+            leave(MIN_TTL);
+        } else {
+            end();
+        }
+    }
+
+    private void end() {
+        send(cluster.call(Request.end(session.id), session.claim.attemptTimeout(), Millis.FOREVER), this::finish);
+    }
+
+    private void leave(long minTtl) {
+        Supplier<Request> request = () -> Request.renew(
+                session.id,
+                new Json()
+                        .with("ttlMs", Math.max(keepUntil - scheduler.now(), minTtl))
+                        .with("leaves", true));
+        send(new Call(cluster, request, session.claim.attemptTimeout(), Millis.FOREVER).urgent(), response -> {
+            long rest = keepUntil - scheduler.now();
+            if (response.is("invalid-request") && minTtl != session.claim.ttl()) {
+                leave(session.claim.ttl()); // The cluster may have other limits, but it has accepted this TTL.
+            } else if (rest <= 0 || !response.body().objects("notices").isEmpty()) {
+                end(); // A lock that is being revoked is released instead of kept.
+            } else if (response.isRejection() || rest >= minTtl) {
+                finish(response);
+            } else {
+                // The hold is shorter than any TTL. If the process exits first, the hold only lasts longer.
+                endOfHold = scheduler.schedule(rest, this::end);
+                session.ended.complete(true);
+            }
+        });
+    }
+
+    private void send(Call next, Consumer<Response> onResponse) {
+        call = next.start(session.token == 0 ? cluster.withdrawals : cluster.releases);
+        scheduler.when(call, (response, error) -> {
+            if (error == null) {
+                onResponse.accept(response);
+            }
+        });
+    }
+
+    private void finish(Response response) {
+        if (response.isRejection() && !response.is("session-expired")) {
+            session.ended.completeExceptionally(response.rejection());
+        } else {
+            session.ended.complete(true);
+        }
+        finished.complete(true);
+    }
+
+    private void failUnlessConfirmed() {
+        if (!session.ended.isDone()) {
+            session.ended.completeExceptionally(new UnavailableException("no node has confirmed the release"));
+        }
+    }
+
+    private void cancelSteps() {
+        timeout.cancel();
+        endOfHold.cancel();
+        if (call != null) {
+            call.cancel(false);
+        }
+    }
+}
