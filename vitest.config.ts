@@ -13,7 +13,7 @@ const report = process.env["HOLDFAST_TEST_REPORT"]
 /** Tests that start the `holdfast` command, which is built once for all of them. */
 const withProcesses = [
   "test/e2e/**/*.test.ts",
-  "test/support/SlowDisk.test.ts",
+  "test/support/{Cluster,SlowDisk}.test.ts",
   "test/cli/run/{AtLeast,Run}.test.ts",
   "test/cli/shell.test.ts",
   "test/examples/**/*.test.ts"
@@ -139,6 +139,7 @@ const withCluster = (name: string, include: Array<string>, exclude: Array<string
     exclude,
     ...timeouts,
     globalSetup: "test/support/build.ts",
+    setupFiles: ["test/support/keepLogs.ts"],
     maxConcurrency: 1,
     isolate: false,
     ...group

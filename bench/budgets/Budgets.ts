@@ -4,10 +4,10 @@
  */
 import { Console, Effect } from "effect"
 import { join } from "node:path"
+import * as Cluster from "../../test/support/Cluster.ts"
 import { runToEnd } from "../../test/support/Holdfast.ts"
 import { tempDir } from "../../test/support/TestCluster.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import { authenticatedInputs, etcdInputs } from "./EtcdInputs.ts"
 import { Connections, type Input, type Inputs } from "./Input.ts"
@@ -45,7 +45,7 @@ const awaitIdle = Effect.fnUntraced(function*(node: TestNode) {
 
 const measureOne = Effect.fnUntraced(function*(node: TestNode, connections: Connections, name: string, input: Input) {
   if (!node.isRunning()) yield* node.start
-  yield* BenchCluster.caughtUp([node])
+  yield* Cluster.caughtUp([node])
   const cpuBefore = yield* awaitIdle(node)
   const { stderr, stdout } = node.process()
   const [errorsBefore, outputBefore] = [stderr().length, stdout().length]
@@ -66,8 +66,8 @@ const measureOne = Effect.fnUntraced(function*(node: TestNode, connections: Conn
 })
 
 const issueKey = Effect.fnUntraced(function*(node: TestNode, keyFile: string) {
-  yield* BenchCluster.caughtUp([node])
-  const env = { HOLDFAST_CLUSTER_KEY_FILE: keyFile, HOLDFAST_NODES: BenchCluster.addressesOf([node]).join() }
+  yield* Cluster.caughtUp([node])
+  const env = { HOLDFAST_CLUSTER_KEY_FILE: keyFile, HOLDFAST_NODES: Cluster.addressesOf([node]).join() }
   const { stdout } = yield* runToEnd(["key", "new", "budgets", "--allow", "acquire:*", "--json"], { env })
   return (JSON.parse(stdout) as { readonly key: string }).key
 })
@@ -77,9 +77,9 @@ const measureAll = Effect.fnUntraced(function*(inputs: ReturnType<typeof select>
   if (inputs.length === 0) return []
   const keyFile = join(yield* tempDir, "cluster.pem")
   if (requiresKey) yield* runToEnd(["cluster-key", "new", keyFile])
-  const site = { ...BenchCluster.loopback, within: ["env", `NODE_OPTIONS=${nodeOptions}`] }
-  const { etcd, redis, sites } = yield* BenchCluster.withCompatPorts([site])
-  const [node] = yield* BenchCluster.make(sites, requiresKey ? [`--cluster-key-file=${keyFile}`] : [])
+  const site = { ...Cluster.loopback, within: ["env", `NODE_OPTIONS=${nodeOptions}`] }
+  const { etcd, redis, sites } = yield* Cluster.withCompatPorts([site])
+  const [node] = yield* Cluster.make(sites, requiresKey ? [`--cluster-key-file=${keyFile}`] : [])
   const connections = new Connections(redis[0]!, etcd[0]!, requiresKey ? yield* issueKey(node!, keyFile) : undefined)
   return yield* Effect.forEach(inputs, ([name, input]) => measureOne(node!, connections, name, input))
 }, Effect.scoped)

@@ -5,7 +5,7 @@ import { once } from "node:events"
 import { connect, type Socket } from "node:net"
 import type { Rng } from "../../src/sim/Rng.ts"
 import { GrpcClient } from "../../test/ports/etcd/support/GrpcClient.ts"
-import type { PortAddress } from "../lib/BenchCluster.ts"
+import type { PortAddress } from "../../test/support/Cluster.ts"
 
 /** Resolves to a short description of the response, once the node has processed the input. */
 export type Input = (connections: Connections) => Promise<string>

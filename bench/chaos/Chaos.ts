@@ -4,12 +4,12 @@
  */
 import { Console, Effect, Fiber, Random } from "effect"
 import * as Adapter from "../../test/conformance/Adapter.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
+import * as Namespaces from "../../test/support/Namespaces.ts"
 import * as SlowDisk from "../../test/support/SlowDisk.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import { until } from "../../test/support/Until.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as KeepAlive from "../lib/KeepAlive.ts"
-import * as Namespaces from "../lib/Namespaces.ts"
 import { nowMillis } from "../lib/Now.ts"
 import { etcdWorker } from "../load/EtcdWorkers.ts"
 import type { ChaosContext } from "../load/HttpClient.ts"
@@ -53,8 +53,8 @@ const workersPerExternalClient = 2
 const numbered = (name: string, count: number) => Array.from({ length: count }, (_, at) => `${name}${at + 1}`)
 
 interface CompatPorts {
-  readonly redis: ReadonlyArray<BenchCluster.PortAddress>
-  readonly etcd: ReadonlyArray<BenchCluster.PortAddress>
+  readonly redis: ReadonlyArray<Cluster.PortAddress>
+  readonly etcd: ReadonlyArray<Cluster.PortAddress>
 }
 
 const builtInWorkers = (context: ChaosContext, nodes: ReadonlyArray<TestNode>, { etcd, redis }: CompatPorts) => [
@@ -92,12 +92,12 @@ const externalWorkers = Effect.fnUntraced(function*(
 const cluster = Effect.fnUntraced(function*(count: number) {
   const obstacle = Namespaces.obstacle()
   const cables = obstacle === null ? yield* Namespaces.make(count) : []
-  const { etcd, redis, sites } = yield* BenchCluster.withCompatPorts(
-    obstacle === null ? cables.map(({ site }) => site) : Array.from({ length: count }, () => BenchCluster.loopback)
+  const { etcd, redis, sites } = yield* Cluster.withCompatPorts(
+    obstacle === null ? cables.map(({ site }) => site) : Array.from({ length: count }, () => Cluster.loopback)
   )
   const diskObstacle = SlowDisk.obstacle()
   const disks = diskObstacle === null ? yield* Effect.replicateEffect(SlowDisk.make(), count) : []
-  const nodes = yield* BenchCluster.make(
+  const nodes = yield* Cluster.make(
     sites.map((site, at) => ({ ...site, within: [...site.within, ...disks[at]?.within ?? []] })),
     [scrubFlag]
   )
@@ -105,7 +105,7 @@ const cluster = Effect.fnUntraced(function*(count: number) {
     ...obstacle === null ? partitions(cables) : [],
     ...diskObstacle === null ? slowDisks(disks) : []
   ]
-  yield* BenchCluster.caughtUp(nodes)
+  yield* Cluster.caughtUp(nodes)
   return { addresses: { etcd, redis }, disks, hardwareFaults, nodes, obstacles: { obstacle, diskObstacle } }
 })
 
@@ -142,7 +142,7 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
   const work = Effect.gen(function*() {
     yield* Effect.raceFirst(trouble, Effect.andThen(Fiber.joinAll(working), Effect.never))
     yield* Console.error("All faults are healed")
-    yield* BenchCluster.caughtUp(nodes)
+    yield* Cluster.caughtUp(nodes)
     // In a short run on a busy machine, some clients have had no grant yet. If they get none now, that is a finding.
     const allWereGranted = Effect.sync(() =>
       vacuousRunFaults(context.recorder.operations, minutes).length === 0 ? true : null

@@ -7,8 +7,8 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKeyFile.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
 import { tempDir } from "../../test/support/TestCluster.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import { ratio, type Spread, spread } from "../lib/Measured.ts"
 import { evaluate, type Verdict } from "../lib/Verdict.ts"
 import * as Workload from "../workload/Workload.ts"
@@ -52,9 +52,9 @@ export const measure = Effect.fnUntraced(function*({ runs, seconds, workers: cou
 }, Effect.scoped)
 
 const workloadOn = Effect.fnUntraced(function*(flags: ReadonlyArray<string>, env: Readonly<Record<string, string>>) {
-  const nodes = yield* BenchCluster.make(Array.from({ length: 3 }, () => BenchCluster.loopback), flags)
-  yield* BenchCluster.caughtUp(nodes)
-  const workload = yield* Workload.make(BenchCluster.addressesOf(nodes), () => BenchCluster.pidsOf(nodes), env)
+  const nodes = yield* Cluster.make(Array.from({ length: 3 }, () => Cluster.loopback), flags)
+  yield* Cluster.caughtUp(nodes)
+  const workload = yield* Workload.make(Cluster.addressesOf(nodes), () => Cluster.pidsOf(nodes), env)
   yield* Workload.warmUp(workload, warmUpSeconds)
   return workload
 })

@@ -2,9 +2,9 @@
  * Runs the failover trials, each kind of fault on a new cluster.
  */
 import { Console, Effect } from "effect"
-import * as BenchCluster from "../lib/BenchCluster.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
+import { obstacle } from "../../test/support/Namespaces.ts"
 import * as Machine from "../lib/Machine.ts"
-import { obstacle } from "../lib/Namespaces.ts"
 import * as Handover from "./Handover.ts"
 import * as LeaderFault from "./LeaderFault.ts"
 import { type Bound, type Result, summarize } from "./Report.ts"
@@ -31,7 +31,7 @@ const unresponsiveBound: Bound = { of: "max", millis: 2 * electionMillisMax, why
 
 /** Runs `count` trials of one fault on a new cluster. */
 const measureFault = Effect.fnUntraced(function*(fault: LeaderFault.LeaderFault, count: number) {
-  const nodes = yield* BenchCluster.make(fault.sites)
+  const nodes = yield* Cluster.make(fault.sites)
   const before = Machine.load()
   const trials = yield* Effect.forEach(
     Array.from({ length: count }, (_, at) => at + 1),

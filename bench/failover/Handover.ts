@@ -4,9 +4,9 @@
  * gap in a preceding interval without a transfer.
  */
 import { Effect } from "effect"
+import * as Cluster from "../../test/support/Cluster.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import { until } from "../../test/support/Until.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import { type Distribution, distribution, formatMillis, histogram } from "../lib/Distribution.ts"
 import * as Machine from "../lib/Machine.ts"
 import { nowMillis } from "../lib/Now.ts"
@@ -39,11 +39,11 @@ const intervalMillis = 300
 
 /** Runs `count` transfers on a new cluster. */
 export const measure = Effect.fnUntraced(function*(count: number) {
-  const nodes = yield* BenchCluster.make(Array.from({ length: 3 }, () => BenchCluster.loopback))
+  const nodes = yield* Cluster.make(Array.from({ length: 3 }, () => Cluster.loopback))
   const before = Machine.load()
   const trials: Array<Handover> = []
   for (let done = 0; done < count; done++) {
-    yield* BenchCluster.caughtUp(nodes)
+    yield* Cluster.caughtUp(nodes)
     yield* Machine.quiet
     trials.push(yield* Effect.scoped(handOver(nodes)))
   }
@@ -63,7 +63,7 @@ export const measure = Effect.fnUntraced(function*(count: number) {
 const handOver = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>) {
   const [first, ...others] = nodes
   if (first === undefined) return yield* Effect.die(new Error("no node"))
-  const { leader } = yield* BenchCluster.caughtUp(nodes)
+  const { leader } = yield* Cluster.caughtUp(nodes)
   const writers = yield* Writers.make([first, ...others])
   yield* Effect.forEach(nodes, writers.start)
   yield* Effect.sleep(intervalMillis)

@@ -3,9 +3,9 @@
  * time is known to the microsecond.
  */
 import { Effect, type Scope } from "effect"
+import { loopback, type Site } from "../../test/support/Cluster.ts"
+import * as Namespaces from "../../test/support/Namespaces.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
-import { loopback, type Site } from "../lib/BenchCluster.ts"
-import * as Namespaces from "../lib/Namespaces.ts"
 
 export interface LeaderFault {
   readonly name: "kill" | "freeze" | "cut"

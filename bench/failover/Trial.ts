@@ -3,10 +3,10 @@
  * complete 200 response to a write sent *after* the fault, so that a response of the old leader cannot count.
  */
 import { Effect, Random } from "effect"
+import { caughtUp } from "../../test/support/Cluster.ts"
 import { type Roles, settled } from "../../test/support/TestCluster.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import { until } from "../../test/support/Until.ts"
-import { caughtUp } from "../lib/BenchCluster.ts"
 import * as Machine from "../lib/Machine.ts"
 import { nowMillis } from "../lib/Now.ts"
 import * as CloseWatcher from "./CloseWatcher.ts"

@@ -6,8 +6,8 @@
 import { Console, Effect, Fiber } from "effect"
 import { Command, Flag } from "effect/cli"
 import { createClient } from "../../src/promise.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import { nowMillis } from "../lib/Now.ts"
 import { metric, residentBytes } from "../scale/NodeProbe.ts"
 
@@ -29,7 +29,7 @@ const lanes = 64
 
 const clientOf = (node: TestNode, ttl: "1 minute" | "1 day") =>
   Effect.acquireRelease(
-    Effect.promise(() => createClient({ nodes: BenchCluster.addressesOf([node]), ttl })),
+    Effect.promise(() => createClient({ nodes: Cluster.addressesOf([node]), ttl })),
     (client) => Effect.promise(() => client.close())
   )
 
@@ -52,9 +52,9 @@ const lane = Effect.fnUntraced(function*(client: Client, taken: Taken, number: n
 })
 
 const fill = Effect.fnUntraced(function*(minutes: number, heap: number) {
-  const site = { ...BenchCluster.loopback, within: ["env", `NODE_OPTIONS=--max-old-space-size=${heap}`] }
-  const [node] = yield* BenchCluster.make([site])
-  yield* BenchCluster.caughtUp([node!])
+  const site = { ...Cluster.loopback, within: ["env", `NODE_OPTIONS=--max-old-space-size=${heap}`] }
+  const [node] = yield* Cluster.make([site])
+  yield* Cluster.caughtUp([node!])
   // With a TTL of a minute, the holder must renew its session on a full node, and a slow restart can cost its locks.
   const holder = yield* clientOf(node!, minutes > 0 ? "1 minute" : "1 day")
   const locks = yield* Effect.promise(() =>
@@ -102,7 +102,7 @@ const watch = Effect.fnUntraced(function*(node: TestNode, minutes: number, taken
     yield* Console.error(`The node is full with ${taken.held} locks: killing and restarting it`)
     yield* node.kill("SIGKILL")
     yield* node.start
-    yield* BenchCluster.caughtUp([node])
+    yield* Cluster.caughtUp([node])
   }
   return residentMax
 })

@@ -2,9 +2,9 @@
  * The faults that make one node slow. They act on the process from the outside, so they are the same for every system.
  */
 import { Effect, type Scope } from "effect"
+import { loopback, type Site } from "../../test/support/Cluster.ts"
+import * as Namespaces from "../../test/support/Namespaces.ts"
 import * as SlowDisk from "../../test/support/SlowDisk.ts"
-import { loopback, type Site } from "../lib/BenchCluster.ts"
-import * as Namespaces from "../lib/Namespaces.ts"
 import * as SlowLink from "./SlowLink.ts"
 
 export interface Fault {

@@ -6,9 +6,9 @@ import { Effect } from "effect"
 import { spawn } from "node:child_process"
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import * as Namespaces from "../../test/support/Namespaces.ts"
 import { tempDir } from "../../test/support/TestCluster.ts"
 import { until } from "../../test/support/Until.ts"
-import * as Namespaces from "../lib/Namespaces.ts"
 import { missing } from "../peers/System.ts"
 
 /** Each applies to both directions. */

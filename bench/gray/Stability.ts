@@ -3,7 +3,7 @@
  * fault.
  */
 import { Console, Effect } from "effect"
-import * as BenchCluster from "../lib/BenchCluster.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
 import * as Child from "../lib/Child.ts"
 import { loads } from "../peers/Peers.ts"
 import type { Figures, RunRequest } from "../peers/System.ts"
@@ -18,11 +18,11 @@ export interface Stability {
 
 /** Runs each of the two loads that saturate a cluster for half of the time. */
 export const measure = Effect.fnUntraced(function*(totalSeconds: number) {
-  const nodes = yield* BenchCluster.make(Array.from({ length: 3 }, () => BenchCluster.loopback))
-  const currentTerm = Effect.map(Effect.orDie(BenchCluster.caughtUp(nodes)), ({ term }) => term)
+  const nodes = yield* Cluster.make(Array.from({ length: 3 }, () => Cluster.loopback))
+  const currentTerm = Effect.map(Effect.orDie(Cluster.caughtUp(nodes)), ({ term }) => term)
   const generator = yield* Child.make(
     new URL("../peers/holdfast/main.ts", import.meta.url),
-    BenchCluster.addressesOf(nodes)
+    Cluster.addressesOf(nodes)
   )
   const seconds = totalSeconds / 2
   const rows: Array<Stability> = []

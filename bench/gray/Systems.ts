@@ -3,12 +3,13 @@
  */
 import { Effect, type Scope } from "effect"
 import { fileURLToPath } from "node:url"
-import * as BenchCluster from "../lib/BenchCluster.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
+import { startEtcdCluster } from "../../test/support/servers/EtcdServer.ts"
 import { statusOf } from "../nemesis/NodeStatus.ts"
 import * as Etcd from "../peers/etcd/Etcd.ts"
 import { missing, output } from "../peers/System.ts"
 
-export interface Cluster {
+export interface RunningCluster {
   readonly pids: ReadonlyArray<number>
   readonly addresses: ReadonlyArray<string>
   /** The position of the leader. */
@@ -21,7 +22,7 @@ export interface System {
   readonly name: string
   /** The command that runs the load generator. */
   readonly generator: readonly [program: string, ...args: ReadonlyArray<string>]
-  readonly start: (sites: ReadonlyArray<BenchCluster.Site>) => Effect.Effect<Cluster, never, Scope.Scope>
+  readonly start: (sites: ReadonlyArray<Cluster.Site>) => Effect.Effect<RunningCluster, never, Scope.Scope>
 }
 
 /** The only system to which the targets apply. */
@@ -31,8 +32,8 @@ const holdfast: System = {
   name: own,
   generator: [process.execPath, fileURLToPath(new URL("holdfast/main.ts", import.meta.url))],
   start: Effect.fnUntraced(function*(sites) {
-    const nodes = yield* BenchCluster.make(sites)
-    const leader = Effect.map(Effect.orDie(BenchCluster.caughtUp(nodes)), (roles) => nodes.indexOf(roles.leader))
+    const nodes = yield* Cluster.make(sites)
+    const leader = Effect.map(Effect.orDie(Cluster.caughtUp(nodes)), (roles) => nodes.indexOf(roles.leader))
     yield* leader
     const isDiagnosed = Effect.fnUntraced(function*(faulty: number, expected: string) {
       const status = yield* statusOf(nodes[(faulty + 1) % nodes.length]!)
@@ -40,7 +41,7 @@ const holdfast: System = {
         cause === expected && [nodeId, peer].includes(nodes[faulty]!.nodeId)
       )
     })
-    return { pids: BenchCluster.pidsOf(nodes), addresses: BenchCluster.addressesOf(nodes), leader, isDiagnosed }
+    return { pids: Cluster.pidsOf(nodes), addresses: Cluster.addressesOf(nodes), leader, isDiagnosed }
   })
 }
 
@@ -49,7 +50,7 @@ const etcd = Effect.gen(function*() {
   const system: System = {
     name: `etcd ${version}`,
     generator: [yield* Etcd.compile(new URL("etcd/load.go", import.meta.url))],
-    start: (sites) => Effect.map(Etcd.start(sites), (cluster) => ({ ...cluster, isDiagnosed: null }))
+    start: (sites) => Effect.map(startEtcdCluster(sites), (cluster) => ({ ...cluster, isDiagnosed: null }))
   }
   return system
 })

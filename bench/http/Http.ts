@@ -3,8 +3,8 @@
  * that of `HttpApi`.
  */
 import { Console, Effect } from "effect"
+import * as Cluster from "../../test/support/Cluster.ts"
 import { freePorts } from "../../test/support/FreePorts.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Child from "../lib/Child.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import { type Measured, ratio } from "../lib/Measured.ts"
@@ -36,9 +36,9 @@ export const measure = Effect.fnUntraced(function*({ connections, runs, seconds 
   const [echoPort = 0] = yield* freePorts(1)
   const echo = yield* Child.make(new URL("echo/main.ts", import.meta.url), [`${echoPort}`])
   const load = yield* Child.make(new URL("load/main.ts", import.meta.url), [])
-  const nodes = yield* BenchCluster.make([1, 2, 3].map(() => BenchCluster.loopback))
-  const { leader } = yield* BenchCluster.caughtUp(nodes)
-  const pids = BenchCluster.pidsOf(nodes)
+  const nodes = yield* Cluster.make([1, 2, 3].map(() => Cluster.loopback))
+  const { leader } = yield* Cluster.caughtUp(nodes)
+  const pids = Cluster.pidsOf(nodes)
   const run = Effect.fnUntraced(function*(name: typeof loads[number], seconds: number) {
     const request: RunRequest = name === "echo"
       ? { kind: "echo", ports: [echoPort], connections, seconds }

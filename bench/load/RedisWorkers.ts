@@ -5,7 +5,7 @@
 import { Effect, Random } from "effect"
 import * as Net from "node:net"
 import type { Operation } from "../../test/spec/history/Operation.ts"
-import type { PortAddress } from "../lib/BenchCluster.ts"
+import type { PortAddress } from "../../test/support/Cluster.ts"
 import { nilReply, RedisConnection, type RedisReply } from "../lib/RedisConnection.ts"
 import type { ChaosContext } from "./HttpClient.ts"
 import type { Grant } from "./ResponseHistory.ts"

@@ -3,8 +3,8 @@
  * silently, and no connection is closed. A fault is healed when its effect completes.
  */
 import { Effect, Random } from "effect"
+import type { Cable } from "../../test/support/Namespaces.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
-import type { Cable } from "../lib/Namespaces.ts"
 import type { Fault } from "./Faults.ts"
 import { leaderOf } from "./NodeStatus.ts"
 

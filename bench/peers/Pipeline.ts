@@ -2,7 +2,7 @@
  * Counts the commits for which a Redis extension waits behind a long pipeline of acquires on its connection.
  */
 import { Effect } from "effect"
-import * as BenchCluster from "../lib/BenchCluster.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
 import type { RedisConnection, RedisReply } from "../lib/RedisConnection.ts"
 import { connect } from "./redlock/Redlock.ts"
 
@@ -21,10 +21,10 @@ const pipeline = (connection: RedisConnection, commands: ReadonlyArray<ReadonlyA
 
 /** The count is that of all log entries, so it can include a tick. */
 export const measure = Effect.gen(function*() {
-  const { loopback } = BenchCluster
-  const { redis, sites } = yield* BenchCluster.withCompatPorts([loopback, loopback, loopback])
-  const nodes = yield* BenchCluster.make(sites)
-  const { leader } = yield* BenchCluster.caughtUp(nodes)
+  const { loopback } = Cluster
+  const { redis, sites } = yield* Cluster.withCompatPorts([loopback, loopback, loopback])
+  const nodes = yield* Cluster.make(sites)
+  const { leader } = yield* Cluster.caughtUp(nodes)
   const connection = yield* connect(redis[nodes.indexOf(leader)]!)
   yield* pipeline(connection, [acquire("bench/held")])
   const before = yield* leader.status

@@ -4,9 +4,10 @@
  */
 import { Effect, type Scope } from "effect"
 import { spawn } from "node:child_process"
-import { accessSync, constants } from "node:fs"
-import { isAbsolute, join } from "node:path"
+import { existsSync } from "node:fs"
+import { isAbsolute } from "node:path"
 import { createInterface } from "node:readline"
+import { find, outputOf } from "../../test/support/Process.ts"
 import { distribution } from "../lib/Distribution.ts"
 import type { Network } from "./Network.ts"
 
@@ -60,31 +61,9 @@ export const leaderFirst = <A>(servers: ReadonlyArray<A>, leader: number): Reado
   ...servers.slice(0, leader)
 ]
 
-const isAccessible = (path: string, mode: number): boolean => {
-  try {
-    accessSync(path, mode)
-    return true
-  } catch {
-    return false
-  }
-}
-
 /** The requirements that are not installed. */
-export const missing = (needs: ReadonlyArray<string>): ReadonlyArray<string> => {
-  const folders = (process.env["PATH"] ?? "").split(":")
-  return needs.filter((need) =>
-    isAbsolute(need)
-      ? !isAccessible(need, constants.R_OK)
-      : !folders.some((folder) => isAccessible(join(folder, need), constants.X_OK))
-  )
-}
-
-/** A process that runs as long as the scope is open. Its output is ignored. */
-export const daemon = (command: string, args: ReadonlyArray<string>, env: NodeJS.ProcessEnv = {}) =>
-  Effect.acquireRelease(
-    Effect.sync(() => spawn(command, args, { stdio: "ignore", env: { ...process.env, ...env } })),
-    (child) => Effect.sync(() => void child.kill("SIGKILL"))
-  ).pipe(Effect.map(({ pid = 0 }) => ({ pid })))
+export const missing = (needs: ReadonlyArray<string>): ReadonlyArray<string> =>
+  needs.filter((need) => isAbsolute(need) ? !existsSync(need) : find(need) === null)
 
 /** Starts a process that prints one line when it is ready, and then responds to each input line with one line. */
 export const lineServer = Effect.fnUntraced(function*(command: string, args: ReadonlyArray<string>) {
@@ -113,19 +92,9 @@ export const lineServer = Effect.fnUntraced(function*(command: string, args: Rea
 export const versionOf = (command: string): Effect.Effect<string> =>
   Effect.map(output(command, ["--version"]), (text) => /\d+\.\d+\.\d+/.exec(text)![0])
 
+/** Longer than the longest run that `--seconds` allows. */
+const timeoutMillis = 2 * 3_600_000
+
 /** Runs a program to completion and returns its output. */
-export const output = (command: string, args: ReadonlyArray<string>, env: NodeJS.ProcessEnv = {}) =>
-  Effect.callback<string>((resume) => {
-    const child = spawn(command, args, { env: { ...process.env, ...env } })
-    let [out, errors] = ["", ""]
-    child.stdout.setEncoding("utf8").on("data", (text: string) => out += text)
-    child.stderr.setEncoding("utf8").on("data", (text: string) => errors += text)
-    child.on("error", (error) => resume(Effect.die(error)))
-    child.on(
-      "close",
-      (code) =>
-        resume(
-          code === 0 ? Effect.succeed(out) : Effect.die(new Error(`${command} exited with ${code}: ${errors}`))
-        )
-    )
-  })
+export const output = (program: string, args: ReadonlyArray<string>) =>
+  Effect.orDie(outputOf([program, ...args], { cwd: process.cwd(), timeoutMillis }))

@@ -6,8 +6,8 @@ import { Effect } from "effect"
 import { rmSync, writeFileSync } from "node:fs"
 import { connect } from "node:net"
 import { join } from "node:path"
+import { loopback, type Site } from "../../test/support/Cluster.ts"
 import { tempDir } from "../../test/support/TestCluster.ts"
-import { loopback, type Site } from "../lib/BenchCluster.ts"
 
 export type ProbeRequest =
   | { readonly ask: "pauses" }

@@ -4,9 +4,9 @@
  */
 import { Console, Effect } from "effect"
 import { join } from "node:path"
+import * as Cluster from "../../test/support/Cluster.ts"
 import { tempDir } from "../../test/support/TestCluster.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import { ratio, type Spread } from "../lib/Measured.ts"
 import * as Probe from "../probe/Probe.ts"
 import { read, type Summary } from "../profile/ProfileSummary.ts"
@@ -49,7 +49,7 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
   const empty = yield* cluster
   const full = yield* cluster
   const since = performance.now()
-  const client = yield* BatchClient.make(BenchCluster.addressesOf([full.leader])[0]!)
+  const client = yield* BatchClient.make(Cluster.addressesOf([full.leader])[0]!)
   const sessions = yield* Sessions.open(client, options.sessions, Sessions.longTtlMillis)
   yield* Sessions.hold(client, sessions, options.locks / options.sessions)
   const fillSeconds = (performance.now() - since) / 1000
@@ -80,19 +80,19 @@ const p50Of = ({ p50Ms }: Workload.Run) => p50Ms
 /** Starts a cluster with a probe in each node. */
 const cluster = Effect.gen(function*() {
   const probes = yield* Probe.make(3)
-  const nodes = yield* BenchCluster.make(probes.map(({ site }) => site))
-  const { followers, leader } = yield* BenchCluster.caughtUp(nodes)
-  const workload = yield* Workload.make(BenchCluster.addressesOf(nodes), () => BenchCluster.pidsOf(nodes))
+  const nodes = yield* Cluster.make(probes.map(({ site }) => site))
+  const { followers, leader } = yield* Cluster.caughtUp(nodes)
+  const workload = yield* Workload.make(Cluster.addressesOf(nodes), () => Cluster.pidsOf(nodes))
   yield* Workload.warmUp(workload, warmUpSeconds)
   return { leader, followers, workload, probeOf: (node: TestNode) => probes[nodes.indexOf(node)]! }
 })
 
-type Cluster = Effect.Success<typeof cluster>
+type RunningCluster = Effect.Success<typeof cluster>
 
 const warmUpSeconds = 3
 
 /** Interleaves single-worker runs on both clusters. */
-const compare = Effect.fnUntraced(function*(full: Cluster, empty: Cluster, { runs, seconds }: Options) {
+const compare = Effect.fnUntraced(function*(full: RunningCluster, empty: RunningCluster, { runs, seconds }: Options) {
   const request = { kind: "closed", workers: 1, seconds, hot: false } as const
   const acquires: { full: Array<Workload.Run>; empty: Array<Workload.Run> } = { full: [], empty: [] }
   for (let run = 1; run <= runs; run++) {
@@ -106,7 +106,7 @@ const compare = Effect.fnUntraced(function*(full: Cluster, empty: Cluster, { run
   return acquires
 })
 
-const takeSnapshot = Effect.fnUntraced(function*({ leader, probeOf }: Cluster) {
+const takeSnapshot = Effect.fnUntraced(function*({ leader, probeOf }: RunningCluster) {
   const probe = probeOf(leader)
   yield* probe.pauses
   yield* Effect.sleep(quietMillis)
@@ -127,14 +127,16 @@ const takeSnapshot = Effect.fnUntraced(function*({ leader, probeOf }: Cluster) {
 const quietMillis = 3_000
 
 /** Makes a follower take a snapshot, then restarts that follower. */
-const restart = Effect.fnUntraced(function*({ followers: [follower], leader, probeOf }: Cluster, directory: string) {
-  if (follower === undefined) return yield* Effect.die(new Error("there is no follower"))
-  yield* Effect.orDie(follower.request("POST", "/cluster/snapshot"))
-  const { commitIndex } = yield* Effect.orDie(leader.status)
-  yield* follower.kill("SIGKILL")
-  const restart = yield* NodeProbe.start(follower, commitIndex)
-  yield* follower.kill("SIGKILL")
-  const path = join(directory, "restart-snapshot.cpuprofile")
-  yield* probeOf(follower).profilingStart(path, NodeProbe.start(follower, commitIndex))
-  return { restart, restartProfile: read(path) }
-})
+const restart = Effect.fnUntraced(
+  function*({ followers: [follower], leader, probeOf }: RunningCluster, directory: string) {
+    if (follower === undefined) return yield* Effect.die(new Error("there is no follower"))
+    yield* Effect.orDie(follower.request("POST", "/cluster/snapshot"))
+    const { commitIndex } = yield* Effect.orDie(leader.status)
+    yield* follower.kill("SIGKILL")
+    const restart = yield* NodeProbe.start(follower, commitIndex)
+    yield* follower.kill("SIGKILL")
+    const path = join(directory, "restart-snapshot.cpuprofile")
+    yield* probeOf(follower).profilingStart(path, NodeProbe.start(follower, commitIndex))
+    return { restart, restartProfile: read(path) }
+  }
+)

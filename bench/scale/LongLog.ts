@@ -13,9 +13,9 @@ import { type Entry, LogIndex, Payload, type Position } from "../../src/raft/Ent
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as LogStoreSqlite from "../../src/storage/log/LogStoreSqlite.ts"
 import { LogStore } from "../../src/storage/LogStore.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
 import { tempDir } from "../../test/support/TestCluster.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Probe from "../probe/Probe.ts"
 import { read, type Summary } from "../profile/ProfileSummary.ts"
 import * as NodeProbe from "./NodeProbe.ts"
@@ -31,9 +31,9 @@ export interface Results {
 
 export const measure = Effect.fnUntraced(function*(entries: number) {
   const [probe] = yield* Probe.make(1)
-  const [node] = probe === undefined ? [] : yield* BenchCluster.make([probe.site], noSnapshots)
+  const [node] = probe === undefined ? [] : yield* Cluster.make([probe.site], noSnapshots)
   if (probe === undefined || node === undefined) return yield* Effect.die(new Error("there is no node"))
-  yield* BenchCluster.caughtUp([node])
+  yield* Cluster.caughtUp([node])
   const { commitIndex } = yield* Effect.orDie(node.status)
   yield* node.kill("SIGTERM")
   const emptyRestart = yield* NodeProbe.start(node, commitIndex)

@@ -7,10 +7,10 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKeyFile.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
 import { runToEnd } from "../../test/support/Holdfast.ts"
 import { tempDir } from "../../test/support/TestCluster.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Child from "../lib/Child.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 
@@ -45,9 +45,9 @@ export interface Results {
 
 export const measure = Effect.fnUntraced(function*(clients: number, isEncrypted: boolean) {
   const { env, flags } = isEncrypted ? yield* secured : { env: {}, flags: [] }
-  const nodes = yield* BenchCluster.make([1, 2, 3].map(() => BenchCluster.loopback), flags)
-  const { followers, leader } = yield* BenchCluster.caughtUp(nodes)
-  const addresses = BenchCluster.addressesOf(nodes)
+  const nodes = yield* Cluster.make([1, 2, 3].map(() => Cluster.loopback), flags)
+  const { followers, leader } = yield* Cluster.caughtUp(nodes)
+  const addresses = Cluster.addressesOf(nodes)
   const shown = isEncrypted ? { HOLDFAST_KEY: yield* makeKey(addresses, env) } : {}
   const clientProcess = yield* Child.make(new URL("clients/main.ts", import.meta.url), addresses, shown)
   const joined = yield* measurePhase(clientProcess, nodes, clients)

@@ -4,7 +4,7 @@
  */
 import { Console, Effect } from "effect"
 import type { SessionId } from "../../src/api/FieldSchemas.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
 import * as BatchClient from "./BatchClient.ts"
 import * as NodeProbe from "./NodeProbe.ts"
 import * as Sessions from "./Sessions.ts"
@@ -34,10 +34,10 @@ export interface Results extends Options {
 }
 
 export const measure = Effect.fnUntraced(function*(options: Options) {
-  const nodes = yield* BenchCluster.make([1, 2, 3].map(() => BenchCluster.loopback))
-  const { followers: [follower], leader } = yield* BenchCluster.caughtUp(nodes)
+  const nodes = yield* Cluster.make([1, 2, 3].map(() => Cluster.loopback))
+  const { followers: [follower], leader } = yield* Cluster.caughtUp(nodes)
   if (follower === undefined) return yield* Effect.die(new Error("there is no follower"))
-  const [address = ""] = BenchCluster.addressesOf([leader])
+  const [address = ""] = Cluster.addressesOf([leader])
   const idleLeaderShare = yield* NodeProbe.coreShare(leader, options.seconds)
   const join = joining(address, options)
   yield* Effect.forEach(Array.from({ length: options.connections }), () => join, { concurrency: connecting })

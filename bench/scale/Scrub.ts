@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { settings } from "../../src/config/Settings.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
+import * as Cluster from "../../test/support/Cluster.ts"
 import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import * as Probe from "../probe/Probe.ts"
 import * as BatchClient from "./BatchClient.ts"
@@ -30,9 +30,9 @@ const pollMillis = 250
 
 export const measure = Effect.fnUntraced(function*(locks: number, sessions: number) {
   const [probe] = yield* Probe.make(1)
-  const { leader: node } = yield* BenchCluster.caughtUp(yield* BenchCluster.make([probe!.site]))
+  const { leader: node } = yield* Cluster.caughtUp(yield* Cluster.make([probe!.site]))
   yield* Effect.scoped(Effect.gen(function*() {
-    const client = yield* BatchClient.make(BenchCluster.addressesOf([node])[0]!)
+    const client = yield* BatchClient.make(Cluster.addressesOf([node])[0]!)
     yield* Sessions.hold(client, yield* Sessions.open(client, sessions, Sessions.longTtlMillis), locks / sessions)
   }))
   // A snapshot on request would compact the log, and a rewrite of a long log is the worst case.

@@ -3,8 +3,8 @@
  * immediately.
  */
 import { Console, Effect } from "effect"
+import * as Cluster from "../../test/support/Cluster.ts"
 import { until } from "../../test/support/Until.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Flags from "../lib/Flags.ts"
 import { spread } from "../lib/Measured.ts"
 import * as Workload from "../workload/Workload.ts"
@@ -30,10 +30,10 @@ export interface Results extends Options {
 }
 
 export const measure = Effect.fnUntraced(function*(options: Options) {
-  const nodes = yield* BenchCluster.make([1, 2, 3].map(() => BenchCluster.loopback))
-  const { leader } = yield* BenchCluster.caughtUp(nodes)
-  const [address = ""] = BenchCluster.addressesOf([leader])
-  const workload = yield* Workload.make(BenchCluster.addressesOf(nodes), () => BenchCluster.pidsOf(nodes))
+  const nodes = yield* Cluster.make([1, 2, 3].map(() => Cluster.loopback))
+  const { leader } = yield* Cluster.caughtUp(nodes)
+  const [address = ""] = Cluster.addressesOf([leader])
+  const workload = yield* Workload.make(Cluster.addressesOf(nodes), () => Cluster.pidsOf(nodes))
   yield* Workload.warmUp(workload, 3)
   const runs = Flags.times(
     options.rounds,

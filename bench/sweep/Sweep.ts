@@ -3,8 +3,8 @@
  * nodes also use CPU. The three-node cluster is interleaved with the floor.
  */
 import { Console, Effect } from "effect"
+import * as Cluster from "../../test/support/Cluster.ts"
 import * as Floor from "../floor/Floor.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import type { Measured } from "../lib/Measured.ts"
 import * as Workload from "../workload/Workload.ts"
 
@@ -33,9 +33,9 @@ export const measure = Effect.fnUntraced(function*({ nodes, runs, seconds, worke
 
 const ofNodes = Effect.fnUntraced(function*(count: number, { runs, seconds, workers: counts }: Options) {
   const floor = yield* Floor.make
-  const nodes = yield* BenchCluster.make(Array.from({ length: count }, () => BenchCluster.loopback))
-  yield* BenchCluster.caughtUp(nodes)
-  const workload = yield* Workload.make(BenchCluster.addressesOf(nodes), () => BenchCluster.pidsOf(nodes))
+  const nodes = yield* Cluster.make(Array.from({ length: count }, () => Cluster.loopback))
+  yield* Cluster.caughtUp(nodes)
+  const workload = yield* Workload.make(Cluster.addressesOf(nodes), () => Cluster.pidsOf(nodes))
   yield* floor.run({ workers: 4, seconds: floorSeconds })
   yield* Workload.warmUp(workload, warmUpSeconds)
   const points = counts.map((workers) => ({

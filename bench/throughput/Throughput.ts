@@ -2,8 +2,8 @@
  * Starts a cluster, warms it up, and runs each load interleaved with the floor.
  */
 import { Console, Effect } from "effect"
+import * as Cluster from "../../test/support/Cluster.ts"
 import * as Floor from "../floor/Floor.ts"
-import * as BenchCluster from "../lib/BenchCluster.ts"
 import * as Workload from "../workload/Workload.ts"
 import type { ClosedLoad, Load, OpenLoad } from "./Load.ts"
 import { fresh, type PairedRuns } from "./Targets.ts"
@@ -22,9 +22,9 @@ export interface Options {
 /** Returns the runs by load name; open loads have no floor. Reports progress on standard error. */
 export const measure = Effect.fnUntraced(function*({ closed, nodes: count, open, runs, seconds }: Options) {
   const floor = yield* Floor.make
-  const nodes = yield* BenchCluster.make(Array.from({ length: count }, () => BenchCluster.loopback))
-  yield* BenchCluster.caughtUp(nodes)
-  const workload = yield* Workload.make(BenchCluster.addressesOf(nodes), () => BenchCluster.pidsOf(nodes))
+  const nodes = yield* Cluster.make(Array.from({ length: count }, () => Cluster.loopback))
+  yield* Cluster.caughtUp(nodes)
+  const workload = yield* Workload.make(Cluster.addressesOf(nodes), () => Cluster.pidsOf(nodes))
   const measured = new Map(
     [...closed, ...open].map(({ name }): [string, PairedRuns] => [name, { runs: [], floor: [] }])
   )

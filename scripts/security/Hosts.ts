@@ -7,7 +7,7 @@ import { once } from "node:events"
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
-import { make as makeNetworks } from "../../bench/lib/Namespaces.ts"
+import { make as makeNetworks } from "../../test/support/Namespaces.ts"
 
 export interface ScriptResult {
   readonly code: number | null

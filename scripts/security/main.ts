@@ -9,7 +9,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { setTimeout } from "node:timers/promises"
-import { obstacle } from "../../bench/lib/Namespaces.ts"
+import { obstacle } from "../../test/support/Namespaces.ts"
 import { type Host, makeHosts, type ScriptResult } from "./Hosts.ts"
 import { probeUnauthenticated } from "./unauthenticated.ts"
 

@@ -3,7 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { execFileSync, spawnSync } from "node:child_process"
+import { execFileSync } from "node:child_process"
+import { has } from "../support/Prerequisite.ts"
 import { holdfast } from "./support/running.ts"
 
 /** The completions that bash offers at the end of `line`. */
@@ -23,9 +24,6 @@ const bashOffers = (script: string, line: string): ReadonlyArray<string> => {
     .map((offer) => offer.trim())
 }
 
-const hasZsh = spawnSync("zsh", ["--version"]).status === 0
-const whyNot = hasZsh ? "" : " (skipped: zsh is not installed)"
-
 describe("Shell completion", () => {
   it.effect("the bash script completes commands, subcommands and flags", () =>
     Effect.gen(function*() {
@@ -37,7 +35,7 @@ describe("Shell completion", () => {
       assert.deepStrictEqual(bashOffers(stdout, "holdfast run --per"), ["--permits"])
     }))
 
-  it.effect.skipIf(!hasZsh)(`the zsh script registers a completion function${whyNot}`, () =>
+  it.effect.runIf(has("zsh"))("the zsh script registers a completion function", () =>
     Effect.gen(function*() {
       const { stdout } = yield* holdfast("--completions", "zsh")
       const program = `autoload -U compinit && compinit -u -D\n${stdout}\nprint -r -- $_comps[holdfast]`

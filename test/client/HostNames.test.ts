@@ -14,8 +14,8 @@ import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
 import { parseNode } from "../../src/client/transport/NodeUrl.ts"
 import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 import { CurrentHostNames, HostNames, type Resolve } from "../../src/net/HostNames.ts"
+import { listening } from "../support/Relay.ts"
 import { a, authority, b, type Pair } from "../transport/keys/Pki.ts"
-import { listening } from "../transport/Relay.ts"
 
 /** A server that accepts connections and never responds. */
 const silent = Effect.gen(function*() {

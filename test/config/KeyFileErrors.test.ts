@@ -8,6 +8,7 @@ import { chmodSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { forbidden } from "../../src/config/KeyFileErrors.ts"
 import { directory } from "../cli/support/Directory.ts"
+import { has, root } from "../support/Prerequisite.ts"
 
 it("for a systemd dynamic user, the key file error advises creating a permanent user first", () => {
   assert.strictEqual(
@@ -18,9 +19,7 @@ it("for a systemd dynamic user, the key file error advises creating a permanent 
   )
 })
 
-const isRoot = process.getuid?.() === 0
-
-it.effect.skipIf(!isRoot)(
+it.effect.runIf(has(root))(
   "running the suggested `chown` command lets the service read its key file",
   () =>
     Effect.gen(function*() {

@@ -12,18 +12,16 @@ import { parse } from "yaml"
 import { directory } from "../cli/support/Directory.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 import { post, send } from "../ports/http/RawHttp.ts"
+import { has } from "../support/Prerequisite.ts"
 
 const deploy = join(import.meta.dirname, "../../deploy")
 
 const read = (file: string) => readFileSync(join(deploy, file), "utf8")
 
 const promtool = (args: ReadonlyArray<string>, input = "") => {
-  const { error, status, stderr, stdout } = spawnSync("promtool", args, { input, encoding: "utf8" })
-  return { isMissing: error !== undefined, said: `${stdout}${stderr}`.trim(), status }
+  const { status, stderr, stdout } = spawnSync("promtool", args, { input, encoding: "utf8" })
+  return { said: `${stdout}${stderr}`.trim(), status }
 }
-
-const isMissing = promtool(["--version"]).isMissing
-const whyNot = isMissing ? " (skipped: install promtool, from Debian's package prometheus)" : ""
 
 /** The metric names in queries, with histograms under their base name. */
 const namesIn = (text: string): ReadonlySet<string> =>
@@ -46,7 +44,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a no
     return yield* ask({ target: "/metrics" })
   })
 
-  it.effect.skipIf(isMissing)(`a node's metrics pass promtool's checks${whyNot}`, () =>
+  it.effect.runIf(has("promtool"))("a node's metrics pass promtool's checks", () =>
     Effect.gen(function*() {
       const { body, headers, status } = yield* scrape
       assert.strictEqual(status, 200)
@@ -136,7 +134,7 @@ describe("Prometheus alerts", () => {
   })
 })
 
-describe.skipIf(isMissing)(`The alert rules${whyNot}`, () => {
+describe.runIf(has("promtool"))("The alert rules", () => {
   const rules = (...args: ReadonlyArray<string>) => promtool(args.map((arg) => arg.replace("deploy", deploy)))
 
   it("the alert rules and the Prometheus configuration pass promtool check", () => {

@@ -9,17 +9,15 @@ import { join } from "node:path"
 import { environment } from "../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../src/config/NodeConfig.ts"
 import { directory } from "../cli/support/Directory.ts"
+import { has } from "../support/Prerequisite.ts"
 
 const root = join(import.meta.dirname, "../..")
 const unit = readFileSync(join(root, "deploy/systemd/holdfast.service"), "utf8")
 
 const analyze = (...args: ReadonlyArray<string>) => {
-  const { error, status, stderr, stdout } = spawnSync("systemd-analyze", args, { encoding: "utf8" })
-  return { isMissing: error !== undefined, said: `${stdout}${stderr}`.trim(), status }
+  const { status, stderr, stdout } = spawnSync("systemd-analyze", args, { encoding: "utf8" })
+  return { said: `${stdout}${stderr}`.trim(), status }
 }
-
-const isMissing = analyze("--version").isMissing
-const whyNot = isMissing ? " (left out: there is no systemd-analyze)" : ""
 
 /** Writes the unit to a file. It runs this clone's program, because none is installed. */
 const written = (text: string) =>
@@ -30,16 +28,19 @@ const written = (text: string) =>
   })
 
 describe("The systemd unit", () => {
-  it.effect.skipIf(isMissing)(`the systemd unit passes systemd-analyze verify${whyNot}`, () =>
-    Effect.gen(function*() {
-      const wrong = analyze("verify", yield* written(unit.replace("Restart=on-failure", "Restart=sometimes")))
-      assert.match(wrong.said, /sometimes/)
-      const { said, status } = analyze("verify", yield* written(unit))
-      assert.deepStrictEqual([said, status], ["", 0])
-    }))
+  it.effect.runIf(has("systemd-analyze"))(
+    "the systemd unit passes systemd-analyze verify",
+    () =>
+      Effect.gen(function*() {
+        const wrong = analyze("verify", yield* written(unit.replace("Restart=on-failure", "Restart=sometimes")))
+        assert.match(wrong.said, /sometimes/)
+        const { said, status } = analyze("verify", yield* written(unit))
+        assert.deepStrictEqual([said, status], ["", 0])
+      })
+  )
 
-  it.effect.skipIf(isMissing)(
-    `the systemd unit stays within the exposure threshold of systemd-analyze security${whyNot}`,
+  it.effect.runIf(has("systemd-analyze"))(
+    "the systemd unit stays within the exposure threshold of systemd-analyze security",
     () =>
       Effect.gen(function*() {
         const { said, status } = analyze("security", "--offline=yes", "--threshold=15", yield* written(unit))

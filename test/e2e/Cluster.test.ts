@@ -6,7 +6,7 @@ import { assert, layer } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { connect } from "node:net"
 import { acquire, release, renew, show, tokensOf } from "../support/Locks.ts"
-import { inEachLanguage, makePartitionProxy, startClient, whyNot } from "../support/OtherLanguages.ts"
+import { inEachLanguage, makePartitionProxy, startClient } from "../support/OtherLanguages.ts"
 import { TestCluster } from "../support/TestCluster.ts"
 import type { TestNode } from "../support/TestNode.ts"
 import { until } from "../support/Until.ts"
@@ -105,7 +105,7 @@ layer(TestCluster.layerWithLongTimeouts(3), { excludeTestServices: true, timeout
       }))
 
     it.effect(
-      `clients in other languages acquire locks, and stop when no node responds${whyNot}`,
+      "clients in other languages acquire locks, and stop when no node responds",
       () =>
         Effect.gen(function*() {
           const { leader } = yield* (yield* TestCluster).healed

@@ -10,6 +10,7 @@ import { axeViolations } from "../support/Axe.ts"
 import * as Browser from "../support/Browser.ts"
 import { makePlace, startDev } from "../support/DevCluster.ts"
 import { request } from "../support/Http.ts"
+import { has } from "../support/Prerequisite.ts"
 import { until } from "../support/Until.ts"
 
 const waitForText = (page: Page, selector: string, pattern: RegExp) =>
@@ -236,7 +237,7 @@ const checkStoppingServingNode = Effect.fnUntraced(
   }
 )
 
-describe.skipIf(Browser.isMissing)(`The dashboard of a dev cluster${Browser.whyNot}`, () => {
+describe.runIf(has(Browser.program))("The dashboard of a dev cluster", () => {
   it.live(
     "the dashboard shows live cluster state, fits a phone, and injects node and link faults",
     () =>

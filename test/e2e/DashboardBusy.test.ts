@@ -13,6 +13,7 @@ import { acquire, end, open, queue, release } from "../lock/support/commands.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import { axeViolations } from "../support/Axe.ts"
 import * as Browser from "../support/Browser.ts"
+import { has } from "../support/Prerequisite.ts"
 
 const waitForText = (page: Page, selector: string, pattern: RegExp) =>
   Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())
@@ -130,7 +131,7 @@ const checkUnderLoad = Effect.fnUntraced(function*(node: Node, page: Page) {
   assert.isBelow(requests / seconds, 10)
 })
 
-describe.skipIf(Browser.isMissing)(`The dashboard during an incident${Browser.whyNot}`, () => {
+describe.runIf(has(Browser.program))("The dashboard during an incident", () => {
   it.live("the dashboard finds and force-releases a stuck lock among 5,000, and stays responsive under load", () =>
     Effect.gen(function*() {
       const { node, url } = yield* serve(true)

@@ -9,6 +9,7 @@ import { EventLog } from "../../src/node/EventLog.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import * as Browser from "../support/Browser.ts"
 import { freePorts } from "../support/FreePorts.ts"
+import { has } from "../support/Prerequisite.ts"
 import * as Nginx from "../support/servers/Nginx.ts"
 
 const waitForText = (page: Page, selector: string, pattern: RegExp) =>
@@ -41,9 +42,7 @@ const makeNode = Effect.gen(function*() {
   return { address: `127.0.0.1:${port}`, grant, start }
 })
 
-const isAbsent = Browser.isMissing || Nginx.isMissing
-
-describe.skipIf(isAbsent)(`The dashboard behind nginx${Browser.whyNot}${Nginx.whyNot}`, () => {
+describe.runIf(has("nginx", Browser.program))("The dashboard behind nginx", () => {
   it.live("the dashboard works under a path prefix, including the API reference and its request form", () =>
     Effect.gen(function*() {
       const node = yield* makeNode

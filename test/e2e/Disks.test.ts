@@ -4,11 +4,11 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { spawnSync } from "node:child_process"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { appendingStderrTo, runToEnd } from "../support/Holdfast.ts"
 import { acquire, show, tokensOf } from "../support/Locks.ts"
+import { has, succeeds } from "../support/Prerequisite.ts"
 import * as SlowDisk from "../support/SlowDisk.ts"
 import { makeNodes, settled, tempDir } from "../support/TestCluster.ts"
 import { argsOf, make } from "../support/TestNode.ts"
@@ -132,12 +132,11 @@ describe("A full disk", { concurrent: true }, () => {
 })
 
 const asProcess1 = ["unshare", "--pid", "--fork", "--kill-child"]
-const canBeProcess1 = spawnSync(asProcess1[0]!, [...asProcess1.slice(1), "true"]).status === 0
 
 const lastChildOf = (pid: number): number =>
   Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim().split(" ").at(-1))
 
-describe.skipIf(SlowDisk.obstacle() !== null)("A hung disk", { concurrent: true }, () => {
+describe.runIf(has(SlowDisk.obstacle))("A hung disk", { concurrent: true }, () => {
   const serveAndStop = Effect.fnUntraced(function*(wrapper: ReadonlyArray<string>) {
     const disk = yield* SlowDisk.make()
     const [node] = yield* makeNodes(1, [], () => [...disk.within, ...wrapper])
@@ -163,7 +162,7 @@ describe.skipIf(SlowDisk.obstacle() !== null)("A hung disk", { concurrent: true 
 
   it.live("a node with a hung disk keeps responding, and exits on SIGTERM without losing data", () => serveAndStop([]))
 
-  it.live.runIf(canBeProcess1)(
+  it.live.runIf(has(succeeds(...asProcess1, "true")))(
     "a node with a hung disk exits on SIGTERM as a container's main process",
     () => serveAndStop(asProcess1)
   )

@@ -14,8 +14,9 @@ import { curlPin, format } from "../../src/net/ClusterKeyFile.ts"
 import { runToEnd } from "../support/Holdfast.ts"
 import { request as ask } from "../support/Http.ts"
 import { offByDays } from "../support/OtherClock.ts"
-import { inEachLanguage, startClient, whyNot, withCurl } from "../support/OtherLanguages.ts"
-import { find, runProgram } from "../support/Process.ts"
+import { inEachLanguage, startClient, withCurl } from "../support/OtherLanguages.ts"
+import { canRunPart, has } from "../support/Prerequisite.ts"
+import { runProgram } from "../support/Process.ts"
 import { TestCluster } from "../support/TestCluster.ts"
 import { make } from "../support/TestNode.ts"
 import { until } from "../support/Until.ts"
@@ -99,19 +100,18 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
       }))
 
     for (const { argsFor, input, program } of thirdPartyClients) {
-      const path = find(program)
-      it.effect.skipIf(path === null)(
+      it.effect.runIf(has(program))(
         `${program} can connect over TLS by trusting the cluster's certificate`,
         () =>
           Effect.gen(function*() {
             const { leader } = yield* (yield* TestCluster).healed
-            const { stdout } = yield* runProgram(path!, argsFor(leader.httpPort), input)
+            const { stdout } = yield* runProgram(program, argsFor(leader.httpPort), input)
             assert.include(stdout, "{\"alive\":true}")
           })
       )
     }
 
-    it.effect(`the example programs acquire locks over TLS with an access key${whyNot}`, () =>
+    it.effect("the example programs acquire locks over TLS with an access key", () =>
       Effect.gen(function*() {
         const { leader } = yield* (yield* TestCluster).healed
         const env = { HOLDFAST_NODES: `127.0.0.1:${leader.rpcPort}`, HOLDFAST_CLUSTER_KEY_FILE: keyFile }
@@ -131,7 +131,7 @@ layer(nodes, { excludeTestServices: true, timeout: 90_000 })(
           yield* client.untilPrints("is done")
         }))
         assert.isAtLeast((yield* renewals) - before, languages)
-        if (find("curl") === null) return
+        if (!canRunPart("the sample client for the shell", "curl")) return
         const { httpPort } = leader
         const withKey = { ...process.env, ...secure, HOLDFAST_HTTP: `https://127.0.0.1:${httpPort}` }
         const curl = (name: string) => runProgram("/bin/sh", [withCurl, name], "", { env: withKey })

@@ -10,6 +10,7 @@ import { members } from "../../src/learn/chapters/Membership.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import { axeViolations } from "../support/Axe.ts"
 import * as Browser from "../support/Browser.ts"
+import { has } from "../support/Prerequisite.ts"
 
 const served = Effect.map(HttpTestServer.port, (port) => `http://127.0.0.1:${port}/learn`)
 
@@ -53,7 +54,7 @@ const costOfFrame = (page: Page) =>
     return (await spent() - before) / 60
   })
 
-describe.skipIf(Browser.isMissing)(`The Raft tutorial${Browser.whyNot}`, () => {
+describe.runIf(has(Browser.program))("The Raft tutorial", () => {
   it.live("the tutorial can be completed with the keyboard alone, across chapters", () =>
     Effect.gen(function*() {
       const last = chapters.slice(-2)

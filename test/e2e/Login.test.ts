@@ -11,6 +11,7 @@ import { holdfastWith } from "../cli/support/running.ts"
 import { axeViolations } from "../support/Axe.ts"
 import * as Browser from "../support/Browser.ts"
 import { makePlace, startDev } from "../support/DevCluster.ts"
+import { has } from "../support/Prerequisite.ts"
 
 const waitForText = (page: Page, selector: string, pattern: RegExp) =>
   Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())
@@ -26,7 +27,7 @@ const logIn = (page: Page, key: string) =>
 
 const countOf = (page: Page, name: RegExp) => Effect.promise(() => page.getByRole("button", { name }).count())
 
-describe.skipIf(Browser.isMissing)(`The dashboard of a cluster that requires authentication${Browser.whyNot}`, () => {
+describe.runIf(has(Browser.program))("The dashboard of a cluster that requires authentication", () => {
   it.live(
     "the dashboard prompts for a key, and applies the key's permissions until it is revoked",
     () =>

@@ -8,6 +8,7 @@ import { OwnOrigins } from "../../src/ports/http/CrossOriginCheck.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import * as Browser from "../support/Browser.ts"
 import { freePorts } from "../support/FreePorts.ts"
+import { has } from "../support/Prerequisite.ts"
 import * as Nginx from "../support/servers/Nginx.ts"
 import { TestCluster } from "../support/TestCluster.ts"
 import { until } from "../support/Until.ts"
@@ -59,7 +60,7 @@ const queued = (node: string, name: string, count: number) =>
 
 const options = { excludeTestServices: true, timeout: 60_000 }
 
-describe.skipIf(Nginx.isMissing)(`A node behind nginx${Nginx.whyNot}`, () => {
+describe.runIf(has("nginx"))("A node behind nginx", () => {
   layer(TestCluster.layerWith(1, []), options)((it) => {
     it.effect("a long-polling waiter keeps its queue position beyond the proxy's response timeout", () =>
       Effect.gen(function*() {
@@ -113,9 +114,7 @@ describe.skipIf(Nginx.isMissing)(`A node behind nginx${Nginx.whyNot}`, () => {
   })
 })
 
-const isAbsent = Nginx.isMissing || Browser.isMissing
-
-describe.skipIf(isAbsent)(`The API reference page behind nginx${Nginx.whyNot}${Browser.whyNot}`, () => {
+describe.runIf(has("nginx", Browser.program))("The API reference page behind nginx", () => {
   it.live("the API reference page acquires a lock through nginx under a host name in `ownOrigins`", () =>
     Effect.gen(function*() {
       const [port = 0] = yield* freePorts(1)

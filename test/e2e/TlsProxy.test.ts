@@ -13,6 +13,7 @@ import * as MemoryNode from "../../src/testing/MemoryNode.ts"
 import { ClusterKeys } from "../../src/transport/keys/ClusterKeys.ts"
 import { OwnCertificate, parse } from "../../src/transport/keys/OperatorCertificate.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
+import { has } from "../support/Prerequisite.ts"
 import * as Nginx from "../support/servers/Nginx.ts"
 import { until } from "../support/Until.ts"
 
@@ -47,7 +48,7 @@ const node = HttpTestServer.layer({ guard: Guard.layer, node: worker }).pipe(
 const withClient = <A, E>(options: ClientOptions, use: (client: LockClient["Service"]) => Effect.Effect<A, E>) =>
   Effect.provide(Effect.flatMap(LockClient, use), Layer.fresh(LockClient.layerHttp(options)))
 
-describe.skipIf(Nginx.isMissing)(`A client with a key behind nginx with TLS${Nginx.whyNot}`, () => {
+describe.runIf(has("nginx"))("A client with a key behind nginx with TLS", () => {
   it.live(
     "a client sends its key to a TLS-terminating proxy only if it trusts the proxy's CA",
     () =>

@@ -6,14 +6,14 @@ import { assert, describe, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import * as RealNode from "../cli/support/RealNode.ts"
-import { find, runProgram } from "../support/Process.ts"
+import { has } from "../support/Prerequisite.ts"
+import { runProgram } from "../support/Process.ts"
 
 const examples = join(import.meta.dirname, "../../examples/other-languages")
-const [python, curl] = [find("python3"), find("curl")]
 /** Allows for a busy machine. */
 const slow = 60_000
 
-describe.skipIf(python === null || curl === null)("The sample clients", () => {
+describe.runIf(has("python3", "curl"))("The sample clients", () => {
   layer(RealNode.layer, { excludeTestServices: true, timeout: slow })((it) => {
     const run = Effect.fnUntraced(function*(program: string, ...args: ReadonlyArray<string>) {
       const { http } = yield* RealNode.RealNode
@@ -32,9 +32,9 @@ describe.skipIf(python === null || curl === null)("The sample clients", () => {
       "the Python client acquires a lock without a key, and a forked child cannot release it",
       () =>
         Effect.gen(function*() {
-          const once = yield* run(python!, join(examples, "holdfast.py"), "report", "15", "1")
+          const once = yield* run("python3", join(examples, "holdfast.py"), "report", "15", "1")
           assert.match(once.stdout, /^has the lock, with token \d+\nis done\n$/, once.stderr)
-          const { stderr, stdout } = yield* run(python!, join(import.meta.dirname, "forked.py"), examples)
+          const { stderr, stdout } = yield* run("python3", join(import.meta.dirname, "forked.py"), examples)
           assert.deepStrictEqual(stdout.split("\n"), [
             "process PARENT has the lock \"batch\", and only it can check it: this one was forked from it",
             "the parent holds it",
@@ -49,7 +49,7 @@ describe.skipIf(python === null || curl === null)("The sample clients", () => {
       "the shell and Python clients print their usage when run without arguments",
       () =>
         Effect.gen(function*() {
-          for (const [program, file] of [["/bin/sh", "holdfast.sh"], [python!, "holdfast.py"]] as const) {
+          for (const [program, file] of [["/bin/sh", "holdfast.sh"], ["python3", "holdfast.py"]] as const) {
             const { code, stderr, stdout } = yield* run(program, join(examples, file))
             assert.deepStrictEqual({ code, stdout }, { code: 1, stdout: "" })
             assert.match(stderr, /^usage: .*holdfast\.(sh|py) LOCK/)

@@ -4,9 +4,10 @@
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { redisFence, redisStaleToken } from "../../src/fencing/Redis.ts"
-import { isInstalled, RedisServer } from "../support/servers/RedisServer.ts"
+import { has } from "../support/Prerequisite.ts"
+import { redisPrograms, RedisServer } from "../support/servers/RedisServer.ts"
 
-describe.runIf(isInstalled)("The Redis script (needs redis-server and redis-cli)", () => {
+describe.runIf(has(...redisPrograms))("The Redis script (needs redis-server and redis-cli)", () => {
   layer(RedisServer.layer, { excludeTestServices: true })((it) => {
     /** Runs a command behind the resource's own fence. */
     const fenced = (resource: string, token: string, ...command: ReadonlyArray<string>) =>

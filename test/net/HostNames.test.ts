@@ -9,9 +9,9 @@ import { type AddressInfo, createConnection, type Socket } from "node:net"
 import { connectOptions, CurrentHostNames, HostNames } from "../../src/net/HostNames.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"
+import { listening } from "../support/Relay.ts"
 import { makeLogs } from "../transport/Logs.ts"
 import { openNode } from "../transport/Node.ts"
-import { listening } from "../transport/Relay.ts"
 import { host } from "../transport/TcpHarness.ts"
 
 /** `respond` completes the oldest pending lookup. */

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { type AddressInfo, connect, type Socket } from "node:net"
 import { causeOf, errorCode, readSocket } from "../../src/net/SocketReader.ts"
-import { listening } from "../transport/Relay.ts"
+import { listening } from "../support/Relay.ts"
 
 const connectTo = Effect.fnUntraced(function*(onConnection: (socket: Socket) => void) {
   const { port } = (yield* listening(onConnection)).address() as AddressInfo

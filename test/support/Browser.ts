@@ -2,15 +2,11 @@
  * A real headless browser: the machine's `chromium`, driven by playwright-core, which bundles no browser.
  */
 import { Effect } from "effect"
-import { existsSync } from "node:fs"
 import { type Browser, chromium, type Page } from "playwright-core"
+import { find } from "./Process.ts"
 
-const executablePath = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"].find(existsSync)
-
-export const isMissing = executablePath === undefined
-
-/** The reason appended to the title of a skipped test. */
-export const whyNot = isMissing ? " (skipped: chromium is not installed)" : ""
+/** The browser's program, for `has`. */
+export const program = find("chromium") ?? find("chromium-browser") ?? find("google-chrome") ?? "chromium"
 
 export interface Opened {
   readonly page: Page
@@ -23,8 +19,7 @@ export interface Opened {
 let running: Promise<Browser> | undefined
 
 /** Shared by all tests of this process, and closed when it exits. */
-const browser = () =>
-  running ??= chromium.launch({ executablePath: executablePath!, args: ["--no-sandbox", "--disable-gpu"] })
+const browser = () => running ??= chromium.launch({ executablePath: program, args: ["--no-sandbox", "--disable-gpu"] })
 
 /** Opens an isolated page, which is closed with the scope. */
 export const open = Effect.fnUntraced(function*(url: string, width = 1280) {

@@ -3,10 +3,14 @@
  */
 import { Effect, Result, Schema, Scope } from "effect"
 import { readFileSync } from "node:fs"
+import { execPath } from "node:process"
 import { type Status, Status as StatusSchema } from "../../src/api/ClusterEndpoints.ts"
 import { type ClusterKey, parse } from "../../src/net/ClusterKeyFile.ts"
 import { type Holdfast, isAlive, run, untilPrints } from "./Holdfast.ts"
 import { NoAnswer, type Reply, request } from "./Http.ts"
+import { keepOnFailure } from "./Logs.ts"
+import { launcherOf, type Release } from "./Release.ts"
+import { until } from "./Until.ts"
 
 /** The name of a node and its addresses. */
 export interface Place {
@@ -21,6 +25,8 @@ export interface Place {
   readonly dataDir: string
   readonly peers: string
   readonly flags?: ReadonlyArray<string>
+  /** The release with which the node first starts. The default is the current one. */
+  readonly release?: Release
 }
 
 export interface TestNode extends Place {
@@ -28,6 +34,10 @@ export interface TestNode extends Place {
   readonly start: Effect.Effect<Holdfast>
   /** Starts the node with additional flags, for this start only. */
   readonly startWith: (flags: ReadonlyArray<string>) => Effect.Effect<Holdfast>
+  /** Stops the node gracefully, starts it with this release from now on, and waits until it is ready. */
+  readonly restartWith: (release: Release) => Effect.Effect<void>
+  /** Waits until the node can serve requests. */
+  readonly ready: Effect.Effect<void>
   /** Whether the node is running. */
   readonly isRunning: () => boolean
   /** Sends a signal and, if the signal is fatal, waits for the process to exit. */
@@ -56,10 +66,13 @@ export const argsOf = (
 
 const endless: ReadonlySet<string> = new Set(["SIGSTOP", "SIGCONT"])
 
-/** A node that is not started yet; its processes end with the scope. */
+/** A node that is not started yet; its processes end with the scope, and a failure keeps its log. */
 export const make = Effect.fnUntraced(function*(place: Place) {
   const scope = yield* Scope.Scope
   const started: Array<Holdfast> = []
+  let release = place.release ?? "current"
+  const said = () => started.map(({ stderr, stdout }) => stdout() + stderr()).join("")
+  yield* keepOnFailure(place.nodeId, said)
   const process = (): Holdfast => {
     const last = started.at(-1)
     if (last === undefined) throw new Error(`${place.nodeId} has not been started`)
@@ -68,13 +81,22 @@ export const make = Effect.fnUntraced(function*(place: Place) {
   const call: TestNode["request"] = (method, path, body) =>
     request(method, `http://${place.host ?? "127.0.0.1"}:${place.httpPort}${path}`, body)
   const startWith = Effect.fnUntraced(function*(flags: ReadonlyArray<string>) {
-    const holdfast = yield* Scope.provide(run([...argsOf(place), ...flags], { within: place.within ?? [] }), scope)
+    const options = { within: place.within ?? [], program: [execPath, launcherOf(release)] as const }
+    const holdfast = yield* Scope.provide(run([...argsOf(place), ...flags], options), scope)
     started.push(holdfast)
     yield* Effect.orDie(untilPrints(holdfast, / listens: /))
     return holdfast
   })
+  const isReady = Effect.map(call("GET", "/readyz"), ({ status }) => status === 200 || null)
+  const ready = Effect.orDie(Effect.asVoid(until(`${place.nodeId} is ready`, isReady, 120_000)))
   return {
     ...place,
+    ready,
+    restartWith: Effect.fnUntraced(function*(next: Release) {
+      yield* Effect.andThen(process().kill("SIGTERM"), process().ended)
+      release = next
+      yield* Effect.andThen(startWith([]), ready)
+    }),
     start: startWith([]),
     startWith,
     isRunning: () => started.length > 0 && isAlive(process().pid),
@@ -84,7 +106,7 @@ export const make = Effect.fnUntraced(function*(place: Place) {
         return endless.has(signal) ? kill(signal) : Effect.asVoid(Effect.andThen(kill(signal), ended))
       }),
     process,
-    said: () => started.map(({ stderr, stdout }) => stdout() + stderr()).join(""),
+    said,
     request: call,
     status: Effect.flatMap(
       Effect.suspend(() =>

@@ -21,7 +21,7 @@ export const until = <A, E, R>(
     let failure = ""
     const attempt = poll.pipe(Effect.catch((error) =>
       Effect.sync(() => {
-        failure = `; the last look failed with ${String(error)}`
+        failure = `; the last attempt failed with ${String(error)}`
         return null
       })
     ))

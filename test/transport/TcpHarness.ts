@@ -13,8 +13,8 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import type { Address, TransportError } from "../../src/transport/Transport.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"
 import type { Harness, VersionsOf } from "../contract/transport/Harness.ts"
+import { listening, makeRelay, type Relay } from "../support/Relay.ts"
 import { openNode, type TestNode } from "./Node.ts"
-import { listening, makeRelay, type Relay } from "./Relay.ts"
 
 export const host = "127.0.0.1"
 

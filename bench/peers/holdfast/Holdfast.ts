@@ -2,7 +2,7 @@
  * A three-node Holdfast cluster with default settings, driven by its own client and by Redis and etcd clients.
  */
 import { Effect } from "effect"
-import * as BenchCluster from "../../lib/BenchCluster.ts"
+import * as Cluster from "../../../test/support/Cluster.ts"
 import * as Child from "../../lib/Child.ts"
 import { clientNeeds, mutexOn } from "../etcd/Etcd.ts"
 import { redlockOn } from "../redlock/Redlock.ts"
@@ -12,13 +12,13 @@ import { type Figures, leaderFirst, missing, type Peer, type System } from "../S
 export const own = "Holdfast"
 
 const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
-  const site = { ...BenchCluster.loopback, advertisedHost: host }
-  const { etcd, redis, sites } = yield* BenchCluster.withCompatPorts([site, site, site])
-  const nodes = yield* BenchCluster.make(sites)
+  const site = { ...Cluster.loopback, advertisedHost: host }
+  const { etcd, redis, sites } = yield* Cluster.withCompatPorts([site, site, site])
+  const nodes = yield* Cluster.make(sites)
   const compatPorts = [...etcd, ...redis].map(({ port }) => port)
   yield* expose([...nodes.flatMap(({ raftPort, rpcPort }) => [raftPort, rpcPort]), ...compatPorts])
-  const leader = nodes.indexOf((yield* Effect.orDie(BenchCluster.caughtUp(nodes))).leader)
-  const pids = BenchCluster.pidsOf(nodes)
+  const leader = nodes.indexOf((yield* Effect.orDie(Cluster.caughtUp(nodes))).leader)
+  const pids = Cluster.pidsOf(nodes)
   const addresses = nodes.map(({ rpcPort }) => `${host}:${rpcPort}`)
   const generator = yield* Child.make(new URL("main.ts", import.meta.url), addresses)
   const systems: Array<System> = [

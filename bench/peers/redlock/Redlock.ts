@@ -4,21 +4,10 @@
  */
 import { Effect } from "effect"
 import * as Net from "node:net"
-import { freePorts } from "../../../test/support/FreePorts.ts"
-import { tempDir } from "../../../test/support/TestCluster.ts"
-import type { PortAddress } from "../../lib/BenchCluster.ts"
+import type { PortAddress } from "../../../test/support/Cluster.ts"
+import { redisPrograms, startRedis } from "../../../test/support/servers/RedisServer.ts"
 import { RedisConnection } from "../../lib/RedisConnection.ts"
-import { bindHost } from "../Network.ts"
-import {
-  daemon,
-  type Figures,
-  figuresOf,
-  type Peer,
-  type RunRequest,
-  type System,
-  versionOf,
-  warmUpMillis
-} from "../System.ts"
+import { type Figures, figuresOf, type Peer, type RunRequest, type System, versionOf, warmUpMillis } from "../System.ts"
 
 const releaseScript = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end"
 
@@ -88,24 +77,10 @@ export const redlockOn = (
 })
 
 const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
-  const directory = yield* tempDir
-  const ports = yield* freePorts(3)
+  const flags = ["--appendonly", "yes", "--appendfsync", "always"]
+  const servers = yield* Effect.replicateEffect(startRedis({ flags }), 3)
+  const [pids, ports] = [servers.map(({ pid }) => pid), servers.map(({ port }) => port)]
   yield* expose(ports)
-  const pids: Array<number> = []
-  for (const [at, port] of ports.entries()) {
-    const settings = {
-      port: `${port}`,
-      bind: bindHost,
-      dir: directory,
-      appenddirname: `of-${at}`,
-      appendonly: "yes",
-      appendfsync: "always",
-      save: ""
-    }
-    const given = Object.entries(settings).flatMap(([setting, value]) => [`--${setting}`, value])
-    pids.push((yield* daemon("redis-server", given)).pid)
-  }
-  yield* Effect.sleep("1 second")
   const addresses = ports.map((port): PortAddress => ({ host, port }))
   const version = `Redis ${yield* versionOf("redis-server")}`
   return [
@@ -114,4 +89,4 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   ]
 })
 
-export const Redlock: Peer = { needs: ["redis-server"], hint: "install redis-server from conda-forge or Debian", make }
+export const Redlock: Peer = { needs: redisPrograms, hint: "install redis-server from conda-forge or Debian", make }

@@ -7,9 +7,10 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { freePorts } from "../../../test/support/FreePorts.ts"
+import { start } from "../../../test/support/Process.ts"
 import { tempDir } from "../../../test/support/TestCluster.ts"
 import { bindHost } from "../Network.ts"
-import { daemon, lineServer, output, type Peer, type System } from "../System.ts"
+import { lineServer, output, type Peer, type System } from "../System.ts"
 
 /** Fetches the libraries of `pom.xml`, and returns their class path. */
 const fetchLibraries = (directory: string) =>
@@ -63,7 +64,7 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
     const addresses = servers.map(({ quorum }, other) => `${other === at ? bindHost : host}:${quorum}`)
     writeFileSync(config, `${settingsOf(dataDir, client, addresses).join("\n")}\n`)
     const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-    const { pid } = yield* daemon("java", ["-Dzookeeper.jmx.log4j.disable=true", "-cp", jars, main, config])
+    const { pid } = yield* start(["java", "-Dzookeeper.jmx.log4j.disable=true", "-cp", jars, main, config])
     pids.push(pid)
   }
   const load = fileURLToPath(new URL("Load.java", import.meta.url))

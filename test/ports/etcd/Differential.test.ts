@@ -2,10 +2,11 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
+import { has } from "../../support/Prerequisite.ts"
 import { problemsOf, runConcurrently } from "../ConcurrentSequences.ts"
 import { etcdProtocol } from "./differential/Concurrent.ts"
 import { compareServers } from "./differential/Runner.ts"
-import { holdfast, lacking, realEtcd } from "./support/Endpoints.ts"
+import { holdfast, realEtcd } from "./support/Endpoints.ts"
 import { open } from "./support/RawEtcd.ts"
 
 /** Where each request type occurs in a step. */
@@ -31,11 +32,10 @@ const compared = {
 const connect = ({ at }: { readonly at: string }) =>
   Effect.forEach([1, 2], () => Effect.map(open(at), ({ client }) => client))
 
-it.live(
+it.live.runIf(has("etcd"))(
   "The etcd port answers generated requests as etcd does, with every request field in use",
-  ({ skip }) =>
+  () =>
     Effect.gen(function*() {
-      if (lacking !== null) return skip(lacking)
       const servers = { holdfast: yield* connect(yield* holdfast), etcd: yield* connect(yield* realEtcd) }
       const report = yield* Effect.promise(() => compareServers(servers, { seed: 1, sequences: 150, concurrency: 16 }))
       assert.strictEqual(report.failures.join("\n\n"), "")
@@ -48,11 +48,10 @@ it.live(
   300_000
 )
 
-it.live(
+it.live.runIf(has("etcd"))(
   "The etcd port gives concurrent clients a linearizable history, as etcd does",
-  ({ skip }) =>
+  () =>
     Effect.gen(function*() {
-      if (lacking !== null) return skip(lacking)
       for (const server of [yield* realEtcd, yield* holdfast]) {
         const protocol = etcdProtocol(yield* connect(server))
         const options = { seed: 1, sequences: 24, concurrency: 8 }

@@ -4,7 +4,8 @@ import { Effect, Fiber } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { directory } from "../../cli/support/Directory.ts"
-import { ctl, holdfast, lacking, realEtcd } from "./support/Endpoints.ts"
+import { has } from "../../support/Prerequisite.ts"
+import { ctl, holdfast, realEtcd } from "./support/Endpoints.ts"
 
 /** Prints its argument and its lock, and reports an overlap with another command. */
 const script = (seconds: number) =>
@@ -37,7 +38,7 @@ const losses = Effect.fnUntraced(function*(at: string) {
   return `${code} ${stdout}`
 })
 
-it.live.skipIf(lacking !== null)(
+it.live.runIf(has("etcd", "etcdctl"))(
   "`etcdctl lock` runs commands one at a time, and passes the lock on after its holder and a waiter are killed",
   () =>
     Effect.gen(function*() {

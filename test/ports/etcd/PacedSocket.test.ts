@@ -8,7 +8,7 @@ import { type AddressInfo, connect, type Socket } from "node:net"
 import { text } from "node:stream/consumers"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
 import { PacedSocket } from "../../../src/ports/etcd/grpc/PacedSocket.ts"
-import { listening } from "../../transport/Relay.ts"
+import { listening } from "../../support/Relay.ts"
 
 const connectPaced = Effect.fnUntraced(function*(pacer: Pacer) {
   const accepted = yield* Deferred.make<Socket>()

@@ -1,12 +1,13 @@
 /** Seeded properties of the Protocol Buffers codec and of key ranges, and the request fields against etcd's. */
 import { assert, describe, it } from "@effect/vitest"
 import { isUtf8 } from "node:buffer"
-import { existsSync, readFileSync } from "node:fs"
+import { readFileSync } from "node:fs"
 import { contains } from "../../../src/lock/keys/LocksAsEtcdKeys.ts"
 import { MalformedMessage, type MessageType } from "../../../src/ports/etcd/grpc/Protobuf.ts"
 import { prefixOf, queueLockOf, rangeOf } from "../../../src/ports/etcd/KeyRanges.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
+import { file, has } from "../../support/Prerequisite.ts"
 
 const bytesOf = (rng: Rng, lengthMax: number): Buffer =>
   Buffer.from(Array.from({ length: rng.between(0, lengthMax) }, () => rng.between(0, 255)))
@@ -109,7 +110,7 @@ const protoFiles = ["etcdserverpb/rpc", "api/v3lock/v3lockpb/v3lock", "api/v3ele
 
 /** `Differential.test.ts` and `MethodRoutes.test.ts` show that each decoded field is implemented or rejected. */
 it("Every field of every supported request in etcd's .proto files is decoded", ({ skip }) => {
-  if (!existsSync(sources)) skip("etcd's sources are not installed: apt-get install golang-etcd-server-dev")
+  skip(!has(file(sources)))
   const proto = protoFiles.map((file) => readFileSync(`${sources}${file}.proto`, "utf8")).join("").replaceAll(
     /\/\/.*/g,
     ""

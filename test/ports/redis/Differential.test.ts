@@ -5,20 +5,21 @@
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import * as RealNode from "../../cli/support/RealNode.ts"
+import { has } from "../../support/Prerequisite.ts"
+import { redisPrograms, RedisServer } from "../../support/servers/RedisServer.ts"
 import { problemsOf, runConcurrently } from "../ConcurrentSequences.ts"
 import { redisProtocol } from "./differential/Concurrent.ts"
 import { runPipelines } from "./differential/Pipelines.ts"
 import { runDifferential } from "./differential/Runner.ts"
-import { isInstalled, RealRedis } from "./support/RealRedis.ts"
 
-describe.runIf(isInstalled)("Comparison with redis-server", () => {
-  layer(Layer.merge(RealRedis.layer, RealNode.layer), { excludeTestServices: true })((it) => {
+describe.runIf(has(...redisPrograms))("Comparison with redis-server", () => {
+  layer(Layer.merge(RedisServer.layer, RealNode.layer), { excludeTestServices: true })((it) => {
     it.effect(
       "generated commands get the same replies as from Redis, except for rejections and listed differences",
       () =>
         Effect.gen(function*() {
           const holdfast = [Number((yield* RealNode.RealNode).redis.split(":")[1])]
-          const servers = { redis: (yield* RealRedis).port, holdfast }
+          const servers = { redis: (yield* RedisServer).port, holdfast }
           const report = yield* Effect.promise(() =>
             runDifferential(servers, { firstSeed: 1, sequences: 200, concurrency: 16 })
           )
@@ -33,7 +34,7 @@ describe.runIf(isInstalled)("Comparison with redis-server", () => {
       () =>
         Effect.gen(function*() {
           const holdfast = redisProtocol("holdfast", [Number((yield* RealNode.RealNode).redis.split(":")[1])])
-          for (const protocol of [redisProtocol("redis", [(yield* RealRedis).port]), holdfast]) {
+          for (const protocol of [redisProtocol("redis", [(yield* RedisServer).port]), holdfast]) {
             const options = { seed: 1, sequences: 40, concurrency: 8 }
             assert.deepStrictEqual(problemsOf(yield* Effect.promise(() => runConcurrently(protocol, options))), [])
           }
@@ -43,7 +44,7 @@ describe.runIf(isInstalled)("Comparison with redis-server", () => {
 
     it.effect("concurrent pipelines have a serial order on both Holdfast and Redis", () =>
       Effect.gen(function*() {
-        for (const port of [(yield* RealRedis).port, Number((yield* RealNode.RealNode).redis.split(":")[1])]) {
+        for (const port of [(yield* RedisServer).port, Number((yield* RealNode.RealNode).redis.split(":")[1])]) {
           const options = { seed: 1, sequences: 60, concurrency: 8 }
           assert.deepStrictEqual(yield* Effect.promise(() => runPipelines([port], options)), [])
         }

@@ -3,27 +3,30 @@
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import * as RealNode from "../../cli/support/RealNode.ts"
+import { has, succeeds } from "../../support/Prerequisite.ts"
 import { runProgram } from "../../support/Process.ts"
-import { isInstalled, RealRedis } from "./support/RealRedis.ts"
+import { redisPrograms, RedisServer } from "../../support/servers/RedisServer.ts"
 
 /** Debian's package is installed only for Debian's Python. */
-const python = ["/usr/bin/python3", "python3"].find((path) => spawnSync(path, ["-c", "import redis"]).status === 0)
+const python = "/usr/bin/python3"
 
 const story = join(import.meta.dirname, "../../../scripts/redis/story.py")
 
-describe.runIf(isInstalled && python !== undefined)("redis-py (needs redis-server and python3-redis)", () => {
-  layer(Layer.merge(RealRedis.layer, RealNode.layer), { excludeTestServices: true })((it) => {
-    it.effect("redis-py locks give the same results on Holdfast as on Redis", () =>
-      Effect.gen(function*() {
-        const ports = [(yield* RealRedis).port, (yield* RealNode.RealNode).redis.split(":")[1]]
-        const [real, ours] = yield* Effect.forEach(ports, (port) => runProgram(python!, [story, `${port}`]), {
-          concurrency: "unbounded"
-        })
-        assert.strictEqual(ours!.stderr, "")
-        assert.deepStrictEqual(JSON.parse(ours!.stdout), JSON.parse(real!.stdout))
-      }))
-  })
-})
+describe.runIf(has(...redisPrograms, succeeds(python, "-c", "import redis")))(
+  "redis-py (needs redis-server and python3-redis)",
+  () => {
+    layer(Layer.merge(RedisServer.layer, RealNode.layer), { excludeTestServices: true })((it) => {
+      it.effect("redis-py locks give the same results on Holdfast as on Redis", () =>
+        Effect.gen(function*() {
+          const ports = [(yield* RedisServer).port, (yield* RealNode.RealNode).redis.split(":")[1]]
+          const [real, ours] = yield* Effect.forEach(ports, (port) => runProgram(python, [story, `${port}`]), {
+            concurrency: "unbounded"
+          })
+          assert.strictEqual(ours!.stderr, "")
+          assert.deepStrictEqual(JSON.parse(ours!.stdout), JSON.parse(real!.stdout))
+        }))
+    })
+  }
+)

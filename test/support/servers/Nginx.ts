@@ -2,19 +2,12 @@
  * A real nginx in front of nodes. It uses Debian's default settings unless a test adds others.
  */
 import { Effect } from "effect"
-import { spawn } from "node:child_process"
-import { existsSync, mkdirSync, writeFileSync } from "node:fs"
+import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { freePorts } from "../FreePorts.ts"
-import { tempDir } from "../TestCluster.ts"
-import { until } from "../Until.ts"
-
-const program = ["/usr/sbin/nginx", "/usr/bin/nginx", "/usr/local/sbin/nginx"].find(existsSync)
-
-export const isMissing = program === undefined
-
-/** The reason appended to the title of a skipped test. */
-export const whyNot = isMissing ? " (skipped: nginx is not installed)" : ""
+import { request } from "../Http.ts"
+import { find, serve } from "../Process.ts"
+import { tempDir } from "../TempDir.ts"
 
 export interface Options {
   /** Each as `host:port`. */
@@ -30,7 +23,7 @@ export interface Options {
 const configuration = (directory: string, port: number, { location = "/", more = "", tls, upstreams }: Options) =>
   `daemon off;
 pid ${directory}/pid;
-error_log ${directory}/error.log;
+error_log stderr;
 events { worker_connections 768; }
 http {
   sendfile on;
@@ -54,12 +47,6 @@ http {
 }
 `
 
-const isListening = (port: number) =>
-  Effect.map(
-    Effect.tryPromise(() => fetch(`http://127.0.0.1:${port}/there-is-nothing-here`)),
-    (response) => response.headers.get("server")
-  )
-
 /** Runs nginx until the scope closes. Returns its address as `host:port`. */
 export const start = Effect.fnUntraced(function*(options: Options) {
   const directory = join(yield* tempDir, "nginx")
@@ -69,15 +56,7 @@ export const start = Effect.fnUntraced(function*(options: Options) {
   writeFileSync(file, configuration(directory, port, options))
   const { certificate = "", privateKey = "" } = options.tls ?? {}
   writeFileSync(join(directory, "tls.pem"), certificate + privateKey)
-  yield* Effect.acquireRelease(
-    Effect.sync(() => spawn(program!, ["-c", file, "-e", join(directory, "error.log")], { stdio: "inherit" })),
-    (nginx) =>
-      Effect.callback<void>((resume) => {
-        if (nginx.exitCode !== null) return resume(Effect.void)
-        nginx.once("exit", () => resume(Effect.void))
-        nginx.kill("SIGTERM")
-      })
-  )
-  yield* until("nginx answers", isListening(port))
+  const isUp = Effect.as(request("GET", `http://127.0.0.1:${port}/there-is-nothing-here`), true)
+  yield* serve(find("nginx") ?? "nginx", ["-c", file, "-e", "stderr"], isUp, { stopSignal: "SIGTERM" })
   return `127.0.0.1:${port}`
 })

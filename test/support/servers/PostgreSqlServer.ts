@@ -3,10 +3,13 @@
  * as root, the server runs as `nobody`.
  */
 import { Context, Effect, Layer } from "effect"
-import { chmodSync, chownSync } from "node:fs"
+import { chmodSync, chownSync, globSync } from "node:fs"
 import { join } from "node:path"
-import { directory } from "../../cli/support/Directory.ts"
-import { type As, find, postgresqlDirectories, type ProgramResult, runProgram, serve } from "../Process.ts"
+import { find, type Options, type ProgramResult, runProgram, serve } from "../Process.ts"
+import { tempDir } from "../TempDir.ts"
+
+/** Debian does not put the servers on the PATH. */
+const postgresqlDirectories = globSync("/usr/lib/postgresql/*/bin")
 
 const programs = {
   initdb: find("initdb", postgresqlDirectories) ?? "",
@@ -17,7 +20,7 @@ const programs = {
 export const isInstalled = Object.values(programs).every((path) => path !== "")
 
 const nobody = { uid: 65_534, gid: 65_534 }
-const as: As = process.getuid?.() === 0 ? nobody : {}
+const as: Options = process.getuid?.() === 0 ? nobody : {}
 
 export class PostgreSqlServer extends Context.Service<PostgreSqlServer, {
   /** The host for psql. */
@@ -28,7 +31,7 @@ export class PostgreSqlServer extends Context.Service<PostgreSqlServer, {
   static readonly layer = Layer.effect(
     PostgreSqlServer,
     Effect.gen(function*() {
-      const host = yield* directory
+      const host = yield* tempDir
       if (as.uid !== undefined) chownSync(host, nobody.uid, nobody.gid)
       chmodSync(host, 0o700)
       const data = join(host, "data")

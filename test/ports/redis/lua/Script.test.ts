@@ -8,9 +8,10 @@ import { Script } from "../../../../src/ports/redis/lua/Script.ts"
 import { RedisError } from "../../../../src/ports/redis/Reply.ts"
 import { encode } from "../../../../src/ports/redis/Resp.ts"
 import { Rng } from "../../../../src/sim/Rng.ts"
+import { has } from "../../../support/Prerequisite.ts"
+import { redisPrograms, RedisServer } from "../../../support/servers/RedisServer.ts"
 import { luaProgram } from "../differential/LuaGenerator.ts"
 import { decode, open, type WireReply } from "../support/RawRedis.ts"
-import { isInstalled, RealRedis } from "../support/RealRedis.ts"
 
 /** Returns the encoded reply. Any exception other than a `RedisError` fails the test. */
 const runEncoded = (source: string): string => {
@@ -99,11 +100,11 @@ const scripts = [
   "local x = 'a' do local x = 'b' end return x"
 ]
 
-describe.runIf(isInstalled)("A script (needs redis-server)", () => {
-  layer(RealRedis.layer, { excludeTestServices: true })((it) => {
+describe.runIf(has(...redisPrograms))("A script (needs redis-server)", () => {
+  layer(RedisServer.layer, { excludeTestServices: true })((it) => {
     it.effect("each sample Lua script returns the same result as in Redis", () =>
       Effect.gen(function*() {
-        const { ask } = yield* open({ port: (yield* RealRedis).port })
+        const { ask } = yield* open({ port: (yield* RedisServer).port })
         for (const source of scripts) {
           assert.deepStrictEqual([source, run(source)], [source, yield* ask("EVAL", source, 1, "k", "v")])
         }

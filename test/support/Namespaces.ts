@@ -4,7 +4,7 @@
  */
 import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
-import type { Site } from "./BenchCluster.ts"
+import type { Site } from "./Cluster.ts"
 
 export interface Cable {
   readonly site: Site

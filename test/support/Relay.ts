@@ -1,5 +1,5 @@
 /**
- * A TCP proxy between two nodes that injects faults: it resets connections, or stops forwarding while both ends still
+ * A TCP proxy that injects faults: it resets connections, or stops forwarding while both ends still
  * see an open connection.
  */
 import { Effect, type Scope } from "effect"
@@ -11,6 +11,8 @@ export interface Relay {
   target: number | null
   /** The maximum size of a forwarded chunk. */
   chunkBytes: number
+  /** Receives the forwarded data of both directions. */
+  observe: (bytes: Buffer) => void
   /** Resets all connections, and rejects new ones until `heal` is called. */
   readonly cut: () => void
   /** Stops forwarding from the dialer (`onward`) or to it (`back`). */
@@ -36,6 +38,7 @@ export const makeRelay: Effect.Effect<Relay, never, Scope.Scope> = Effect.gen(fu
     port: (server.address() as Net.AddressInfo).port,
     target: null,
     chunkBytes: Infinity,
+    observe: () => {},
     cut: () => {
       state.isCut = true
       for (const pair of state.pairs) destroy(state, pair)
@@ -78,9 +81,10 @@ const accept = (state: State, relay: Relay, dialer: Net.Socket): void => {
   settle(state, pair)
 }
 
-const forward = (state: State, { chunkBytes }: Relay, pair: Pair, from: Net.Socket, to: Net.Socket): void => {
+const forward = (state: State, { chunkBytes, observe }: Relay, pair: Pair, from: Net.Socket, to: Net.Socket): void => {
   from.on("data", (bytes: Buffer) => {
     for (let at = 0; at < bytes.length; at += chunkBytes) to.write(bytes.subarray(at, at + chunkBytes))
+    observe(bytes)
     if (to.writableNeedDrain) from.pause()
   })
   to.on("drain", () => settle(state, pair))
