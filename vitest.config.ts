@@ -6,9 +6,9 @@ import { availableParallelism } from "node:os"
 import { join } from "node:path"
 import { defineConfig } from "vitest/config"
 import { BaseSequencer, type TestSpecification } from "vitest/node"
+import { resultsReporter } from "./test/support/ResultsReporter.ts"
 
-// `.ci/run` counts the tests in this report.
-const report = process.env["HOLDFAST_TEST_REPORT"]
+const resultsFile = process.env["TEST_RESULTS_FILE"]
 
 /** Tests that start the `holdfast` command, which is built once for all of them. */
 const withProcesses = [
@@ -24,7 +24,7 @@ const smoke = ["test/e2e/Cluster.test.ts"]
 
 /** Slow tests that need the real clock. */
 const withRealTime = [
-  "test/launcher.test.ts",
+  "test/{ci,launcher}.test.ts",
   "test/cli/{access,accounts,key,scripts,runningNode,restoredKeys,history,watch,dropOld}.test.ts",
   "test/cli/{bench,run}/*.test.ts",
   "test/cli/daemon/YoungGeneration.test.ts",
@@ -149,8 +149,7 @@ const withCluster = (name: string, include: Array<string>, exclude: Array<string
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
-    reporters: report === undefined ? ["default"] : ["default", "json"],
-    ...(report === undefined ? {} : { outputFile: { json: report } }),
+    reporters: resultsFile ? ["default", resultsReporter(resultsFile)] : ["default"],
     projects: [
       inProcess("unit", ["test/**/*.test.ts", "examples/*.test.ts"], withRealTime),
       inProcess("real-time", withRealTime, []),

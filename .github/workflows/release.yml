@@ -1,11 +1,11 @@
 # A tag such as v0.2.0 publishes that version: the package to npm, the image to GitHub's registry, and the notes.
 #
-# npm must know this workflow as a trusted publisher of the package (npmjs.com, Settings, Trusted Publisher). There is no
-# secret to keep.
+# Register this workflow as a trusted publisher of the package (npmjs.com, Settings, Trusted Publisher). It needs no
+# secret.
 #
-# The first version is published by hand, because npm can trust a workflow only for a package that exists. Do it early:
-# until then anybody may take the name. `npm run release`, then `npm publish release/*.tgz --access public`, then name the
-# publisher, and push the tag of that version. The workflow finds it published, and makes the rest.
+# Publish the first version manually, because npm can trust a workflow only for an existing package: run
+# `npm run release` and `npm publish release/*.tgz --access public`, register the publisher, and push the version's tag.
+# The workflow then skips npm and publishes the other artifacts.
 name: Release
 
 on:
@@ -22,6 +22,7 @@ jobs:
   package:
     needs: test
     runs-on: ubuntu-latest
+    timeout-minutes: 30
     permissions:
       contents: write
       id-token: write
@@ -32,10 +33,10 @@ jobs:
           node-version: 24
           registry-url: https://registry.npmjs.org
       - run: npm ci
-      # npm compares this with where the workflow ran.
+      # npm verifies that this URL matches the repository that runs the workflow.
       - run: npm pkg set "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - run: npm run release -- --checked
-      # The first npm that can publish without a secret is 11.5.1. A version that is published stays as it is.
+      # Trusted publishing requires npm 11.5.1 or later. An existing version is not published again.
       - run: |
           npm view "holdfast@${GITHUB_REF_NAME#v}" version ||
             npx --yes npm@11 publish ./release/*.tgz --provenance --access public
@@ -46,6 +47,7 @@ jobs:
   image:
     needs: package
     runs-on: ubuntu-latest
+    timeout-minutes: 30
     permissions:
       contents: read
       packages: write

@@ -1,5 +1,5 @@
-# All tests, on every Node that is supported, and on macOS. Every night too: what they install or reach changes without a
-# commit.
+# Runs .ci/run, and `npm test` on every supported version of Node and on macOS. It also runs every night, because the
+# packages that the tests install change without a commit.
 name: Test
 
 on:
@@ -17,43 +17,70 @@ concurrency:
   group: test-${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: true
 
+defaults:
+  run:
+    shell: bash
+
 jobs:
-  test:
-    name: Node ${{ matrix.node }} on ${{ matrix.os }}
-    runs-on: ${{ matrix.os }}
-    timeout-minutes: 30
+  linux:
+    name: Node ${{ matrix.node }} on Linux
+    runs-on: ubuntu-latest
+    container:
+      image: node:${{ matrix.node }}-bookworm
+      options: --init --privileged
+    timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest]
         node: [22, 24, 26]
-        include:
-          - os: macos-latest
-            node: 24
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
-        with:
-          node-version: ${{ matrix.node }}
-          cache: npm
-      # Tests with servers of others say that they are left out where there are none.
-      - if: runner.os == 'Linux'
-        run: sudo apt-get update -qq && sudo apt-get install -qq --no-install-recommends nginx prometheus redis-server
-      # Without its install script the dev dependency `node` puts no other Node in the place of this one.
+      - uses: ./.github/actions/toolchains
+      - run: .ci/install debian
+      # The install script of the dev dependency `node` would replace the version under test.
       - run: npm ci --ignore-scripts
-      - run: npm test
+      - run: . .ci/steps.sh; step 25 npm test; summary
 
-  # As on any other machine: with chaos, the package in a project, and an upgrade from the last release.
-  everything:
-    runs-on: ubuntu-latest
-    timeout-minutes: 90
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
-        with:
-          # The upgrade needs the commit of the last release.
-          fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
           node-version: 24
           cache: npm
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          cache: false
+      # .ci/steps.sh needs the GNU versions of these two programs.
+      - run: |
+          brew install coreutils
+          mkdir "$RUNNER_TEMP/bin"
+          ln -s "$(brew --prefix coreutils)"/libexec/gnubin/{tail,timeout} "$RUNNER_TEMP/bin"
+          echo "$RUNNER_TEMP/bin" >>"$GITHUB_PATH"
+      - run: npm ci --ignore-scripts
+      - run: . .ci/steps.sh; step 25 npm test; summary
+
+  everything:
+    runs-on: ubuntu-latest
+    # The tests create namespaces, mounts and containers. Podman's storage in /tmp cannot be on an overlay file system.
+    container:
+      image: node:24-bookworm
+      options: --init --privileged --shm-size 1g --volume /tmp
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The upgrade tests need the commits of the releases.
+          fetch-depth: 0
+      - uses: ./.github/actions/toolchains
       - run: .ci/run
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: |
+            /tmp/holdfast-logs
+            /tmp/holdfast-chaos-*

@@ -6,6 +6,7 @@ import { Console, Effect, Fiber, Random } from "effect"
 import * as Adapter from "../../test/conformance/Adapter.ts"
 import * as Cluster from "../../test/support/Cluster.ts"
 import * as Namespaces from "../../test/support/Namespaces.ts"
+import { canRunPart } from "../../test/support/Prerequisite.ts"
 import * as SlowDisk from "../../test/support/SlowDisk.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import { until } from "../../test/support/Until.ts"
@@ -91,12 +92,14 @@ const externalWorkers = Effect.fnUntraced(function*(
 /** Starts the nodes, each in its own network namespace and on its own faulty disk if the machine allows it. */
 const cluster = Effect.fnUntraced(function*(count: number) {
   const obstacle = Namespaces.obstacle()
-  const cables = obstacle === null ? yield* Namespaces.make(count) : []
+  const cables = canRunPart("network faults", () => obstacle) ? yield* Namespaces.make(count) : []
   const { etcd, redis, sites } = yield* Cluster.withCompatPorts(
     obstacle === null ? cables.map(({ site }) => site) : Array.from({ length: count }, () => Cluster.loopback)
   )
   const diskObstacle = SlowDisk.obstacle()
-  const disks = diskObstacle === null ? yield* Effect.replicateEffect(SlowDisk.make(), count) : []
+  const disks = canRunPart("disk faults", () => diskObstacle)
+    ? yield* Effect.replicateEffect(SlowDisk.make(), count)
+    : []
   const nodes = yield* Cluster.make(
     sites.map((site, at) => ({ ...site, within: [...site.within, ...disks[at]?.within ?? []] })),
     [scrubFlag]

@@ -43,7 +43,10 @@ const runWithTest = async (mutant: Mutant, test: string): Promise<MutantResult> 
     await writeFile(join(copy, "src", mutant.file), mutatedFile(mutant))
     const vitest = join(root, "node_modules", "vitest", "vitest.mjs")
     const message = await run(process.execPath, [vitest, "run", "--project=unit", "--project=real-time", test], {
-      cwd: copy
+      cwd: copy,
+      // CI must not count the expected failures.
+      env: { ...process.env, TEST_RESULTS_FILE: "" },
+      timeout: 600_000
     }).then(
       () => null,
       ({ stderr = "" }: { readonly stderr?: string }) => /AssertionError.*/.exec(stderr)?.[0] ?? null

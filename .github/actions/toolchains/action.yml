@@ -1,0 +1,29 @@
+name: Toolchains
+description: Adds what .ci/install expects to a Debian 12 container with Node.
+
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-go@v6
+      with:
+        go-version: "1.26"
+        cache: false
+    - uses: actions/setup-java@v5
+      id: newest-java
+      with:
+        distribution: temurin
+        java-version: 25
+    # The packages are built with the oldest supported Java, which is set up last to become the default.
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 17
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        init-shell: none
+    # The tests with virtual threads search /usr/lib/jvm, and the checkout belongs to the runner's user.
+    - shell: bash
+      run: |
+        mkdir -p /usr/lib/jvm
+        ln -s "${{ steps.newest-java.outputs.path }}" /usr/lib/jvm/temurin-25-jdk
+        git config --system --add safe.directory "$GITHUB_WORKSPACE"
