@@ -27,6 +27,7 @@
     <gson.version>2.15.0</gson.version>
     <shedlock.version>7.10.1</shedlock.version>
     <spring-boot.version>4.2.0</spring-boot.version>
+    <spring-boot3.version>3.5.16</spring-boot3.version>
   </properties>
 
   <dependencies>

@@ -1,15 +1,16 @@
 package holdfast.spring;
 
 import holdfast.HoldfastClient;
-import holdfast.HoldfastException;
-import java.time.Duration;
 import org.springframework.boot.health.contributor.Health;
 import org.springframework.boot.health.contributor.HealthIndicator;
 
-/** Reports whether any node of the cluster is ready within 3 seconds, which is enough for an election. */
+/**
+ * Reports the status {@code UP} if any node is ready within 3 seconds, which is enough for an election, and the client
+ * has no {@linkplain HoldfastClient#accessFailure access failure}.
+ *
+ * <p>This class requires Spring Boot 4. For Spring Boot 3.5, see {@link HoldfastBoot3HealthIndicator}.
+ */
 public final class HoldfastHealthIndicator implements HealthIndicator {
-    private static final Duration TIMEOUT = Duration.ofSeconds(3);
-
     private final HoldfastClient client;
 
     /** Creates the indicator. */
@@ -19,16 +20,12 @@ public final class HoldfastHealthIndicator implements HealthIndicator {
 
     @Override
     public Health health() {
-        try {
-            return Health.up()
-                    .withDetail("node", client.ping(TIMEOUT))
-                    .withDetail("heldLocks", client.statistics().held())
-                    .build();
-        } catch (HoldfastException e) {
-            return Health.down(e).build();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            return Health.unknown().build();
-        }
+        var report = HealthReport.of(client);
+        var builder = switch (report.status()) {
+            case UP -> Health.up();
+            case DOWN -> Health.down();
+            case UNKNOWN -> Health.unknown();
+        };
+        return builder.withDetails(report.details()).build();
     }
 }

@@ -11,9 +11,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Optional;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ClockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockExtender.LockCanNotBeExtendedException;
@@ -23,16 +20,15 @@ import net.javacrumbs.shedlock.support.LockException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A ShedLock provider whose locks are renewed while the job runs. If the host crashes, its lock is freed after the
- * client's TTL, but never before {@code lockAtLeastFor} has passed.
+ * A ShedLock provider. A job cannot be stopped, so its lock is renewed until the job ends, {@code lockAtMostFor} has
+ * passed or the cluster ends the grant, even after an outage and after the client is closed. The {@link ShedLockMode}
+ * determines how long the lock outlasts a host that no longer renews it.
  *
- * <p>A host that cannot reach the cluster for a TTL loses its lock too, and another host can then start the job. The
- * first job is not interrupted, so it should check its {@link #currentLock}.
+ * <p>A job is not interrupted when its lock may have been lost, so it should check its {@link #currentLock}.
  */
 public final class HoldfastLockProvider implements LockProvider {
     private static final System.Logger LOGGER = System.getLogger(HoldfastLockProvider.class.getName());
     private static final ThreadLocal<@Nullable JobLock> INNERMOST = new ThreadLocal<>();
-    private static final int MAX_REMEMBERED_WARNINGS = 1_000;
 
     // A cluster's default limits for a TTL and for a maximum hold.
     private static final Duration DEFAULT_MIN = Duration.ofSeconds(1);
@@ -41,13 +37,32 @@ public final class HoldfastLockProvider implements LockProvider {
     private final HoldfastClient client;
     private final String prefix;
     private final boolean enforceLockAtMostFor;
-    private final Set<String> warnings = ConcurrentHashMap.newKeySet();
+    private final ShedLockMode mode;
+    private final Warnings warnings = new Warnings(LOGGER);
 
-    private record Grant(HoldfastLock lock, Instant atMostUntil) {}
+    private record Grant(HoldfastLock lock, Instant atMostUntil, Timer expiry) {
+        /** Releases the lock at this time, but not before the job has been notified of the loss. */
+        void expireAt(Instant time) {
+            expiry.set(until(time), this::expire);
+        }
+
+        private void expire() {
+            if (lock.isHeld()) {
+                expiry.set(lock.remaining().plusMillis(1), this::expire);
+            } else {
+                lock.releaseAsync();
+            }
+        }
+    }
 
     /** Creates a provider that enforces {@code lockAtMostFor}, and uses the names of the locks unchanged. */
     public HoldfastLockProvider(HoldfastClient client) {
         this(client, "", true);
+    }
+
+    /** Creates a provider in the mode {@link ShedLockMode#RENEW}. */
+    public HoldfastLockProvider(HoldfastClient client, String prefix, boolean enforceLockAtMostFor) {
+        this(client, prefix, enforceLockAtMostFor, ShedLockMode.RENEW);
     }
 
     /**
@@ -57,10 +72,11 @@ public final class HoldfastLockProvider implements LockProvider {
      * @param enforceLockAtMostFor if true, a lock is lost after {@code lockAtMostFor}, which cannot be extended; if
      *     false, a lock lasts as long as its job
      */
-    public HoldfastLockProvider(HoldfastClient client, String prefix, boolean enforceLockAtMostFor) {
+    public HoldfastLockProvider(HoldfastClient client, String prefix, boolean enforceLockAtMostFor, ShedLockMode mode) {
         this.client = client;
         this.prefix = prefix;
         this.enforceLockAtMostFor = enforceLockAtMostFor;
+        this.mode = mode;
     }
 
     /**
@@ -95,7 +111,7 @@ public final class HoldfastLockProvider implements LockProvider {
      * Returns an empty result if the lock is taken, if the thread is interrupted, or if the grant has arrived after
      * {@code lockAtLeastFor}: another host may then have run the job in the meantime.
      *
-     * @throws LockException if the cluster is unavailable or rejects the request
+     * @throws LockException if the cluster is unavailable or rejects the request, or does not confirm a reservation
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration configuration) {
@@ -115,7 +131,10 @@ public final class HoldfastLockProvider implements LockProvider {
             if (!isReserved) {
                 return Optional.empty();
             }
-            grant.lock.onLost(loss -> LOGGER.log(Level.WARNING, "A job is still running, but " + loss.getMessage()));
+            grant.lock.onLost(HoldfastLockProvider::logLoss);
+            if (grant.atMostUntil.isBefore(Instant.MAX)) {
+                grant.expireAt(grant.atMostUntil);
+            }
             return Optional.of(enter(configuration, grant));
         } catch (HoldfastException e) {
             throw new LockException("Cannot acquire lock \"" + prefix + configuration.getName() + "\"", e);
@@ -125,27 +144,39 @@ public final class HoldfastLockProvider implements LockProvider {
         }
     }
 
+    private static void logLoss(LockLostException loss) {
+        String message = "A job is still running, but " + loss.getMessage();
+        if (loss.reason() == LockLostException.Reason.EXPIRED || loss.reason() == LockLostException.Reason.CLOSED) {
+            message += ". Renewals continue, so other hosts stay excluded unless the cluster has expired the lock";
+        }
+        LOGGER.log(Level.WARNING, message);
+    }
+
     private Optional<Grant> tryAcquire(LockConfiguration configuration) throws InterruptedException {
         String name = prefix + configuration.getName();
+        LockOptions options = LockOptions.builder().renewUntilReleased().build();
         if (enforceLockAtMostFor) {
             Duration limit = configuration.getLockAtMostFor();
             try {
                 return client.tryAcquire(
                                 name,
-                                LockOptions.builder().maxHold(maxHoldFor(limit)).build())
-                        .map(lock -> new Grant(lock, configuration.getLockAtMostUntil()));
+                                options.toBuilder().maxHold(maxHoldFor(limit)).build())
+                        .map(lock -> new Grant(lock, configuration.getLockAtMostUntil(), new Timer()));
             } catch (RejectedException e) {
                 if (!e.field().equals(Optional.of("maxHoldMs"))) {
                     throw e;
                 }
-                warnOnce("The cluster rejects lockAtMostFor = " + limit + ", so lock \"" + name
+                warnings.log("The cluster rejects lockAtMostFor = " + limit + ", so lock \"" + name
                         + "\" lasts as long as its job. " + e.getMessage());
             }
         }
-        return client.tryAcquire(name).map(lock -> new Grant(lock, Instant.MAX));
+        return client.tryAcquire(name, options).map(lock -> new Grant(lock, Instant.MAX, new Timer()));
     }
 
-    /** A lock is lost after 90% of its maximum hold, but ShedLock promises a job all of {@code lockAtMostFor}. */
+    /**
+     * A lock is lost after 90% of its maximum hold, but ShedLock promises a job all of {@code lockAtMostFor}. The
+     * grant's timer keeps the longer limit from delaying the next run.
+     */
     private static Duration maxHoldFor(Duration lockAtMostFor) {
         if (lockAtMostFor.compareTo(DEFAULT_MAX) > 0) {
             return lockAtMostFor.plus(lockAtMostFor.dividedBy(9));
@@ -170,9 +201,16 @@ public final class HoldfastLockProvider implements LockProvider {
         return true;
     }
 
-    /** The cluster's limit is unknown, so after a rejection this method tries the default limit, and then halves it. */
     private void reserve(HoldfastLock lock, LockConfiguration configuration) throws InterruptedException {
-        Duration wanted = Duration.between(ClockProvider.now(), configuration.getLockAtLeastUntil());
+        switch (mode) {
+            case RENEW -> reserveAtLeast(lock, configuration);
+            case RESERVE -> lock.reserve(until(configuration.getLockAtMostUntil()));
+        }
+    }
+
+    /** The cluster's limit is unknown, so after a rejection this method tries the default limit, and then halves it. */
+    private void reserveAtLeast(HoldfastLock lock, LockConfiguration configuration) throws InterruptedException {
+        Duration wanted = until(configuration.getLockAtLeastUntil());
         Duration duration = wanted;
         while (duration.compareTo(Duration.ZERO) > 0) {
             try {
@@ -186,19 +224,16 @@ public final class HoldfastLockProvider implements LockProvider {
             }
         }
         if (!duration.equals(wanted)) {
-            warnOnce("lockAtLeastFor = " + configuration.getLockAtLeastFor()
+            warnings.log("lockAtLeastFor = " + configuration.getLockAtLeastFor()
                     + " exceeds the cluster's ttlMillisMax, so lock \"" + lock.name() + "\" is kept only for "
                     + duration.truncatedTo(ChronoUnit.MINUTES));
         }
     }
 
-    private void warnOnce(String message) {
-        if (warnings.size() >= MAX_REMEMBERED_WARNINGS) {
-            warnings.clear();
-        }
-        if (warnings.add(message)) {
-            LOGGER.log(Level.WARNING, message);
-        }
+    /** Returns zero for a time that has passed. */
+    private static Duration until(Instant time) {
+        Duration rest = Duration.between(ClockProvider.now(), time);
+        return rest.isNegative() ? Duration.ZERO : rest;
     }
 
     private JobLock enter(LockConfiguration configuration, Grant grant) {
@@ -207,43 +242,61 @@ public final class HoldfastLockProvider implements LockProvider {
         return entered;
     }
 
-    private final class JobLock extends AbstractSimpleLock {
+    /** Unlike an {@code AbstractSimpleLock}, this lock can still be released after an extension has failed. */
+    private final class JobLock implements SimpleLock {
+        final LockConfiguration configuration;
         final Grant grant;
         final @Nullable JobLock enclosing;
         volatile boolean isOver;
 
         JobLock(LockConfiguration configuration, Grant grant, @Nullable JobLock enclosing) {
-            super(configuration);
+            this.configuration = configuration;
             this.grant = grant;
             this.enclosing = enclosing;
         }
 
         @Override
-        protected void doUnlock() {
+        public void unlock() {
+            requireCurrent();
             isOver = true;
             innermost();
-            grant.lock.close();
+            grant.expiry.cancel();
+            switch (mode) {
+                case RENEW -> grant.lock.close();
+                case RESERVE -> grant.lock.releaseAfter(until(configuration.getLockAtLeastUntil()));
+            }
         }
 
-        /** A failure is an exception, because after an empty result ShedLock could no longer release the lock. */
+        /** Returns an empty result if the lock may have been lost. */
         @Override
-        protected Optional<SimpleLock> doExtend(LockConfiguration extended) {
-            if (extended.getLockAtMostUntil().isAfter(grant.atMostUntil)) {
-                throw new UnsupportedOperationException(
-                        "Holdfast cannot extend lockAtMostFor. Set"
-                                + " holdfast.shedlock.enforce-lock-at-most-for to false, so that a lock lasts as long as its job.");
-            }
+        public Optional<SimpleLock> extend(Duration lockAtMostFor, Duration lockAtLeastFor) {
+            requireCurrent();
+            var extended =
+                    new LockConfiguration(ClockProvider.now(), configuration.getName(), lockAtMostFor, lockAtLeastFor);
             try {
                 grant.lock.check();
+                if (extended.getLockAtMostUntil().isAfter(grant.atMostUntil)) {
+                    throw new UnsupportedOperationException("Holdfast cannot extend lockAtMostFor. Set"
+                            + " holdfast.shedlock.enforce-lock-at-most-for to false, so that a lock lasts as long as"
+                            + " its job.");
+                }
                 reserve(grant.lock, extended);
             } catch (LockLostException e) {
-                throw new LockCanNotBeExtendedException();
+                // ShedLock does not require an unlock after an empty result, so the renewals need another end.
+                grant.expireAt(configuration.getLockAtMostUntil());
+                return Optional.empty();
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new LockCanNotBeExtendedException();
             }
             isOver = true;
             return Optional.of(enter(extended, grant));
+        }
+
+        private void requireCurrent() {
+            if (isOver) {
+                throw new IllegalStateException(grant.lock + " was already unlocked or extended");
+            }
         }
     }
 }

@@ -8,6 +8,8 @@ import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.FunctionTimer;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tag;
+import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.time.Duration;
 import java.util.function.Function;
@@ -16,10 +18,17 @@ import java.util.function.ToLongFunction;
 /** Publishes the {@link Statistics} of a client. No meter has the lock name as a tag, because names are unbounded. */
 public final class HoldfastMetrics implements MeterBinder {
     private final HoldfastClient client;
+    private final Tags tags;
 
     /** Creates the binder. */
     public HoldfastMetrics(HoldfastClient client) {
+        this(client, Tags.empty());
+    }
+
+    /** Creates a binder that adds tags to all meters, which distinguishes the clients of an application. */
+    public HoldfastMetrics(HoldfastClient client, Iterable<Tag> tags) {
         this.client = client;
+        this.tags = Tags.of(tags);
     }
 
     @Override
@@ -45,6 +54,7 @@ public final class HoldfastMetrics implements MeterBinder {
 
     private Gauge.Builder<?> gauge(String name, String description, ToLongFunction<Statistics> value) {
         return Gauge.builder(name, client, source -> (double) value.applyAsLong(source.statistics()))
+                .tags(tags)
                 .description(description);
     }
 
@@ -54,6 +64,7 @@ public final class HoldfastMetrics implements MeterBinder {
 
     private FunctionCounter.Builder<?> counter(String name, String description, ToLongFunction<Statistics> count) {
         return FunctionCounter.builder(name, client, source -> (double) count.applyAsLong(source.statistics()))
+                .tags(tags)
                 .description(description);
     }
 
@@ -65,6 +76,7 @@ public final class HoldfastMetrics implements MeterBinder {
                         source -> count.applyAsLong(source.statistics()),
                         source -> (double) total.apply(source.statistics()).toMillis(),
                         MILLISECONDS)
+                .tags(tags)
                 .description(description);
     }
 }

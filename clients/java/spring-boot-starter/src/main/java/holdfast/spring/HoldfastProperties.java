@@ -51,10 +51,13 @@ public record HoldfastProperties(
      * @param prefix Prefix of the lock names in the cluster, such as billing/.
      * @param enforceLockAtMostFor Whether lockAtMostFor ends the lock of a job that is still running. If false, the
      *     lock lasts as long as the job.
+     * @param mode How long a crashed or partitioned host keeps its lock: for the TTL (renew), or until lockAtMostFor
+     *     as with ShedLock's own providers (reserve).
      */
     public record Shedlock(
             @DefaultValue("") String prefix,
-            @DefaultValue("true") boolean enforceLockAtMostFor) {}
+            @DefaultValue("true") boolean enforceLockAtMostFor,
+            @DefaultValue("renew") ShedLockMode mode) {}
 
     /**
      * Settings of the Spring Integration lock registry.

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.HoldfastClient;
+import holdfast.LockOptions;
 import holdfast.testing.FakeCluster;
+import io.micrometer.core.instrument.Tags;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -20,6 +22,7 @@ import org.springframework.boot.health.contributor.Status;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.io.ClassPathResource;
 import org.springframework.integration.support.locks.DefaultLockRegistry;
 import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
@@ -160,5 +163,38 @@ class HoldfastAutoConfigurationTest {
         assertThat(new ClassPathResource("META-INF/spring-configuration-metadata.json")
                         .getContentAsString(StandardCharsets.UTF_8))
                 .contains("holdfast.shedlock.enforce-lock-at-most-for", "Base URLs of the nodes", "holdfast.enabled");
+    }
+
+    @Test
+    void twoClientsGetIntegrationsOnlyIfOneIsUnambiguous() {
+        faked.withBean("west", HoldfastClient.class, () -> cluster.client("west"))
+                .run(context -> assertThat(context).hasNotFailed().doesNotHaveBean(HoldfastLockProvider.class));
+        faked.withBean("west", HoldfastClient.class, () -> cluster.client("west"), bean -> bean.setPrimary(true))
+                .run(context -> assertThat(context).hasSingleBean(HoldfastLockProvider.class));
+        faked.withBean("client", HoldfastClient.class, () -> cluster.client("west"))
+                .run(context -> assertThat(context).hasSingleBean(HoldfastLockProvider.class));
+    }
+
+    @Test
+    void tagsSeparateTheMetersOfTwoClients() {
+        var registry = new SimpleMeterRegistry();
+        new HoldfastMetrics(cluster.client("east"), Tags.of("cluster", "east")).bindTo(registry);
+        int perClient = registry.getMeters().size();
+        new HoldfastMetrics(cluster.client("west"), Tags.of("cluster", "west")).bindTo(registry);
+        assertThat(registry.getMeters()).hasSize(2 * perClient);
+    }
+
+    @Test
+    void closingAChildContextDoesNotEndLeadership() {
+        faked.run(context -> {
+            try (var child = new GenericApplicationContext(context.getSourceApplicationContext())) {
+                child.refresh();
+            }
+            context.getBean(HoldfastClient.class)
+                    .lead(
+                            "x",
+                            LockOptions.defaults(),
+                            lock -> assertThat(lock.isHeld()).isTrue());
+        });
     }
 }

@@ -11,9 +11,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.HoldfastClient;
 import holdfast.LockLostException;
+import holdfast.RejectedException;
 import holdfast.testing.FakeCluster;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.logging.Logger;
 import net.javacrumbs.shedlock.core.DefaultLockingTaskExecutor;
@@ -29,6 +31,7 @@ class HoldfastLockProviderTest {
     private final HoldfastClient client = cluster.client("test", ofHours(1));
     private final LockProvider enforcing = new HoldfastLockProvider(client);
     private final LockProvider lenient = new HoldfastLockProvider(client, "", false);
+    private final LockProvider reserving = new HoldfastLockProvider(client, "", true, ShedLockMode.RESERVE);
 
     private static LockConfiguration job(String name, Duration atMost, Duration atLeast) {
         return new LockConfiguration(Instant.now(), name, atMost, atLeast);
@@ -133,5 +136,66 @@ class HoldfastLockProviderTest {
         });
         assertThatIllegalStateException().isThrownBy(HoldfastLockProvider::currentLock);
         assertThat(client.tryAcquire("x")).isEmpty();
+    }
+
+    @Test
+    void extensionOfALostLockIsEmptyAndTheLockCanStillBeReleased() throws InterruptedException {
+        var lock = enforcing.lock(job("x", ofHours(1), ZERO)).orElseThrow();
+        client.close();
+        assertThat(lock.extend(ofHours(2), ZERO)).isEmpty();
+        assertThat(cluster.client("rival").holders("x")).hasSize(1);
+        lock.unlock();
+        assertThat(cluster.client("rival").holders("x")).isEmpty();
+        assertThatIllegalStateException().isThrownBy(lock::unlock);
+    }
+
+    @Test
+    void lockThatIsAbandonedAfterAFailedExtensionEndsAtLockAtMostFor() throws InterruptedException {
+        var lock = lenient.lock(job("x", Duration.ofMillis(1), ZERO)).orElseThrow();
+        client.close();
+        assertThat(lock.extend(ofHours(2), ZERO)).isEmpty();
+        cluster.client("rival").acquire("x").close();
+        lock.unlock();
+    }
+
+    @Test
+    void hungJobIsNotifiedAtLockAtMostFor() throws InterruptedException {
+        var lock = enforcing.lock(job("x", ofSeconds(1), ZERO)).orElseThrow();
+        var loss = new CompletableFuture<LockLostException>();
+        HoldfastLockProvider.currentLock().onLost(loss::complete);
+        cluster.client("rival").acquire("x").close();
+        assertThat(loss.join().reason()).isEqualTo(LockLostException.Reason.MAX_HOLD);
+        lock.unlock();
+    }
+
+    @Test
+    void lostLockOfAHungJobIsReleasedAtLockAtMostForAndNotAtTheMaximumHold() throws InterruptedException {
+        // The maximum hold counts from the grant, so it would last for more than an hour.
+        Instant fired = Instant.now().minus(ofHours(1));
+        var host = cluster.client("host", ofSeconds(3));
+        var lock = new HoldfastLockProvider(host)
+                .lock(new LockConfiguration(fired, "x", ofHours(1), ZERO))
+                .orElseThrow();
+        host.close();
+        client.acquire("x").close();
+        lock.unlock();
+    }
+
+    @Test
+    void unlockShortensAReservationToLockAtLeastFor() throws Throwable {
+        run(reserving, job("none", ofHours(5), ZERO), () -> {});
+        run(reserving, job("short", ofHours(5), ofSeconds(2)), () -> {});
+        run(reserving, job("long", ofHours(5), ofHours(2)), () -> {});
+        assertThat(client.holders("none")).isEmpty();
+        client.acquire("short").close();
+        assertThat(client.holders("long")).hasSize(1);
+    }
+
+    @Test
+    void reservationAboveTheClusterLimitFailsAndFreesTheLock() throws InterruptedException {
+        assertThatThrownBy(() -> reserving.lock(job("x", ofDays(7), ofHours(1))))
+                .isInstanceOf(LockException.class)
+                .hasCauseInstanceOf(RejectedException.class);
+        assertThat(client.holders("x")).isEmpty();
     }
 }

@@ -6,12 +6,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.HoldfastClient;
+import holdfast.HoldfastLock;
 import holdfast.LockLostException;
+import holdfast.RejectedException;
 import holdfast.testing.FakeCluster;
+import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.locks.Lock;
+import java.util.logging.Logger;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.springframework.integration.leader.Context;
 import org.springframework.integration.leader.DefaultCandidate;
@@ -21,6 +27,18 @@ class HoldfastLockRegistryTest {
     private final FakeCluster cluster = new FakeCluster();
     private final HoldfastClient client = cluster.client("test", ofHours(1));
     private final HoldfastLockRegistry registry = new HoldfastLockRegistry(client, "app/");
+    private final Logger logger = Logger.getLogger(HoldfastReentrantLock.class.getName());
+    private final BlockingQueue<String> warnings = new LinkedBlockingQueue<>();
+
+    @BeforeEach
+    void captureWarnings() {
+        logger.setFilter(record -> !warnings.add(record.getMessage()));
+    }
+
+    @AfterEach
+    void restoreLogger() {
+        logger.setFilter(null);
+    }
 
     @Test
     void lockIsReentrantAndBelongsToOneThread() throws InterruptedException {
@@ -118,5 +136,33 @@ class HoldfastLockRegistryTest {
         initiator.stop();
         assertThat(events.take()).isEqualTo("revoked");
         assertThat(client.holders("app/leader")).isEmpty();
+    }
+
+    @Test
+    void lockIsReleasedOnlyIfItsThreadHasEndedWithoutCallingGrant() throws InterruptedException {
+        assertThat(registry.obtain("alive").tryLock()).isTrue();
+        var exposed = new CompletableFuture<HoldfastLock>();
+        new Thread(() -> {
+                    registry.obtain("exposed").lock();
+                    exposed.complete(registry.obtain("exposed").grant());
+                })
+                .start();
+        assertThat(warnings.take()).contains("app/exposed", "stays held");
+
+        new Thread(() -> registry.obtain("orphan").lock(ofHours(1)), "worker").start();
+        assertThat(warnings.take()).contains("worker", "app/orphan", "Releasing");
+        client.acquire("app/orphan").close();
+        assertThat(client.check("app/exposed", exposed.join().token())).isTrue();
+        registry.obtain("alive").unlock();
+        assertThat(warnings).isEmpty();
+    }
+
+    @Test
+    void repeatedRejectionIsThrownEachTimeAndLoggedOnce() {
+        for (int attempt = 0; attempt < 3; attempt++) {
+            assertThatThrownBy(() -> registry.obtain("x").tryLock(ofHours(1), ofHours(100)))
+                    .isInstanceOf(RejectedException.class);
+        }
+        assertThat(warnings).singleElement().asString().contains("app/x", "invalid-request");
     }
 }

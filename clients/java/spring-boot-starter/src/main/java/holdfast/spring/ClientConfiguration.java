@@ -1,0 +1,86 @@
+package holdfast.spring;
+
+import holdfast.HoldfastClient;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.context.ApplicationListener;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.context.event.ContextClosedEvent;
+import org.springframework.util.Assert;
+import org.springframework.util.StringUtils;
+
+/** Configures the client, and the order in which it is closed. */
+@Configuration(proxyBeanMethods = false)
+final class ClientConfiguration {
+    @Bean
+    @ConditionalOnMissingBean
+    HoldfastClient holdfastClient(HoldfastProperties properties, ObjectProvider<HoldfastClientCustomizer> customizers) {
+        var builder = HoldfastClient.builder().nodes(properties.urls()).ttl(properties.ttl());
+        Optional.ofNullable(properties.label()).ifPresent(builder::label);
+        ownValue(properties.keyFile(), "HOLDFAST_KEY_FILE").map(Path::of).ifPresent(builder::keyFile);
+        ownValue(properties.key(), "HOLDFAST_KEY").ifPresent(builder::key);
+        ownValue(properties.caFile(), "HOLDFAST_CA_FILE").ifPresent(file -> {
+            if (file.equals("default")) {
+                builder.trustDefaultCas();
+            } else {
+                builder.caFile(Path.of(file));
+            }
+        });
+        customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
+        Assert.state(
+                !properties.urls().isEmpty()
+                        || StringUtils.hasText(System.getenv("HOLDFAST_HTTP"))
+                        || customizers.stream().findAny().isPresent(),
+                "Holdfast has no nodes: set holdfast.urls or HOLDFAST_HTTP, or set holdfast.enabled to false");
+        return builder.build();
+    }
+
+    /**
+     * Spring also binds the client's environment variables to properties. Those values are left to the client, which
+     * tolerates them with {@code http://} nodes, so that programs can get keys before a cluster requires them.
+     */
+    private static Optional<String> ownValue(@Nullable String value, String variable) {
+        return Optional.ofNullable(value).filter(text -> !text.isBlank() && !text.equals(System.getenv(variable)));
+    }
+
+    /**
+     * Closes the clients after the executors and schedulers. One that awaits termination does so only when it is
+     * destroyed, and its tasks need their locks until then.
+     */
+    @Bean
+    SmartInitializingSingleton holdfastShutdownOrder(ConfigurableListableBeanFactory beans) {
+        return () -> {
+            for (String client : beans.getBeanNamesForType(HoldfastClient.class, false, false)) {
+                for (String executor : beans.getBeanNamesForType(Executor.class, false, false)) {
+                    beans.registerDependentBean(client, executor);
+                }
+            }
+        };
+    }
+
+    /**
+     * Ends the {@code lead} calls when the shutdown begins. An executor would otherwise wait for such a call, which
+     * waits for the client to close.
+     */
+    @Bean
+    ApplicationListener<ContextClosedEvent> holdfastResignation(ConfigurableApplicationContext context) {
+        return event -> {
+            // A context also receives the events of its children.
+            if (event.getApplicationContext().equals(context)) {
+                for (String name : context.getBeanNamesForType(HoldfastClient.class, false, false)) {
+                    if (context.getBeanFactory().getSingleton(name) instanceof HoldfastClient client) {
+                        client.stopLeading();
+                    }
+                }
+            }
+        };
+    }
+}

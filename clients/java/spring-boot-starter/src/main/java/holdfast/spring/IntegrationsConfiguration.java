@@ -1,0 +1,108 @@
+package holdfast.spring;
+
+import holdfast.HoldfastClient;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import net.javacrumbs.shedlock.core.LockProvider;
+import org.springframework.boot.autoconfigure.condition.AnyNestedCondition;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandidate;
+import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
+import org.springframework.boot.health.contributor.HealthIndicator;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Conditional;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.integration.support.locks.DistributedLock;
+import org.springframework.integration.support.locks.LockRegistry;
+
+/**
+ * Configures each integration whose library is on the class path. It must be imported after {@link
+ * ClientConfiguration}, because a condition sees only the beans that are already registered.
+ */
+@Configuration(proxyBeanMethods = false)
+@Conditional(IntegrationsConfiguration.OnUnambiguousClient.class)
+final class IntegrationsConfiguration {
+    IntegrationsConfiguration() {}
+
+    /** Matches if Spring can resolve the {@code client} parameters below, by type or by name. */
+    static final class OnUnambiguousClient extends AnyNestedCondition {
+        OnUnambiguousClient() {
+            super(ConfigurationPhase.REGISTER_BEAN);
+        }
+
+        @ConditionalOnSingleCandidate(HoldfastClient.class)
+        interface ByType {}
+
+        @ConditionalOnBean(name = "client")
+        interface ByName {}
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(LockProvider.class)
+    static class ShedLockConfiguration {
+        @Bean
+        @ConditionalOnMissingBean(LockProvider.class)
+        HoldfastLockProvider holdfastLockProvider(HoldfastClient client, HoldfastProperties properties) {
+            var settings = properties.shedlock();
+            return new HoldfastLockProvider(
+                    client, settings.prefix(), settings.enforceLockAtMostFor(), settings.mode());
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(DistributedLock.class)
+    static class RegistryConfiguration {
+        @Bean
+        @ConditionalOnMissingBean(LockRegistry.class)
+        HoldfastLockRegistry holdfastLockRegistry(HoldfastClient client, HoldfastProperties properties) {
+            return new HoldfastLockRegistry(client, properties.integration().prefix());
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(LockRegistry.class)
+    @ConditionalOnMissingClass("org.springframework.integration.support.locks.DistributedLock")
+    static class Boot3RegistryConfiguration {
+        @Bean
+        @ConditionalOnMissingBean(LockRegistry.class)
+        HoldfastBoot3LockRegistry holdfastLockRegistry(HoldfastClient client, HoldfastProperties properties) {
+            return new HoldfastBoot3LockRegistry(
+                    client, properties.integration().prefix());
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(HealthIndicator.class)
+    static class HealthConfiguration {
+        @Bean
+        @ConditionalOnEnabledHealthIndicator("holdfast")
+        @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
+        HoldfastHealthIndicator holdfastHealthIndicator(HoldfastClient client) {
+            return new HoldfastHealthIndicator(client);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
+    @ConditionalOnMissingClass("org.springframework.boot.health.contributor.HealthIndicator")
+    static class Boot3HealthConfiguration {
+        @Bean
+        @org.springframework.boot.actuate.autoconfigure.health.ConditionalOnEnabledHealthIndicator("holdfast")
+        @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
+        HoldfastBoot3HealthIndicator holdfastHealthIndicator(HoldfastClient client) {
+            return new HoldfastBoot3HealthIndicator(client);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(MeterBinder.class)
+    static class MetricsConfiguration {
+        @Bean
+        @ConditionalOnMissingBean
+        HoldfastMetrics holdfastMetrics(HoldfastClient client) {
+            return new HoldfastMetrics(client);
+        }
+    }
+}

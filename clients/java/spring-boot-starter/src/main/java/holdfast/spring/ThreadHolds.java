@@ -1,0 +1,96 @@
+package holdfast.spring;
+
+import holdfast.HoldfastLock;
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The locks that each thread holds in one registry. Every method applies to the calling thread. */
+final class ThreadHolds {
+    private static final System.Logger LOGGER = System.getLogger(HoldfastReentrantLock.class.getName());
+    private static final Duration OWNER_CHECK_INTERVAL = Duration.ofMillis(500);
+
+    @SuppressWarnings("ThreadLocalUsage") // Each registry has its own locks, and removes a thread's last entry.
+    private final ThreadLocal<@Nullable Map<String, Hold>> holds = new ThreadLocal<>();
+
+    static final class Hold {
+        final HoldfastLock grant;
+        int count = 1;
+        /** Whether {@code tryLock} has reported the loss. */
+        boolean isReported;
+
+        private final Thread owner = Thread.currentThread();
+        private final Timer ownerCheck = new Timer();
+        private volatile boolean isExposed;
+
+        private Hold(HoldfastLock grant) {
+            this.grant = grant;
+        }
+
+        /** The leader initiator never unlocks a lost lock, and expects to acquire it again. */
+        boolean isReplaceable() {
+            return isReported && count == 1;
+        }
+
+        /** Returns the grant for the application, whose other threads may then rely on it. */
+        HoldfastLock expose() {
+            isExposed = true;
+            return grant;
+        }
+
+        /** Only the owner can unlock, so the lock of a thread that has ended would otherwise be renewed forever. */
+        private void checkOwner() {
+            // This is read first, because the owner may unlock and end between the two reads.
+            boolean isAlive = owner.isAlive();
+            if (!grant.isHeld()) {
+                return;
+            }
+            if (isAlive) {
+                ownerCheck.set(OWNER_CHECK_INTERVAL, this::checkOwner);
+                return;
+            }
+            String problem = "Thread \"" + owner.getName() + "\" has ended without unlocking " + grant;
+            if (isExposed) {
+                LOGGER.log(
+                        Level.WARNING, problem + ". The lock stays held, because another thread may use its grant()");
+            } else {
+                LOGGER.log(Level.WARNING, problem + ". Releasing the lock");
+                grant.releaseAsync();
+            }
+        }
+    }
+
+    @Nullable
+    Hold get(String name) {
+        return own().get(name);
+    }
+
+    List<HoldfastLock> grants() {
+        return own().values().stream().map(hold -> hold.grant).toList();
+    }
+
+    void add(HoldfastLock grant) {
+        var hold = new Hold(grant);
+        Map<String, Hold> own = own();
+        own.put(grant.name(), hold);
+        holds.set(own);
+        hold.checkOwner();
+    }
+
+    void remove(Hold hold) {
+        hold.ownerCheck.cancel();
+        Map<String, Hold> own = own();
+        own.remove(hold.grant.name());
+        if (own.isEmpty()) {
+            holds.remove();
+        }
+    }
+
+    private Map<String, Hold> own() {
+        Map<String, Hold> own = holds.get();
+        return own == null ? new HashMap<>() : own;
+    }
+}
