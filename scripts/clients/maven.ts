@@ -64,5 +64,5 @@ export const buildJavaRelease = Effect.fnUntraced(function*(target: string, vers
 
 /** Returns the files that name the version of the Java packages, and do not name this one. */
 export const outdatedJavaFiles = (version: string): ReadonlyArray<string> =>
-  globSync([`${javaPackage}/{README.md,pom.xml,*/pom.xml}`, `${javaPrograms}/pom.xml`], { cwd: root })
+  globSync([`${javaPackage}/{README.md,*/README.md,pom.xml,*/pom.xml}`, `${javaPrograms}/pom.xml`], { cwd: root })
     .filter((file) => !readFileSync(join(root, file), "utf8").includes(`<version>${version}</version>`))

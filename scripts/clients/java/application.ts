@@ -6,15 +6,15 @@
 import { Clock, Console, Effect, Fiber } from "effect"
 import assert from "node:assert/strict"
 import { spawn } from "node:child_process"
-import { appendFileSync, cpSync, openSync, readFileSync, writeFileSync } from "node:fs"
+import { appendFileSync, openSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import packageJson from "../../../package.json" with { type: "json" }
 import type { Cluster } from "../../../test/conformance/Cluster.ts"
 import { launcher } from "../../../test/support/Program.ts"
-import { tempDir } from "../../../test/support/TestCluster.ts"
 import { firstProgram, withWork } from "../installed.ts"
-import { jvmOptions, maven } from "../maven.ts"
+import { jvmOptions } from "../maven.ts"
 import { exec } from "../tools.ts"
+import * as Boot from "./boot.ts"
 
 const periodMillis = 6_000
 
@@ -35,11 +35,7 @@ try { work.start().waitFor(); } catch (java.io.IOException error) { throw new As
 
 /** Builds the application in a temporary directory, and returns that directory. */
 export const build = Effect.gen(function*() {
-  const directory = yield* tempDir
-  cpSync(join(import.meta.dirname, "application.pom.xml"), join(directory, "pom.xml"))
-  const sources = "src/main/java/billing"
-  cpSync(join(import.meta.dirname, sources), join(directory, sources), { recursive: true })
-  yield* maven(directory, `-Dholdfast.version=${packageJson.version}`, "-Dmaven.test.skip", "package")
+  const directory = yield* Boot.build(["billing"])
   writeFileSync(join(directory, "work.sh"), work)
   return directory
 })
@@ -72,13 +68,14 @@ const startInstance = (directory: string, env: Record<string, string>, isFirst: 
     Effect.sync(() => {
       const output = openSync(join(directory, "output"), "a")
       const properties = [
+        "--holdfast.urls=", // Overrides the README's value, so that HOLDFAST_HTTP applies.
         "--holdfast.ttl=2500ms",
         "--spring.task.scheduling.pool.size=2",
         `--billing.invoices=${isFirst ? 0 : 1}/${periodMillis / 1_000} * * * * *`,
         `--billing.archive=${isFirst ? "* * * * * *" : "-"}`,
         `--billing.archive-lock=${archiveLock}`
       ]
-      return spawn("java", [...jvmOptions, "-jar", "target/billing-1.jar", ...properties], {
+      return spawn("java", [...Boot.launchArguments("billing.Billing"), ...properties], {
         cwd: directory,
         env: { ...process.env, ...env },
         stdio: ["ignore", output, output]

@@ -1,0 +1,83 @@
+/**
+ * Builds and starts Spring Boot applications outside the checkout. Each project consists of the files in the starter's
+ * README, and of packages from `src/main/java`.
+ */
+import { Effect } from "effect"
+import assert from "node:assert/strict"
+import { spawn } from "node:child_process"
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { dirname, join } from "node:path"
+import { tempDir } from "../../../test/support/TestCluster.ts"
+import { until } from "../../../test/support/Until.ts"
+import { jvmOptions, maven } from "../maven.ts"
+import { root } from "../tools.ts"
+
+export const readme = readFileSync(join(root, "clients/java/spring-boot-starter/README.md"), "utf8")
+
+/** Returns the version of a library that the starter is compiled against. */
+export const versionOf = (library: "spring-boot" | "spring-boot3" | "shedlock"): string =>
+  new RegExp(`<${library}.version>(.+?)<`).exec(readFileSync(join(root, "clients/java/pom.xml"), "utf8"))![1]!
+
+const dependencyOf = (coordinates: string): string => {
+  const tags = ["groupId", "artifactId", "version"]
+  const elements = coordinates.split(":").map((value, index) => `<${tags[index]}>${value}</${tags[index]}>`)
+  return `<dependency>${elements.join("")}</dependency>`
+}
+
+/** Returns the directory of the project. Without a version and dependencies, the README's POM is unchanged. */
+export const build = Effect.fnUntraced(function*(
+  packages: ReadonlyArray<string>,
+  bootVersion = versionOf("spring-boot"),
+  dependencies: ReadonlyArray<string> = []
+) {
+  const directory = yield* tempDir
+  for (const [, path = "", text = ""] of readme.matchAll(/^`(\S+)`:\n\n```\w+\n(.*?)```/gms)) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true })
+    writeFileSync(join(directory, path), text)
+  }
+  const pom = readFileSync(join(directory, "pom.xml"), "utf8")
+  assert.ok(pom.includes(versionOf("spring-boot")), "the README has another version of Spring Boot")
+  writeFileSync(
+    join(directory, "pom.xml"),
+    pom.replace(versionOf("spring-boot"), bootVersion)
+      .replace("</dependencies>", `${dependencies.map(dependencyOf).join("")}$&`)
+  )
+  for (const sources of packages.map((name) => `src/main/java/${name}`)) {
+    cpSync(join(import.meta.dirname, sources), join(directory, sources), { recursive: true })
+  }
+  yield* maven(directory, "-Dstart-class=reports.Reports", "-Dmaven.test.skip", "package")
+  return directory
+})
+
+/** Returns the arguments of `java` that run a main class of a project. */
+export const launchArguments = (mainClass: string): ReadonlyArray<string> => [
+  ...jvmOptions,
+  `-Dloader.main=${mainClass}`,
+  "--class-path=target/reports-1.jar",
+  "org.springframework.boot.loader.launch.PropertiesLauncher"
+]
+
+export type Jvm = Effect.Success<ReturnType<typeof start>>
+
+/** Runs a main class until the scope closes. */
+export const start = Effect.fnUntraced(function*(directory: string, mainClass: string, args: ReadonlyArray<string>) {
+  let output = ""
+  // Without this property, H2's server listens on all interfaces.
+  const command = ["-Dh2.bindAddress=127.0.0.1", ...launchArguments(mainClass), ...args]
+  const child = yield* Effect.acquireRelease(
+    Effect.sync(() => spawn("java", command, { cwd: directory })),
+    (jvm) => Effect.sync(() => void jvm.kill("SIGKILL"))
+  )
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => output += String(text))
+  const waitFor = <A>(what: string, poll: () => A | null) =>
+    until(`${mainClass} ${what}`, Effect.sync(poll), 120_000).pipe(
+      Effect.catch(({ message }) => Effect.die(new Error(`${message}\n${output}`)))
+    )
+  return {
+    output: () => output,
+    send: (line: string) => Effect.sync(() => void child.stdin.write(`${line}\n`)),
+    kill: (signal: NodeJS.Signals) => Effect.sync(() => void child.kill(signal)),
+    prints: (pattern: RegExp) => waitFor(`prints ${pattern}`, () => pattern.exec(output)),
+    exit: waitFor("exits", () => child.exitCode ?? child.signalCode)
+  }
+})
