@@ -213,7 +213,8 @@ public interface HoldfastClient extends AutoCloseable {
     Watch<Optional<Holder>> observe(String name) throws InterruptedException;
 
     /**
-     * Returns the URL of a node that is ready to serve requests. It does not test the credentials.
+     * Returns the URL of a node that is ready to serve requests. Invalid credentials do not fail this method, but
+     * {@link #accessFailure} then reports them.
      *
      * @throws UnavailableException if no node is ready within the timeout
      */

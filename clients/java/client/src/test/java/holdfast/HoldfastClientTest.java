@@ -174,6 +174,50 @@ class HoldfastClientTest {
     }
 
     @Test
+    void finishedFutureIsAcceptedUnlessItsValueIsUnfinished() throws InterruptedException {
+        var finished = CompletableFuture.completedFuture(1);
+        CompletableFuture<Integer> result = client.withLock("x", LONG, lock -> finished);
+        assertThat(result).isSameAs(finished);
+        client.withLock("x", LONG, lock -> CompletableFuture.completedStage(1));
+        var nested = CompletableFuture.completedFuture(new CompletableFuture<>());
+        assertThatIllegalArgumentException().isThrownBy(() -> client.withLock("x", LONG, lock -> nested));
+        assertThatThrownBy(client.withLockAsync("x", LONG, lock -> nested)::get)
+                .hasCauseInstanceOf(IllegalArgumentException.class);
+    }
+
+    @Test
+    void rejectedResultKeepsTheMinimumHold() throws InterruptedException {
+        var job = LONG.toBuilder().atLeast(ofHours(1)).build();
+        assertThatIllegalArgumentException().isThrownBy(() -> client.withLock("x", job, lock -> Stream.of(1)));
+        assertThat(rival.tryAcquire("x")).isEmpty();
+    }
+
+    @Test
+    void releaseAfterReplacesTheReservation() throws InterruptedException {
+        var lock = client.acquire("x", LONG);
+        lock.reserve(ofHours(2));
+        lock.releaseAfter(ZERO);
+        client.tryAcquire("x", LONG).orElseThrow().releaseAfter(ofHours(1));
+        assertThat(rival.tryAcquire("x")).isEmpty();
+    }
+
+    @Test
+    void stopLeadingEndsTheLeaderAndAllCandidatesButNoOtherLock() throws Exception {
+        var other = client.acquire("other", LONG);
+        Callable<Boolean> campaign = () -> {
+            client.lead("x", LONG, lock -> sleepForever());
+            return true;
+        };
+        var campaigns = List.of(threads.submit(campaign), threads.submit(campaign));
+        await(() -> cluster.waiters("x") == 1);
+        client.stopLeading();
+        campaigns.forEach(each -> assertThatThrownBy(each::get).hasCauseInstanceOf(ClosedException.class));
+        assertThatThrownBy(campaign::call).isInstanceOf(ClosedException.class);
+        rival.acquire("x", LONG);
+        assertThat(other.isHeld()).isTrue();
+    }
+
+    @Test
     void asynchronousWorkKeepsItsLockUntilItCompletesEvenIfTheCallerCancels() throws Exception {
         var work = new CompletableFuture<String>();
         var started = new CountDownLatch(1);

@@ -140,15 +140,29 @@ public final class DefaultClient implements HoldfastClient {
                             return work.apply(held);
                         })
                         .thenApply(DefaultClient::requireFinished)
-                        .whenComplete((value, failure) -> lock.releaseAsync()
-                                .whenComplete((released, ignored) -> settle(result, value, failure, lock.loss())));
+                        .whenComplete((value, failure) ->
+                                releaseThen(lock, () -> settle(result, value, failure, lock.loss())));
             }
         };
         acquireUntil(result, claim, onGrant, result::completeExceptionally);
         return result;
     }
 
-    /** Release 0.3.0 accepts a stream here, which usually reads a finished collection. */
+    private void releaseThen(DefaultLock lock, Runnable action) {
+        try {
+            scheduler.when(lock.releaseAsync(), (released, error) -> {
+                if (error != null) {
+                    lock.warnUnreleased(error);
+                }
+                action.run();
+            });
+        } catch (OutOfMemoryError e) {
+            scheduler.report(e);
+            action.run();
+        }
+    }
+
+    /** A stream is accepted for compatibility, and because the value of a stage usually streams finished results. */
     private static <T extends @Nullable Object> T requireFinished(T value) {
         IllegalArgumentException rejection = value instanceof BaseStream ? null : LazyResults.rejection(value);
         if (rejection != null) {
@@ -323,8 +337,11 @@ public final class DefaultClient implements HoldfastClient {
 
     @Override
     public String ping(Duration timeout) throws InterruptedException {
+        long deadline = scheduler.now() + Millis.of(timeout);
         Node ready =
                 engine.read(Request.READY, Millis.of(timeout), Response::node).run();
+        engine.testCredentials(ready, Math.max(0, Math.min(deadline - scheduler.now(), Hedger.MAX_ATTEMPT_TIMEOUT)))
+                .run();
         return ready.url().toString();
     }
 

@@ -131,8 +131,9 @@ final class DefaultLock implements HoldfastLock {
     @Override
     public CompletableFuture<Void> releaseAsync() {
         release(false);
-        return session.ended
-                .whenCompleteAsync((done, error) -> {}, scheduler::deliver)
+        return new Operation<>(session.cluster, Release.TIMEOUT, session.ended::copy)
+                .outlastingClose()
+                .start()
                 .thenAccept(done -> {});
     }
 
@@ -144,12 +145,14 @@ final class DefaultLock implements HoldfastLock {
     void awaitRelease() {
         try {
             Futures.getUninterruptibly(session.ended, Release.TIMEOUT + Operation.GRACE);
-        } catch (ExecutionException e) {
-            scheduler.warn(this + " may stay taken until it expires: "
-                    + Futures.unwrap(e).getMessage());
-        } catch (TimeoutException e) {
-            scheduler.warn(this + " may stay taken until it expires: the client has not completed the release in time");
+        } catch (ExecutionException | TimeoutException e) {
+            warnUnreleased(e);
         }
+    }
+
+    void warnUnreleased(Throwable error) {
+        String cause = Objects.requireNonNullElse(Futures.unwrap(error).getMessage(), "the release has timed out");
+        scheduler.warn(this + " may stay taken until it expires: " + cause);
     }
 
     @Override

@@ -72,6 +72,27 @@ final class Engine {
         });
     }
 
+    /** Updates {@link #accessFailure}. It makes one attempt, because a proxy may not forward the route. */
+    Operation<Boolean> testCredentials(Node node, long timeout) {
+        return new Operation<>(cluster, timeout, () -> {
+            var tested = new CompletableFuture<Boolean>();
+            var attempt = cluster.transport.send(node, Request.WHO_AM_I);
+            var timer = scheduler.schedule(timeout, () -> tested.complete(false));
+            scheduler.when(tested, (done, error) -> {
+                timer.cancel();
+                attempt.cancel(false);
+            });
+            scheduler.whenOnLoop(attempt, (response, error) -> {
+                boolean isAnswered = error == null && Request.WHO_AM_I.isAnsweredBy(response);
+                if (isAnswered) {
+                    cluster.accessFailures.record(Request.WHO_AM_I, response);
+                }
+                tested.complete(isAnswered);
+            });
+            return tested;
+        });
+    }
+
     <T> Operation<Watch<T>> watch(String prefix, Function<Watcher, CompletableFuture<T>> next) {
         var watcher = new Watcher(cluster, prefix);
         Watch<T> watch = new DefaultWatch<>(
@@ -134,7 +155,7 @@ final class Engine {
 
     private List<Session> stopOnLoop() {
         cluster.close();
-        cluster.operations.forEach(operation -> operation.fail(Operation.closed()));
+        cluster.operations.forEach(Operation::onClose);
         List.copyOf(watchers).forEach(watcher -> watcher.closed.completeExceptionally(Operation.closed()));
         renewer.sessions().forEach(session -> session.lease.stop(Reason.CLOSED));
         renewer.scanBy(scheduler.now());

@@ -154,7 +154,7 @@ final class HttpTransport implements Transport {
             var user = new Object();
             Pool pool = pools.enter(trust, user);
             var received = new CompletableFuture<Boolean>();
-            var sent = pool.client.sendAsync(message, head -> {
+            var sent = pool.send(message, head -> {
                 pools.onVerified(trust);
                 pool.onResponse();
                 return subscriber(head, () -> received.complete(true));
@@ -166,7 +166,7 @@ final class HttpTransport implements Transport {
                 }
             });
             sent.whenComplete((response, error) -> {
-                pool.leave(user, result.isCancelled());
+                pool.leave(user);
                 if (error != null) {
                     step(() -> onFailure(Futures.unwrap(error), trusts.subList(1, trusts.size())));
                 }

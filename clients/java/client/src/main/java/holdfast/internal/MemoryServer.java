@@ -155,7 +155,7 @@ final class MemoryServer implements Transport {
                 yield new Reply(200, new Json().with("valid", isValid));
             }
             case Request.LOCK -> new Reply(200, new Json().with("holders", describeHolders(fields.string("name"))));
-            default -> new Reply(200, new Json().with("ready", true));
+            default -> new Reply(200, new Json().with("ready", true).with("may", List.of()));
         };
     }
 

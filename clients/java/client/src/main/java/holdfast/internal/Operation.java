@@ -35,6 +35,7 @@ final class Operation<T> {
     private volatile @Nullable CompletableFuture<T> work;
     private volatile Timer alarm = Timer.NONE;
     private volatile boolean isAbandoned;
+    private volatile boolean outlastsClose;
 
     Operation(Cluster cluster, long timeout, Supplier<CompletableFuture<T>> startWork) {
         this(cluster, timeout, startWork, value -> {});
@@ -51,6 +52,12 @@ final class Operation<T> {
 
     static ClosedException closed() {
         return new ClosedException("the client is closed");
+    }
+
+    /** Lets the operation run on a closed client. */
+    Operation<T> outlastingClose() {
+        outlastsClose = true;
+        return this;
     }
 
     /** Starts the operation without blocking. */
@@ -85,6 +92,12 @@ final class Operation<T> {
         }
     }
 
+    void onClose() {
+        if (!outlastsClose) {
+            fail(closed());
+        }
+    }
+
     /** Fails the operation unless the caller already has the result. Only for the event loop. */
     void fail(RuntimeException error) {
         CompletableFuture<T> started = work;
@@ -108,7 +121,8 @@ final class Operation<T> {
         if (result.isDone()) {
             return;
         }
-        CompletableFuture<T> started = cluster.isClosed() ? CompletableFuture.failedFuture(closed()) : startWork.get();
+        CompletableFuture<T> started =
+                cluster.isClosed() && !outlastsClose ? CompletableFuture.failedFuture(closed()) : startWork.get();
         work = started;
         // The work's other callbacks, which update the statistics, must run before the caller continues.
         scheduler.whenOnLoop(

@@ -2,11 +2,14 @@ package holdfast.internal;
 
 import java.io.IOException;
 import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
@@ -14,16 +17,13 @@ import org.jspecify.annotations.Nullable;
 /** A JDK client for one node and one way to verify it, which can be closed on every Java version. It is thread-safe. */
 final class Pool {
     private static final long CONNECT_TIMEOUT = 10_000;
+    private static final ThreadLocal<Boolean> IS_SENDING = ThreadLocal.withInitial(() -> false);
 
-    final HttpClient client;
-
+    private final HttpClient client;
     private final Scheduler scheduler;
     private final Set<Object> users = new HashSet<>();
     private final @Nullable Thread selector;
     private long firstResponseAt = Millis.FOREVER;
-    /** Until this time, a canceled request may still be connecting, and only the client's own timer closes it. */
-    private long connectingUntil;
-
     private boolean isClosed;
 
     Pool(Node node, Trust trust, Scheduler scheduler) throws GeneralSecurityException, IOException {
@@ -34,11 +34,33 @@ final class Pool {
                 .version(HttpClient.Version.HTTP_1_1)
                 .proxy(HttpClient.Builder.NO_PROXY)
                 .connectTimeout(Duration.ofMillis(CONNECT_TIMEOUT))
-                .executor(scheduler::offload)
+                .executor(this::execute)
                 .sslContext(tls)
                 .sslParameters(trust.parameters(node))
                 .build();
         selector = findSelector(client);
+    }
+
+    /**
+     * Starts to connect on this thread, and may block for DNS. Otherwise a cancellation could precede the connection,
+     * which would then outlive the pool.
+     */
+    CompletableFuture<HttpResponse<Void>> send(HttpRequest request, HttpResponse.BodyHandler<Void> handler) {
+        IS_SENDING.set(true);
+        try {
+            return client.sendAsync(request, handler);
+        } finally {
+            IS_SENDING.set(false);
+        }
+    }
+
+    private void execute(Runnable task) {
+        if (IS_SENDING.get()) {
+            IS_SENDING.set(false);
+            task.run();
+        } else {
+            scheduler.offload(task);
+        }
     }
 
     /** Keeps the pool open until the user leaves. Returns false if the pool is closed, or its thread has died. */
@@ -47,9 +69,8 @@ final class Pool {
     }
 
     /** Only a user's first call has an effect. */
-    synchronized void leave(Object user, boolean wasCanceled) {
+    synchronized void leave(Object user) {
         if (users.remove(user)) {
-            connectingUntil = wasCanceled ? scheduler.now() + CONNECT_TIMEOUT + 1_000 : connectingUntil;
             stopIfUnused();
         }
     }
@@ -70,7 +91,7 @@ final class Pool {
 
     private void stopIfUnused() {
         if (isClosed && users.isEmpty()) {
-            scheduler.schedule(connectingUntil - scheduler.now(), () -> scheduler.offload(this::stop));
+            scheduler.deliver(this::stop);
         }
     }
 

@@ -24,6 +24,8 @@ record Request(String path, @Nullable Json body, Predicate<Response> isSuccess, 
     static final String EVENTS = "/v1/events";
     static final Request READY =
             new Request("/readyz", null, response -> response.body().has("ready"), 0);
+    static final Request WHO_AM_I =
+            new Request("/access/whoami", null, response -> response.body().has("may"), 0);
 
     /** Returns a request whose successful response has the given field. */
     static Request post(String path, Json body, String field) {

@@ -207,4 +207,46 @@ class FailoverTest {
         sim.advance(200);
         assertThat(sim.result(next).type()).isEqualTo("released");
     }
+
+    @Test
+    void failoverMovesWaitersAtALimitedRate() {
+        sim.hold(sim.rival, "x");
+        IntStream.range(0, 4 * Pacer.BURST).forEach(i -> client.acquireAsync("x"));
+        sim.advance(1_000);
+        sim.freeze("a");
+        sim.sent.clear();
+        client.holdersAsync("x");
+        sim.advance(Hedger.MIN_DELAY + Pacer.INTERVAL - 1);
+        assertThat(sim.sent(Request.ACQUIRE)).hasSize(Pacer.BURST);
+        sim.advance(2 * Pacer.INTERVAL + 1);
+        assertThat(sim.sent(Request.ACQUIRE))
+                .hasSize(4 * Pacer.BURST)
+                .allMatch(sent -> sent.host().equals("b"));
+    }
+
+    @Test
+    void nodeThatWasLeftGetsNoHedgeFor10Seconds() {
+        var two = sim.client("a", "b");
+        sim.freeze("a");
+        two.holdersAsync("x");
+        sim.advance(9_000);
+        sim.faults.put("b", sim.slow(500));
+        sim.sent.clear();
+        two.holdersAsync("x");
+        sim.advance(1_100);
+        assertThat(sim.sent).extracting(Simulation.Sent::host).containsExactly("b");
+        two.holdersAsync("x");
+        sim.advance(500);
+        assertThat(sim.sent).extracting(Simulation.Sent::host).containsExactly("b", "b", "a");
+    }
+
+    @Test
+    void clusterThatIsSlowerThanTheAttemptTimeoutGetsFewDuplicates() {
+        List.of("a", "b", "c").forEach(host -> sim.faults.put(host, sim.slow(2_000)));
+        for (int i = 0; i < 200; i++) {
+            client.holdersAsync("x");
+            sim.advance(200);
+        }
+        assertThat(sim.sent).hasSizeLessThan(280);
+    }
 }

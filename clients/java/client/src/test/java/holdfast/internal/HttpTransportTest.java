@@ -30,6 +30,7 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -198,8 +199,7 @@ class HttpTransportTest {
         try (var server = new ServerSocket(0, 1, LOOPBACK)) {
             var node = new Node(URI.create("http://localhost:" + server.getLocalPort()), null);
             var pool = new Connections(node, scheduler).enter(Connections.NO_TLS, this);
-            var response =
-                    pool.client.sendAsync(HttpRequest.newBuilder(node.url()).build(), BodyHandlers.discarding());
+            var response = pool.send(HttpRequest.newBuilder(node.url()).build(), BodyHandlers.discarding());
             try (var socket = server.accept()) {
                 socket.setSoTimeout(20_000); // Shorter than the idle timeout of any JDK.
                 var input = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
@@ -210,9 +210,46 @@ class HttpTransportTest {
                 pool.close();
                 socket.getOutputStream().write("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n".getBytes(UTF_8));
                 assertThat(response.join().statusCode()).isEqualTo(200);
-                pool.leave(this, false);
+                pool.leave(this);
                 assertThat(input.read()).isEqualTo(-1);
                 assertThat(pool.enter(this)).isFalse();
+            }
+        }
+    }
+
+    private static List<Thread> threadsSince(Set<Thread> before, String pattern) {
+        return Thread.getAllStackTraces().keySet().stream()
+                .filter(thread -> !before.contains(thread) && thread.getName().matches(pattern))
+                .toList();
+    }
+
+    @Test
+    void poolWhoseThreadHasDiedIsReplaced() throws Exception {
+        Node node = plain();
+        var transport = transport(node);
+        Set<Thread> before = Thread.getAllStackTraces().keySet();
+        transport.send(node, Request.READY).get();
+        Thread selector = threadsSince(before, ".*-SelectorManager").get(0);
+        selector.interrupt();
+        selector.join();
+        assertThat(transport.send(node, Request.READY).get().status()).isEqualTo(200);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"http", "https"})
+    void closeDuringARequestOrHandshakeLeavesNoSocketAndNoThread(String scheme) throws Exception {
+        Set<Thread> before = Thread.getAllStackTraces().keySet();
+        try (var server = new ServerSocket(0, 50, LOOPBACK)) {
+            var client = DefaultClient.create(settings(scheme + "://localhost:" + server.getLocalPort(), null));
+            client.acquireAsync("x");
+            try (var socket = server.accept()) {
+                List<Thread> threads = threadsSince(before, "holdfast-.*|.*-SelectorManager");
+                client.close();
+                socket.getInputStream().readAllBytes();
+                for (Thread thread : threads) {
+                    thread.join(9_000); // Shorter than the connect timeout.
+                }
+                assertThat(threads).isNotEmpty().noneMatch(Thread::isAlive);
             }
         }
     }

@@ -202,4 +202,82 @@ class LeaseTest {
         sim.advance(4_000);
         assertThat(sim.isTaken("x")).isFalse();
     }
+
+    @Test
+    void releaseDoesNotWaitForAMinimumHoldBelowTheMinimumTtl() {
+        sim.result(sim.hold(client, "x", LockOptions.builder().atLeast(ofMillis(700)))
+                .releaseAsync());
+        sim.freeze("a");
+        assertFreedIn(1_000);
+    }
+
+    @Test
+    void releaseIsRetriedThroughAnOutageThatOutlastsTheLease() {
+        var lock = sim.hold(client, "x");
+        sim.outage(lock::releaseAsync, 120_000);
+        sim.advance(4_000);
+        assertThat(sim.isTaken("x")).isFalse();
+    }
+
+    @ParameterizedTest
+    @ValueSource(longs = {400, 10_000})
+    void releaseAtATimeShortensTheReservationEvenAfterALoss(long hold) {
+        var lock = (DefaultLock) sim.hold(client, "x");
+        sim.result(reserve(lock, 600_000));
+        sim.freeze("a");
+        sim.advance(60_000);
+        sim.faults.clear();
+        lock.session.release(sim.now() + hold);
+        assertFreedIn(hold);
+    }
+
+    @Test
+    void reservationIsNotConfirmedByAnInternalError() {
+        var lock = sim.hold(client, "x");
+        sim.freeze("a");
+        var reservation = reserve(lock, 600_000);
+        sim.advance(0);
+        sim.execute(() -> sim.report(new OutOfMemoryError()));
+        assertThat(sim.failure(reservation)).hasCauseInstanceOf(OutOfMemoryError.class);
+    }
+
+    @Test
+    void lockThatIsRenewedUntilReleasedSurvivesAnOutageAndReportsThePossibleLoss() {
+        sim.hold(client, "ordinary");
+        var lock =
+                sim.hold(client, "x", LockOptions.builder().renewUntilReleased().atLeast(ofSeconds(200)));
+        sim.outage(() -> {}, 60_000);
+        assertLost(lock, Reason.EXPIRED);
+        sim.advance(60_000);
+        assertThat(sim.isTaken("ordinary")).isFalse();
+        lock.releaseAsync();
+        assertFreedIn(80_000);
+    }
+
+    @Test
+    void lockThatIsRenewedUntilReleasedOutlastsTheClientAndThenLeavesNothing() {
+        var lock = sim.hold(client, "x", LockOptions.builder().renewUntilReleased());
+        sim.result(client.stop());
+        assertLost(lock, Reason.CLOSED);
+        sim.advance(60_000);
+        assertThat(sim.isTaken("x")).isTrue();
+        assertThat(sim.sent(Request.RENEW)).hasSize(12);
+        sim.result(lock.releaseAsync());
+        assertThat(sim.isTaken("x")).isFalse();
+        assertThat(sim.isConnected).isFalse();
+        assertThat(sim.hasTimers()).isFalse();
+    }
+
+    @Test
+    void renewalsUntilReleasedEndWithTheMaximumHoldOrTheGrant() {
+        sim.hold(client, "expired", LockOptions.builder().renewUntilReleased());
+        sim.hold(client, "revoked", LockOptions.builder().renewUntilReleased());
+        sim.hold(client, "x", LockOptions.builder().renewUntilReleased().maxHold(ofSeconds(300)));
+        sim.server.expire("expired");
+        sim.server.revoke("revoked", 0, "");
+        assertFreedIn(300_000);
+        sim.sent.clear();
+        sim.advance(60_000);
+        assertThat(sim.sent).isEmpty();
+    }
 }

@@ -7,6 +7,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class RenewerTest {
     private final Simulation sim = new Simulation();
@@ -115,5 +117,32 @@ class RenewerTest {
         sim.advance(10_000);
         assertThat(lock.isHeld()).isTrue();
         assertThat(sim.warnings).singleElement().asString().contains("cannot renew lock \"x\"");
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {200, 302, 401, 403, 429, 503})
+    void locksAreRenewedSinglyIfAProxyRespondsToBatches(int status) {
+        var locks = hold(510);
+        sim.faults.put("a", sim.responding(Request.RENEW_MANY, status, 0, 0, "{}"));
+        sim.advance(30_000);
+        assertThat(locks).allMatch(HoldfastLock::isHeld);
+    }
+
+    @Test
+    void locksAreRenewedSinglyIfAProxyDropsBatches() {
+        var locks = hold(3);
+        sim.faults.put(
+                "a",
+                (node, request) -> request.path().equals(Request.RENEW_MANY)
+                        ? new CompletableFuture<>()
+                        : sim.server.send(node, request));
+        sim.advance(7_832);
+        assertThat(sim.sent(Request.RENEW)).isEmpty();
+        sim.advance(1);
+        assertThat(sim.sent(Request.RENEW)).hasSize(3);
+        sim.advance(1_000);
+        assertThat(sim.sent).allMatch(sent -> sent.response().isDone());
+        sim.advance(60_000);
+        assertThat(locks).allMatch(HoldfastLock::isHeld);
     }
 }

@@ -35,6 +35,12 @@ final class Simulation implements Scheduler {
     /** Whether a worker finishes its task before the event loop continues, as it may on another core. */
     boolean hasEagerWorkers;
 
+    /** If positive, the number of uses of the clock and the timers after which memory runs out once. */
+    int stepsUntilOutOfMemory;
+
+    /** Whether a request was sent after the last disconnect. */
+    boolean isConnected;
+
     final List<Node> discarded = new ArrayList<>();
     final Map<String, List<InetAddress>> dns = new HashMap<>();
     /** A client that no fault affects. */
@@ -46,6 +52,7 @@ final class Simulation implements Scheduler {
             String host = node.address() == null
                     ? node.url().getHost()
                     : node.address().getHostAddress();
+            isConnected = true;
             var response = faults.getOrDefault(host, server).send(node, request);
             sent.add(new Sent(now(), host, request, response));
             return response;
@@ -59,6 +66,11 @@ final class Simulation implements Scheduler {
         @Override
         public void discardConnections(Node node, long sentAt) {
             discarded.add(node);
+        }
+
+        @Override
+        public void disconnect(Node node) {
+            isConnected = false;
         }
     };
 
@@ -128,6 +140,22 @@ final class Simulation implements Scheduler {
         time = end;
     }
 
+    boolean hasTimers() {
+        return !tasks.isEmpty();
+    }
+
+    private void allocate() {
+        if (stepsUntilOutOfMemory > 0 && !isInServer() && --stepsUntilOutOfMemory == 0) {
+            throw new OutOfMemoryError("injected");
+        }
+    }
+
+    private static boolean isInServer() {
+        return StackWalker.getInstance()
+                .walk(frames ->
+                        frames.limit(24).anyMatch(frame -> frame.getClassName().contains(".Memory")));
+    }
+
     /** Advances the clock without the timers. */
     void suspend(long millis) {
         suspended += millis;
@@ -135,6 +163,20 @@ final class Simulation implements Scheduler {
 
     void freeze(String... hosts) {
         Stream.of(hosts).forEach(host -> faults.put(host, (node, request) -> new CompletableFuture<>()));
+    }
+
+    /** Stops node "a", runs the action, and waits. As in a real cluster, no session expires during the outage. */
+    void outage(Runnable action, long millis) {
+        List<Response> opened =
+                sent(Request.OPEN).stream().map(open -> open.response.join()).toList();
+        freeze("a");
+        action.run();
+        for (long left = millis; left > 0; left -= 1_000) {
+            advance(1_000);
+            opened.forEach(
+                    open -> server.send(open.node(), Request.renew(open.body().string("session"), new Json())));
+        }
+        faults.clear();
     }
 
     /** Returns a node that serves each request at once, and responds late. */
@@ -156,6 +198,7 @@ final class Simulation implements Scheduler {
 
     @Override
     public long now() {
+        allocate();
         return time + suspended;
     }
 
@@ -166,6 +209,7 @@ final class Simulation implements Scheduler {
 
     @Override
     public Timer schedule(long delay, Runnable action) {
+        allocate();
         var task = new Task(time + Math.max(0, delay), order++, action);
         tasks.add(task);
         return () -> tasks.remove(task);
@@ -173,7 +217,13 @@ final class Simulation implements Scheduler {
 
     @Override
     public Timer alarm(long delay, Runnable task) {
-        return schedule(delay, task);
+        return schedule(delay, () -> {
+            try {
+                task.run();
+            } catch (OutOfMemoryError e) {
+                task.run();
+            }
+        });
     }
 
     @Override

@@ -1,11 +1,14 @@
 package holdfast.internal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.LockLostException.Reason;
+import holdfast.UnavailableException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 class ThreadSchedulerTest {
@@ -34,5 +37,33 @@ class ThreadSchedulerTest {
         assertThat(threads).isEmpty();
         scheduler.execute(() -> threads.add(Thread.currentThread()));
         assertThat(threads.take().isDaemon()).isTrue();
+    }
+
+    @Test
+    void loopRepeatsARecoveryThatRunsOutOfMemoryBeforeTheNextTask() throws Exception {
+        var recoveries = new AtomicInteger();
+        scheduler.recoverWith(error -> {
+            if (recoveries.incrementAndGet() < 3) {
+                throw new OutOfMemoryError("injected");
+            }
+        });
+        scheduler.execute(() -> {
+            throw new OutOfMemoryError("injected");
+        });
+        assertThat(CompletableFuture.supplyAsync(recoveries::get, scheduler::execute)
+                        .get())
+                .isEqualTo(3);
+    }
+
+    @Test
+    void callEndsByItsDeadlineWhileTheEventLoopIsBlocked() {
+        var cluster = new Cluster(Simulation.urls("a"), scheduler, new MemoryServer(scheduler));
+        var gate = new Semaphore(0);
+        scheduler.execute(gate::acquireUninterruptibly);
+        var asynchronous = new Operation<Boolean>(cluster, 0, CompletableFuture::new).start();
+        assertThatThrownBy(new Operation<Boolean>(cluster, 0, CompletableFuture::new)::run)
+                .isInstanceOf(UnavailableException.class);
+        assertThatThrownBy(asynchronous::get).hasCauseInstanceOf(UnavailableException.class);
+        gate.release();
     }
 }

@@ -1,0 +1,58 @@
+package holdfast.internal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.RejectedException;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+
+class AccessFailuresTest {
+    private final Simulation sim = new Simulation();
+    private final DefaultClient client = sim.client("a");
+
+    private void rejectAcquire(int status, String type) {
+        sim.faults.put("a", sim.responding(Request.ACQUIRE, status, 4, 0, "{\"type\": \"/problems/" + type + "\"}"));
+        sim.failure(client.acquireAsync("x"));
+        sim.faults.clear();
+    }
+
+    @Test
+    void missingPermissionIsReportedUntilTheSameLockIsGranted() {
+        rejectAcquire(403, "forbidden");
+        sim.hold(client, "y");
+        assertThat(client.accessFailure()).map(RejectedException::type).contains("forbidden");
+        sim.hold(client, "x");
+        assertThat(client.accessFailure()).isEmpty();
+    }
+
+    @Test
+    void rejectionThatDoesNotRecurIsClearedAfter5Minutes() {
+        rejectAcquire(403, "forbidden");
+        sim.advance(AccessFailures.MAX_AGE - 1);
+        assertThat(client.accessFailure()).isPresent();
+        sim.advance(1);
+        assertThat(client.accessFailure()).isEmpty();
+    }
+
+    @Test
+    void rejectedRenewalIsLoggedAndReportedUntilTheCredentialsAreAccepted() {
+        sim.hold(client, "x");
+        sim.faults.put("a", sim.responding("", 401, 4, 0, "{\"type\": \"/problems/unauthenticated\"}"));
+        sim.advance(5_000);
+        assertThat(client.accessFailure()).map(RejectedException::type).contains("unauthenticated");
+        assertThat(sim.warnings).singleElement().asString().contains("unauthenticated");
+        sim.faults.clear();
+        sim.result(client.holdersAsync("y"));
+        assertThat(client.accessFailure()).isEmpty();
+    }
+
+    @Test
+    void pingSucceedsWithARevokedKeyAndReportsIt() throws InterruptedException {
+        var rejecting = sim.responding(Request.WHO_AM_I.path(), 401, 4, 0, "{\"type\": \"/problems/unauthenticated\"}");
+        try (var idle = new DefaultClient(
+                Simulation.urls("a"), Duration.ofHours(1), "test", new ThreadScheduler(), rejecting)) {
+            assertThat(idle.ping(Duration.ofHours(1))).isEqualTo("http://a");
+            assertThat(idle.accessFailure()).isPresent();
+        }
+    }
+}

@@ -1,0 +1,57 @@
+package holdfast.internal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class CleanupsTest {
+    private final Simulation sim = new Simulation();
+    private final DefaultClient client = sim.client("a");
+
+    private List<String> endedSessions() {
+        return sim.sent(Request.END).stream()
+                .map(end -> String.valueOf(end.request().body()))
+                .distinct()
+                .toList();
+    }
+
+    @Test
+    void sessionOfAHedgedOpenIsEnded() {
+        sim.faults.put("a", sim.slow(3_000));
+        sim.client("a", "b").acquireAsync("x");
+        sim.advance(3_000);
+        assertThat(endedSessions()).singleElement().asString().contains("session-1");
+        assertThat(sim.isTaken("x")).isTrue();
+    }
+
+    @Test
+    void sessionThatOpensAfterTheCloseIsEnded() {
+        sim.faults.put("a", sim.slow(300));
+        client.acquireAsync("x");
+        client.stop();
+        sim.advance(600);
+        assertThat(endedSessions()).hasSize(1);
+        assertThat(sim.isConnected).isFalse();
+        assertThat(sim.hasTimers()).isFalse();
+    }
+
+    @Test
+    void closedClientRetriesAReleaseFor5Seconds() {
+        var lock = sim.hold(client, "x");
+        sim.result(client.stop());
+        assertThat(sim.isConnected).isFalse();
+        sim.server.expire("x"); // The server's timer is not the client's.
+        assertThat(sim.hasTimers()).isFalse();
+        sim.freeze("a");
+        lock.releaseAsync();
+        sim.advance(4_999);
+        assertThat(sim.isConnected).isTrue();
+        sim.advance(1);
+        assertThat(sim.sent(Request.END))
+                .hasSize(3)
+                .allMatch(end -> end.response().isDone());
+        assertThat(sim.isConnected).isFalse();
+        assertThat(sim.hasTimers()).isFalse();
+    }
+}

@@ -1,0 +1,41 @@
+package holdfast.internal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.HoldfastLock;
+import holdfast.LockOptions;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+class RecoveryTest {
+    @Test
+    void outOfMemoryErrorAtAnyStepEndsEveryCallAndNeitherLosesNorOrphansALock() {
+        int step = 1;
+        while (failsAtStep(step)) {
+            step++;
+        }
+        assertThat(step).isGreaterThan(100);
+    }
+
+    /** Returns false if the scenario has fewer steps. */
+    private static boolean failsAtStep(int step) {
+        var sim = new Simulation();
+        var client = sim.client("a");
+        var held = List.of(sim.hold(client, "held-1"), sim.hold(client, "held-2"));
+        var first = sim.hold(client, "x");
+        var waiter = client.withLockAsync("x", LockOptions.defaults(), lock -> CompletableFuture.completedFuture(1));
+        var calls = List.of(waiter, first.releaseAsync(), client.holdersAsync("x"));
+        sim.stepsUntilOutOfMemory = step;
+        sim.advance(5_000);
+        boolean hasFailed = sim.stepsUntilOutOfMemory == 0;
+        sim.stepsUntilOutOfMemory = 0;
+
+        sim.advance(6_000);
+        assertThat(calls).as("step %d", step).allMatch(CompletableFuture::isDone);
+        assertThat(sim.isTaken("x")).as("step %d", step).isFalse();
+        sim.advance(20_000);
+        assertThat(held).as("step %d", step).allMatch(HoldfastLock::isHeld);
+        return hasFailed;
+    }
+}
