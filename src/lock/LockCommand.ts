@@ -256,12 +256,13 @@ const formatForParams = (params: AcquireParams): FormatVersion => {
   return format
 }
 
-/** The TTLs that the command gives to sessions, if it succeeds. */
+/** The TTLs that clients may rely on if the command succeeds. A minimum hold is excluded: its client has finished. */
 export const ttlsOf = (command: LockCommand): ReadonlyArray<number> => {
   switch (command._tag) {
     case "OpenSession":
-    case "RenewSession":
       return ttlsIn([command])
+    case "RenewSession":
+      return command.leaves === true ? [] : ttlsIn([command])
     case "Acquire":
       return ttlsIn([command.implicitSession ?? {}])
     case "Transact":

@@ -32,27 +32,29 @@ const batches: ReadonlyArray<ReadonlyArray<LockCommand>> = [
 ]
 
 /** A data directory whose high-water mark shows that the entries up to `committed` are committed. */
-const stopped = Effect.fnUntraced(function*(others: ReadonlyArray<string>, committed: number) {
-  const path = yield* directory
-  const dataDir = join(path, "data")
-  yield* Effect.scoped(Effect.gen(function*() {
-    const { recovered: { storeId }, write } = yield* openSqlite(dataDir, nodeId)
-    const members = [{ nodeId, storeId }, ...others.map((id) => ({ nodeId: NodeId.make(id), storeId: null }))]
-      .map((member) => ({ ...member, raft: "h:1", voter: true }))
-    const membership = { clusterId: ClusterId.make("cluster"), members }
-    const entries: ReadonlyArray<Entry> = [
-      { ...entryAt(1), payload: { _tag: "Config", membership } },
-      ...batches.map((commands, at) =>
-        commandOf(at + 2, Codec.batch.encode({ commands, note: { wallMillis: 0, historyMax: 10 } }))
-      )
-    ]
-    const peers = new Map([[storeId, { boots: 1, matchIndex: LogIndex.make(committed) }]])
-    yield* write({ hardState: hardStateOf(1, nodeId), entries, peers })
-  }))
-  const file = join(path, "backup")
-  const save = (...flags: Array<string>) => holdfast("snapshot", "save", `--data-dir=${dataDir}`, file, ...flags)
-  return { dataDir, file, path, save }
-})
+const stopped = Effect.fnUntraced(
+  function*(others: ReadonlyArray<string>, committed: number, log: typeof batches = batches) {
+    const path = yield* directory
+    const dataDir = join(path, "data")
+    yield* Effect.scoped(Effect.gen(function*() {
+      const { recovered: { storeId }, write } = yield* openSqlite(dataDir, nodeId)
+      const members = [{ nodeId, storeId }, ...others.map((id) => ({ nodeId: NodeId.make(id), storeId: null }))]
+        .map((member) => ({ ...member, raft: "h:1", voter: true }))
+      const membership = { clusterId: ClusterId.make("cluster"), members }
+      const entries: ReadonlyArray<Entry> = [
+        { ...entryAt(1), payload: { _tag: "Config", membership } },
+        ...log.map((commands, at) =>
+          commandOf(at + 2, Codec.batch.encode({ commands, note: { wallMillis: 0, historyMax: 10 } }))
+        )
+      ]
+      const peers = new Map([[storeId, { boots: 1, matchIndex: LogIndex.make(committed) }]])
+      yield* write({ hardState: hardStateOf(1, nodeId), entries, peers })
+    }))
+    const file = join(path, "backup")
+    const save = (...flags: Array<string>) => holdfast("snapshot", "save", `--data-dir=${dataDir}`, file, ...flags)
+    return { dataDir, file, path, save }
+  }
+)
 
 describe("holdfast snapshot save --data-dir", () => {
   it.live("the backup has every entry, reports the unconfirmed ones, and waits for the TTL of an ended session", () =>
@@ -67,6 +69,20 @@ describe("holdfast snapshot save --data-dir", () => {
       const restored = yield* holdfast("snapshot", "restore", file, ...flags)
       assert.deepInclude(JSON.parse(restored.stdout), { sessionsEnded: 1, locksFreed: 1, grantsAfterMs: 900_000 })
     }))
+
+  it.live.each(
+    [["a minimum hold does not delay", true, 900_000], ["an extended TTL delays", false, 1_800_000]] as const
+  )(
+    "%s the grants after a restore",
+    ([, leaves, longestTtlMs]) =>
+      Effect.gen(function*() {
+        const renewal: LockCommand = { _tag: "RenewSession", request, session: short, ttlMs: 1_800_000, leaves }
+        const { file, save } = yield* stopped([], 0, [...batches, [renewal]])
+        yield* save()
+        const { stdout } = yield* holdfast("snapshot", "inspect", file, "--json")
+        assert.deepInclude(JSON.parse(stdout), { locks: 1, longestTtlMs })
+      })
+  )
 
   it.live.each([["the high-water mark covers it", ["b", "c"], 4], ["the node is the only voter", [], 0]] as const)(
     "the last entry is known to be committed if %s",

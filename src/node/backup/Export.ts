@@ -3,7 +3,9 @@
  *
  * A node does not store its commit index. The backup therefore includes every entry of the log, since any of them may
  * have been acknowledged. An entry that never committed may have ended a session whose client still relies on it, so a
- * restore of this backup waits for the longest TTL in the snapshot or in any entry.
+ * restore of this backup waits for the longest TTL in the snapshot or in any entry. Even a session whose end is
+ * committed counts, because this node may have been behind, and its client may have opened another. Minimum holds do
+ * not count, because they survive a restore.
  */
 import { Effect, Layer } from "effect"
 import { constants, cpSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
