@@ -1,8 +1,11 @@
 /**
- * Lets a node exit while its disk hangs. Node waits for all its threads at exit, and therefore for any blocked sync.
+ * Keeps a node's exit from waiting for a slow disk. Node waits for all its threads at exit, and therefore for any sync.
  *
- * Replacing the process image ends those threads and keeps the exit code. SIGKILL would do neither in a container,
+ * Replacing the process image kills those threads and keeps the exit code. SIGKILL would do neither in a container,
  * because a process with ID 1 cannot send it to itself.
+ *
+ * Nothing can kill a thread in uninterruptible sleep, as on a frozen file system. The process then remains until the
+ * disk responds, but it has closed its ports and runs no more code.
  */
 import { Effect } from "effect"
 

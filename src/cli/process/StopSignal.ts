@@ -35,7 +35,7 @@ export const watch = Effect.fnUntraced(function*(
   return Deferred.await(arrived)
 })
 
-/** Ends the process after this time, unless it has ended by then. */
+/** Forces an exit after this time. The kernel delays that exit while a thread is in uninterruptible sleep. */
 export const exitWithin = (millis: number): void => void setTimeout(forceExit, millis, millis).unref()
 
 const forceExit = (millis: number) => {

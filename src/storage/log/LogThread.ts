@@ -91,7 +91,11 @@ export class LogThread {
       else this.#onResponse = closeConnections
       return Effect.timeoutOrElse(Deferred.await(closed), {
         duration: closeMillisMax,
-        orElse: () => Effect.logWarning(`The disk that holds ${this.#dataDir} does not respond; stopping anyway.`)
+        orElse: () =>
+          Effect.logWarning(
+            `The disk that holds ${this.#dataDir} does not respond; stopping anyway. The process may remain until ` +
+              "the disk responds."
+          )
       })
     })
   }
