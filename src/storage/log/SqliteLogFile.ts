@@ -21,7 +21,7 @@ const formatVersion = 2
 /** "Hold" in ASCII, stored as SQLite's application id. */
 const applicationId = 0x486f6c64
 
-/** The SQL that creates an empty log. */
+/** The SQL that creates an empty log. The exact text of each table definition is part of the format. */
 export const schemaFor = (nodeId: NodeId, storeId: StoreId): string => `
   CREATE TABLE store (
     id INTEGER PRIMARY KEY CHECK (id = 1),
@@ -85,11 +85,19 @@ export const create = (dataDir: string, nodeId: NodeId, storeId: StoreId): void 
 
 const noHardState: HardState = { term: 0 as Term, votedFor: null }
 
-/** Runs SQLite's integrity check. */
+/** Runs SQLite's integrity check, and verifies the definitions of the tables. */
 export const checkStructure = (database: DatabaseSync, dataDir: string): void => {
   const [found] = Object.values(database.prepare("PRAGMA quick_check(1)").get() ?? {})
   if (found !== "ok") throw failure("corrupt", dataDir, `${pathIn(dataDir)} fails SQLite's check: ${String(found)}`)
+  // A read-only connection ignores CHECK clauses, so only the text shows corruption that would fail the next write.
+  const stored = database.prepare("SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ?")
+  for (const [definition, table] of tableDefinitions) {
+    if (stored.get(table!)?.["sql"] === definition) continue
+    throw failure("corrupt", dataDir, `the definition of table ${table} is missing or has changed`)
+  }
 }
+
+const tableDefinitions = [...schemaFor("" as NodeId, "" as StoreId).matchAll(/CREATE TABLE (\w+)[^;]+/g)]
 
 /** Reads every byte of the log's files, and throws if a read fails. SQLite must not have the files open. */
 export const checkReadable = (dataDir: string): void => {

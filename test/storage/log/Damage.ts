@@ -24,6 +24,10 @@ export const flip = (path: string, at: number, mask = 1): void => {
   writeFileSync(path, bytes)
 }
 
+/** Changes the column name in a CHECK clause of the schema. */
+export const flipCheckClause = (dataDir: string): void =>
+  flip(logFile(dataDir), readFileSync(logFile(dataDir)).indexOf("id = 1)"))
+
 export const cut = (path: string, part: number): void =>
   truncateSync(path, Math.floor(readFileSync(path).length * part))
 

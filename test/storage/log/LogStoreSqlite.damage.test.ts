@@ -7,7 +7,7 @@ import { rmSync, writeFileSync } from "node:fs"
 import type { SQLInputValue } from "node:sqlite"
 import type { Entry } from "../../../src/raft/Entry.ts"
 import { checksumOfEntry, checksumOfHardState, checksumOfStart, encodeEntry } from "../../../src/storage/log/Row.ts"
-import { copyFiles, cut, edit, flip, logFile } from "./Damage.ts"
+import { copyFiles, cut, edit, flip, flipCheckClause, logFile } from "./Damage.ts"
 import { openSqlite, tempDir } from "./Directory.ts"
 import { entryAt, hardStateOf, placeOf } from "./Entries.ts"
 import {
@@ -87,7 +87,8 @@ const rows: ReadonlyArray<Damage> = [
   ["no store row", edit("DELETE FROM store"), "table store has no row"],
   ["a modified node ID", edit("UPDATE store SET node_id = 'n2'"), "table store has checksum"],
   ["a modified store ID", edit("UPDATE store SET store_id = 'x'"), "table store has checksum"],
-  ["no entry table", edit("DROP TABLE entry"), "no such table: entry"]
+  ["no entry table", edit("DROP TABLE entry"), "the definition of table entry is missing"],
+  ["a modified CHECK clause", flipCheckClause, "the definition of table"]
 ]
 
 const forgeries: ReadonlyArray<Damage> = [
@@ -138,6 +139,14 @@ layer(FilledDirs.layer)("A closed log", (it) => {
       const dataDir = yield* copyOf("closed")
       damage(dataDir)
       yield* expectOpenFailure(dataDir, "unsupported-version", message)
+    }))
+
+  it.effect("a scrub finds a modified CHECK clause, which SQLite ignores on a read-only connection", () =>
+    Effect.gen(function*() {
+      const dataDir = yield* copyOf("closed")
+      const store = yield* openSqlite(dataDir, n1)
+      flipCheckClause(dataDir)
+      assert.include((yield* store.scrub(Effect.void)).corruption, "the definition of table")
     }))
 
   it.effect("a log that another tool has taken out of WAL mode opens, and keeps a later write through a crash", () =>
