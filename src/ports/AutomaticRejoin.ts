@@ -21,13 +21,26 @@ type StoreError = LogStoreError | SnapshotStoreError
 /** Returns when a node is listening. The result's `join` lasts until the node fails, across the restart of a rejoin. */
 export const start = Effect.fnUntraced(function*<E, R>(build: Effect.Effect<Node, E, R>) {
   const scope = yield* Scope.fork(yield* Effect.scope)
-  if (!(yield* NodeConfig).joins) return yield* Scope.provide(build, scope)
+  const { joins, peers } = yield* NodeConfig
+  if (peers.size === 1) return yield* Effect.mapError(Scope.provide(build, scope), withRestoreAdvice)
+  if (!joins) return yield* Scope.provide(build, scope)
   const started = yield* unlessCorrupt(build, scope)
   return isCorruption(started) ? yield* rejoin(build, scope, started) : started
 })
 
 const isCorruption = (error: unknown): error is StoreError =>
   (error instanceof LogStoreError || error instanceof SnapshotStoreError) && error.reason === "corrupt"
+
+/** The stores advise a corrupt node to rejoin, which is impossible without peers. */
+const withRestoreAdvice = <E>(error: E): E | LogStoreError =>
+  isCorruption(error) && error.problem !== undefined
+    ? new LogStoreError({ reason: "corrupt", message: `${error.problem}. ${restoreAdvice}.` })
+    : error
+
+const restoreAdvice = "This node has no peers from which to fetch its data. Restore the directory from a copy made " +
+  "after the node last stopped, or restore a backup into a new directory with `holdfast snapshot restore`. Do not " +
+  "start on an empty directory, because fencing tokens would restart at 1. If the cluster has other members, list " +
+  "them in peers instead"
 
 /** Returns the node, or the corruption that has made two attempts fail. A failed read can look like corruption once. */
 const unlessCorrupt = <E, R>(build: Effect.Effect<Node, E, R>, scope: Scope.Scope) =>
