@@ -7,7 +7,7 @@ import { StoreId } from "../raft/Membership.ts"
 
 export const PeerVersion = Schema.Struct({
   storeId: StoreId,
-  /** How many times the node's log store had been opened. Orders the handshakes of one store. */
+  /** How many times the node's log store had been opened. A start without a write shares its count with the next. */
   boots: Schema.Natural,
   /** The peer protocol version that the handshake agreed on. */
   protocol: Schema.Natural,

@@ -53,7 +53,7 @@ export class MemberVersions {
   connected(peer: NodeId, { boots, memoryLimit, storeId }: Hello, protocol: number): void {
     const record: PeerVersion = { storeId, boots, protocol, memoryLimit }
     const known = this.#records.get(storeId)
-    if (known?.boots !== boots || known.protocol !== protocol) {
+    if (known?.boots !== boots || known.protocol !== protocol || known.memoryLimit !== memoryLimit) {
       this.#store([record])
       for (const [other] of this.#deps.peers.all()) if (other !== peer) this.#send(other, [record])
     }
@@ -62,8 +62,24 @@ export class MemberVersions {
 
   /** Merges the records of a peer. */
   received(records: ReadonlyArray<PeerVersion>): void {
-    const newer = records.filter(({ boots, storeId }) => boots > (this.#records.get(storeId)?.boots ?? -1))
+    const newer = records.filter((record) => this.#supersedes(record))
     if (newer.length > 0) this.#store(newer)
+  }
+
+  /**
+   * A start is counted only with its first write, so two starts of an idle node can share a count. Their order is then
+   * unknown, and the more restrictive record wins, unless this node has a live connection to that node.
+   */
+  #supersedes({ boots, memoryLimit, protocol, storeId }: PeerVersion): boolean {
+    const known = this.#records.get(storeId)
+    if (known?.boots !== boots) return boots > (known?.boots ?? -1)
+    if (this.#connectedStores().includes(storeId)) return false
+    if (protocol !== known.protocol) return protocol < known.protocol
+    return (memoryLimit || Infinity) < (known.memoryLimit || Infinity)
+  }
+
+  #connectedStores(): ReadonlyArray<StoreId> {
+    return [...this.#deps.peers.all()].flatMap(([, { hello, isConnected }]) => isConnected ? [hello!.storeId] : [])
   }
 
   #store(records: ReadonlyArray<PeerVersion>): void {
@@ -71,9 +87,8 @@ export class MemberVersions {
       this.#records.delete(record.storeId)
       this.#records.set(record.storeId, record)
     }
-    const { peers, state, versionStore } = this.#deps
-    const connected = Array.from(peers.all(), ([, { hello, isConnected }]) => isConnected ? hello!.storeId : null)
-    const inUse = new Set([...membersOf(state()).map(({ storeId }) => storeId), ...connected])
+    const { state, versionStore } = this.#deps
+    const inUse = new Set([...membersOf(state()).map(({ storeId }) => storeId), ...this.#connectedStores()])
     for (const storeId of this.#records.keys()) {
       if (this.#records.size > recordsMax && !inUse.has(storeId)) this.#records.delete(storeId)
     }

@@ -19,8 +19,8 @@ const setUp = Effect.map(makeReplica(node({ log: [1] })), ({ replica: { memberVe
   takePosted,
   protocolOf: (name: string, store = name) =>
     memberVersions.of({ nodeId: NodeId.make(name), storeId: storeOf(store) })?.protocol,
-  handshake: (name: string, protocol: number) => {
-    const hello = { storeId: storeOf(name), boots: 1, memoryLimit: 0 } as Hello
+  handshake: (name: string, protocol: number, memoryLimit = 0) => {
+    const hello = { storeId: storeOf(name), boots: 1, memoryLimit } as Hello
     connect(peers, name, hello, protocol)
     memberVersions.connected(NodeId.make(name), hello, protocol)
   }
@@ -31,6 +31,28 @@ describe("MemberVersions", () => {
     Effect.map(setUp, ({ memberVersions, protocolOf }) => {
       for (const one of [record("n2", 1, 6), record("n2", 2, 5), record("n2", 1, 6)]) memberVersions.received([one])
       assert.strictEqual(protocolOf("n2"), 5)
+    }))
+
+  it.effect("of two starts with the same count, the older protocol wins, in either order of arrival", () =>
+    Effect.map(setUp, ({ memberVersions, protocolOf }) => {
+      for (const protocol of [6, 5, 6]) memberVersions.received([record("n2", 1, protocol)])
+      assert.strictEqual(protocolOf("n2"), 5)
+    }))
+
+  it.effect("the handshake of a live connection wins over a reported start with the same count", () =>
+    Effect.map(setUp, ({ handshake, memberVersions, protocolOf }) => {
+      handshake("n2", 6)
+      memberVersions.received([record("n2", 1, 5)])
+      assert.strictEqual(protocolOf("n2"), 6)
+    }))
+
+  it.effect("of two starts with the same count, the lower memory limit wins until the next handshake", () =>
+    Effect.map(setUp, ({ handshake, memberVersions }) => {
+      const limit = () => memberVersions.of({ nodeId: NodeId.make("n2"), storeId: storeOf("n2") })?.memoryLimit
+      for (const memoryLimit of [0, 200, 100, 200, 0]) memberVersions.received([{ ...record("n2", 1, 6), memoryLimit }])
+      assert.strictEqual(limit(), 100)
+      handshake("n2", 6, 300)
+      assert.strictEqual(limit(), 300)
     }))
 
   it.effect("a record does not apply to a node of the same name with another data directory", () =>
