@@ -7,6 +7,7 @@ import type { LogIndex, Term } from "./Entry.ts"
 import type { NodeId, StoreId } from "./Membership.ts"
 import type { Change } from "./MembershipChanges.ts"
 import type { RaftMessage } from "./RaftMessage.ts"
+import type { Impairments } from "./RaftState.ts"
 import type { Snapshot } from "./SnapshotMetadata.ts"
 
 export type Event = Data.TaggedEnum<{
@@ -29,7 +30,7 @@ export type Event = Data.TaggedEnum<{
   /** Advances the replicated clock with an entry that has no other content. */
   ClockMoved: { readonly bytes: Uint8Array<ArrayBuffer>; readonly time: number }
   /**
-   * A request to transfer leadership to the given voter. If `to` is null, the most up-to-date voter is chosen.
+   * A request to transfer leadership to the given voter. If `to` is null, the leader chooses its successor.
    * `extraChecks` gives a transfer over a slow link that many more quorum checks to complete.
    */
   TransferRequested: { readonly to: NodeId | null; readonly extraChecks?: number }
@@ -51,6 +52,8 @@ export type Event = Data.TaggedEnum<{
   RepairFetched: { readonly snapshot: Snapshot }
   /** That snapshot has durably replaced the diverged state. */
   Repaired: {}
+  /** The health reports of the other voters have changed. */
+  HealthChanged: { readonly impairments: Impairments }
   /**
    * The connections to the peer are established in both directions. From now on, all messages from this peer's node ID
    * must come from the data directory with this store ID.

@@ -18,7 +18,7 @@ export type Refusal = "not-leader" | "in-progress" | "no-such-member" | "not-a-v
 export const refusal = (state: RaftState, to: NodeId | null): Refusal | null => {
   if (!isLeading(state)) return "not-leader"
   if (isRunning(state)) return "in-progress"
-  if (to === null) return mostUpToDateVoter(state) === null ? "unreachable" : null
+  if (to === null) return bestSuccessor(state) === null ? "unreachable" : null
   const member = memberOf(state, to)
   if (!member) return "no-such-member"
   if (!member.voter) return "not-a-voter"
@@ -41,7 +41,7 @@ export const isHandingOver = (state: RaftState): boolean => {
 /** Starts a leadership transfer. Does nothing if the target is the leader itself. */
 export const request = (state: RaftState, target: NodeId | null, extraChecks: number): Step => {
   if (!isLeading(state) || refusal(state, target) !== null) return nothing(state)
-  const to = target ?? mostUpToDateVoter(state)
+  const to = target ?? bestSuccessor(state)
   if (to === null || to === state.self) return nothing(state)
   return handOver(withTransfer(state, { to, index: state.log.lastIndex, checksLeft: checksMax + extraChecks }))
 }
@@ -63,9 +63,9 @@ export const handOver = (state: RaftState): Step => {
   return target.matchIndex === lastIndex || isRestInFlight ? [state, [sendTimeoutNow(state, to)]] : nothing(state)
 }
 
-/** A leader that steps down voluntarily asks the most up-to-date voter to campaign. */
+/** A leader that steps down voluntarily asks the best successor to campaign. */
 export const pickSuccessor = (state: RaftState): Step => {
-  const to = isLeading(state) ? mostUpToDateVoter(state) : null
+  const to = isLeading(state) ? bestSuccessor(state) : null
   return to === null ? nothing(state) : [state, [sendTimeoutNow(state, to)]]
 }
 
@@ -89,14 +89,24 @@ const withTransfer = (state: Leading, transfer: Leading["role"]["transfer"]): Le
   role: { ...state.role, transfer }
 })
 
-/** The most up-to-date voter. */
-const mostUpToDateVoter = (state: Leading): NodeId | null => {
-  const matchOf = (id: NodeId) => state.role.progress.get(id)?.matchIndex ?? 0
-  const [first] = membersOf(state)
+/**
+ * The most up-to-date voter, unless that voter is sick and a healthy one can take over at once. A diverged voter is
+ * never chosen, because it does not campaign.
+ */
+const bestSuccessor = (state: Leading): NodeId | null => {
+  const { impairments, role, self } = state
+  const matchOf = (id: NodeId) => role.progress.get(id)?.matchIndex ?? 0
+  const voters = membersOf(state)
     .map(({ nodeId }) => nodeId)
-    .filter((id) => id !== state.self && isEligible(state, id))
+    .filter((id) => id !== self && isEligible(state, id) && impairments.get(id) !== "diverged")
     .toSorted((a, b) => matchOf(b) - matchOf(a))
-  return first ?? null
+  return voters.find((id, rank) => !impairments.has(id) && (rank === 0 || isCaughtUp(state, id))) ?? voters[0] ?? null
+}
+
+/** Whether a follower accepts entries, and has been sent all committed ones. */
+export const isCaughtUp = (state: Leading, id: NodeId): boolean => {
+  const follower = state.role.progress.get(id)
+  return follower?.mode === "Replicate" && follower.nextIndex > state.commitIndex
 }
 
 const isEligible = (state: Leading, to: NodeId): boolean =>

@@ -57,6 +57,8 @@ export const step = (state: RaftState, event: Event): Step => {
       return Divergence.repair(state, event.snapshot)
     case "Repaired":
       return Divergence.repaired(state)
+    case "HealthChanged":
+      return nothing({ ...state, impairments: event.impairments })
     case "PeerConnected":
       return PeerConnectionEvents.connected(state, event.peer, {
         storeId: event.storeId,

@@ -139,7 +139,11 @@ export interface RaftState {
   readonly links: ReadonlyMap<NodeId, Link>
   /** Whether this node's state machine differs from those of the majority: see `Divergence.ts`. */
   readonly isDiverged: boolean
+  readonly impairments: Impairments
 }
+
+/** The voters that report a diverged state, or a slow disk, process or network. A leader avoids them as successors. */
+export type Impairments = ReadonlyMap<NodeId, "diverged" | "sick">
 
 /** The state of a leader. */
 export type Leading = RaftState & { readonly role: Leader }
@@ -188,7 +192,8 @@ export const initial = (options: InitialOptions): RaftState => {
     commitIndex: logIndex(snapshot?.index ?? 0),
     arming: 0,
     links: new Map(),
-    isDiverged: options.isDiverged ?? false
+    isDiverged: options.isDiverged ?? false,
+    impairments: new Map()
   }
 }
 

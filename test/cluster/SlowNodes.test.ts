@@ -51,6 +51,14 @@ describe("leader placement", () => {
     }
   )
 
+  clusterTest("a transfer without a target avoids a follower whose timers run 80 ms late", function*() {
+    const { cluster, followers: [sick, healthy], lags, leader } = yield* setUp()
+    lags.set(sick, 80)
+    yield* seconds(8)
+    yield* during(cluster.at(leader).node.administer({ _tag: "Transfer", to: null }))
+    assert.strictEqual(yield* cluster.elect, healthy)
+  })
+
   clusterTest("a leader whose timers run 80 ms late yields, and its process is named", function*() {
     const { cluster, lags, diagnosesAt, followers, leader } = yield* setUp()
     lags.set(leader, 80)

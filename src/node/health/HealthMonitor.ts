@@ -2,7 +2,8 @@
  * The fiber that watches the cluster's health. It samples this node four times per second. Once per second it exchanges
  * reports, logs the diagnoses that begin or end and, on the leader, moves leadership to a faster voter.
  */
-import { Effect } from "effect"
+import { Effect, Equal, Queue } from "effect"
+import { Event } from "../../raft/Event.ts"
 import * as LeadershipTransfer from "../../raft/LeadershipTransfer.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import { isLeading, type Leading } from "../../raft/RaftState.ts"
@@ -13,7 +14,7 @@ import type { Changes } from "./ClusterHealth.ts"
 import { type Diagnosis, expiringCertificate } from "./Diagnosis.ts"
 import { Hysteresis } from "./Hysteresis.ts"
 import { CpuMillis } from "./Measurements.ts"
-import { bestMove, isPostponed, type Move } from "./Placement.ts"
+import { bestMove, impairmentsIn, isPostponed, type Move } from "./Placement.ts"
 import type { Survey } from "./Survey.ts"
 
 const sampleMillis = 250
@@ -41,6 +42,11 @@ export const run = Effect.fnUntraced(function*(replica: Replica): Effect.fn.Retu
       ...comparison.diagnoses
     ]
     yield* logChanges(health.check(survey, local))
+    const impairments = impairmentsIn(survey)
+    // If the inbox is full, the next check finds the same difference.
+    if (!Equal.equals(impairments, replica.state.impairments)) {
+      Queue.offerUnsafe(replica.inbox, Event.HealthChanged({ impairments }))
+    }
     if (config.leaderPlacement !== "off") yield* place(survey)
   }
 })
@@ -79,11 +85,8 @@ const makePlacer = (replica: Replica): (survey: Survey) => Effect.Effect<void> =
 }
 
 /** Whether a voter can become leader without first catching up, during which the leader would accept no commands. */
-const canTakeOver = (state: Leading, id: NodeId): boolean => {
-  const follower = state.role.progress.get(id)
-  return follower?.mode === "Replicate" && follower.nextIndex > state.commitIndex &&
-    LeadershipTransfer.refusal(state, id) === null
-}
+const canTakeOver = (state: Leading, id: NodeId): boolean =>
+  LeadershipTransfer.isCaughtUp(state, id) && LeadershipTransfer.refusal(state, id) === null
 
 const logMove = ({ fromMillis, reason, to, toMillis }: Move): Effect.Effect<void> =>
   Effect.annotateLogs(Effect.logInfo(`transferring leadership to ${to}, which commits faster`), {

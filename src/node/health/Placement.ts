@@ -6,6 +6,7 @@
  */
 import type { Term } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
+import type { Impairments } from "../../raft/RaftState.ts"
 import type { PastTransfer } from "../../transport/HealthReport.ts"
 import { isSick, isTooSlow } from "./Diagnosis.ts"
 import { linkBetween, quorumOf, type Survey } from "./Survey.ts"
@@ -19,12 +20,21 @@ export interface Move {
   readonly toMillis: number
 }
 
+/** The other voters that should not become leader. */
+export const impairmentsIn = (survey: Survey): Impairments => {
+  const others = survey.voters.filter((id) => id !== survey.self)
+  return new Map([
+    ...others.filter((id) => isSick(survey, id)).map((id) => [id, "sick"] as const),
+    ...others.filter((id) => survey.reports.get(id)?.isDiverged).map((id) => [id, "diverged"] as const)
+  ])
+}
+
 /** Returns the transfer that this leader should make, if any. `candidates` are the voters that could take over now. */
 export const bestMove = (survey: Survey, candidates: ReadonlyArray<NodeId>): Move | null => {
   const { electionMillisMin, self } = survey
+  const impairments = impairmentsIn(survey)
   const [best] = candidates
-    .filter((id) => !isSick(survey, id))
-    .filter((id) => survey.reports.get(id)?.isDiverged !== true)
+    .filter((id) => !impairments.has(id))
     .map((to) => ({ to, toMillis: commitMillis(survey, to, Infinity) }))
     .toSorted((a, b) => a.toMillis - b.toMillis)
   // An election needs the same syncs and round trips as a commit, and would time out.

@@ -42,6 +42,12 @@ export class Transcript {
     /** The node has taken a snapshot of all committed entries, or a snapshot that it was sending was lost. */
     snapshot: (name) => this.#cluster.snapshot(name!),
     "fail-snapshot": (name, peer) => this.#cluster.failSnapshot(name!, peer!),
+    /** `repair n1 n3` installs the latest snapshot of n3 on the diverged node n1. */
+    diverge: (name) => this.#cluster.feed(name!, Event.Diverged()),
+    repair: (name, source) => {
+      this.#cluster.feed(name!, Event.RepairFetched({ snapshot: this.#cluster.state(source!).snapshot! }))
+      this.#cluster.feed(name!, Event.Repaired())
+    },
     hold: (name) => this.#cluster.hold(name!),
     sync: (name) => this.#cluster.sync(name!),
     timeout: (name) => this.#cluster.timeout(name!),
