@@ -17,12 +17,15 @@ export type ReadyPeer = Pick<AccessView, "issuers">
 const pollMillis = 2_000
 const peerTimeoutMillis = 5_000
 
-/** A peer that cannot report its keys may have them only in memory, so a rolling update must not restart it. */
-const isBetter = ({ issuers }: ReadyPeer, missing: ReadonlyArray<string>): boolean =>
-  issuers === undefined || (
-    issuers.some(({ hasKeys, issuer }) => hasKeys && missing.includes(issuer)) &&
-    issuers.filter(({ hasKeys }) => !hasKeys).length < missing.length
-  )
+/**
+ * How long after its start a node assumes that a peer of release 0.2.0 has the keys. That covers three downloads. A
+ * longer wait would let a dead issuer, whose keys no node has, stop a rolling upgrade.
+ */
+const assumptionMillis = 30_000
+
+const isBetter = (issuers: NonNullable<ReadyPeer["issuers"]>, missing: ReadonlyArray<string>): boolean =>
+  issuers.some(({ hasKeys, issuer }) => hasKeys && missing.includes(issuer)) &&
+  issuers.filter(({ hasKeys }) => !hasKeys).length < missing.length
 
 /** Extends the node's reason for being unready. Peers are queried in the background, while keys are missing. */
 export const make = Effect.fnUntraced(function*(
@@ -33,10 +36,13 @@ export const make = Effect.fnUntraced(function*(
   const missing = () => issuers.filter(({ isFresh }) => !isFresh).map(({ name }) => name)
   // One successful probe would let a rolling update continue, so a new node is unready until it has queried its peers.
   let cause: string | null = "has not yet queried its peers"
+  const assumption = yield* Effect.forkScoped(Effect.sleep(assumptionMillis))
   const poll = Effect.gen(function*() {
     if (missing().length === 0) cause = null
     else if ((yield* unready) === null) {
-      const peer = (yield* readyPeers).find((one) => isBetter(one, missing()))
+      const peer = (yield* readyPeers).find((one) =>
+        one.issuers === undefined ? assumption.pollUnsafe() === undefined : isBetter(one.issuers, missing())
+      )
       // Readiness probes need no key, so the reason names neither the peer nor the issuer.
       cause = peer === undefined ? null : `a peer ${peer.issuers === undefined ? "may have" : "has"} them`
     }

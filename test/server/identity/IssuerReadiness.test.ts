@@ -15,7 +15,6 @@ const peerWith = (letters: string | undefined): ReadyPeer =>
 
 it.effect.each<readonly [string, string, ReadonlyArray<string | undefined>, boolean]>([
   ["is unready while a peer has them", "a", ["a", "A"], false],
-  ["is unready while a peer runs a release that does not report its keys", "a", [undefined], false],
   ["is ready if no peer has them", "a", ["a", "a"], true],
   ["is ready if no peer is ready", "a", [], true],
   ["is ready if its peers do not trust that issuer", "aB", ["B"], true],
@@ -24,6 +23,18 @@ it.effect.each<readonly [string, string, ReadonlyArray<string | undefined>, bool
   Effect.gen(function*() {
     const unready = yield* make(issuersOf(own), Effect.succeed(null), Effect.succeed(peers.map(peerWith)))
     yield* TestClock.adjust("1 second")
+    assert.strictEqual((yield* unready) === null, isReady)
+  }))
+
+it.effect.each<readonly [string, ReadonlyArray<string | undefined>, boolean]>([
+  ["becomes ready after 30 seconds if its peers do not report their keys", [undefined, "aB"], true],
+  ["stays unready if another peer reports that it has them", [undefined, "AB"], false]
+])("During an upgrade, a node without an issuer's keys %s", ([, peers, isReady]) =>
+  Effect.gen(function*() {
+    const unready = yield* make(issuersOf("aB"), Effect.succeed(null), Effect.succeed(peers.map(peerWith)))
+    yield* TestClock.adjust("29999 millis")
+    assert.include(yield* unready, "a peer may have them")
+    yield* TestClock.adjust("1 milli")
     assert.strictEqual((yield* unready) === null, isReady)
   }))
 
