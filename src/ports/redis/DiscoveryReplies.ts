@@ -29,21 +29,24 @@ export const hello = ({ id, protocol }: Client, { hasQuorum }: Layout): Reply =>
   })
 
 /**
- * In cluster mode, early versions of redis-py connect only if `INFO` has `cluster_enabled:1`. Before 5.0, they do not
- * identify themselves.
+ * In cluster mode, redis-py before 5.1 connects only if `INFO` has `cluster_enabled:1`. A program can replace or omit
+ * the library's name and version, so a client gets that flag unless one of the two rules out such a redis-py.
  */
-const mayRequireClusterFlag = (client: Client): boolean =>
-  client.library === "" || (client.library.startsWith("redis-py") && client.version.startsWith("5.0."))
+const mayRequireClusterFlag = (client: Client): boolean => {
+  const [major = 0, minor = 0] = client.version.split(".").map(Number)
+  return !(major > 5 || (major === 5 && minor >= 1) || otherLibraries.test(client.library))
+}
+
+const otherLibraries = /^(go-redis|ioredis|jedis|lettuce|node-redis|p(hp)?redis|redis-r[bs]|rueidis|SE\.Redis)/i
 
 export const info = (client: Client, { hasQuorum, master, self }: Layout): Reply => {
-  const isCluster = mayRequireClusterFlag(client)
   const { host, port } = master ?? self
   const replica = ["role:slave", `master_host:${host}`, `master_port:${port}`, "master_link_status:down"]
   return lines(
     "# Server",
     `redis_version:${redisVersion}`,
     // With `redis_mode:cluster`, StackExchange.Redis would allow only database 0.
-    ...isCluster ? [] : ["redis_mode:standalone"],
+    "redis_mode:standalone",
     "arch_bits:64",
     `holdfast_version:${version}`,
     "# Persistence",
@@ -52,7 +55,7 @@ export const info = (client: Client, { hasQuorum, master, self }: Layout): Reply
     ...hasQuorum ? ["role:master"] : replica,
     "connected_slaves:0",
     "# Cluster",
-    `cluster_enabled:${Number(isCluster)}`
+    `cluster_enabled:${Number(mayRequireClusterFlag(client))}`
   )
 }
 

@@ -156,17 +156,28 @@ layer(RealNode.layer, { excludeTestServices: true })("The Redis port", (it) => {
       assert.deepStrictEqual(yield* ask("COMMAND", "INFO", "SET", "INCR"), [set, null])
     }))
 
-  it.effect("INFO reports standalone mode, or only the cluster flag to a client that may require it", () =>
-    Effect.gen(function*() {
-      const { ask } = yield* connect
-      const modes = Effect.map(ask("INFO"), (info) => String(info).match(/^(redis_mode|cluster_enabled):\w+/gm)?.join())
-      assert.strictEqual(yield* modes, "cluster_enabled:1")
-      yield* ask("CLIENT", "SETINFO", "LIB-NAME", "redis-py")
-      yield* ask("CLIENT", "SETINFO", "LIB-VER", "5.0.4")
-      assert.strictEqual(yield* modes, "cluster_enabled:1")
-      yield* ask("CLIENT", "SETINFO", "LIB-VER", "8.1.0")
-      assert.strictEqual(yield* modes, "redis_mode:standalone,cluster_enabled:0")
-    }))
+  it.effect.each(
+    [
+      ["", "", 1],
+      ["redis-py", "5.0.4", 1],
+      ["billing", "5.0.1", 1],
+      ["billing", "nightly", 1],
+      ["redis-py", "5.1.0", 0],
+      ["billing", "8.1.0", 0],
+      ["jedis", "5.0.2", 0],
+      ["SE.Redis", "2.8.0", 0]
+    ] as const
+  )(
+    "INFO gives the library '%s' of version '%s' standalone mode and cluster_enabled:%i",
+    ([name, version, flag]) =>
+      Effect.gen(function*() {
+        const { ask } = yield* connect
+        yield* ask("CLIENT", "SETINFO", "LIB-NAME", name)
+        yield* ask("CLIENT", "SETINFO", "LIB-VER", version)
+        const modes = String(yield* ask("INFO")).match(/^(redis_mode|cluster_enabled):\w+/gm)
+        assert.strictEqual(modes?.join(), `redis_mode:standalone,cluster_enabled:${flag}`)
+      })
+  )
 
   it.effect("the Redis port accepts subscriptions only to sentinel channels", () =>
     Effect.gen(function*() {
