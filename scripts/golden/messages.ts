@@ -61,7 +61,9 @@ const stateMachine = async (load: Load): Promise<Fixtures> => {
 const withoutExpiry = (command: Untyped, _: number, all: ReadonlyArray<Untyped>): ReadonlyArray<unknown> => {
   if (!all.some(({ _tag, ttlMs }) => _tag === "RenewSession" && ttlMs)) return []
   if (command._tag === "RenewSession" && command.ttlMs) return [{ ...command, ttlMs: Infinity }]
-  return command.mint ? [{ ...command, mint: { ...command.mint, ttlMs: Infinity } }] : []
+  // Release 0.3.0 renamed the field.
+  const field = ["mint", "implicitSession"].find((name) => command[name])
+  return field === undefined ? [] : [{ ...command, [field]: { ...command[field], ttlMs: Infinity } }]
 }
 
 const withNestedWish = (fixture: SubjectEncoding): SubjectEncoding => ({
@@ -78,8 +80,7 @@ const peerProtocol = async (load: Load): Promise<Fixtures> => {
   const { ourVersions, versionOf } = await load("src/node/transport/Protocol.ts")
   const { Hello, Refusal } = await load("src/node/Transport.ts")
   const { PeerMessage } = await load("src/node/peers/PeerMessage.ts")
-  const messages = samplesOf(PeerMessage)
-  const frames = [
+  const framesWith = (messages: ReadonlyArray<unknown>) => [
     ...samplesOf(Hello).map((hello) => ({ _tag: "Hello", hello })),
     ...samplesOf(Refusal).map((refusal) => ({ _tag: "Refusal", refusal })),
     ...messages.map((message) => ({ _tag: "Messages", messages: [message] })),
@@ -98,6 +99,7 @@ const peerProtocol = async (load: Load): Promise<Fixtures> => {
       encode: (frame: unknown) => encodeFrame(frame, version),
       decode: (bytes: Uint8Array) => Result.getOrThrow(decodeFrame(bytes, version))
     }
+    const frames = framesWith(samplesOf(PeerMessage).filter((message) => version.supports?.(message) ?? true))
     const all = version.namesKeys || version.exchangesKeys ? [...frames, ...keys] : frames
     const subject = `peer-${number}`
     // An older version omits the fields that it lacks.

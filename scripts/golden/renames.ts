@@ -4,7 +4,7 @@
  */
 import type { Load } from "./source.ts"
 
-/** For each module of 0.1.0, its path in 0.2.0. */
+/** For each module of 0.1.0, its path in later releases. */
 const paths: Readonly<Record<string, string>> = {
   "src/access/AccessKey.ts": "src/access/AccessKeyFormat.ts",
   "src/api/rpc/Conversation.ts": "src/api/rpc/StreamProtocol.ts",
@@ -26,7 +26,7 @@ const paths: Readonly<Record<string, string>> = {
   "src/server/redis/Looking.ts": "src/ports/redis/LockBackend.ts"
 }
 
-/** For each export of 0.1.0, its name in 0.2.0. */
+/** For each export of 0.1.0, its name in later releases. */
 const names: Readonly<Record<string, string>> = {
   LockAnswer: "LockQueryResult",
   beyond: "extensionCodec",
@@ -35,6 +35,7 @@ const names: Readonly<Record<string, string>> = {
   hashPrefix: "sessionPrefix",
   isOfDoor: "isPlainOwner",
   keyOf: "parseKey",
+  mint: "newClusterIdOf",
   textFor: "encodeValue"
 }
 

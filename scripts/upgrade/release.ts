@@ -50,6 +50,12 @@ export const released = {
     commit: "1a36456c00a08dbf36ce480c3654841658f98e6e",
     make: buildPackage,
     library: "dist/promise.js"
+  },
+  fifth: {
+    version: "0.3.0",
+    commit: "9abcee2cb610f508665053651fcce422ae938e47",
+    make: buildPackage,
+    library: "dist/promise.js"
   }
 } satisfies Readonly<Record<string, Released>>
 
@@ -68,7 +74,7 @@ export const missingReleaseReason = (): string | null => {
 
 /** Unpacks the given paths of a release, or all of it, into a new directory. */
 const unpack = ({ commit }: Released, directory: string, ...paths: ReadonlyArray<string>): void => {
-  mkdirSync(directory)
+  mkdirSync(directory, { recursive: true })
   const files = execFileSync("git", ["-C", root, "archive", commit, ...paths], { maxBuffer: 2 ** 28 })
   execFileSync("tar", ["-x"], { cwd: directory, input: files })
 }
@@ -76,9 +82,9 @@ const unpack = ({ commit }: Released, directory: string, ...paths: ReadonlyArray
 /**
  * Unpacks a release's source below `parent`. It uses the current dependencies, so one process can load both versions.
  */
-export const unpackSource = (release: Released, parent: string): string => {
+export const unpackSource = (release: Released, parent: string, tests = ["test/lock"]): string => {
   const directory = join(parent, release.commit)
-  unpack(release, directory, "package.json", "src", "test/lock")
+  unpack(release, directory, "package.json", "src", ...tests)
   symlinkSync(join(root, "node_modules"), join(directory, "node_modules"))
   return directory
 }
