@@ -4,6 +4,7 @@
 import { Schema } from "effect"
 import { RpcClientError } from "effect/rpc"
 import { matchInstanceofByName } from "../api/ErrorInstanceOf.ts"
+import { InvalidRequest } from "../api/Problems.ts"
 import { Forbidden, type NotAllowed, Unauthenticated } from "../api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../api/rpc/StreamProtocol.ts"
 import { ProtocolMismatch } from "../api/rpc/Wire.ts"
@@ -34,6 +35,13 @@ export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", {
 export class NoNodeAnswers extends Schema.TaggedError<NoNodeAnswers>()("NoNodeAnswers", {
   message: Schema.String
 }) {}
+
+/** The error for a 4xx response that is not one of Holdfast's. The request may have taken effect nevertheless. */
+export const proxyRejection = (status: number): InvalidRequest =>
+  new InvalidRequest({ field: "request", detail: `The server rejected the request with status ${status}.` })
+
+export const isProxyRejection = (problem: Problem): boolean =>
+  problem._tag === "InvalidRequest" && problem.field === "request"
 
 /** Combines the failures of all nodes into one error. A denial of access takes precedence. */
 export const unreachableError = (nodes: ReadonlyArray<NoAnswer>): NoNodeAnswers | NotAllowed =>
@@ -72,7 +80,8 @@ const lossMessages: Record<LossReason, string> = {
 }
 
 /**
- * The lock is no longer held, and another client may now hold it.
+ * The lock is no longer held, and another client may now hold it. If the work of `withLock` or `withLocks` failed with
+ * an error of its own after the loss, that error is the `cause`.
  *
  * @example
  * ```ts

@@ -10,7 +10,7 @@ import type { Holder } from "../api/Problems.ts"
 import type { AcquireError, AskError, NoNodeAnswers } from "./ClientErrors.ts"
 import type { AcquireRequest } from "./engine/AcquireRequestParams.ts"
 import type { Client } from "./engine/Client.ts"
-import { acquireHeld, asWorkOf, CurrentLock, lockOf, whileHeld } from "./Lock.ts"
+import { acquireHeld, asWorkOf, CurrentLock, lockOf, recordFailure, whileHeld } from "./Lock.ts"
 
 /**
  * The current leader of an election.
@@ -49,9 +49,11 @@ export const lead = <A, E, R>(
   effect: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E | AcquireError, Exclude<R, CurrentLock>> => {
   const term = Effect.scoped(Effect.flatMap(acquireHeld(client, request), (held) => {
-    const led = Effect.provideService(effect, CurrentLock, lockOf(client, held))
+    const led = recordFailure([held], Effect.provideService(effect, CurrentLock, lockOf(client, held)))
     // The effect's failures are wrapped in an `Exit`, so that another lock's `LockLost` does not start a new campaign.
-    return asWorkOf([held], whileHeld([held], Effect.exit(led)))
+    return asWorkOf([held], whileHeld([held], Effect.exit(led))).pipe(
+      Effect.tapError(() => Effect.sync(() => held.logWorkFailure()))
+    )
   }))
   type Term = Effect.Effect<Exit.Exit<A, E>, AcquireError, Exclude<R, CurrentLock>>
   const terms: Term = Effect.catchTag(term, "LockLost", () => Effect.suspend(() => terms)) as Term

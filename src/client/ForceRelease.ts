@@ -2,7 +2,8 @@
  * Force-release of a lock: the options, the result and the request.
  */
 import { Effect } from "effect"
-import { type InvalidRequest, type NodeTooOld, NotHolder } from "../api/Problems.ts"
+import type { LockView } from "../api/LockEndpoints.ts"
+import { InvalidRequest, type NodeTooOld, NotHolder } from "../api/Problems.ts"
 import type { Free } from "../api/rpc/StreamProtocol.ts"
 import type { AskError } from "./ClientErrors.ts"
 import type { Client } from "./engine/Client.ts"
@@ -72,14 +73,21 @@ export const forceRelease = (
 ): Effect.Effect<Freed, FreeError> =>
   Effect.gen(function*() {
     const request = yield* read(options)
-    if (request.token !== undefined) return yield* client.free(name, request)
-    // The request may be retried. With a token, a duplicate cannot affect the next holder.
-    const { holders: [holder, ...others] } = yield* client.get(name)
-    const isSoleHolder = holder !== undefined && others.length === 0
-    return yield* client.free(name, isSoleHolder ? { ...request, token: holder.token } : request)
+    const token = request.token ?? (yield* Effect.flatMap(client.get(name), tokenToFree))
+    return yield* client.free(name, { ...request, token })
   }).pipe(
     Effect.catchTag("NotHolder", () => Effect.fail(new NotHolder({ detail: notHeldMessage(name, options.token) })))
   )
+
+/** A token that no grant has. The node still checks the options and permissions, and then reports `NotHolder`. */
+const unusedToken = Number.MAX_SAFE_INTEGER
+
+/** Selects the token of a force-release. Without a token, a retry or a delayed attempt could end a later grant. */
+export const tokenToFree = ({ holders }: LockView): Effect.Effect<number, InvalidRequest> => {
+  if (holders.length <= 1) return Effect.succeed(holders[0]?.token ?? unusedToken)
+  const detail = `The lock has ${holders.length} holders: \`token\` must identify one of them.`
+  return Effect.fail(new InvalidRequest({ field: "token", detail }))
+}
 
 export type FreeRequest = Omit<Free, "_tag" | "id" | "lock" | "label">
 

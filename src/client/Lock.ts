@@ -1,7 +1,7 @@
 /**
  * The lock handle of the Effect client, and combinators that run effects while locks are held.
  */
-import { Context, Effect, type Scope } from "effect"
+import { Cause, Context, Effect, type Scope } from "effect"
 import type { AcquireError, LockLost } from "./ClientErrors.ts"
 import type { AcquireRequest } from "./engine/AcquireRequestParams.ts"
 import { type Client, EnclosingWork } from "./engine/Client.ts"
@@ -108,6 +108,18 @@ export const whileHeld = <A, E, R>(
   return Effect.andThen(noneLost, Effect.raceAllFirst([Effect.tap(effect, () => noneLost), ...locks.map(lost)]))
 }
 
+/** If the work fails while it is being interrupted after a loss, its error becomes the cause of the `LockLost`. */
+export const recordFailure = <A, E, R>(
+  locks: ReadonlyArray<HeldLock>,
+  work: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.onError(work, (cause) =>
+    Effect.sync(() => {
+      if (Cause.hasInterruptsOnly(cause)) return
+      // A loss that is detected only now must not replace the error that the caller is about to get.
+      for (const lock of locks) if (lock.isKnownLost) lock.workFailed(Cause.squash(cause))
+    }))
+
 /** Registers an effect as running under these locks, so that a closing client waits before it releases the locks. */
 export const asWorkOf = <A, E, R>(
   locks: ReadonlyArray<HeldLock>,
@@ -128,7 +140,7 @@ export const runWork = <A, E, R>(
   work: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E | LockLost, R> =>
   Effect.ensuring(
-    asWorkOf(locks, whileHeld(locks, work)),
+    asWorkOf(locks, whileHeld(locks, recordFailure(locks, work))),
     Effect.forEach(locks, client.finish, { concurrency: "unbounded", discard: true })
   )
 

@@ -6,7 +6,7 @@
  * reports outages and keeps retrying.
  */
 import { Effect, Stream } from "effect"
-import type { HostAndPort } from "../api/Address.ts"
+import { formatAddress, type HostAndPort } from "../api/Address.ts"
 import type { WatchEvent } from "../api/Events.ts"
 import { Overloaded } from "../api/Problems.ts"
 import { isNotAllowed, type NotAllowed, Unauthenticated } from "../api/ProblemsAfterFirstRelease.ts"
@@ -32,8 +32,10 @@ export const watchEvents = Effect.fnUntraced(
   function*({ nodes, prefix, onUpdate }: WatchOptions): Effect.fn.Return<never, NoNodeAnswers | NotAllowed> {
     const cursor = new WatchCursor()
     let hasStarted = false
+    let previous: string | null = null
     const listen = Effect.gen(function*() {
-      const { address, rpc } = yield* connectToAny(yield* expandNodes(nodes))
+      const { address, rpc } = yield* connectToAny(startingAfter(previous, yield* expandNodes(nodes)))
+      previous = address
       hasStarted = true
       // A node starts its stream with an event that gives the starting position.
       let isNew = true
@@ -71,6 +73,12 @@ export const watchEvents = Effect.fnUntraced(
     }
   }
 )
+
+/** Rotates the nodes, because a node that has ended a watch may still accept connections. */
+const startingAfter = (address: string | null, nodes: ReadonlyArray<HostAndPort>): ReadonlyArray<HostAndPort> => {
+  const next = nodes.findIndex((node) => formatAddress(node) === address) + 1
+  return [...nodes.slice(next), ...nodes.slice(0, next)]
+}
 
 const undecodable = "sent an event that this release cannot decode"
 

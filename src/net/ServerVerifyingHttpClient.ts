@@ -3,7 +3,7 @@
  * this, so the client uses `node:https` with a `dial` function that returns only verified sockets.
  */
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
-import { type Context, Effect } from "effect"
+import { Effect, FiberSet, Scope } from "effect"
 import { HttpClient, type HttpClientResponse } from "effect/http"
 import { Agent as PlainAgent, type AgentOptions, type ClientRequestArgs } from "node:http"
 import { Agent } from "node:https"
@@ -14,6 +14,9 @@ export type Dial = (to: { readonly host: string; readonly port: number }) => Eff
 
 /** HTTP agent options. The timeout closes only idle connections; a pending request may wait indefinitely. */
 const options = { keepAlive: true, timeout: 30_000 }
+
+/** The limit for a DNS lookup and handshake. Node.js does not notify an agent when the request is aborted. */
+const dialMillisMax = 30_000
 
 class VerifyingAgent extends Agent {
   readonly #dial: Dial
@@ -29,21 +32,32 @@ class VerifyingAgent extends Agent {
     { host, port }: ClientRequestArgs,
     callback: (error: Error | null, socket?: Duplex) => void
   ): undefined {
-    const dialed = this.#dial({ host: host ?? "localhost", port: Number(port ?? 443) })
+    const dialed = this.#dial({ host: host ?? "localhost", port: Number(port ?? 443) }).pipe(
+      Effect.timeout(dialMillisMax)
+    )
     this.#run(Effect.match(dialed, { onFailure: callback, onSuccess: (socket) => callback(null, socket) }))
   }
 }
 
-/** Creates the HTTP client. Without `dial`, connections use `socket`, and HTTPS gets the default checks of Node.js. */
-export const make = (dial?: Dial, socket: AgentOptions = {}): Effect.Effect<HttpClient.HttpClient> =>
-  Effect.contextWith((context: Context.Context<never>) =>
-    Effect.provideService(NodeHttpClient.makeNodeHttp, NodeHttpClient.HttpAgent, {
-      http: new PlainAgent({ ...options, ...socket }),
-      https: dial === undefined
-        ? new Agent({ ...options, ...socket })
-        : new VerifyingAgent(dial, Effect.runForkWith(context))
-    })
-  ).pipe(Effect.map(HttpClient.tap(drainIfEmpty)))
+export interface Options {
+  /** Without `dial`, connections use `socket`, and HTTPS gets the default checks of Node.js. */
+  readonly dial?: Dial
+  readonly socket?: AgentOptions
+  /** Closing the scope ends all connections and handshakes. Without a scope, only their timeouts end them. */
+  readonly scope?: Scope.Scope | undefined
+}
+
+export const make = Effect.fnUntraced(function*({ dial, scope = Scope.makeUnsafe(), socket }: Options = {}) {
+  const http = new PlainAgent({ ...options, ...socket })
+  const https: Agent = dial === undefined
+    ? new Agent({ ...options, ...socket })
+    : new VerifyingAgent(dial, (handshake) => fork(handshake))
+  // Finalizers run in reverse order, so no handshake can add a socket to a destroyed agent.
+  yield* Scope.addFinalizer(scope, Effect.sync(() => [http, https].forEach((agent) => agent.destroy())))
+  const fork = yield* Scope.provide(FiberSet.makeRuntime(), scope)
+  const client = yield* Effect.provideService(NodeHttpClient.makeNodeHttp, NodeHttpClient.HttpAgent, { http, https })
+  return HttpClient.tap(client, drainIfEmpty)
+})
 
 /** Callers do not read an empty body, but Node.js reuses or frees a connection only after the response was read. */
 const drainIfEmpty = (response: HttpClientResponse.HttpClientResponse): Effect.Effect<void> =>

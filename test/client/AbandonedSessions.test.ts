@@ -14,7 +14,7 @@ const lost = (client: ReturnType<typeof makeManualEngine>) => {
 }
 
 describe("An abandoned session", () => {
-  it("the client ends an abandoned session only after all of the session's locks are released", () => {
+  it("the client frees each lock of an abandoned session when its holder releases it, and not before", () => {
     const client = makeManualEngine()
     const [one, two] = [client.acquire("a"), client.acquire("b")]
     client.settle()
@@ -22,7 +22,7 @@ describe("An abandoned session", () => {
     assert.strictEqual(one.lock!.state, "lost")
     one.lock!.release(() => {})
     client.settle()
-    assert.lengthOf(client.holders("a"), 1)
+    assert.lengthOf(client.holders("a"), 0)
     assert.lengthOf(client.holders("b"), 1)
     two.lock!.release(() => {})
     client.settle()

@@ -18,14 +18,14 @@ it("the hedge delay doubles with each hedge, and halves after every five seconds
   assert.deepStrictEqual(delays, [800, 400, 200, 100])
 })
 
-it("a session whose lease is over when its ID arrives is never used, and the acquire succeeds in a new one", () => {
+it("a session whose lease is over when its ID arrives is ended, and the acquire succeeds in a new one", () => {
   const client = makeManualEngine()
   const attempt = client.acquire("a", { ttlMillis: 1_000, waitMillis: null })
   client.take().forEach(client.perform)
   client.pass(900)
   client.deliver()
   const sent = client.take()
-  assert.deepStrictEqual(tagsOf(sent), ["OpenSession"])
+  assert.deepStrictEqual(tagsOf(sent), ["EndSession", "OpenSession"])
   sent.forEach(client.perform)
   client.settle()
   assert.strictEqual(attempt.lock?.state, "held")
@@ -65,7 +65,7 @@ it.effect("a client that changes nodes repeatedly keeps at most eight old connec
             ended: Effect.suspend(() => count === 12 ? Effect.never : Effect.fail(new NoAnswer({ address, why: "" })))
           }
         )
-    })
+    }, yield* Effect.scope)
     yield* Effect.forkChild(connector.run)
     yield* TestClock.adjust("20 seconds")
     assert.deepStrictEqual([...open], [4, 5, 6, 7, 8, 9, 10, 11, 12])

@@ -98,7 +98,7 @@ describe("A renewal that changes the TTL over HTTP", () => {
     }))
 })
 
-it.effect.each([502, 404])(
+it.effect.each([502, 404, 200])(
   "a proxy's own %i page does not make the client treat the nodes as release 0.1",
   (status) =>
     Effect.gen(function*() {

@@ -42,6 +42,17 @@ describe("The HTTP transport", () => {
       assert.strictEqual((yield* Fiber.join(end)).why, "left a request unanswered")
     }))
 
+  it.effect("renewals opt out of caching, and have different bodies with the same meaning", () =>
+    Effect.gen(function*() {
+      const { requests, send } = yield* connectWith(/renew/)
+      yield* send([{ session, operations: [1, 2].map((id) => ({ _tag: "RenewSession", id })) }])
+      yield* TestClock.adjust(1)
+      assert.deepStrictEqual(requests.map(({ cache }) => cache), ["no-store", "no-store", "no-store"])
+      const [first, second] = yield* Effect.forEach(requests.slice(1), (one) => Effect.promise(() => one.text()))
+      assert.notStrictEqual(first, second)
+      assert.deepStrictEqual(JSON.parse(first!), JSON.parse(second!))
+    }))
+
   it.effect("a long poll that stays open for 50 seconds ends the connection, but is not aborted", () =>
     Effect.gen(function*() {
       const { end, requests, send } = yield* connectWith(/acquire/)

@@ -135,8 +135,59 @@ const makeSleepers = () => {
   }
 }
 
-/** Ignores the dispatcher's notifications. */
+/** Wires a dispatcher to its sessions, and records the rejections that the dispatcher reports. */
+const makeClient = (now: () => number, random: () => number) => {
+  const { fork, wake } = makeSleepers()
+  const warnings: Array<Problem> = []
+  const dispatcher: Dispatcher = new Dispatcher({
+    ...noCallbacks,
+    clock: { now, atLeast: now },
+    random,
+    outbox: new Outbox(new Scheduler.MixedScheduler().makeDispatcher()),
+    onSurplusSession: (session) => sessions.endSurplus(session),
+    onRepeatedRejection: (problem) => warnings.push(problem)
+  })
+  const sessions = new SessionPool({ dispatcher, label: "", fork, sendAfterClose: (_, done) => done() })
+  dispatcher.connected()
+  return { dispatcher, sessions, wake, warnings }
+}
+
 const noCallbacks = { onBusy() {}, onNoLeader() {}, onLeader() {}, onRenewNow() {}, onKeyRejected() {} }
+
+/** The ways to advance time. The cluster's clock, `now`, stops during an outage, while the client's keeps running. */
+const makeTimeControls = (
+  time: { now: number; outageMillis: number },
+  { dispatcher, wake }: ReturnType<typeof makeClient>,
+  tickNode: () => void,
+  settle: () => void
+) => ({
+  /** Advances time without exchanging any messages. */
+  pass: (millis: number) => {
+    time.now += millis
+    tickNode()
+  },
+  /** Advances time while the client and the cluster run normally. */
+  live: (millis: number) => {
+    for (const end = time.now + millis; time.now < end;) {
+      time.now += 50
+      tickNode()
+      dispatcher.tick()
+      settle()
+    }
+  },
+  /** Advances time while the cluster is down, and then reconnects. */
+  outage: (millis: number) => {
+    dispatcher.disconnected()
+    for (const end = time.outageMillis + millis; time.outageMillis < end;) {
+      time.outageMillis += 1_000
+      wake()
+      dispatcher.tick()
+    }
+    dispatcher.connected()
+  },
+  /** Fires all pending timers. */
+  wake
+})
 
 const drainOutbox = (dispatcher: Dispatcher): ReadonlyArray<Sent> => {
   const batches = dispatcher.takeBatches()
@@ -144,14 +195,11 @@ const drainOutbox = (dispatcher: Dispatcher): ReadonlyArray<Sent> => {
 }
 
 export const makeManualEngine = (random = () => 0.5) => {
-  let now = 0
-  const outbox = new Outbox(new Scheduler.MixedScheduler().makeDispatcher())
-  const clock = { now: () => now, atLeast: () => now }
-  const sleepers = makeSleepers()
-  const dispatcher = new Dispatcher({ ...noCallbacks, clock, random, outbox })
-  const sessions = new SessionPool({ dispatcher, label: "", fork: sleepers.fork })
+  const time = { now: 0, outageMillis: 0 }
+  const client = makeClient(() => time.now + time.outageMillis, random)
+  const { dispatcher, sessions, warnings } = client
   const responses: Array<Outcome> = []
-  const node = makeNode(() => now, (outcome) => responses.push(outcome))
+  const node = makeNode(() => time.now, (outcome) => responses.push(outcome))
   const take = () => drainOutbox(dispatcher)
   const deliver = () => dispatcher.receive(responses.splice(0))
   /** Applies all requests and delivers all responses, until none are left. */
@@ -161,9 +209,9 @@ export const makeManualEngine = (random = () => 0.5) => {
       deliver()
     }
   }
-  dispatcher.connected()
   return {
     dispatcher,
+    warnings,
     /** Starts an acquire, which by default waits forever. */
     acquire: (name: string, options: Partial<AcquireRequest> = {}) =>
       startAcquire(dispatcher, sessions, requestOf(name, options)),
@@ -181,24 +229,9 @@ export const makeManualEngine = (random = () => 0.5) => {
     /** Rejects a request without applying it. */
     reject: ({ operation: { id } }: Sent, problem: Problem) => dispatcher.receive([{ _tag: "Failed", id, problem }]),
     settle,
-    /** Advances time without exchanging any messages. */
-    pass: (millis: number) => {
-      now += millis
-      node.tick()
-    },
-    /** Advances time while the client and the cluster run normally. */
-    live: (millis: number) => {
-      for (const end = now + millis; now < end;) {
-        now += 50
-        node.tick()
-        dispatcher.tick()
-        settle()
-      }
-    },
-    /** Fires all pending timers. */
-    wake: sleepers.wake,
+    ...makeTimeControls(time, client, node.tick, settle),
     /** The tokens of a lock's holders. */
-    holders: (name: string) => node.table.lock(LockName.make(name), now).holders.map(({ token }) => Number(token)),
-    queueLength: (name: string) => node.table.lock(LockName.make(name), now).queueLength
+    holders: (name: string) => node.table.lock(LockName.make(name), time.now).holders.map(({ token }) => Number(token)),
+    queueLength: (name: string) => node.table.lock(LockName.make(name), time.now).queueLength
   }
 }

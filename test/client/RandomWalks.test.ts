@@ -4,6 +4,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { NoLeader, OutcomeUnknown, Overloaded } from "../../src/api/Problems.ts"
+import { proxyRejection } from "../../src/client/ClientErrors.ts"
 import type { AcquireRequest } from "../../src/client/engine/AcquireRequestParams.ts"
 import { Rng } from "../../src/sim/Rng.ts"
 import { type AcquireState, makeManualEngine, type Sent } from "./ManualEngine.ts"
@@ -35,7 +36,8 @@ class Walk {
     [16, () => void this.#underWay.push(...this.#isLinked ? this.#client.take() : [])],
     [14, () => this.#perform()],
     [8, () => this.#isLinked ? this.#unlink() : this.#link()],
-    [14, () => this.#pass(this.#rng.pick([10, 100, 600, 1500, 4600, 13_600]))],
+    [2, () => this.#outage()],
+    [12, () => this.#pass(this.#rng.pick([10, 100, 600, 1500, 4600, 13_600]))],
     [4, () => this.#isLinked ? this.#client.settle() : undefined]
   ]
 
@@ -118,7 +120,7 @@ class Walk {
     if (this.#rng.chance(0.3)) this.#underWay = this.#underWay.toSorted(() => this.#rng.next() - 0.5)
     for (const sent of this.#underWay.splice(0, this.#rng.between(0, this.#underWay.length))) {
       const isRejected = this.#rng.chance(0.12)
-      const problems = [new NoLeader({}), new OutcomeUnknown({}), new Overloaded({})]
+      const problems = [new NoLeader({}), new OutcomeUnknown({}), new Overloaded({}), proxyRejection(404)]
       if (isRejected) this.#client.reject(sent, this.#rng.pick(problems))
       if (!isRejected || this.#rng.chance(0.3)) this.#client.perform(sent)
     }
@@ -133,6 +135,12 @@ class Walk {
     if (this.#rng.chance(0.5)) this.#client.deliver()
     this.#client.dropResponses()
     this.#underWay = this.#underWay.filter(() => this.#rng.chance(0.5))
+  }
+
+  #outage(): void {
+    this.#unlink()
+    this.#client.outage(this.#rng.pick([6_000, 40_000]))
+    this.#link()
   }
 
   #link(): void {

@@ -102,7 +102,7 @@ describe("A node that closes every connection immediately", () => {
             return { address, send: () => Effect.void, ended }
           })
       }
-      yield* Effect.forkChild(new Connector(dispatcher, transport).run)
+      yield* Effect.forkChild(new Connector(dispatcher, transport, yield* Effect.scope).run)
       yield* Effect.replicateEffect(TestClock.adjust(50), 200, { discard: true })
       assert.isAtLeast(connections, 10)
       assert.isAtMost(connections, 30)
@@ -126,7 +126,7 @@ describe("A node with repeated outages", () => {
           const link = { address, send: () => Effect.void, ended: Effect.andThen(down.await, failure) }
           return down.isOpen() ? failure : Effect.succeed(link)
         })
-    })
+    }, yield* Effect.scope)
     const logger = Logger.make(({ logLevel }) => counts.warnings += Number(logLevel === "Warn"))
     yield* Effect.forkChild(Effect.provide(connector.run, Logger.layer([logger])), { startImmediately: true })
     const step = Effect.andThen(Effect.sync(() => client.pass(50)), TestClock.adjust(50))

@@ -210,11 +210,11 @@ describe.each(Object.entries(effectCalls))("The end of the client layer during %
     assert.deepStrictEqual(yield* holders, [])
   })
 
-  inCluster("closing the layer does not deadlock if the work itself closes the layer", function*() {
+  inCluster("if the work itself closes the layer, its lock is released when the work ends", function*() {
     const { close, holders, locks } = yield* makeClient
     let held: ReadonlyArray<string> = []
     const work = Effect.andThen(close, Effect.map(holders, (labels) => void (held = labels)))
     yield* Effect.exit(call(locks, Effect.uninterruptible(work)))
-    assert.deepStrictEqual(held, ["old"])
+    assert.deepStrictEqual([held, yield* holders], [["old"], []])
   })
 })

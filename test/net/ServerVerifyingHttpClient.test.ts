@@ -1,12 +1,23 @@
 /** How the client that verifies servers uses its connections. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Exit, Latch, Scope } from "effect"
 import { once } from "node:events"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { make } from "../../src/net/ServerVerifyingHttpClient.ts"
 
 describe("The server-verifying HTTP client", () => {
+  it.live("closing the scope interrupts a handshake whose request was aborted", () =>
+    Effect.gen(function*() {
+      const [started, stopped] = [yield* Latch.make(), yield* Latch.make()]
+      const scope = yield* Scope.fork(yield* Effect.scope)
+      const dial = () => Effect.ensuring(Effect.andThen(started.open, Effect.never), stopped.open)
+      const client = yield* make({ scope, dial })
+      yield* Effect.raceFirst(client.get("https://node.test"), started.await)
+      yield* Scope.close(scope, Exit.void)
+      assert.isTrue(stopped.isOpen())
+    }))
+
   it.live("reuses a connection after a 204 response that the caller does not read", () =>
     Effect.gen(function*() {
       let connections = 0

@@ -63,7 +63,7 @@ export const lockMutants: ReadonlyArray<Mutant> = [
   },
   {
     name: "a client ignores the notice of a lock that has already ended",
-    file: "client/engine/ClientSession.ts",
+    file: "client/engine/RevocationNotices.ts",
     from: "if (notice !== undefined) handle",
     to: "if (notice !== undefined && notice.endsInMs > 0) handle",
     drive: "node",

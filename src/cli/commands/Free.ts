@@ -8,6 +8,7 @@ import { Effect, Option } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
 import type { Freed } from "../../api/LockEndpoints.ts"
 import { userLabel } from "../../client/DefaultLabel.ts"
+import { tokenToFree } from "../../client/ForceRelease.ts"
 import { notHeldMessage } from "../../client/LockErrorMessages.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { lost } from "../ExitCodes.ts"
@@ -16,7 +17,7 @@ import { nameArgument } from "../flags/LockFlags.ts"
 import { jsonFlag, nodesFlag } from "../flags/NodesFlag.ts"
 import { duration } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
-import { expectedToken, parseToken, withHttpClient } from "../requests/HttpRequests.ts"
+import { expectedToken, failureOf, parseToken, withHttpClient } from "../requests/HttpRequests.ts"
 
 const flags = {
   nodes: nodesFlag,
@@ -56,11 +57,14 @@ export const free = Command.make(
   flags,
   Effect.fnUntraced(function*({ json, name, nodes, now, reason, session, token, within, yes }) {
     if (!now && within === 0) return yield* new UsageError({ message: "use --now to end the grant immediately" })
+    const target = Option.isSome(token)
+      ? token.value
+      : yield* Effect.mapError(tokenToFree(yield* read(nodes, name)), (error) => failureOf(name, error))
     const payload = {
       withinMs: now ? 0 : within,
       label: userLabel(),
       scope: session ? "session" as const : "lock" as const,
-      ...Option.match(token, { onNone: () => ({}), onSome: (token) => ({ token }) }),
+      token: target,
       ...Option.match(reason, { onNone: () => ({}), onSome: (reason) => ({ reason }) })
     }
     const post = (more: { readonly dryRun?: true }) =>
@@ -75,7 +79,7 @@ export const free = Command.make(
     const isConfirmed = yes || (now && !session && !process.stdin.isTTY)
     const { alsoEnds } = isConfirmed ? { alsoEnds: [] } : yield* post({ dryRun: true })
     if (alsoEnds.length > 0 && !(yield* confirm(alsoEnds))) return
-    const remainingLease = now ? yield* leaseOf(nodes, name, token) : null
+    const remainingLease = now ? yield* leaseOf(nodes, name, target) : null
     const freed = yield* post({})
     yield* show(json, freed, textOf(name, freed, remainingLease))
   })
@@ -97,15 +101,17 @@ const confirm = (alsoEnds: Freed["alsoEnds"]): Effect.Effect<boolean, UsageError
   return Effect.fail(new UsageError({ message: `this also ends ${others}: use --yes to confirm` }))
 }
 
+const read = (nodes: Option.Option<string>, name: string) => {
+  const query = { name, consistency: "linearizable" } as const
+  return withHttpClient(nodes, name, (send) => send(({ locks }) => locks.getNamed({ query })))
+}
+
 /** Describes how long the holder may still believe that it holds the lock. Null if the holder has finished its work. */
-const leaseOf = (nodes: Option.Option<string>, name: string, token: Option.Option<number>) =>
+const leaseOf = (nodes: Option.Option<string>, name: string, token: number) =>
   Effect.map(
-    withHttpClient(nodes, name, (send) =>
-      send(({ locks }) =>
-        locks.getNamed({ query: { name, consistency: "linearizable" } })
-      )),
+    read(nodes, name),
     ({ holders }) => {
-      const targets = holders.filter((holder) => Option.isNone(token) || holder.token === token.value)
+      const targets = holders.filter((holder) => holder.token === token)
       if (targets.length > 0 && targets.every(({ kept }) => kept)) return null
       return targets.some(({ expires }) => expires === "never")
         ? "indefinitely"

@@ -2,11 +2,13 @@
  * One acquire request to the cluster, from when it is first sent until it is granted, rejected or canceled. Concurrent
  * acquires with the same explicit owner and parameters share one attempt and its grant.
  *
- * When the last caller cancels, the attempt cleans up in the background: it removes the waiter from the queue, and
- * releases any grant that was already on its way. Anything left over is removed when the session ends.
+ * When the last caller cancels, or a rejection leaves the outcome open, the attempt cleans up in the background: it
+ * removes the waiter from the queue, and releases any grant that was already on its way.
  */
+import { Struct } from "effect"
 import { SessionExpired, WaitTimeout } from "../../api/Problems.ts"
 import type { Acquire, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
+import { isProxyRejection } from "../ClientErrors.ts"
 import { type AcquireRequest, waitMillisMax } from "./AcquireRequestParams.ts"
 import { type ClientSession, lostFraction } from "./ClientSession.ts"
 import { graceMillis } from "./Dispatcher.ts"
@@ -37,8 +39,11 @@ const deadlockCheckMillis = 1_000
 /** The maximum number of held locks that an acquire can report for deadlock detection. */
 const heldLocksMax = 64
 
-/** The errors on which a cancellation is retried. After `Forbidden`, the node has already removed the waiter. */
-const withdrawalRetryOn: ReadonlySet<Problem["_tag"]> = new Set(["Unauthenticated"])
+/**
+ * Whether an error says nothing about earlier requests of the same acquire, which may have been queued or granted.
+ * After `Forbidden`, the node has already removed the waiter.
+ */
+const isInconclusive = (problem: Problem): boolean => problem._tag === "Unauthenticated" || isProxyRejection(problem)
 
 type Phase =
   /** No node has seen the acquire. */
@@ -103,6 +108,10 @@ export class AcquireAttempt implements Waiter {
     if (this.#call !== null) this.#session.dispatcher.resend(this.#call)
   }
 
+  reject(problem: Problem): void {
+    if (this.#call !== null) this.#session.dispatcher.reject(this.#call, problem)
+  }
+
   renumber(seq: number): void {
     this.seq = seq
     this.resend()
@@ -159,7 +168,7 @@ export class AcquireAttempt implements Waiter {
       seq: this.seq,
       waitMs: waits ? Math.ceil(Math.max(1, Math.min(this.#waitsUntil - now, waitMillisMax))) : 0,
       ...(waits ? holdingOf(first, now) : undefined),
-      ...params,
+      ...(this.#isOver ? withoutSideEffects(params) : params),
       ...(traceparent === undefined ? undefined : { traceparent })
     }
   }
@@ -171,9 +180,9 @@ export class AcquireAttempt implements Waiter {
       return this.#submit()
     }
     this.#end()
-    if (result._tag === "Granted") this.#grant(result)
-    else if (result._tag === "Failed") this.#fail(result.problem)
-    else throw new Error(`broken invariant: Acquire returned ${result._tag}`)
+    if (result._tag === "Failed") return this.#fail(result.problem)
+    if (result._tag !== "Granted") throw new Error(`broken invariant: Acquire returned ${result._tag}`)
+    this.#grant(result)
     return this.#claim?.removeAttempt(this)
   }
 
@@ -201,7 +210,7 @@ export class AcquireAttempt implements Waiter {
   #grant(granted: Granted): void {
     const session = this.#session
     session.seqs.done(this.seq)
-    if (session.isKnownOver && this.#needsCleanup) this.#releaseUnlessInUse(this.#grantOf(granted))
+    if (session.isKnownOver) this.#discardGrant(this.#grantOf(granted))
     for (const caller of this.#callers) {
       if (session.isKnownOver) caller.failed(new SessionExpired({}), true)
       else if (granted.expiresInMs === 0 || this.#claim?.hasReleased(granted.token) === true) caller.missed()
@@ -211,19 +220,14 @@ export class AcquireAttempt implements Waiter {
 
   // Later callers may have joined after the node rejected the request, so all but the first retry on their own.
   #fail(problem: Problem): void {
-    if (this.#needsCleanup) this.#withdraw()
+    // In a lingering session, a waiter or grant would block other acquires.
+    const needsWithdrawal = this.#session.isLingering || (isInconclusive(problem) && !this.#session.isKnownOver)
+    if (needsWithdrawal) this.#withdraw()
     else this.#session.seqs.done(this.seq)
     if (problem._tag === "SessionExpired") this.#session.expired()
     const [first] = this.#callers
     for (const caller of this.#callers) caller.failed(problem, caller === first)
-  }
-
-  /**
-   * Whether this attempt's waiter or grant must be removed from an abandoned session, where it would block other
-   * acquires. With an explicit owner, lost handles may share the grant, so removal is delayed until the client closes.
-   */
-  get #needsCleanup(): boolean {
-    return this.#session.isLingering && (this.#claim === null || this.#session.isClosed)
+    if (!needsWithdrawal) this.#claim?.removeAttempt(this)
   }
 
   // The response reports the remaining `maxHold` as of an unknown time after the request was sent. After a long wait, a
@@ -265,9 +269,14 @@ export class AcquireAttempt implements Waiter {
       operation: (id, now) => this.#operation(id, now),
       deadline: session.cleanupDeadline,
       isBlocking: false,
-      retryOn: withdrawalRetryOn,
+      retryOn: isInconclusive,
       isCleanup: true,
+      onRejected: (problem) => {
+        session.rejectedWithdrawals.add(this.seq)
+        claim?.rejectQueued(problem)
+      },
       settle: (result) => {
+        session.rejectedWithdrawals.delete(this.seq)
         session.seqs.done(this.seq)
         if (result._tag === "Granted" && result.expiresInMs > 0) this.#discardGrant(this.#grantOf(result))
         claim?.removeAttempt(this)
@@ -277,14 +286,13 @@ export class AcquireAttempt implements Waiter {
   }
 
   #discardGrant(grant: Grant): void {
-    if (this.#needsCleanup) this.#releaseUnlessInUse(grant)
+    if (this.#session.isKnownOver) this.#session.releaseIfUnused(grant, this.#claim)
     else if (this.#claim?.hasReleased(grant.token) !== true) new HeldLock(grant).discard()
   }
-
-  #releaseUnlessInUse(grant: Grant): void {
-    if (!this.#session.hasWorkUnder(grant)) this.#session.releaseInBackground(grant)
-  }
 }
+
+/** If the cluster has never seen the acquire, its withdrawal must not revoke another grant or resize a semaphore. */
+const withoutSideEffects = (params: AcquireRequest["params"]) => Struct.omit(params, ["takeBackMs", "resize"])
 
 const holdingOf = ({ request, startedAt }: AttemptCaller, now: number): Pick<Acquire, "holding"> | undefined => {
   if (request.heldLocks === undefined || now - startedAt < deadlockCheckMillis) return undefined

@@ -1,6 +1,7 @@
 /**
  * The errors and warnings that the client reports when a call fails.
  */
+import { Cause } from "effect"
 import { forLock } from "../../access/PermissionHints.ts"
 import {
   Deadlock,
@@ -79,3 +80,9 @@ export const unreachableMessage = (errors: NodeErrors): string =>
 export const notKeptMessage = (lock: string): string =>
   `the work under ${JSON.stringify(lock)} has finished, but the cluster did not confirm the minimum hold, so the ` +
   "lock may be released early"
+
+export const rejectedMessage = ({ message }: Problem): string =>
+  `a renewal, release or withdrawal keeps being rejected, and the client keeps retrying: ${message}`
+
+export const failedAfterLossMessage = (lock: string, error: unknown): string =>
+  `the work under ${JSON.stringify(lock)} failed after the lock was lost: ${Cause.pretty(Cause.fail(error))}`

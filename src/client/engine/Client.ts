@@ -5,7 +5,7 @@
  * On close, the client waits for code that is running under its locks, and then ends its sessions so that other clients
  * need not wait for the TTL. Both steps have a timeout.
  */
-import { Clock, Context, Effect, FiberSet, Latch, Layer, Random, type Stream, Tracer } from "effect"
+import { Clock, Context, Effect, FiberSet, Latch, Layer, Random, Scope, type Stream, Tracer } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
 import type { LockView } from "../../api/LockEndpoints.ts"
 import type { InvalidRequest } from "../../api/Problems.ts"
@@ -27,7 +27,8 @@ import {
 import { ClientTransport } from "../transport/ClientTransport.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
 import { type AcquireListener, Acquisition } from "./Acquisition.ts"
-import { closedError, overloadedError, unavailableError } from "./CallErrors.ts"
+import { closedError, overloadedError, rejectedMessage, unavailableError } from "./CallErrors.ts"
+import { type CleanupRequest, releaseMillisMax } from "./Cleanup.ts"
 import type { Fork } from "./ClientSession.ts"
 import { Connector } from "./Connector.ts"
 import { Dispatcher, requestTimeoutMillis, tickMillis } from "./Dispatcher.ts"
@@ -122,35 +123,69 @@ const make = Effect.fnUntraced(function*({ label = "", ttl }: EngineOptions) {
   })
 })
 
+interface Engine {
+  readonly dispatcher: Dispatcher
+  readonly sessions: SessionPool
+  readonly fork: Fork
+}
+
+/** The minimum interval between two warnings about rejected background requests. */
+const warningIntervalMillis = 60_000
+
 /** Wires the engine's components together and starts two fibers: one for the connector, one for dispatcher ticks. */
-const start = Effect.fnUntraced(function*(transport: ClientTransport["Service"], label: string) {
-  const random = yield* Random.Random
-  const busy = Latch.makeUnsafe(false)
-  const dispatcher = new Dispatcher({
-    clock: yield* LeaseClock,
-    random: () => random.nextDoubleUnsafe(),
-    outbox: yield* Effect.withFiber((fiber) => Effect.succeed(new Outbox(fiber.currentDispatcher))),
-    onBusy: () => busy.openUnsafe(),
-    onNoLeader: () => connector.switchNode(),
-    onLeader: (address) => connector.setLeader(address),
-    onRenewNow: () => sessions.renewNow(),
-    onKeyRejected: () => connector.keyRejected()
-  })
-  const runFork = yield* FiberSet.makeRuntime()
-  const fork: Fork = (effect) => {
-    const fiber = runFork(effect)
-    return () => fiber.interruptUnsafe()
+const start = Effect.fnUntraced(
+  function*(
+    transport: ClientTransport["Service"],
+    label: string
+  ): Effect.fn.Return<Engine, never, LeaseClock | Scope.Scope> {
+    const context = yield* Effect.context<LeaseClock>()
+    let warnAt = -Infinity
+    const random = yield* Random.Random
+    const busy = Latch.makeUnsafe(false)
+    const dispatcher: Dispatcher = new Dispatcher({
+      clock: yield* LeaseClock,
+      random: () => random.nextDoubleUnsafe(),
+      outbox: yield* Effect.withFiber((fiber) => Effect.succeed(new Outbox(fiber.currentDispatcher))),
+      onBusy: () => busy.openUnsafe(),
+      onNoLeader: () => connector.switchNode(),
+      onLeader: (address) => connector.setLeader(address),
+      onRenewNow: () => sessions.renewNow(),
+      onKeyRejected: () => connector.keyRejected(),
+      onSurplusSession: (session) => sessions.endSurplus(session),
+      onRepeatedRejection: (problem) => {
+        if (dispatcher.now < warnAt) return
+        warnAt = dispatcher.now + warningIntervalMillis
+        fork(Effect.logWarning(rejectedMessage(problem)))
+      }
+    })
+    // Finalizers run in reverse order, so the connections close after the fibers that could open new ones have ended.
+    const connections = yield* Scope.fork(yield* Effect.scope)
+    const runFork = yield* FiberSet.makeRuntime()
+    const fork: Fork = (effect) => {
+      const fiber = runFork(effect)
+      return () => fiber.interruptUnsafe()
+    }
+    const connector: Connector = new Connector(dispatcher, transport, connections)
+    // The client's scope has closed by then, so a timeout ends this fiber.
+    const sendAfterClose = (request: CleanupRequest, done: () => void) =>
+      void Effect.runForkWith(context)(sendAlone(transport, request)).addObserver(done)
+    const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, sendAfterClose })
+    const tick = busy.whenOpen(Effect.map(Effect.sleep(tickMillis), () => {
+      if (dispatcher.tick()) connector.switchNode()
+      if (dispatcher.isIdle) busy.closeUnsafe()
+    }))
+    fork(connector.run)
+    fork(Effect.forever(tick, { disableYield: true }))
+    return { dispatcher, sessions, fork }
   }
-  const connector: Connector = new Connector(dispatcher, transport)
-  const sessions: SessionPool = new SessionPool({ dispatcher, fork, label })
-  const tick = busy.whenOpen(Effect.map(Effect.sleep(tickMillis), () => {
-    if (dispatcher.tick()) connector.switchNode()
-    if (dispatcher.isIdle) busy.closeUnsafe()
-  }))
-  fork(connector.run)
-  fork(Effect.forever(tick, { disableYield: true }))
-  return { dispatcher, sessions, fork }
-})
+)
+
+/** Starts an engine for a single request, and stops it after the response or after `releaseMillisMax`. */
+const sendAlone = (transport: ClientTransport["Service"], request: CleanupRequest) =>
+  Effect.flatMap(start(transport, ""), ({ dispatcher }) =>
+    Effect.callback<void>((resume) => {
+      dispatcher.submit({ ...request, deadline: Infinity, settle: () => resume(Effect.void) })
+    })).pipe(Effect.timeoutOption(releaseMillisMax), Effect.scoped)
 
 const acquire = (
   dispatcher: Dispatcher,
@@ -197,7 +232,7 @@ export const callWithoutSession = <Tag extends Outcome["_tag"]>(
       return resume(Effect.fail((problem ?? unavailableError(name, dispatcher.nodeErrors)) as AskError))
     }
     const deadline = dispatcher.now + requestTimeoutMillis
-    // A duplicate force-release could end the grant of the next holder.
+    // If a copy of a force-release took effect first, the original would fail with `NotHolder`.
     const hedge = tag === "Freed" ? undefined : "copy"
     const call = dispatcher.submit({ session: null, operation, deadline, isBlocking: false, hedge, settle })
     return Effect.sync(() => dispatcher.drop(call))

@@ -3,8 +3,8 @@
  * first use, and one renewal covers all of its locks.
  *
  * The lease is measured from the time a renewal was sent, so the client sees it expire before the cluster does. Expiry
- * is final, and later responses are ignored. The client then abandons the session: it notifies the lock holders, and
- * ends the session in the cluster once all holders have stopped.
+ * is final, and later responses are ignored. The client then abandons the session: it notifies the lock holders,
+ * releases each lock when its holder has stopped, and ends the session in the cluster with the last one.
  */
 import { Effect } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
@@ -13,10 +13,19 @@ import type { Notice, Operation, Problem } from "../../api/rpc/StreamProtocol.ts
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { WaitGroup } from "../../data/WaitGroup.ts"
 import { unsupportedField } from "../../older/client/LegacyRequestTranslation.ts"
-import type { LossReason } from "../ClientErrors.ts"
+import { isProxyRejection, type LossReason } from "../ClientErrors.ts"
+import {
+  type CleanupRequest,
+  endSession,
+  endSessionRequest,
+  endSurplusSession,
+  isUnprocessed,
+  outageMillisMax
+} from "./Cleanup.ts"
 import type { Dispatcher } from "./Dispatcher.ts"
 import type { Call, CallResult, CallSession } from "./PendingCall.ts"
-import { OwnedClaims } from "./PerOwnerSerializer.ts"
+import { OwnedClaims, type PerOwnerSerializer } from "./PerOwnerSerializer.ts"
+import { RevocationNotices } from "./RevocationNotices.ts"
 import { SequenceWindow } from "./SequenceWindow.ts"
 
 /** Runs an effect until the client closes or the returned function is called. */
@@ -25,6 +34,8 @@ export type Fork = (effect: Effect.Effect<void>) => () => void
 export interface SessionOptions {
   readonly dispatcher: Dispatcher
   readonly fork: Fork
+  /** Sends a request of a closed client over a temporary connection. Calls `done` when that connection has closed. */
+  readonly sendAfterClose: (request: CleanupRequest, done: () => void) => void
   readonly ttlMillis: number
   readonly label: string
   /** Set if the session is dedicated to one lock with this progress timeout. */
@@ -65,9 +76,6 @@ const renewFraction = 1 / 3
 /** The maximum interval between lease checks. Checks are frequent because timers stop during a system suspend. */
 const checkMillisMax = 250
 
-/** How long a caller waits for the response to an `EndSession`. The request continues in the background. */
-const endMillisMax = 5_000
-
 /** The shortest TTL that nodes accept by default. */
 const ttlMillisMin = 1_000
 
@@ -78,18 +86,8 @@ const ttlMillisMin = 1_000
  */
 const probeSeq = 1
 
-type ProblemTags = ReadonlySet<Problem["_tag"]>
-
-/**
- * The errors on which a release or `EndSession` is retried. They mean that a node or proxy did not process the request,
- * so nothing has been released. Retries continue until a different response arrives or the session ends.
- */
-const releaseRetryOn: ProblemTags = new Set(["Unauthenticated", "Forbidden", "InvalidRequest"])
-
 /** The errors on which a renewal is retried. `Unauthenticated` is final: without a valid key, no renewal can work. */
-const renewalRetryOn: ProblemTags = new Set(["Forbidden", "InvalidRequest"])
-
-const ttlChangeRetryOn: ProblemTags = new Set(["Forbidden"])
+const renewalRetryOn = ({ _tag }: Problem): boolean => _tag === "Forbidden" || _tag === "InvalidRequest"
 
 type TtlChange = Pick<Extract<Operation, { readonly _tag: "RenewSession" }>, "leaves" | "seq"> & {
   readonly ttlMs: number
@@ -102,6 +100,8 @@ export class ClientSession implements CallSession {
   readonly seqs = new SequenceWindow()
   readonly claims = new OwnedClaims()
   readonly notices = new RevocationNotices()
+  /** The sequence numbers of the withdrawals that were rejected and are being retried. */
+  readonly rejectedWithdrawals = new Set<number>()
   /** The handles whose locks are still held. */
   readonly #held = new ShortLivedMap<Handle, true>()
   /** The held locks that have their own expiry time, set by `maxHold` or by a force-release. */
@@ -127,6 +127,8 @@ export class ClientSession implements CallSession {
   #cleanup: WaitGroup | null = null
   /** Called when the session has ended in the cluster. Set only if `close` was called while the session was opening. */
   #onEnded: (() => void) | null = null
+  /** Called when the pending request for a minimum hold has ended. Null if there is no such request. */
+  #onKept: Array<() => void> | null = null
   readonly #ownerPrefix: string
   #ownerCount = 0
   /** The value of `seqDone` at the last lease check. */
@@ -206,9 +208,9 @@ export class ClientSession implements CallSession {
     return this.#isAbandoned ? Math.max(0, this.#renewedAt + this.ttlMillis - this.dispatcher.now) : 0
   }
 
-  /** The deadline for a background cleanup call: the time by which the cluster will have expired the session. */
+  /** The deadline for a background cleanup call. */
   get cleanupDeadline(): number {
-    return this.isKnownOver ? this.dispatcher.now + this.ttlMillis : Infinity
+    return this.isKnownOver ? this.dispatcher.now + this.ttlMillis + outageMillisMax : Infinity
   }
 
   /** Returns a new owner ID. The random prefix keeps it distinct from owners that callers specify. */
@@ -276,23 +278,29 @@ export class ClientSession implements CallSession {
 
   /** Sends a release request. The request also completes if the session ends first. */
   submitRelease(
-    { name: lock, owner, token }: GrantId,
+    grant: GrantId,
     seq: number,
     deadline: number,
     settle: (result: CallResult) => void,
     onRejected: () => void = ignore
   ): void {
-    this.dispatcher.submit({
-      session: this,
-      operation: (id) => ({ _tag: "Release", id, seq, lock, owner, token }),
-      deadline,
-      isBlocking: false,
-      hedge: "copy",
-      retryOn: releaseRetryOn,
-      isCleanup: true,
-      onRejected,
-      settle
-    })
+    this.dispatcher.submit({ ...this.#releaseRequest(grant, seq), deadline, onRejected, settle })
+  }
+
+  /** Releases a lock whose work has outlasted the client. The caller waits only if the lease has not expired yet. */
+  releaseAfterClose(handle: Handle, done: () => void): void {
+    const { grant } = handle
+    if (!this.#working.delete(handle) || !this.#isAbandoned || this.hasWorkUnder(grant)) return done()
+    const request = this.#working.size === 0 ? endSessionRequest(this) : this.#releaseRequest(grant, this.seqs.next())
+    if (this.drainMillis > 0) return this.options.sendAfterClose(request, done)
+    this.options.sendAfterClose(request, ignore)
+    return done()
+  }
+
+  /** Releases a grant of a lingering session, unless a holder may rely on it. After `close`, only running work may. */
+  releaseIfUnused(grant: GrantId, claim: PerOwnerSerializer | null): void {
+    const isInUse = this.isClosed ? this.hasWorkUnder(grant) : claim?.isInUse(grant.token) === true
+    if (this.isLingering && !isInUse) this.releaseInBackground(grant)
   }
 
   /** Releases a grant in the background, for cases where the application will not release it. */
@@ -306,10 +314,14 @@ export class ClientSession implements CallSession {
    * Calls `done` with null on success, and with the error otherwise.
    */
   keepUntil(until: number, done: (problem: Problem | null) => void, minMillis = ttlMillisMin): void {
+    const onKept = this.#onKept ??= []
     this.#changeTtl((now) => ({ ttlMs: Math.ceil(Math.max(until - now, minMillis)), leaves: true }), (problem) => {
       // The nodes may have a longer minimum TTL. The session's own TTL is known to be acceptable, so retry with that.
       const isTooShort = problem?._tag === "InvalidRequest" && minMillis < this.ttlMillis
-      return isTooShort ? this.keepUntil(until, done, this.ttlMillis) : done(problem)
+      if (isTooShort) return this.keepUntil(until, done, this.ttlMillis)
+      this.#onKept = null
+      done(problem)
+      for (const callback of onKept) callback()
     })
   }
 
@@ -332,6 +344,8 @@ export class ClientSession implements CallSession {
    */
   close(cleanup: WaitGroup): void {
     if (this.#cleanup !== null || (this.isOver && !this.#isAbandoned)) return
+    // The work has finished, so its minimum hold must still reach the cluster.
+    if (this.#onKept !== null) return void this.#onKept.push(() => this.close(cleanup), cleanup.add())
     const inUse = new Set([...this.#working].map(({ grant }) => grant.token))
     const idle = [...this.#held.keys()].filter(({ grant }) => !inUse.has(grant.token))
     this.#cleanup = cleanup
@@ -355,6 +369,16 @@ export class ClientSession implements CallSession {
     return this.#isOver
   }
 
+  /** Whether the session serves only withdrawals that a proxy or node rejects. Ending it has the same effect. */
+  get #isBlocked(): boolean {
+    return this.rejectedWithdrawals.size > 0 && this.rejectedWithdrawals.size === this.seqs.pending
+  }
+
+  #releaseRequest({ name: lock, owner, token }: GrantId, seq: number): CleanupRequest {
+    const operation = (id: number): Operation => ({ _tag: "Release", id, seq, lock, owner, token })
+    return { session: this, operation, isBlocking: false, hedge: "copy", retryOn: isUnprocessed, isCleanup: true }
+  }
+
   #open(): void {
     const { label, ttlMillis: ttlMs } = this.options
     const call: Call = this.dispatcher.submit({
@@ -373,7 +397,10 @@ export class ClientSession implements CallSession {
     if (result._tag === "Failed") return this.detach(result.problem)
     if (result._tag !== "SessionOpened") throw new Error(`broken invariant: OpenSession returned ${result._tag}`)
     // The response took so long that the lease is already over.
-    if (this.dispatcher.now >= call.sentAt + this.ttlMillis * lostFraction) return this.#open()
+    if (this.dispatcher.now >= call.sentAt + this.ttlMillis * lostFraction) {
+      endSurplusSession(this.dispatcher, result.session)
+      return this.#open()
+    }
     this.#id = result.session
     this.#renewedAt = call.sentAt
     const { atLeastMillis, fork } = this.options
@@ -385,7 +412,7 @@ export class ClientSession implements CallSession {
     const done = this.#onEnded ?? ignore
     if (result._tag !== "SessionOpened") return done()
     this.#id = result.session
-    return this.#endInCluster(done)
+    return endSession(this.dispatcher, this, done)
   }
 
   /**
@@ -398,7 +425,7 @@ export class ClientSession implements CallSession {
       this.#renewedAt = sentAt
       if (problem === null) return this.#becomeReady()
       this.detach(problem)
-      this.#endInCluster(ignore)
+      endSession(this.dispatcher, this)
     })
   }
 
@@ -412,7 +439,7 @@ export class ClientSession implements CallSession {
     if (this.isOver) return Effect.void
     const isSurplus = this.seqDone === this.#checkedSeq && this.options.hasSurplus()
     this.#checkedSeq = this.seqDone
-    if ((this.isDedicated || isSurplus) && this.#unreleased === 0 && this.seqs.size === 0) {
+    if (this.#unreleased === 0 && (((this.isDedicated || isSurplus) && this.seqs.size === 0) || this.#isBlocked)) {
       return Effect.sync(() => this.close(this.options.endRequests))
     }
     const { now } = this.dispatcher
@@ -464,7 +491,8 @@ export class ClientSession implements CallSession {
       operation: (id, now) => ({ _tag: "RenewSession", id, ...changeAt(now) }),
       deadline: Infinity,
       isBlocking: false,
-      retryOn: ttlChangeRetryOn,
+      // Before the work starts, a proxy's rejection can still be reported to the caller.
+      retryOn: (problem) => problem._tag === "Forbidden" || (this.#isReady && isProxyRejection(problem)),
       settle: (result) => {
         const problem = problemOf(result)
         this.#renewal = null
@@ -480,7 +508,9 @@ export class ClientSession implements CallSession {
     for (const handle of this.#held.keys()) handle.lose(reason)
     // Set only after the loop, because some holders release their locks from within the notification.
     this.#isAbandoned = reason !== "session-ended" && this.#id !== null
-    this.dispatcher.failCallsOf(this, problem, reason === "closed")
+    // Unless the session lingers, ending it replaces its pending releases and withdrawals.
+    const unawaited = this.isLingering ? "background" : "fail"
+    this.dispatcher.failCallsOf(this, problem, reason === "closed" && !this.#isBlocked ? "continue" : unawaited)
     this.options.onOver(this)
     this.#endIfUnused()
   }
@@ -490,74 +520,9 @@ export class ClientSession implements CallSession {
   #endIfUnused(): void {
     if (!this.#isAbandoned || (this.#cleanup === null ? this.#unreleased : this.#working.size) > 0) return
     this.#isAbandoned = false
-    this.#endInCluster((this.#cleanup ?? this.options.endRequests).add())
+    endSession(this.dispatcher, this, (this.#cleanup ?? this.options.endRequests).add())
     this.options.onOver(this)
-  }
-
-  /**
-   * Ends the session in the cluster, so that other clients need not wait for its TTL. Calls `done` once: on the first
-   * response, or after `endMillisMax`.
-   */
-  #endInCluster(done: () => void): void {
-    const { dispatcher } = this
-    const expiresAt = dispatcher.now + this.ttlMillis
-    const operation = (id: number): Operation => ({ _tag: "EndSession", id })
-    const call = { session: this, isBlocking: false, hedge: "copy", retryOn: releaseRetryOn, operation } as const
-    let isDone = false
-    const finish = () => {
-      if (!isDone) done()
-      isDone = true
-    }
-    const settle = (result: CallResult) => {
-      finish()
-      if (result._tag === "TimedOut") dispatcher.submit({ ...call, deadline: expiresAt, settle: ignore })
-    }
-    const deadline = Math.min(expiresAt, dispatcher.now + endMillisMax)
-    dispatcher.submit({ ...call, deadline, settle, onRejected: finish })
   }
 }
 
 const ignore = (): void => {}
-
-/**
- * The revocation notices of one session, from the latest renewal response. The notices also apply to a grant that
- * arrives after that response, because the renewal did not extend the revoked grant.
- */
-class RevocationNotices {
-  /** Maps the token of each revoked but unreleased grant to the function that acknowledges the revocation. */
-  readonly #acknowledgments = new Map<number, () => void>()
-  #latest: ReadonlyArray<Notice> = []
-  #sentAt = 0
-
-  /** Processes the revocation notices in the response to a renewal that was sent at `sentAt`. */
-  receive(notices: ReadonlyArray<Notice>, sentAt: number, handles: Iterable<Handle>): void {
-    this.#latest = notices
-    this.#sentAt = sentAt
-    for (const { endsInMs, token } of notices) if (endsInMs === 0) this.#acknowledge(token)
-    if (notices.length > 0) { for (const handle of handles) this.deliverTo(handle) }
-  }
-
-  deliverTo(handle: Handle): void {
-    const notice = this.#latest.find(({ token }) => token === handle.grant.token)
-    if (notice !== undefined) handle.notify(notice, this.#sentAt)
-  }
-
-  /**
-   * Records that a grant was lost to a force-release. The cluster repeats the revocation notice until a release
-   * acknowledges it, and ends a session that has too many unacknowledged notices. Applications need not release lost
-   * locks, so the client calls `acknowledge` itself when the notice is repeated.
-   */
-  revoked(token: number, acknowledge: () => void): void {
-    this.#acknowledgments.set(token, acknowledge)
-  }
-
-  released(token: number): void {
-    this.#acknowledgments.delete(token)
-  }
-
-  #acknowledge(token: number): void {
-    const acknowledge = this.#acknowledgments.get(token)
-    this.#acknowledgments.delete(token)
-    acknowledge?.()
-  }
-}

@@ -4,23 +4,14 @@
  * that is slower than another one, or rejects what another one accepts. It then avoids that node for a while, even if
  * it is the leader.
  */
-import { Effect, Exit, type Fiber, Latch, Random, Scope } from "effect"
+import { Effect, Latch, Random, type Scope } from "effect"
 import type { NoAnswer } from "../ClientErrors.ts"
 import type { ClientTransport, Link } from "../transport/ClientTransport.ts"
 import { unreachableMessage } from "./CallErrors.ts"
+import { type Adopt, type Connection, Connections, send } from "./Connections.ts"
 import type { Batch, Dispatcher } from "./Dispatcher.ts"
-import { hedge, type OnOutcomes } from "./Hedge.ts"
+import { hedge } from "./Hedge.ts"
 import { staggered } from "./Staggered.ts"
-
-interface OpenLink {
-  readonly link: Link
-  readonly close: Effect.Effect<void>
-  /** Set when a newer connection has replaced this connection. Later responses on this connection are ignored. */
-  isSuperseded: boolean
-}
-
-/** Takes ownership of a new connection without being interrupted, and returns the connection to use. */
-type Adopt = (opened: OpenLink) => Effect.Effect<OpenLink>
 
 /** The delay before the next node is dialed too. It doubles during an outage, to spare the nodes when they return. */
 const staggerMillisMin = 100
@@ -40,7 +31,7 @@ const warnAfterMillis = 3_000
 export class Connector {
   readonly #dispatcher: Dispatcher
   readonly #transport: ClientTransport["Service"]
-  readonly #draining = new DrainingLinks()
+  readonly #connections: Connections
   /** The leader's address, as reported by the current node. */
   #leader: string | null = null
   readonly #leaderReported = Latch.makeUnsafe(false)
@@ -52,7 +43,9 @@ export class Connector {
   /** When to warn that no node is reachable; `Infinity` once the current outage has been logged. */
   #warnAt = Infinity
 
-  constructor(dispatcher: Dispatcher, transport: ClientTransport["Service"]) {
+  /** The scope owns the connections, and must outlive `run`. */
+  constructor(dispatcher: Dispatcher, transport: ClientTransport["Service"], scope: Scope.Scope) {
+    this.#connections = new Connections(dispatcher, transport, scope)
     this.#dispatcher = dispatcher
     this.#transport = transport
   }
@@ -76,10 +69,10 @@ export class Connector {
   readonly run: Effect.Effect<never> = Effect.gen({ self: this }, function*() {
     const dispatcher = this.#dispatcher
     let failures = 0
-    let next: OpenLink | null = null
+    let next: Connection | null = null
     this.#warnAt = dispatcher.now + warnAfterMillis
     while (true) {
-      next ??= yield* Effect.orElseSucceed(this.#connectToAny(yield* this.#candidates(), failures), () => null)
+      next ??= yield* this.#connectToAny(yield* this.#candidates(), failures)
       if (next === null) {
         failures += 1
         dispatcher.overdue.backOff(dispatcher.now)
@@ -96,7 +89,7 @@ export class Connector {
       failures = dispatcher.now - connectedAt < linkMillisMin ? failures + 1 : 0
       if (failures > 0) yield* backOff(failures)
     }
-  }).pipe(Effect.ensuring(this.#draining.closeAll))
+  })
 
   get #avoidedAddress(): string | null {
     return this.#dispatcher.now < this.#avoided.until ? this.#avoided.address : null
@@ -126,60 +119,38 @@ export class Connector {
     })
   }
 
-  #connectToAny(addresses: ReadonlyArray<string>, failures: number): Effect.Effect<OpenLink, unknown> {
-    let first: OpenLink | null = null
+  #connectToAny(addresses: ReadonlyArray<string>, failures: number): Effect.Effect<Connection | null> {
+    let first: Connection | null = null
     const adopt: Adopt = (opened) => {
       if (first !== null) return Effect.andThen(opened.close, Effect.succeed(first))
       first = opened
       return Effect.succeed(opened)
     }
     const staggerMillis = Math.min(staggerMillisMax, staggerMillisMin * 2 ** failures)
-    return staggered(addresses.map((address) => this.#open(address, adopt)), staggerMillis)
-  }
-
-  /** Opens a connection that outlives the calling fiber and stays open until it is closed explicitly. */
-  #open(
-    address: string,
-    adopt: Adopt,
-    receive: OnOutcomes = (outcomes) => this.#dispatcher.receive(outcomes)
-  ): Effect.Effect<OpenLink, NoAnswer> {
-    const dispatcher = this.#dispatcher
-    return Effect.uninterruptibleMask((restore) =>
-      Effect.gen({ self: this }, function*() {
-        const scope = yield* Scope.make()
-        const state = { close: Scope.close(scope, Exit.void), isSuperseded: false }
-        const onOutcomes: OnOutcomes = (outcomes) => {
-          if (!state.isSuperseded) receive(outcomes)
-        }
-        const link = yield* restore(this.#transport.connect(address, onOutcomes)).pipe(
-          Scope.provide(scope),
-          Effect.tapError(({ address, why }) => Effect.sync(() => dispatcher.nodeErrors.set(address, why))),
-          Effect.onError(() => state.close)
-        )
-        return yield* adopt(Object.assign(state, { link }))
-      })
-    )
+    const attempts = addresses.map((address) => this.#connections.open(address, adopt))
+    return Effect.orElseSucceed(staggered(attempts, staggerMillis), () => null)
   }
 
   /** Uses a connection until it ends or the client switches nodes. Returns the replacement if one is already open. */
-  #use(current: OpenLink): Effect.Effect<OpenLink | null> {
+  #use(current: Connection): Effect.Effect<Connection | null> {
     const dispatcher = this.#dispatcher
     this.#switchRequested.closeUnsafe()
-    this.#draining.supersedeAll()
-    dispatcher.connected()
+    this.#connections.supersedeDraining()
+    dispatcher.connected(current.link.isPooled)
     dispatcher.nodeErrors.clear()
     dispatcher.nodeErrors.set(current.link.address, "connected, awaiting a response")
     return Effect.ensuring(
-      this.#serve(current.link),
+      this.#serve(current),
       Effect.suspend(() => {
         dispatcher.disconnected()
-        return this.#draining.add(current)
+        return this.#connections.retire(current)
       })
     )
   }
 
-  #serve(link: Link): Effect.Effect<OpenLink | null> {
-    let replacement: OpenLink | null = null
+  #serve(current: Connection): Effect.Effect<Connection | null> {
+    const { link } = current
+    let replacement: Connection | null = null
     const adopt: Adopt = (opened) =>
       Effect.suspend(() => {
         const surplus = replacement
@@ -190,7 +161,7 @@ export class Connector {
     const untilDone = Effect.raceAllFirst([
       Effect.flatMap(Effect.flip(link.ended), ({ why }) => record(why)),
       Effect.andThen(this.#switchRequested.await, record("unresponsive or without a leader")),
-      sendCalls(this.#dispatcher, link),
+      sendCalls(this.#dispatcher, current),
       this.#transport.followsLeader ? this.#moveToLeader(link, adopt) : Effect.never,
       this.#leaveIfSlow(link, adopt),
       this.#rotateKey(link, adopt),
@@ -207,7 +178,7 @@ export class Connector {
         const leader = this.#leader
         const isElsewhere = leader !== null && leader !== link.address
         if (isElsewhere && leader !== this.#avoidedAddress) {
-          const isOpen = yield* Effect.isSuccess(this.#open(leader, adopt))
+          const isOpen = yield* Effect.isSuccess(this.#connections.open(leader, adopt))
           if (isOpen) return yield* awaitOpeningSessions(this.#dispatcher)
         }
         // While the leader is unreachable from here, or has stepped down, the current node forwards the requests.
@@ -227,19 +198,16 @@ export class Connector {
       // The request may be on a dead connection, while pings get through on others.
       const targets = isPooled && dispatcher.isAwaiting(call) ? [...others, address] : others
       // A node that has rejected the call in the meantime gets no copy, so that its `retryAfterMs` is honored.
-      const isWanted = ({ link }: OpenLink) => link.address !== address || dispatcher.isAwaiting(call)
-      const unused = new Set<OpenLink>()
-      yield* Effect.addFinalizer(() => Effect.forEach(unused, ({ close }) => close, { discard: true }))
+      const isWanted = ({ link }: Connection) => link.address !== address || dispatcher.isAwaiting(call)
+      const unused = new Set<Connection>()
+      yield* Effect.addFinalizer(() => Effect.forEach(unused, (loser) => this.#connections.discard(loser)))
       const track: Adopt = (opened) => Effect.sync(() => (unused.add(opened), opened))
-      const open = (target: string, receive: OnOutcomes) =>
-        Effect.filterOrFail(this.#open(target, track, receive), isWanted)
-      const winner = yield* hedge(dispatcher, call, targets, open)
+      const open = (target: string) => this.#connections.open(target, track, "buffer")
+      const winner = yield* hedge(dispatcher, call, targets.map(open), isWanted)
       if (winner === null) return false
-      yield* Effect.uninterruptible(
-        Effect.tap(adopt(winner.opened), () => Effect.sync(() => unused.delete(winner.opened)))
-      )
+      yield* Effect.uninterruptible(Effect.map(adopt(winner), () => unused.delete(winner)))
       this.#avoid(address)
-      winner.deliver()
+      winner.responses.setMode("deliver")
       return true
     })
     const hasTargets = () => isPooled || this.#nodes.some((other) => other !== address)
@@ -260,7 +228,7 @@ export class Connector {
       while (true) {
         yield* this.#keyRejected.await
         this.#keyRejected.closeUnsafe()
-        if (yield* hasOtherKey) return yield* Effect.ignore(this.#open(address, adopt))
+        if (yield* hasOtherKey) return yield* Effect.ignore(this.#connections.open(address, adopt))
         this.#dispatcher.failUnauthenticated()
       }
     })
@@ -268,16 +236,16 @@ export class Connector {
 
   /** Reconnects with a new identity token before the old one expires, so that waiters keep their queue positions. */
   #rotateToken({ address, tokenReplaced = Effect.never }: Link, adopt: Adopt): Effect.Effect<void> {
-    const reconnected = Effect.eventually(Effect.andThen(tokenReplaced, this.#open(address, adopt)))
+    const reconnected = Effect.eventually(Effect.andThen(tokenReplaced, this.#connections.open(address, adopt)))
     return Effect.andThen(reconnected, awaitOpeningSessions(this.#dispatcher))
   }
 }
 
 /** Sends queued calls over the connection. Returns when the connection fails. */
-const sendCalls = (dispatcher: Dispatcher, link: Link): Effect.Effect<void> => {
+const sendCalls = (dispatcher: Dispatcher, connection: Connection): Effect.Effect<void> => {
   const { ready } = dispatcher.options.outbox
   const sendFrom = (batches: ReadonlyArray<Batch>, at: number): Effect.Effect<void, NoAnswer> =>
-    at === batches.length ? ready : Effect.flatMap(link.send(batches[at]!), () => sendFrom(batches, at + 1))
+    at === batches.length ? ready : Effect.flatMap(send(connection, batches[at]!), () => sendFrom(batches, at + 1))
   const sendQueued = Effect.suspend(() => sendFrom(dispatcher.takeBatches(), 0))
   return sendQueued.pipe(Effect.forever({ disableYield: true }), Effect.catch(() => Effect.void))
 }
@@ -285,7 +253,7 @@ const sendCalls = (dispatcher: Dispatcher, link: Link): Effect.Effect<void> => {
 const openingPollMillis = 5
 const openingMillisMax = 1_000
 
-/** Waits for pending `OpenSession` responses before switching nodes. Resending the request would leak a session. */
+/** Waits for pending `OpenSession` responses before switching nodes. A retry would open a surplus session. */
 const awaitOpeningSessions = (dispatcher: Dispatcher): Effect.Effect<void> =>
   Effect.gen(function*() {
     while (dispatcher.isOpeningSession) yield* Effect.sleep(openingPollMillis)
@@ -299,49 +267,3 @@ const backOff = (failures: number): Effect.Effect<void> =>
     const millis = Math.min(backoffMillisMax, backoffMillisMin * 2 ** Math.min(failures, 8))
     return Effect.sleep(Math.ceil(millis * (0.5 + jitter / 2)))
   })
-
-const drainingLinksMax = 8
-
-/**
- * Old connections that the client no longer uses, but whose nodes may still be running. Closing such a connection can
- * make the node cancel the acquires that are waiting on it. The connection therefore stays open until it has no pending
- * requests: the cluster ends each old request once the client has resent it over the new connection.
- */
-class DrainingLinks {
-  readonly #fibers = new Map<OpenLink, Fiber.Fiber<void>>()
-
-  /**
-   * Keeps an old connection open until it has drained, closing the oldest if there are too many. Its responses remain
-   * valid until the next connection is open.
-   */
-  add(old: OpenLink): Effect.Effect<void> {
-    const { close, link: { drained } } = old
-    if (drained === undefined) return close
-    const closeWhenDrained = Effect.andThen(
-      drained,
-      Effect.suspend(() => {
-        this.#fibers.delete(old)
-        return close
-      })
-    )
-    return Effect.gen({ self: this }, function*() {
-      const [oldest] = this.#fibers
-      this.#fibers.set(old, yield* Effect.forkDetach(closeWhenDrained))
-      if (oldest !== undefined && this.#fibers.size > drainingLinksMax) yield* this.#closeNow(...oldest)
-    })
-  }
-
-  supersedeAll(): void {
-    for (const old of this.#fibers.keys()) old.isSuperseded = true
-  }
-
-  readonly closeAll: Effect.Effect<void> = Effect.suspend(() =>
-    Effect.forEach([...this.#fibers], ([old, fiber]) => this.#closeNow(old, fiber), { discard: true })
-  )
-
-  #closeNow(old: OpenLink, fiber: Fiber.Fiber<void>): Effect.Effect<void> {
-    this.#fibers.delete(old)
-    fiber.interruptUnsafe()
-    return old.close
-  }
-}

@@ -4,8 +4,9 @@
  * deadline passes.
  *
  * A call costs no fiber and no timer. Retries are safe: acquires, releases and renewals that change the TTL carry a
- * sequence number, other renewals are idempotent, and a session that was opened twice expires with its TTL.
+ * sequence number, other renewals are idempotent, and the client ends a surplus session.
  */
+import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Group, Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
@@ -31,6 +32,10 @@ export interface DispatcherOptions {
    * call `failUnauthenticated`.
    */
   readonly onKeyRejected: () => void
+  /** Called with a session that was opened by a superseded attempt, or by the loser of a hedge. */
+  readonly onSurplusSession: (session: SessionId) => void
+  /** Called when a background call keeps being rejected. No caller receives that error. */
+  readonly onRepeatedRejection: (problem: Problem) => void
 }
 
 export type Batch = ReadonlyArray<Group>
@@ -48,7 +53,15 @@ export const requestTimeoutMillis = 10_000
 const callsMax = 130_000
 
 const transientRetryMillis = 100
+
+/** A rejected call is retried every second at first. Then it is reported, and backs off unless it is a renewal. */
 const rejectedRetryMillis = 1_000
+const rejectedRetryMillisMax = 8_000
+const quickRetriesMax = 5
+
+/** If each waiter needs its own connection, a failover resends this many at once, and the others at 200 per second. */
+const resendBurst = 32
+const resendIntervalMillis = 5
 
 /** The maximum time that the client waits for an unresponsive node before switching to another node. */
 const unresponsiveMillisMax = 3_000
@@ -123,6 +136,7 @@ export class Dispatcher {
       sentAt: -1,
       waitedMillis: 0,
       rejectedSince: Infinity,
+      rejections: 0,
       retryAt: Infinity,
       isInOutbox: false,
       isUpdated: false,
@@ -163,13 +177,20 @@ export class Dispatcher {
     for (const call of this.#calls()) if (call.session === session) this.resend(call)
   }
 
-  /** Called when a new connection is open. Resends all pending calls. */
-  connected(): void {
+  /** Called when a new connection is open. Resends all pending calls, and paces the waiters on a pooled connection. */
+  connected(isPooled = false): void {
     this.#isConnected = true
     this.#silentTicks = 0
+    const { now } = this
+    let waiters = 0
     for (const call of this.#calls()) {
       call.rejectedSince = Infinity
-      this.resend(call)
+      const isPaced = isPooled && call.isBlocking && call.sentAt >= 0 && ++waiters > resendBurst
+      const pacedAt = now + (waiters - resendBurst) * resendIntervalMillis
+      if (isPaced && pacedAt + graceMillis < call.deadline) {
+        call.retryAt = pacedAt
+        call.authFailure = null
+      } else this.resend(call)
     }
   }
 
@@ -207,13 +228,18 @@ export class Dispatcher {
     }
   }
 
-  /** Fails the calls of a session that has ended, except for cleanup calls if `keepCleanup` is set. */
-  failCallsOf(session: CallSession, problem: Problem, keepCleanup: boolean): void {
+  /** Fails the calls of a session that has ended. Its cleanup calls can continue, with or without their callers. */
+  failCallsOf(session: CallSession, problem: Problem, cleanup: "fail" | "continue" | "background"): void {
     for (const call of this.#calls()) {
-      if (call.session !== session || !this.#isPending(call) || (keepCleanup && call.isCleanup === true)) continue
-      this.#pending.delete(call.id)
-      call.settle({ _tag: "Failed", id: call.id, problem })
+      if (call.session !== session || !this.#isPending(call)) continue
+      if (call.isCleanup !== true || cleanup === "fail") this.reject(call, problem)
+      else if (cleanup === "background") call.onRejected?.(problem)
     }
+  }
+
+  /** Fails a call, unless it has already completed. */
+  reject(call: Call, problem: Problem): void {
+    if (this.#pending.delete(call.id)) call.settle({ _tag: "Failed", id: call.id, problem })
   }
 
   /**
@@ -290,8 +316,11 @@ export class Dispatcher {
     const isProgress = outcome._tag === "Failed" ? !isTransient(outcome.problem) : outcome._tag !== "Pong"
     if (isProgress) this.overdue.progress(now)
     const call = this.#pending.get(outcome.id)
-    // The response belongs to a superseded attempt.
-    if (call === undefined) return
+    if (call === undefined) {
+      // The response belongs to a superseded attempt.
+      if (outcome._tag === "SessionOpened") this.options.onSurplusSession(outcome.session)
+      return
+    }
     if (outcome._tag !== "Failed") {
       this.#pending.delete(call.id)
       return call.settle(outcome)
@@ -305,14 +334,13 @@ export class Dispatcher {
   }
 
   #fail(call: Call, problem: Problem): void {
-    if (call.retryOn?.has(problem._tag) === true) {
-      call.authFailure = null
-      this.#retryIn(call, rejectedRetryMillis)
-      call.onRejected?.()
-      return
-    }
-    this.#pending.delete(call.id)
-    call.settle({ _tag: "Failed", id: call.id, problem })
+    if (call.retryOn?.(problem) !== true) return this.reject(call, problem)
+    call.authFailure = null
+    call.rejections += 1
+    const doublings = call.hedge === "renewal" ? 0 : Math.max(0, call.rejections - quickRetriesMax)
+    this.#retryIn(call, Math.min(rejectedRetryMillisMax, rejectedRetryMillis * 2 ** doublings))
+    if (call.rejections === quickRetriesMax) this.options.onRepeatedRejection(problem)
+    return call.onRejected?.(problem)
   }
 
   #scheduleRetry(call: Call, problem: TransientProblem): void {

@@ -4,11 +4,12 @@
  *
  * Every access checks the clock instead of relying on a timer, so a process that was paused sees the loss at once.
  */
-import { Effect } from "effect"
+import { Effect, Predicate } from "effect"
 import type { Notice as NoticeMessage } from "../../api/rpc/StreamProtocol.ts"
 import { LockLost, type LossReason } from "../ClientErrors.ts"
 import type { Notice } from "../RevocationNotice.ts"
-import { notKeptMessage } from "./CallErrors.ts"
+import { failedAfterLossMessage, notKeptMessage } from "./CallErrors.ts"
+import { releaseMillisMax } from "./Cleanup.ts"
 import { type ClientSession, type GrantId, type Handle, lostFraction } from "./ClientSession.ts"
 import type { CallResult } from "./PendingCall.ts"
 import type { PerOwnerSerializer } from "./PerOwnerSerializer.ts"
@@ -35,11 +36,8 @@ export interface Grant extends GrantId {
   readonly claim: PerOwnerSerializer | null
 }
 
-/** The loss reasons after which the grant may still exist in the cluster, so that a release must be sent. */
-const needsRelease: ReadonlySet<LossReason> = new Set(["max-hold", "freed", "released", "closed"])
-
-/** How long a caller waits for the response to a release. The request continues in the background. */
-const releaseMillisMax = 5_000
+/** The loss reasons for which the session has ended in the cluster, or will end with the release of its last lock. */
+const sessionLosses: ReadonlySet<LossReason> = new Set(["expired", "no-progress", "session-ended"])
 
 export class HeldLock implements Handle {
   readonly grant: Grant
@@ -99,6 +97,11 @@ export class HeldLock implements Handle {
     return this.#loss
   }
 
+  /** Whether a loss has been detected. Unlike `loss`, this does not check the clock. */
+  get isKnownLost(): boolean {
+    return this.#lossReason !== null
+  }
+
   /** Most locks have no deadline of their own, and need not read the clock. */
   get #hasExpired(): boolean {
     return this.#expiresAt < Infinity && this.#session.dispatcher.now >= this.#expiresAt
@@ -149,6 +152,19 @@ export class HeldLock implements Handle {
    */
   beginWork(): void {
     if (this.loss === null) this.#session.beginWork(this)
+  }
+
+  /** Records the error with which the work has failed as the cause of the loss, which the caller gets instead. */
+  workFailed(error: unknown): void {
+    const { unexpectedLoss: loss } = this
+    if (loss === null || isCausedBy(error, loss)) return
+    Object.defineProperty(loss, "cause", { value: error, writable: true, configurable: true })
+  }
+
+  /** Logs the error that `workFailed` has recorded, for callers that do not report the loss. */
+  logWorkFailure(): void {
+    const cause = this.unexpectedLoss?.cause
+    if (cause !== undefined) this.#session.options.fork(Effect.logWarning(failedAfterLossMessage(this.name, cause)))
   }
 
   /** Reports that the work under the lock has made progress. */
@@ -240,7 +256,7 @@ export class HeldLock implements Handle {
 
   /** Disposes of a handle that was never returned to a caller. Releases the grant unless another handle shares it. */
   discard(): void {
-    if (this.grant.claim?.isShared(this) !== true) return this.release(() => {})
+    if (this.grant.claim?.isInUse(this.grant.token, this) !== true) return this.release(() => {})
     this.#isReleasedByHolder = true
     this.#releaseState = "done"
     this.lose("released")
@@ -268,12 +284,19 @@ export class HeldLock implements Handle {
     claim?.beginRelease(token)
     session.notices.released(token)
     this.lose("released")
-    const endsWithSession = loss !== null && !needsRelease.has(loss.reason)
-    if (endsWithSession || session.id === null || session.dispatcher.isClosed) {
-      claim?.endRelease()
-      this.#completeRelease()
-    } else this.#submitRelease(session.seqs.next(), true)
+    const { isClosed } = session.dispatcher
+    if (!isClosed && (loss === null || !sessionLosses.has(loss.reason))) {
+      this.#submitRelease(session.seqs.next(), true)
+      return this.#unregister()
+    }
+    claim?.endRelease()
+    if (isClosed) {
+      session.releaseAfterClose(this, () => this.#completeRelease())
+      return this.#unregister()
+    }
     this.#unregister()
+    session.releaseIfUnused(this.grant, claim)
+    return this.#completeRelease()
   }
 
   #submitRelease(seq: number, isAwaited: boolean): void {
@@ -297,9 +320,16 @@ export class HeldLock implements Handle {
   }
 
   #unregister(): void {
-    this.grant.claim?.handleReleased()
+    this.grant.claim?.handleReleased(this)
     this.#session.handleReleased(this)
   }
+}
+
+/** Whether an error only reports the loss, as an `AbortError` does. As the cause of the loss, it would form a cycle. */
+const isCausedBy = (error: unknown, loss: LockLost): boolean => {
+  const chain = new Set([error])
+  for (const link of chain) if (Predicate.hasProperty(link, "cause")) chain.add(link.cause)
+  return chain.has(loss)
 }
 
 /** Makes a signal call `check` before every read of its state, so that the state never depends on a late timer. */

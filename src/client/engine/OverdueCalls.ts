@@ -15,7 +15,7 @@ const delayMillisMax = 10_000
 /** The delay halves after each such period without a hedge. */
 const halfLifeMillis = 5_000
 
-/** A hedged `OpenSession` can leave an unused session behind until its TTL ends, so it is hedged late. */
+/** A hedged `OpenSession` opens a surplus session, which the client must end, so it is hedged late. */
 const openMillisMin = 1_000
 
 /** Silence is normal for a blocking acquire, so the node is tested only after this time. */

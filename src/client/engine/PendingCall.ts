@@ -53,11 +53,11 @@ export interface CallOptions {
   readonly hasLocalDeadline?: () => boolean
   /** The time at which the call is resent once, to give the node updated information for deadlock detection. */
   readonly updateAt?: number
-  /** The error types for which the call is retried instead of failed. */
-  readonly retryOn?: ReadonlySet<Problem["_tag"]>
-  /** Called when the call gets an error in `retryOn`, so that the caller can stop waiting while retries continue. */
-  readonly onRejected?: () => void
-  /** Whether the call releases a grant or removes a waiter. Such calls continue while the client closes. */
+  /** Selects the errors for which the call is retried instead of failed. */
+  readonly retryOn?: (problem: Problem) => boolean
+  /** Called when the call continues despite such an error or an expired lease, so that the caller can stop waiting. */
+  readonly onRejected?: (problem: Problem) => void
+  /** Whether the call releases a grant or removes a waiter. Such calls outlast the lease of an abandoned session. */
   readonly isCleanup?: boolean
 }
 
@@ -70,7 +70,9 @@ export interface Call extends CallOptions {
   waitedMillis: number
   /** When the first attempt that the current node rejected was sent. `Infinity` if the node has rejected none. */
   rejectedSince: number
-  /** The time at which a rejected call is retried. `Infinity` while an attempt is in flight. */
+  /** How many attempts have failed with an error that `retryOn` selects. */
+  rejections: number
+  /** The time at which a rejected or delayed call is retried. `Infinity` while an attempt is in flight. */
   retryAt: number
   /** Whether the call is waiting in the outbox to be sent. */
   isInOutbox: boolean

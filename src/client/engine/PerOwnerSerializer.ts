@@ -5,6 +5,7 @@
  *
  * An acquire without an explicit owner gets a unique owner, and does not use this module.
  */
+import type { Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { AcquireAttempt } from "./AcquireAttempt.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
@@ -39,8 +40,8 @@ export class PerOwnerSerializer {
   readonly #queued = new Set<AcquireAttempt>()
   /** The handles whose lock is still held. */
   readonly #held = new Set<Handle>()
-  /** The number of handles that have not been released, including those whose lock was lost. */
-  #unreleased = 0
+  /** The handles that have not been released, including those whose lock was lost. */
+  readonly #unreleased = new Set<Handle>()
   #releasesInFlight = 0
   /** The highest fencing token released so far. A delayed grant response with this token or a lower one is stale. */
   #releasedToken = 0
@@ -81,9 +82,14 @@ export class PerOwnerSerializer {
     return this.#current === attempt
   }
 
-  /** Whether another handle holds the same grant. */
-  isShared(handle: Handle): boolean {
-    for (const other of this.#held) if (other !== handle && other.grant.token === handle.grant.token) return true
+  /** Fails the attempts that wait behind a rejected withdrawal. They would otherwise never report the rejection. */
+  rejectQueued(problem: Problem): void {
+    for (const attempt of Array.from(this.#queued)) attempt.reject(problem)
+  }
+
+  /** Whether a handle of this grant has not been released. The holder of a lost handle may still be stopping. */
+  isInUse(token: number, except?: Handle): boolean {
+    for (const other of this.#unreleased) if (other !== except && other.grant.token === token) return true
     return false
   }
 
@@ -93,7 +99,7 @@ export class PerOwnerSerializer {
 
   addHandle(handle: Handle): void {
     this.#held.add(handle)
-    this.#unreleased += 1
+    this.#unreleased.add(handle)
   }
 
   handleLost(handle: Handle): void {
@@ -102,8 +108,8 @@ export class PerOwnerSerializer {
   }
 
   /** Records the release of a handle. Lost handles are counted too, as their release may still end the grant. */
-  handleReleased(): void {
-    this.#unreleased -= 1
+  handleReleased(handle: Handle): void {
+    this.#unreleased.delete(handle)
     this.#advance()
   }
 
@@ -123,7 +129,7 @@ export class PerOwnerSerializer {
   #advance(): void {
     if (this.#current !== null || this.#releasesInFlight > 0) return
     const [next] = this.#queued
-    if (next === undefined) return this.#unreleased === 0 ? this.#onEmpty() : undefined
+    if (next === undefined) return this.#unreleased.size === 0 ? this.#onEmpty() : undefined
     this.#queued.delete(next)
     this.#current = next
     next.resend()

@@ -36,6 +36,11 @@ export class SequenceWindow {
     return this.#last - this.#doneThrough
   }
 
+  /** The number of requests that are not done. */
+  get pending(): number {
+    return this.size - this.#done.size
+  }
+
   get isFull(): boolean {
     return this.size >= windowMax
   }

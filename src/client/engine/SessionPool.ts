@@ -5,12 +5,14 @@
  *
  * An idle session is kept for the next acquire, unless the client has many sessions, as when it computes its TTLs.
  */
-import { Effect, Latch } from "effect"
+import { Effect, Equal, Latch } from "effect"
+import type { SessionId } from "../../api/FieldSchemas.ts"
 import { WaitGroup } from "../../data/WaitGroup.ts"
 import type { AcquireRequest } from "./AcquireRequestParams.ts"
+import { endSurplusSession } from "./Cleanup.ts"
 import { ClientSession, type SessionOptions } from "./ClientSession.ts"
 
-type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label">
+type PoolOptions = Pick<SessionOptions, "dispatcher" | "fork" | "label" | "sendAfterClose">
 
 /** Idle sessions are closed while the client has sessions for more TTLs than this. */
 const ttlsKeptMax = 8
@@ -59,6 +61,11 @@ export class SessionPool {
   /** Renews all sessions ahead of schedule, to fetch a revocation notice. */
   renewNow(): void {
     for (const session of this.#all) session.renewNow()
+  }
+
+  /** Ends a session that a duplicate request has opened. A duplicated response can name a session that is in use. */
+  endSurplus(session: SessionId): void {
+    if (!this.#all.some(({ id }) => Equal.equals(id, session))) endSurplusSession(this.#options.dispatcher, session)
   }
 
   /** Closes all sessions, and rejects further acquires. */

@@ -73,6 +73,8 @@ class PromiseClient implements Types.Client {
   readonly #engine: Engine["Service"]
   readonly #runDetached: RunDetached
   readonly #closed = Deferred.makeUnsafe<void>()
+  /** The running watches. A stream notices `#closed` only when it is read, and its reader may have stopped. */
+  readonly #iterators = new Set<AsyncIterator<unknown>>()
   #isClosed = false
   #disposed: Promise<void> | null = null
 
@@ -165,6 +167,7 @@ class PromiseClient implements Types.Client {
     Deferred.doneUnsafe(this.#closed, Effect.void)
     this.#engine.stop()
     const disposed = this.#runDetached(this.#engine.drain)
+      .then(() => Promise.all(Array.from(this.#iterators, (iterator) => iterator.return?.())))
       .then(() => this.#disposed ??= this.#runDetached(this.#runtime.disposeEffect))
     // Disposal waits for running work, so a `close` call from inside that work must not wait for disposal.
     return this.#engine.isWorking(enclosingWork()) ? Promise.resolve() : disposed
@@ -234,6 +237,7 @@ class PromiseClient implements Types.Client {
       this.#runWork(held, options.signal, work).catch((error: unknown) => {
         // The work may fail with the `LockLost` of another lock.
         if (error !== held.unexpectedLoss) throw error
+        held.logWorkFailure()
         return this.#lead(name, options, work)
       })
     )
@@ -241,6 +245,14 @@ class PromiseClient implements Types.Client {
 
   #iterate<A, E>(stream: Stream.Stream<A, E>, signal: AbortSignal | undefined): AsyncIterable<A> {
     const whileOpen = Stream.interruptWhen(stream, Deferred.await(this.#closed))
-    return Stream.toAsyncIterable(until(whileOpen, signal))
+    const iterate = (): AsyncIterator<A> => {
+      const tracked = until(whileOpen, signal).pipe(
+        Stream.onStart(Effect.sync(() => this.#iterators.add(iterator))),
+        Stream.ensuring(Effect.sync(() => this.#iterators.delete(iterator)))
+      )
+      const iterator: AsyncIterator<A> = Stream.toAsyncIterable(tracked)[Symbol.asyncIterator]()
+      return iterator
+    }
+    return { [Symbol.asyncIterator]: iterate }
   }
 }

@@ -7,6 +7,7 @@
 import { runWhileHolding } from "../EnclosingLocks.ts"
 import { checkOnRead, type HeldLock } from "../engine/HeldLock.ts"
 import { gettersFor } from "../LockHandleGetters.ts"
+import { lazyResultError } from "./LazyResults.ts"
 import type { Lock } from "./Types.ts"
 
 const release = (held: HeldLock): Promise<void> => new Promise((resolve) => held.release(resolve))
@@ -77,11 +78,14 @@ export const doWhileHeld = <A>(
       const loss = lossOf()
       return finishAll().then(() => {
         if (loss !== undefined) throw loss
+        const error = lazyResultError(value)
+        if (error !== null) throw error
         return value
       })
     },
     (error: unknown) => {
       const loss = lossOf()
+      for (const held of all) if (held.unexpectedLoss === loss) held.workFailed(error)
       return finishAll().then(() => {
         throw loss ?? error
       })

@@ -130,6 +130,7 @@ export interface Election {
   /**
    * Runs a callback as the leader. If leadership is lost, the callback's signal aborts, and the callback runs again
    * after it has settled and this client is reelected. Returns the result of the first run that keeps leadership.
+   * Rejects with `Unavailable` if the client is closed before then.
    */
   lead<A>(work: Work<A>): Promise<A>
   /** Yields the current leader and every change of leader. Yields null when there is no leader. */
@@ -137,7 +138,8 @@ export interface Election {
 }
 
 /**
- * A client of a Holdfast cluster. Every rejection is either an error with a `_tag` or the reason of an aborted signal.
+ * A client of a Holdfast cluster. It rejects with an error that has a `_tag`, with the reason of an aborted signal, or
+ * with a `TypeError` if work returns a lazy result, such as a generator, that would run without the lock.
  *
  * @example
  * ```ts

@@ -1,7 +1,7 @@
 /**
  * Translates each operation of the client protocol into an HTTP request, and its response into an outcome.
  */
-import { Clock, Context, Effect, type Layer, Schema } from "effect"
+import { Clock, Context, Effect, type Layer, Schema, type Scope } from "effect"
 import { FetchHttpClient, HttpClient, HttpClientError, HttpClientRequest } from "effect/http"
 import { HttpApi, HttpApiClient } from "effect/http-api"
 import { makeApi } from "../../api/Api.ts"
@@ -23,8 +23,10 @@ import { make as makeVerifiedClient } from "../../net/ServerVerifyingHttpClient.
 import { endSession, renewalOutcome } from "../../older/client/HttpSessions.ts"
 import { tooOld } from "../../older/client/LegacyRequestTranslation.ts"
 import { type NodeVersion, withVersionListener } from "../../older/client/NodeVersionTracker.ts"
+import { proxyRejection } from "../ClientErrors.ts"
+import { withUniqueBody } from "./CacheBypass.ts"
 import { type Credentials, CurrentCredentials } from "./Credentials.ts"
-import { withKey } from "./NodeUrl.ts"
+import { type HeadersError, withKey } from "./NodeUrl.ts"
 import { attemptMillis, dialVerified, resolveHost } from "./TlsDial.ts"
 
 // Nodes enforce their own limits, so the client enforces none.
@@ -38,7 +40,14 @@ const { setHeader, setHeaders } = HttpClientRequest
 const api = makeApi({ ...unlimited, pageLengthDefault: defaults.pageLengthDefault })
   .annotate(HttpApi.PayloadParseOptions, { disableChecks: true })
 
-type HeadersOf = Effect.Effect<Readonly<Record<string, string>>, unknown>
+type HeadersOf = Effect.Effect<Readonly<Record<string, string>>, HeadersError>
+
+interface ConnectionOptions {
+  /** The IP address to connect to. Default: any address of the URL's host. */
+  readonly ip?: string | undefined
+  /** The owner of the connections. A command that exits after its requests needs none. */
+  readonly scope?: Scope.Scope
+}
 
 /**
  * Creates an HTTP API client for one node, which adds `headers` to each request. Tracing is disabled, because spans
@@ -49,8 +58,7 @@ export const makeApiClient = Effect.fnUntraced(function*(
   headers: HeadersOf = Effect.succeed({}),
   /** The HTTP client for connections without credentials. */
   plainHttp: Layer.Layer<HttpClient.HttpClient> = FetchHttpClient.layer,
-  /** The IP address to connect to. Default: any address of the URL's host. */
-  ip?: string
+  { ip, scope }: ConnectionOptions = {}
 ) {
   const [credentials, ...others] = yield* yield* CurrentCredentials
   const isVerified = credentials !== undefined && baseUrl.startsWith("https:")
@@ -59,32 +67,36 @@ export const makeApiClient = Effect.fnUntraced(function*(
   const all = key === null ? headers : Effect.map(headers, (own) => withKey(own, key, isProxied))
   const transformClient = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
     HttpClient.mapRequestEffect(withVersionListener(untraced(client)), (request) => withHeaders(request, all))
+  const unverified = ip === undefined ? plainHttp : httpVia(ip, scope)
   return yield* HttpApiClient.make(api, { baseUrl, transformClient }).pipe(
-    Effect.provide(isVerified ? verifiedHttp([credentials, ...others], ip) : ip === undefined ? plainHttp : httpVia(ip))
+    Effect.provide(isVerified ? verifiedHttp([credentials, ...others], ip, scope) : unverified)
   )
 })
 
-/** An HTTP client that verifies each node before it sends a request. Idle connections close by themselves. */
+/** An HTTP client that verifies each node before it sends a request. */
 const verifiedHttp = (
   all: readonly [Credentials, ...ReadonlyArray<Credentials>],
-  ip: string | undefined
+  ip: string | undefined,
+  scope: Scope.Scope | undefined
 ): Layer.Layer<HttpClient.HttpClient> =>
   HttpClient.layerMergedContext(
-    makeVerifiedClient((to) =>
-      Effect.flatMap(
-        ip === undefined ? resolveHost(to) : Effect.succeed({ ...to, addresses: [ip] }),
-        (node) => Effect.map(dialVerified(node, all, "1.2"), ({ tls }) => tls)
-      )
-    )
+    makeVerifiedClient({
+      scope,
+      dial: (to) =>
+        Effect.flatMap(
+          ip === undefined ? resolveHost(to) : Effect.succeed({ ...to, addresses: [ip] }),
+          (node) => Effect.map(dialVerified(node, all, "1.2"), ({ tls }) => tls)
+        )
+    })
   )
 
 /** An HTTP client that connects to one IP address, which `fetch` cannot do while keeping the URL's host name. */
-const httpVia = (ip: string): Layer.Layer<HttpClient.HttpClient> =>
-  HttpClient.layerMergedContext(makeVerifiedClient(undefined, connectOptions([ip], attemptMillis)))
+const httpVia = (ip: string, scope: Scope.Scope | undefined): Layer.Layer<HttpClient.HttpClient> =>
+  HttpClient.layerMergedContext(makeVerifiedClient({ scope, socket: connectOptions([ip], attemptMillis) }))
 
 const withHeaders = (request: HttpClientRequest.HttpClientRequest, headers: HeadersOf) =>
   Effect.gen(function*() {
-    const prepared = setHeaders(request, yield* headers)
+    const prepared = setHeaders(yield* withUniqueBody(request), yield* headers)
     const traceparent = yield* Traceparent
     return traceparent === null ? prepared : setHeader(prepared, "traceparent", traceparent)
   }).pipe(Effect.mapError((cause) =>
@@ -101,6 +113,11 @@ const withTraceparent = <A, E>(traceparent: string | undefined, effect: Effect.E
   traceparent === undefined ? effect : Effect.provideService(effect, Traceparent, traceparent)
 
 export type ApiClient = Effect.Success<ReturnType<typeof makeApiClient>>
+
+/** The ways in which a request can fail: a node's error response, a transport error, or an unreadable response. */
+export type RequestError =
+  | Problem
+  | Effect.Error<ReturnType<ApiClient["locks"]["acquireNamed"]>>
 
 export interface NodeClient {
   readonly client: ApiClient
@@ -124,7 +141,7 @@ export const outcomeOf = (
   group: Group,
   operation: Operation,
   polling: Polling = { isWanted: () => true, onOverdue: Effect.void }
-): Effect.Effect<Outcome | null, unknown> => {
+): Effect.Effect<Outcome | null, RequestError> => {
   const { client, version } = node
   const { id } = operation
   switch (operation._tag) {
@@ -159,9 +176,12 @@ export const outcomeOf = (
   }
 }
 
-const free = ({ client, version }: NodeClient, operation: Free): Effect.Effect<Outcome, unknown> => {
+const free = ({ client, version }: NodeClient, operation: Free): Effect.Effect<Outcome, RequestError> => {
   const { _tag, id, lock: name, ...fields } = operation
-  const freed = version.either(client.locks.freeNamed({ payload: { name, ...fields } }), Effect.fail(tooOld(operation)))
+  const freed = version.either(
+    client.locks.freeNamed({ payload: { name, ...fields } }),
+    Effect.fail(tooOld(operation)!)
+  )
   return Effect.map(freed, ({ alsoEnds, endsInMs }) => ({ _tag: "Freed", id, endsInMs, alsoEnds }))
 }
 
@@ -179,7 +199,7 @@ const inSession = (
   seqDone: number | undefined,
   operation: Extract<Operation, { readonly _tag: "RenewSession" | "EndSession" | "Acquire" | "Release" }>,
   polling: Polling
-): Effect.Effect<Outcome | null, unknown> => {
+): Effect.Effect<Outcome | null, RequestError> => {
   const { id } = operation
   const done = seqDone === undefined ? {} : { seqDone }
   switch (operation._tag) {
@@ -226,7 +246,7 @@ const acquire = (node: NodeClient, inSession: InSession, operation: Acquire, pol
 }
 
 /** Fails locally instead of sending an older node a request that it does not support. */
-const ifSupported = <A>(operation: Acquire, older: Effect.Effect<A, unknown>): Effect.Effect<A, unknown> => {
+const ifSupported = <A>(operation: Acquire, older: Effect.Effect<A, RequestError>): Effect.Effect<A, RequestError> => {
   const error = tooOld(operation)
   return error === null ? older : Effect.fail(error)
 }
@@ -244,8 +264,8 @@ interface Wait {
 const longPoll = (
   waitMs: number,
   isWanted: () => boolean,
-  send: (wait: Wait, leftMs: number) => Effect.Effect<Grant, unknown>
-): Effect.Effect<Grant | null, unknown> =>
+  send: (wait: Wait, leftMs: number) => Effect.Effect<Grant, RequestError>
+): Effect.Effect<Grant | null, RequestError> =>
   Effect.gen(function*() {
     const clock = yield* Clock.Clock
     const now = () => Number(clock.monotonicTimeNanosUnsafe()) / 1e6
@@ -272,16 +292,16 @@ export const acquireWithin = (
   client: ApiClient,
   name: string,
   payload: AcquirePayload
-): Effect.Effect<Grant, unknown> =>
+): Effect.Effect<Grant, RequestError> =>
   waitingWithin(payload, (payload) => client.locks.acquire({ params: { name }, payload }))
 
 /** If the node rejects the wait as too long, retries with half the wait until the node accepts it. */
 const waitingWithin = <P extends AcquirePayload>(
   payload: P,
-  send: (payload: P) => Effect.Effect<unknown, unknown>
-): Effect.Effect<Grant, unknown> =>
+  send: (payload: P) => Effect.Effect<unknown, RequestError>
+): Effect.Effect<Grant, RequestError> =>
   Effect.catchIf(
-    send(payload) as Effect.Effect<Grant, unknown>,
+    send(payload) as Effect.Effect<Grant, RequestError>,
     (error) => isWaitTooLong(error) && Number(payload.waitMs) > 1,
     () => waitingWithin({ ...payload, waitMs: Math.floor(Number(payload.waitMs) / 2) }, send)
   )
@@ -308,8 +328,8 @@ export const problemOf = (error: unknown): Problem | null => {
   if (!(error instanceof Error) || !("_tag" in error)) return null
   if (isProblem(error)) return error
   // The response came from a node of another release or from a proxy.
-  if (isPermanentRejection(error)) {
-    return new InvalidRequest({ field: "request", detail: "The server rejected the request." })
+  if (HttpClientError.isHttpClientError(error) && isPermanentRejection(error)) {
+    return proxyRejection(error.response!.status)
   }
   // The request was rejected before its body was read: it is too large, or its origin is forbidden.
   if ("type" in error && "status" in error && "detail" in error && Number(error.status) < 500) {

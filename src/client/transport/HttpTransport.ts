@@ -5,7 +5,7 @@
  * Closing a connection aborts its requests, which makes the node cancel any acquire that has not been resent yet. When
  * the client switches nodes, the old connection is therefore closed only after it has drained.
  */
-import { Deferred, Effect, FiberSet, Layer, Queue, Redacted, Schema, Stream } from "effect"
+import { Deferred, Effect, FiberSet, Layer, Queue, Redacted, Schema, type Scope, Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
 import { isNotAllowed, type NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Group, Operation } from "../../api/rpc/StreamProtocol.ts"
@@ -136,11 +136,14 @@ const noAnswerOf = (address: string, error: unknown) =>
 
 const lost = (address: string) => new NoAnswer({ address, why: "ended the connection" })
 
-/** Succeeds if a node responds at this URL in time. */
-const probe = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<NodeClient, NoAnswer> {
+/** Succeeds if a node responds at this URL in time. The scope owns the connections, except those of `fetch`. */
+const probe = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<NodeClient, NoAnswer, Scope.Scope> {
   const address = addressOf(node)
   const client = yield* Effect.mapError(
-    makeApiClient(node.url, node.headers, IdleConnections.layerFetch(node.url), node.ip),
+    makeApiClient(node.url, node.headers, IdleConnections.layerFetch(node.url), {
+      ip: node.ip,
+      scope: yield* Effect.scope
+    }),
     ({ message: why }) => new NoAnswer({ address, why })
   )
   const version = new NodeVersion()
@@ -186,7 +189,7 @@ const followEvents = Effect.fnUntraced(function*(
           yield* Queue.offer(queue, cursor.skip(cursor.after))
         }
       })
-      yield* Effect.catchTag(listen, "NoAnswer", (error) => Effect.sync(() => failures.push(error)))
+      yield* Effect.catchTag(Effect.scoped(listen), "NoAnswer", (error) => Effect.sync(() => failures.push(error)))
     }
     if (!hasStarted || failures.some(({ refusal }) => refusal !== undefined)) return yield* unreachableError(failures)
     yield* Effect.sleep(retryMillis)

@@ -8,6 +8,7 @@
  */
 import { Effect, Fiber, Layer, type Scope } from "effect"
 import { FetchHttpClient, HttpClient } from "effect/http"
+import * as CacheBypass from "./CacheBypass.ts"
 import type { HttpNode } from "./NodeUrl.ts"
 
 /** The estimated number of idle connections per origin. All clients that use the same `fetch` share its connections. */
@@ -29,7 +30,7 @@ export const layerFetch = (url: string): Layer.Layer<HttpClient.HttpClient> =>
       const counted = <A, E>(response: Effect.Effect<A, E>) => Effect.tap(Effect.andThen(add(-1), response), add(1))
       return HttpClient.transformResponse(yield* HttpClient.HttpClient, counted)
     })
-  ).pipe(Layer.provide(FetchHttpClient.layer))
+  ).pipe(Layer.provide(CacheBypass.layerFetch))
 
 /** How long a dead connection stays occupied before it is closed. */
 const timeoutMillis = 3_000
@@ -45,7 +46,7 @@ const settleMillis = 100
  * connection of an aborted request with an idle one.
  */
 export const close = Effect.fnUntraced(
-  function*(node: HttpNode, scope: Scope.Scope): Effect.fn.Return<void, unknown, HttpClient.HttpClient> {
+  function*(node: HttpNode, scope: Scope.Scope) {
     const { origin } = new URL(node.url)
     const idle = yield* currentEstimates
     // A connection becomes idle shortly after its response, so each request that follows at once opens another one.
@@ -62,7 +63,7 @@ export const close = Effect.fnUntraced(
     const requests = yield* Effect.replicateEffect(Effect.forkIn(lastRequest, scope, { startImmediately: true }), count)
     yield* Effect.timeoutOption(Fiber.awaitAll(requests), settleMillis)
   },
-  Effect.provide(FetchHttpClient.layer),
+  Effect.provide(CacheBypass.layerFetch),
   // If the headers cannot be computed, the next request reports the error.
   (effect) => Effect.ignore(effect)
 )

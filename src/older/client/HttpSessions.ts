@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Operation, Outcome } from "../../api/rpc/StreamProtocol.ts"
-import type { ApiClient, InSession, NodeClient } from "../../client/transport/HttpOperations.ts"
+import type { ApiClient, InSession, NodeClient, RequestError } from "../../client/transport/HttpOperations.ts"
 import { unsupportedField } from "./LegacyRequestTranslation.ts"
 import { NodeVersion } from "./NodeVersionTracker.ts"
 
@@ -20,7 +20,7 @@ export const renewalOutcome = (
   node: NodeClient,
   inSession: InSession,
   { _tag, id, ...fields }: Renewal
-): Effect.Effect<Outcome, unknown> =>
+): Effect.Effect<Outcome, RequestError> =>
   Effect.map(
     fields.ttlMs === undefined ? renewSession(node, inSession.session) : node.version.either(
       node.client.sessions.renewGiven({ payload: { ...inSession, ...fields } }),
@@ -44,7 +44,7 @@ export const endSession = ({ client, version }: NodeClient, session: SessionId) 
 type Renewal = Extract<Operation, { readonly _tag: "RenewSession" }>
 
 /** Detects the node's API version with a request that every release supports. */
-export const probeVersion = (client: ApiClient): Effect.Effect<NodeClient, unknown> => {
+export const probeVersion = (client: ApiClient): Effect.Effect<NodeClient, RequestError> => {
   const version = new NodeVersion()
   return Effect.as(version.note(client.health.alive()), { client, version })
 }

@@ -48,7 +48,8 @@ export class NodeVersion {
       if (this.#latest < since) return this.note(older)
       let isUnknown = false
       const listener = ({ status, version }: ResponseInfo) => {
-        this.#latest = version
+        // The first release rejects the newer request, so a success without the header is a proxy's own page.
+        if (version > 1 || status >= 300) this.#latest = version
         isUnknown = version < since && unknownStatus.has(status)
       }
       return Effect.catchIf(Effect.provideService(newer, Listener, listener), () => isUnknown, () => this.note(older))

@@ -25,11 +25,12 @@ export class PeerHttp extends Context.Service<PeerHttp, {
 const make = Effect.gen(function*() {
   const keys = (yield* ClusterKeys) ?? Effect.succeed([])
   const node = yield* RaftNode
-  const plain = yield* ServerVerifyingHttpClient.make()
+  const scope = yield* Effect.scope
+  const plain = yield* ServerVerifyingHttpClient.make({ scope })
   const tlsClients = new WeakMap<ClusterKey, HttpClient.HttpClient>()
 
   const clientOf = Effect.fnUntraced(function*(key: ClusterKey) {
-    const client = tlsClients.get(key) ?? (yield* ServerVerifyingHttpClient.make(dialerWith(key)))
+    const client = tlsClients.get(key) ?? (yield* ServerVerifyingHttpClient.make({ scope, dial: dialerWith(key) }))
     tlsClients.set(key, client)
     return client
   })

@@ -1,0 +1,128 @@
+/**
+ * A client owns its connections and sessions while it changes nodes: none remains, whenever the client is closed.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect, Fiber, Layer, Redacted, Stream } from "effect"
+import { TestClock } from "effect/testing"
+import { SessionId } from "../../src/api/FieldSchemas.ts"
+import { NotHolder } from "../../src/api/Problems.ts"
+import type { Group, Operation, Outcome } from "../../src/api/rpc/StreamProtocol.ts"
+import { Client } from "../../src/client/engine/Client.ts"
+import { LeaseClock, MachineUptime } from "../../src/client/LeaseClock.ts"
+import { fromEngine, LockClient } from "../../src/client/LockClient.ts"
+import { clientFromEngine } from "../../src/client/promise/PromiseClient.ts"
+import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
+
+interface Behavior {
+  /** The response time of the first connection, and of all later ones. */
+  readonly millis: readonly [number, number]
+  readonly redirects?: boolean
+  readonly rotatesToken?: boolean
+}
+
+const unheld = { mode: null, permits: 1, holders: [], lockDelayLeftMs: 0, lastToken: null, queueLength: 0 }
+
+/** Nodes that grant every lock, and count the open connections and sessions. */
+const makeNodes = ({ millis, redirects = false, rotatesToken = false }: Behavior) => {
+  const state = { dialed: 0, connections: 0, sessions: new Set<SessionId>(), requests: [] as Array<string> }
+  const perform = ({ session }: Group, operation: Operation): Outcome => {
+    const { _tag, id } = operation
+    state.requests.push(_tag)
+    if (_tag === "Acquire") return { _tag: "Granted", id, token: 1, expiresInMs: 15_000 }
+    if (_tag === "Free") {
+      // The lock was granted with token 1 after the client had read it.
+      if ((operation.token ?? 1) === 1) return { _tag: "Freed", id, endsInMs: 0, alsoEnds: [] }
+      return { _tag: "Failed", id, problem: new NotHolder({}) }
+    }
+    if (_tag === "Look") return { _tag: "Seen", id, lock: { ...unheld, name: "a" } }
+    if (_tag === "EndSession") state.sessions.delete(session!)
+    if (_tag !== "OpenSession") return { _tag: _tag === "RenewSession" ? "SessionRenewed" : "Pong", id }
+    const opened = SessionId.make(Redacted.make(String(state.requests.length).padEnd(22, "-")))
+    state.sessions.add(opened)
+    return { _tag: "SessionOpened", id, session: opened }
+  }
+  const dial = Effect.acquireRelease(
+    Effect.sync(() => state.connections++),
+    () => Effect.sync(() => state.connections--)
+  )
+  const transport = ClientTransport.of({
+    nodes: ["a", "b"],
+    followsLeader: true,
+    watch: () => Stream.unwrap(Effect.as(dial, Stream.concat(Stream.make({ event: "gap" } as never), Stream.never))),
+    connect: Effect.fnUntraced(function*(address, onOutcomes) {
+      const isFirst = ++state.dialed === 1
+      const scope = yield* Effect.scope
+      yield* Effect.andThen(dial, Effect.sleep(1))
+      if (redirects) onOutcomes([{ _tag: "Leader", address: "leader" }])
+      const send = Effect.fnUntraced(function*(groups: ReadonlyArray<Group>) {
+        const outcomes = groups.flatMap((group) => group.operations.map((operation) => perform(group, operation)))
+        yield* Effect.forkIn(Effect.delay(Effect.sync(() => onOutcomes(outcomes)), millis[isFirst ? 0 : 1]), scope)
+      })
+      const tokenReplaced = rotatesToken && isFirst ? Effect.sleep(1) : Effect.never
+      return { address, send, ended: Effect.never, tokenReplaced }
+    })
+  })
+  const engine = Client.layer({}).pipe(
+    Layer.provide([Layer.succeed(ClientTransport, transport), LeaseClock.layer]),
+    Layer.provide(Layer.succeed(MachineUptime, () => 0))
+  )
+  return { state, engine, layer: Layer.provide(fromEngine, engine) }
+}
+
+const work = Effect.flatMap(LockClient, (locks) => locks.withLock("a")(Effect.void))
+const read = Effect.flatMap(LockClient, (locks) => locks.get("a"))
+
+describe("A closed client", () => {
+  it.effect.each(
+    [
+      { race: "a leader redirect", program: work, millis: [3, 1], redirects: true },
+      { race: "a token rotation", program: work, millis: [3, 1], rotatesToken: true },
+      { race: "a winning hedge", program: read, millis: [900, 1] }
+    ] as const
+  )("no connection remains if the close races with $race", ({ program, ...behavior }) =>
+    Effect.gen(function*() {
+      for (const closeAt of [0, 1, 2, 3, 4, 6, 150, 151, 500]) {
+        const { layer, state } = makeNodes(behavior)
+        const fiber = yield* Effect.forkChild(Effect.provide(Effect.all([program]), layer))
+        yield* TestClock.adjust(closeAt)
+        yield* Effect.all([Fiber.interrupt(fiber), TestClock.adjust(1_100)], { concurrency: 2 })
+        assert.strictEqual(state.connections, 0, `closed after ${closeAt} ms`)
+        if (closeAt === 500) assert.strictEqual(state.dialed, 2)
+      }
+    }))
+
+  it("close() ends a watch whose reader has stopped reading", async () => {
+    const { engine, state } = makeNodes({ millis: [1, 1] })
+    const client = await clientFromEngine(() => engine)
+    const events = client.watch()[Symbol.asyncIterator]()
+    assert.isFalse((await events.next()).done)
+    await client.close()
+    assert.deepStrictEqual([state.connections, (await events.next()).done], [0, true])
+  })
+})
+
+describe("An open client", () => {
+  it.effect.each(
+    [
+      { winner: "the original", millis: [1_500, 1_500] },
+      { winner: "the copy", millis: [2_500, 10] }
+    ] as const
+  )("if $winner of a hedged OpenSession wins, the other session is ended", ({ millis }) =>
+    Effect.gen(function*() {
+      const { layer, state } = makeNodes({ millis })
+      const fiber = yield* Effect.forkChild(Effect.provide(Effect.andThen(work, Effect.sleep(10_000)), layer))
+      yield* TestClock.adjust(9_000)
+      const counts = [state.requests.filter((tag) => tag === "OpenSession").length, state.sessions.size]
+      yield* Effect.andThen(TestClock.adjust(10_000), Fiber.join(fiber))
+      assert.deepStrictEqual(counts, [2, 1])
+    }))
+
+  it.effect("a force-release of a lock without a holder does not end a later grant", () =>
+    Effect.gen(function*() {
+      const { layer, state } = makeNodes({ millis: [1, 1] })
+      const locks = Context.get(yield* Layer.build(layer), LockClient)
+      const freeing = yield* Effect.forkChild(Effect.flip(locks.free("a", { within: 0 })))
+      yield* TestClock.adjust(50)
+      assert.deepStrictEqual([(yield* Fiber.join(freeing))._tag, state.requests], ["NotHolder", ["Look", "Free"]])
+    }))
+})

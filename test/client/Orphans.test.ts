@@ -1,0 +1,196 @@
+/**
+ * Rejections and outages leave no grant, waiter or session without an owner. The client stays open in these tests,
+ * because closing it would remove the orphans.
+ */
+import { assert, describe, it } from "@effect/vitest"
+import { InvalidRequest } from "../../src/api/Problems.ts"
+import { Unauthenticated } from "../../src/api/ProblemsAfterFirstRelease.ts"
+import type { Problem } from "../../src/api/rpc/StreamProtocol.ts"
+import { proxyRejection } from "../../src/client/ClientErrors.ts"
+import { makeManualEngine } from "./ManualEngine.ts"
+
+type Engine = ReturnType<typeof makeManualEngine>
+
+const hour = 3_600_000
+
+const ignore = () => {}
+
+const tagsOf = (sent: ReturnType<Engine["take"]>) => sent.map(({ operation }) => operation._tag)
+
+const rejectAll = (client: Engine, problem: Problem = proxyRejection(404)) => {
+  const sent = client.take()
+  for (const one of sent) client.reject(one, problem)
+  client.dispatcher.failUnauthenticated()
+  return sent.length
+}
+
+/** A client whose session stays in use, because it holds the lock "other". */
+const busyClient = () => {
+  const client = makeManualEngine()
+  const other = client.acquire("other")
+  client.settle()
+  return { client, other: other.lock! }
+}
+
+describe("A rejection that says nothing about the outcome", () => {
+  it.each([proxyRejection(404), new Unauthenticated({ detail: "expired" })])(
+    "an acquire that was granted and then fails with $_tag is withdrawn until the cluster responds",
+    (problem) => {
+      const { client, other } = busyClient()
+      const attempt = client.acquire("a")
+      client.take().forEach(client.perform)
+      client.dropResponses()
+      client.dispatcher.connected()
+      rejectAll(client, problem)
+      rejectAll(client, problem)
+      assert.deepStrictEqual([attempt.error, client.holders("a").length], [problem._tag, 1])
+      client.live(1_100)
+      assert.deepStrictEqual([client.holders("a"), other.state], [[], "held"])
+    }
+  )
+
+  it("an acquire that a node finds invalid is not withdrawn", () => {
+    const { client } = busyClient()
+    client.acquire("a")
+    rejectAll(client, new InvalidRequest({ field: "value", detail: "too long" }))
+    assert.deepStrictEqual(client.take(), [])
+  })
+
+  it("a withdrawal does not revoke the holder's grant, even if the acquire would have", () => {
+    const { client } = busyClient()
+    client.acquire("other", { params: { takeBackMs: 1_000 } })
+    rejectAll(client)
+    assert.notProperty(client.take()[0]!.operation, "takeBackMs")
+  })
+
+  it("a withdrawal that is always rejected backs off, and the session ends once it has no other use", () => {
+    const { client, other } = busyClient()
+    client.acquire("a")
+    client.take().forEach(client.perform)
+    client.dropResponses()
+    client.dispatcher.connected()
+    let rejected = 0
+    const runBehindProxy = (seconds: number) => {
+      for (let step = 0; step < 4 * seconds; step++) {
+        client.pass(250)
+        client.wake()
+        client.dispatcher.tick()
+        for (const sent of client.take()) {
+          if (sent.operation._tag === "Acquire") {
+            rejected += 1
+            client.reject(sent, proxyRejection(403))
+          } else client.perform(sent)
+        }
+        client.deliver()
+      }
+    }
+    runBehindProxy(60)
+    assert.isAtMost(rejected, 15)
+    assert.deepStrictEqual([client.holders("a").length, other.state, client.warnings.length], [1, "held", 1])
+    other.release(ignore)
+    runBehindProxy(1)
+    assert.deepStrictEqual([client.holders("a"), client.dispatcher.isIdle], [[], true])
+  })
+
+  it("an acquire that waits behind its owner's rejected withdrawal fails with that rejection", () => {
+    const { client } = busyClient()
+    client.acquire("a", { owner: "me" })
+    rejectAll(client)
+    const next = client.acquire("a", { owner: "me" })
+    rejectAll(client)
+    assert.strictEqual(next.error, "InvalidRequest")
+  })
+
+  it("a minimum hold is retried after a proxy's rejection, also while the client closes", () => {
+    const client = makeManualEngine()
+    const job = client.acquire("a", { atLeastMillis: hour })
+    client.settle()
+    job.lock!.finish(ignore)
+    let isClosed = false
+    client.close(() => (isClosed = true))
+    rejectAll(client)
+    rejectAll(client)
+    assert.isFalse(isClosed)
+    client.live(1_100)
+    client.pass(hour - 2_000)
+    assert.deepStrictEqual([isClosed, client.holders("a").length], [true, 1])
+  })
+})
+
+describe("An outage that outlasts the lease", () => {
+  it.each([true, false])("a release and a withdrawal take effect afterward (session still in use: %s)", (isInUse) => {
+    const { client, other } = busyClient()
+    client.acquire("contended", { ttlMillis: hour })
+    const held = client.acquire("a")
+    client.settle()
+    const waiter = client.acquire("contended", { owner: "me" })
+    client.settle()
+    waiter.acquisition.cancel()
+    held.lock!.release(ignore)
+    if (!isInUse) other.release(ignore)
+    client.outage(120_000)
+    client.live(100)
+    assert.deepStrictEqual([client.holders("a"), client.queueLength("contended")], [[], 0])
+    assert.lengthOf(client.holders("other"), isInUse ? 1 : 0)
+  })
+
+  it("the client stops trying to end a session an hour after its TTL", () => {
+    const { client, other } = busyClient()
+    other.release(ignore)
+    client.outage(hour)
+    assert.isFalse(client.dispatcher.isIdle)
+    client.outage(31_000)
+    assert.isTrue(client.dispatcher.isIdle)
+  })
+
+  it("a shared grant outlasts a withdrawal and a release until its last lost handle is released", () => {
+    const { client } = busyClient()
+    const handles = [client.acquire("a", { owner: "me" }), client.acquire("a", { owner: "me" })]
+    client.settle()
+    const canceled = client.acquire("a", { owner: "me" })
+    client.take()
+    canceled.acquisition.cancel()
+    client.outage(20_000)
+    for (const { lock } of handles) {
+      client.live(100)
+      assert.lengthOf(client.holders("a"), 1)
+      lock!.release(ignore)
+    }
+    client.live(100)
+    assert.deepStrictEqual(client.holders("a"), [])
+  })
+})
+
+describe("A retried OpenSession", () => {
+  it("the session of the superseded attempt is ended, but a duplicated response ends nothing", () => {
+    const client = makeManualEngine()
+    const attempt = client.acquire("a")
+    const [late] = client.take()
+    client.dispatcher.connected()
+    client.settle()
+    client.dispatcher.receive([{ _tag: "SessionOpened", id: 0, session: attempt.lock!.grant.session.id! }])
+    client.perform(late!)
+    client.deliver()
+    const sent = client.take()
+    sent.forEach(client.perform)
+    assert.deepStrictEqual([tagsOf(sent), client.holders("a").length], [["EndSession"], 1])
+  })
+})
+
+describe("A failover with many waiters", () => {
+  it("a pooled connection gets 32 waiters at once and the others at 200 per second, but a release at once", () => {
+    const { client, other } = busyClient()
+    for (let count = 0; count < 500; count++) client.acquire("other")
+    client.settle()
+    other.release(ignore)
+    client.take()
+    client.dispatcher.connected(true)
+    assert.deepStrictEqual(tagsOf(client.take()), [...Array(32).fill("Acquire"), "Release"])
+    const perSecond = [1, 2, 3].map(() => {
+      client.pass(1_000)
+      client.dispatcher.tick()
+      return client.take().length
+    })
+    assert.deepStrictEqual(perSecond, [200, 200, 68])
+  })
+})
