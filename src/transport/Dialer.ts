@@ -2,8 +2,9 @@
  * Maintains the outbound connection to one peer, and reconnects when it ends or fails. Retries use exponential backoff
  * with jitter, so that nodes rarely dial at the same moment. A repeated failure is logged only when its reason changes.
  */
-import { Clock, Effect, Random, Stream } from "effect"
-import { formatAddress } from "../config/PeerList.ts"
+import { Clock, Effect, Option, Random, Stream } from "effect"
+import { isIP } from "node:net"
+import { formatAddress, parseAddress } from "../config/PeerList.ts"
 import { monotonicMillis } from "../time/Timer.ts"
 import { ConnectionEnded, logEnded, type Medium, type OpenWire } from "./ByteTransport.ts"
 import { Connection } from "./Connection.ts"
@@ -40,8 +41,22 @@ export const keepDialing = Effect.fnUntraced(function*(
 /** Tries each of the peer's addresses. Returns true once an established connection ends, or false if all dials fail. */
 const connectToAny = Effect.fnUntraced(function*(medium: Medium, peer: Peer, options: LinkOptions) {
   for (const target of peer.addresses.candidates) if (yield* connect(medium, peer, target, options)) return true
-  return false
+  const observed = observedAddressOf(peer)
+  return observed !== null && (yield* connect(medium, peer, observed, options))
 })
+
+/**
+ * The source IP address of the peer's inbound connection, with its announced port. DNS caches keep the old address of a
+ * peer that has moved. Null unless the peer has been admitted and announces a host name.
+ */
+const observedAddressOf = (peer: Peer): PeerAddress | null => {
+  const inbound = peer.remoteProcess("inbound")
+  if (inbound === null) return null
+  const announced = Option.getOrNull(parseAddress(inbound.hello.raft))
+  const remote = Option.getOrNull(parseAddress(inbound.connection.remote))
+  if (announced === null || remote === null || isIP(announced.host) !== 0) return null
+  return { address: { host: remote.host, port: announced.port }, source: "observed" }
+}
 
 const connect = Effect.fnUntraced(
   function*(medium: Medium, peer: Peer, target: PeerAddress, options: LinkOptions) {
@@ -57,7 +72,12 @@ const connect = Effect.fnUntraced(
   (effect, _, peer, target) =>
     Effect.catchTags(effect, {
       ConnectionEnded: (ended) => Effect.as(logUnreachable(peer, target, ended), false),
-      HandshakeRejected: (rejected) => Effect.as(peer.reportRejection(rejected, annotationsOf(target)), false)
+      // Behind NAT, an unrelated node may listen at the observed address. Its rejections must not stop this node.
+      HandshakeRejected: (rejected) =>
+        Effect.as(
+          target.source === "observed" ? Effect.void : peer.reportRejection(rejected, annotationsOf(target)),
+          false
+        )
     }),
   // A bug that one connection triggers must not stop the dialer.
   Effect.catchDefect((defect) => Effect.as(Effect.logError("Internal error while dialing a peer", defect), false))
@@ -107,5 +127,6 @@ const annotationsOf = ({ address, source }: PeerAddress) => ({
 
 const sources: Record<PeerAddress["source"], string> = {
   announced: "announced by that node: its own entry in `peers`, or else its `host` and `raftPort`",
-  configured: "this node's `peers`, or else the member list"
+  configured: "this node's `peers`, or else the member list",
+  observed: "the source address of that node's connection to this node"
 }

@@ -226,8 +226,10 @@ export const logRejection = (
 
 export interface PeerAddress {
   readonly address: Address
-  readonly source: "announced" | "configured"
+  readonly source: StoredSource | "observed"
 }
+
+type StoredSource = "announced" | "configured"
 
 /**
  * The two addresses of a peer: the address announced in its hello, and the address in this node's settings or log.
@@ -235,8 +237,8 @@ export interface PeerAddress {
  * dialer tries both, starting with the address that was most recently announced or reached.
  */
 class PeerAddresses {
-  readonly #known: Partial<Record<PeerAddress["source"], Address>> = {}
-  #preferred: PeerAddress["source"] = "announced"
+  readonly #known: Partial<Record<StoredSource, Address>> = {}
+  #preferred: StoredSource = "announced"
   #lastReached = ""
 
   /** The addresses to dial, in order. */
@@ -263,9 +265,10 @@ class PeerAddresses {
     this.#preferred = "announced"
   }
 
+  /** An observed address only replaces a DNS lookup, so the peer is still listed under its announced name. */
   markReached({ address, source }: PeerAddress): void {
-    this.#preferred = source
-    this.#lastReached = formatAddress(address)
+    this.#preferred = source === "observed" ? "announced" : source
+    this.#lastReached = formatAddress(source === "observed" ? this.#known.announced ?? address : address)
   }
 }
 
