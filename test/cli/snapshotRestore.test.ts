@@ -68,7 +68,7 @@ describe("holdfast snapshot restore", () => {
         `Tokens continue above ${range}; the last token in the backup is 1.`,
         `To restore this backup again, or an older one, use --tokens-above ${range},`,
         "or the two clusters will issue the same tokens.",
-        "No locks are granted until the node has run for 1m, the longest TTL in the backup.",
+        "No locks are granted until the node has run for 1m, the longest known TTL.",
         "Authentication is disabled, as in the old cluster: clients need no key.",
         `Start with --node-id a --host h --data-dir '${at.dataDir}' --peers a@h:9081; ` +
         "start additional nodes with --join."
@@ -121,6 +121,14 @@ describe("holdfast snapshot restore", () => {
       const { stdout } = yield* restore(at, "--grant-now", `--tokens-above=${above}`)
       assert.include(stdout, `Tokens continue above ${6 * range}; the last token in the backup is 1.`)
       assert.include(stdout, "Locks are granted immediately.")
+    }))
+
+  it.effect("--longest-ttl extends the wait for the backup's longest TTL, and never shortens it", () =>
+    Effect.gen(function*() {
+      for (const [ttl, expected] of [["2m", 120_000], ["1s", 60_000]]) {
+        const { stdout } = yield* restore(yield* makePaths, "--json", `--longest-ttl=${ttl}`)
+        assert.strictEqual(JSON.parse(stdout).grantsAfterMs, expected)
+      }
     }))
 
   it.effect("a restore accepts an existing directory that contains only lost+found", () =>

@@ -13,6 +13,7 @@ import * as Backup from "../../node/backup/Backup.ts"
 import { type Options, restore as restoreBackup, type Restored } from "../../node/backup/Restore.ts"
 import { addressFlag, nodeFlag } from "../flags/MemberArguments.ts"
 import { jsonFlag } from "../flags/NodesFlag.ts"
+import { restoreFlags, tokensAboveFlag } from "../flags/RestoreFlags.ts"
 import { duration } from "../output/Format.ts"
 import { show } from "../output/Print.ts"
 import { quoteIfNeeded } from "../output/ShellQuoting.ts"
@@ -25,31 +26,18 @@ const flags = {
     Flag.withDescription("The node's data directory, which must be empty or not exist yet"),
     Flag.withMetavar("directory")
   ),
-  tokensAbove: Flag.Int("tokens-above").pipe(
-    Flag.filter((token) => token >= 0, () => "a fencing token: a whole number below 2^53"),
-    Flag.withDescription("A token that the old cluster is known to have reached since the backup"),
-    Flag.withMetavar("token"),
-    Flag.withDefault(0)
-  ),
-  grantNow: Flag.Boolean("grant-now").pipe(
-    Flag.withDescription("Grant locks immediately; use only if the old cluster and all its clients have stopped"),
-    Flag.withDefault(false)
-  ),
-  forgetKeys: Flag.Boolean("forget-keys").pipe(
-    Flag.withDescription(
-      "Omit accounts and access keys, and create new ones with the cluster key; authentication stays enabled if it was"
-    ),
-    Flag.withDefault(false)
-  ),
+  tokensAbove: tokensAboveFlag.pipe(Flag.withDefault(0)),
+  ...restoreFlags,
   file: Argument.String("file").pipe(Argument.withDescription("A file written by `snapshot save`"))
 }
 
 export const restore = Command.make(
   "restore",
   flags,
-  ({ file, json, ...options }) =>
+  ({ file, json, longestTtl, ...options }) =>
     Effect.gen(function*() {
       const backup = yield* Backup.read(file)
+      backup.table.delayGrants(longestTtl)
       const restored = yield* restoreBackup(backup, options)
       yield* show(json, jsonOf(restored, backup, options), textOf(restored, backup, options))
     }).pipe(Effect.provide(SecureRandom.layerWebCrypto))
@@ -73,7 +61,7 @@ const textOf = (restored: Restored, { path, snapshot }: Backup.Backup, { dataDir
     restored
   const grants = grantsAfterMillis === 0
     ? "Locks are granted immediately."
-    : `No locks are granted until the node has run for ${duration(grantsAfterMillis)}, the longest TTL in the backup.`
+    : `No locks are granted until the node has run for ${duration(grantsAfterMillis)}, the longest known TTL.`
   return [
     `${dataDir} is the data directory of ${nodeId}, the only member of the new cluster ${clusterId},`,
     `restored from ${path} at entry ${snapshot.index}.`,

@@ -1,0 +1,85 @@
+/**
+ * An installation in memory, in which any operation can fail before or after it takes effect. It asserts that data is
+ * exported before it is deleted, and that no range of tokens is activated twice.
+ */
+import { assert } from "@effect/vitest"
+import { Effect } from "effect"
+import {
+  type Backup,
+  type Contents,
+  type Installation,
+  type Journal,
+  RestoreStopped,
+  type Step,
+  type Volume
+} from "../../../src/cli/kubernetes/Installation.ts"
+
+export const range = 2 ** 40
+
+export type Data = Backup | "empty" | "corrupt"
+
+export class FakeInstallation implements Installation {
+  disks: Array<Data>
+  replicas: number
+  stops = 0
+  /** Each operation has two points at which it can fail. */
+  pointsUntilFailure = Infinity
+  readonly activated: Array<Backup> = []
+  readonly joining = new Set<number>()
+  readonly #exported = new Set<Data>(["empty", "corrupt"])
+  #journal: Journal | null = null
+
+  constructor(...disks: Array<Data>) {
+    this.disks = disks
+    this.replicas = disks.length
+  }
+
+  readonly readJournal = this.#step(() => this.#journal)
+  readonly writeJournal = (journal: Journal) => this.#step(() => void (this.#journal = journal))
+  readonly size = this.#step(() => ({ replicas: this.replicas, ready: this.replicas }))
+  readonly mount = (attempt: number) => this.#step(() => this.disks.map((_, at) => this.#volume(at, attempt)))
+  readonly start = (replicas: number) => this.#step(() => void (this.replicas = replicas))
+  readonly stop = this.#step(() => {
+    this.replicas = 0
+    this.stops += 1
+  })
+  readonly tokenCounter = this.#step(() =>
+    typeof this.disks[0] === "object" ? this.disks[0] : { clusterId: "bootstrapped", lastToken: 0 }
+  )
+
+  #volume(at: number, attempt: number): Volume {
+    let staged: Backup
+    const replace = (data: Data) => {
+      assert.isTrue(this.#exported.has(this.disks[at]!), "data was deleted without an export")
+      this.disks[at] = data
+    }
+    return {
+      claim: `data-${at}`,
+      export: this.#step((): Contents => {
+        const data = this.disks[at]!
+        this.#exported.add(data)
+        if (data === "corrupt") return { _tag: "Unreadable", reason: data }
+        return data === "empty" ? { _tag: "Empty" } : { _tag: "Exported", backup: data }
+      }),
+      stage: (backup, { longestTtl, tokensAbove }) =>
+        this.#step(() => {
+          const lastToken = (Math.floor(Math.max(backup.lastToken, tokensAbove) / range) + 1) * range
+          return staged = { ...backup, clusterId: `new-${attempt}`, lastToken, longestTtlMs: longestTtl }
+        }),
+      activate: this.#step(() => {
+        assert.isAbove(staged.lastToken, this.activated.at(-1)?.lastToken ?? 0, "a range of tokens was reused")
+        replace(staged)
+        this.activated.push(staged)
+      }),
+      clear: this.#step(() => replace("empty")),
+      requireJoin: this.#step(() => void this.joining.add(at))
+    }
+  }
+
+  #step<A>(run: () => A): Step<A> {
+    const point = Effect.suspend(() =>
+      this.pointsUntilFailure-- === 0 ? Effect.fail(new RestoreStopped({ message: "injected failure" })) : Effect.void
+    )
+    return point.pipe(Effect.map(run), Effect.tap(point))
+  }
+}
