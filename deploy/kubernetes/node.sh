@@ -64,8 +64,8 @@ start() {
     if has_leader && ! is_member; then
       find "$data" -mindepth 1 -maxdepth 1 ! -name issuer-keys.json ! -name lost+found -exec rm -rf {} +
     fi
-  elif ! has_cluster; then
-    # There is no cluster to join yet.
+  elif [ ! -e "$data/join" ] && ! has_cluster; then
+    # There is no cluster to join yet. A restore creates the file `join` on the volumes that it leaves empty.
     join=
   fi
   if [ "$number" -eq 0 ]; then remove_absent_members & fi
@@ -82,18 +82,25 @@ leave() {
   timeout 20 sh -c 'until holdfast members remove "$0" --nodes "$1"; do sleep 2; done' "$HOSTNAME" "$nodes"
 }
 
-# Reads the backup from standard input, and accepts the flags of `holdfast snapshot restore`.
+# Reads the backup from standard input, and accepts the flags of `holdfast snapshot restore`. Deprecated in favor of
+# `holdfast snapshot restore-kubernetes`, which also performs the steps before and after this one.
 restore() {
+  # DNS caches may not have this pod's name yet.
+  if ! own=$(holdfast status --json --nodes 127.0.0.1:7081); then
+    echo "The node of $HOSTNAME is unreachable. Nothing was restored: try again before you scale up." >&2
+    exit 1
+  fi
   look
-  if has_cluster || ! holdfast status --json --nodes "$HOSTNAME.$domain:7081" | grep -q '"lastLogIndex": *0'; then
+  if [ -d "$restored" ] || echo "$own" | grep -q '"lastLogIndex": *[1-9]' || has_cluster; then
     echo "$HOSTNAME has to run alone, with an empty disk: docs/operate/kubernetes.md has the steps. Nothing was changed." >&2
     exit 1
   fi
-  cat >/tmp/backup
+  backup="${TMPDIR:-/tmp}/backup"
+  cat >"$backup" || exit
   rm -rf "$data/restoring"
-  holdfast snapshot restore /tmp/backup --node-id "$HOSTNAME" --raft "$HOSTNAME.$domain:9081" \
+  holdfast snapshot restore "$backup" --node-id "$HOSTNAME" --raft "$HOSTNAME.$domain:9081" \
     --data-dir "$data/restoring" "$@" || exit
-  mv "$data/restoring" "$restored"
+  mv "$data/restoring" "$restored" || exit
   # The node exits, and Kubernetes restarts it with the new data.
   kill 1
 }

@@ -24,7 +24,7 @@ spec:
         app.kubernetes.io/instance: holdfast
         app.kubernetes.io/name: holdfast
       annotations:
-        checksum/script: 291024d71d973f4ff9c2c2be54c1c77b71d922779d5ff98677b01257c1914168
+        checksum/script: 4b2781c494d92f0b4e16ba3e9d9ac361080c68f9aea5d7b7e4eb19f85f2a6b0d
     spec:
       # `leave` takes at most 25 seconds, and stopping the node another ten.
       terminationGracePeriodSeconds: 40
@@ -61,6 +61,8 @@ spec:
           env:
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # For commands that run in the pod.
+            - { name: HOLDFAST_NODES, value: "127.0.0.1:7081" }
           lifecycle:
             preStop:
               exec:

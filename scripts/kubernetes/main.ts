@@ -4,7 +4,7 @@
  *
  * Each scenario runs in its own network and PID namespaces. Pods can therefore use their real ports, nothing can reach
  * another host, and no process outlives the check. Without arguments, `features` and `operations` run in parallel.
- * `rendering` is the part of `features` that starts no pods.
+ * `rendering` is the part of `features` that starts no pods, and `restore` is the last part of `operations`.
  */
 import { spawn } from "node:child_process"
 import { once } from "node:events"
@@ -16,9 +16,10 @@ import { missingPrograms } from "./ApiServer.ts"
 import { root, run } from "./Commands.ts"
 import { buildPrograms } from "./Programs.ts"
 
-const usage = "npm run check -- kubernetes [features | operations | rendering]…"
+const usage = "npm run check -- kubernetes [features | operations | rendering | restore]…"
 const { positionals } = optionsOf(usage, { allowPositionals: true })
-if (!positionals.every((name) => ["features", "operations", "rendering"].includes(name))) usageError(usage)
+const names = new Set(["features", "operations", "rendering", "restore"])
+if (!positionals.every((name) => names.has(name))) usageError(usage)
 const scenarios = positionals.length > 0 ? [...new Set(positionals)] : ["features", "operations"]
 
 const skip = (reason: string): never => {

@@ -2,7 +2,7 @@
  * The plain Kubernetes manifests and the pods' scripts. `npm run check -- kubernetes` tests the chart itself.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { execFileSync } from "node:child_process"
+import { spawnSync } from "node:child_process"
 import { globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -26,6 +26,8 @@ interface Answers {
   readonly status?: string
   /** The status of the additional pods, which only the name of the Service reaches. */
   readonly additionalStatus?: string
+  /** The status of the pod's own node on 127.0.0.1. Without it, the node is unreachable. */
+  readonly ownStatus?: string
   readonly pods?: ReadonlyArray<number>
 }
 
@@ -39,11 +41,12 @@ const run = (
   const place = mkdtempSync(join(tmpdir(), "holdfast-pod-"))
   const program = (called: string, script: string) =>
     writeFileSync(join(place, called), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
-  const { additionalStatus = "", members = "", pods = [], status = "" } = answers
+  const { additionalStatus = "", members = "", ownStatus = "", pods = [], status = "" } = answers
   program(
     "holdfast",
     `case "$*" in
       "members list"*) echo '${members}';;
+      status*127.0.0.1:7081) echo '${ownStatus}' | grep .;;
       status*[,\\ ]holdfast.locks.svc:*) echo '${status} ${additionalStatus}';;
       status*) echo '${status}';;
       *) echo "$@";;
@@ -53,20 +56,26 @@ const run = (
   program("getent", `printf '%s\\n' ${records.join(" ")} | grep -F "$2"`)
   // The stubs return immediately and print how long they would take. A second sleep fails, which ends a loop.
   program("sleep", `mkdir "${place}/slept" 2>/dev/null && echo $1`)
+  // A restore ends when it reads the backup, before it changes the volume or signals the node.
+  program("cat", "echo reading the backup >&2; exit 1")
   program("timeout", "echo $1")
   const data = join(place, "data")
   mkdirSync(data)
   for (const file of disk) writeFileSync(join(data, file), "")
   const env = {
     PATH: `${place}:${process.env["PATH"]}`,
+    TMPDIR: place,
     HOSTNAME: name,
     POD_NAMESPACE: "locks",
     HOLDFAST_DATA_DIR: data
   }
-  const said = execFileSync("sh", [join(directory, "node.sh"), what], { env, encoding: "utf8" }).trim()
+  // `kill` is built into the shell, so its stub is a function.
+  const args = ["-c", `kill() { :; }; . "$0"`, join(directory, "node.sh"), what]
+  const { status: code, stderr, stdout } = spawnSync("sh", args, { env, encoding: "utf8" })
   const files = readdirSync(data)
   rmSync(place, { recursive: true })
-  return { said, files }
+  if (code !== 0) throw new Error(stderr)
+  return { said: stdout.trim(), files }
 }
 
 describe("deploy/kubernetes", () => {
@@ -116,6 +125,18 @@ describe("deploy/kubernetes", () => {
     const { said } = run("holdfast-1", "start", { members, status })
     assert.match(said, /^start --node-id holdfast-1 --peers holdfast-0@holdfast-0.holdfast.locks.svc:9081,/)
     assert.strictEqual(said.includes("--join"), joins)
+  })
+
+  it("a pod whose volume a restore has emptied joins, even if no other node is reachable", () => {
+    assert.match(run("holdfast-1", "start", {}, ["join"]).said, / --join$/)
+  })
+
+  it.each([
+    ["proceeds while the pod's name does not resolve", "\"lastLogIndex\": 0", /reading the backup/],
+    ["is rejected if the node has data", "\"lastLogIndex\": 42", /with an empty disk/],
+    ["reports an unreachable node", "", /is unreachable/]
+  ])("a restore in the pod %s", (_title, ownStatus, expected) => {
+    assert.throws(() => run("holdfast-0", "restore", { ownStatus }), expected)
   })
 
   it("a pod with an empty volume does not bootstrap a cluster while an additional pod has log entries", () => {

@@ -5,22 +5,20 @@ import { join } from "node:path"
 import { chart, root, run, timeoutSeconds } from "../Commands.ts"
 import type { Cluster } from "./Cluster.ts"
 
+export const readPage = (page: string): string => readFileSync(join(root, "docs/operate", page), "utf8")
+
 /** The first code block in this language under a heading of a page in docs/operate/. */
 export const codeBlock = (page: string, heading: string, language = "sh"): string => {
-  const sections = readFileSync(join(root, "docs/operate", page), "utf8").split(/^##+ /m)
+  const sections = readPage(page).split(/^##+ /m)
   const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? ""
   const block = new RegExp(`^\`\`\`${language}\n([^]*?)^\`\`\``, "m").exec(section)?.[1]
   return block ?? assert.fail(`${page} has no ${language} block under "${heading}"`)
 }
 
-/** `kubectl exec` needs a real kubelet, so this function enters the pod's sandbox instead. */
+/** `bin` contains a substitute for `kubectl exec`. */
 const prelude = `cd "$0"
-holdfast() { "${process.execPath}" package/bin/holdfast.js "$@"; }
-kubectl() {
-  [ "$3" = exec ] || { command kubectl "$@"; return; }
-  while [ "$2" != -- ]; do shift; done
-  sh "$1.exec" "\${@:3}"
-}`
+PATH=${join(import.meta.dirname, "bin")}:$PATH
+holdfast() { "${process.execPath}" package/bin/holdfast.js "$@"; }`
 
 /** Runs commands in the scenario's directory, and returns their output. */
 export const shell = ({ directory }: Cluster, commands: string): Promise<string> => {

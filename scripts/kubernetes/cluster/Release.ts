@@ -5,16 +5,15 @@ import { request } from "node:https"
 import { text } from "node:stream/consumers"
 import { parse } from "yaml"
 import type { Accounts } from "../../../src/api/AccessEndpoints.ts"
+import type { Members } from "../../../src/api/ClusterEndpoints.ts"
 import { operatorProtocols } from "../../../src/net/TlsClientHelloHints.ts"
 import { chart, eventually, run, timeoutSeconds } from "../Commands.ts"
-import type { Cluster } from "./Cluster.ts"
+import { type Cluster, kubectl } from "./Cluster.ts"
 import { codeBlock } from "./Guide.ts"
 import { readData } from "./Sandbox.ts"
 
-const billing = {
-  permissions: ["acquire:billing/*", "acquire:elections/billing"],
-  identities: [{ issuer: "kubernetes", subject: "system:serviceaccount:billing:worker" }]
-}
+/** The account in the guide's example. */
+const billing: object = parse(codeBlock("kubernetes.md", "Install", "yaml")).accounts.billing
 
 const wholeNamespace = { issuer: "kubernetes", subjectPrefix: "system:serviceaccount:billing:" }
 
@@ -45,6 +44,16 @@ export const helm = (command: string, values: object, ...flags: ReadonlyArray<st
   run("helm", [command, "holdfast", chart, "--namespace=locks", "--values=-", ...flags], JSON.stringify(values))
 
 export const timeout = `--timeout=${timeoutSeconds}s`
+
+export const awaitVoters = async (cluster: Cluster, count: number): Promise<void> => {
+  const expected = Array.from({ length: count }, (_, number) => `holdfast-${number} true`)
+  await kubectl("rollout", "status", "statefulset/holdfast", "--namespace=locks", timeout)
+  await eventually(async () => {
+    const { leaderId, members } = await asOperator<Members>(cluster, "GET", "/cluster/members")
+    assert.notEqual(leaderId, null)
+    assert.deepEqual(members.map(({ nodeId, voter }) => `${nodeId} ${voter}`).toSorted(), expected)
+  })
+}
 
 export const secret = ({ api }: Cluster, name: string): Promise<Readonly<Record<string, string>>> =>
   readData(api, "locks", "secrets", name)

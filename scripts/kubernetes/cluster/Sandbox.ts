@@ -25,7 +25,7 @@ export const readData = async (
 }
 
 /** A claim that is deleted and created again gets an empty directory. */
-const claimDirectory = async ({ api, directory }: Machine, namespace: string, name: string): Promise<string> => {
+export const claimDirectory = async ({ api, directory }: Machine, namespace: string, name: string): Promise<string> => {
   const { metadata } = await api.request<Claim>("GET", `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`)
   return join(directory, "claims", metadata.uid)
 }
@@ -102,10 +102,13 @@ const environmentOf = (pod: Pod, address: string): ReadonlyArray<readonly [strin
   ["KUBERNETES_SERVICE_HOST", "127.0.0.1"],
   ["KUBERNETES_SERVICE_PORT", "443"],
   ["HOLDFAST_DATA_DIR", "/var/lib/holdfast"],
-  // The image listens on all addresses, but these pods share one network namespace.
+  // These pods share one network namespace, so a pod's address replaces the wildcard and loopback addresses.
   ["HOLDFAST_HOST", address],
   ...(pod.spec.containers[0].env ?? []).map(({ name, value = "", valueFrom }) =>
-    [name, valueFrom === undefined ? value : fieldOf(pod, valueFrom.fieldRef)] as const
+    [
+      name,
+      valueFrom === undefined ? value.replace(/^127\.0\.0\.1:/, `${address}:`) : fieldOf(pod, valueFrom.fieldRef)
+    ] as const
   )
 ]
 

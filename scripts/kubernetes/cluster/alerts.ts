@@ -13,8 +13,8 @@ export const blockLock = (cluster: Cluster): Promise<void> =>
   startClient(
     cluster,
     "stuck",
-    `holdfast acquire elections/billing --ttl 1h
-    holdfast run elections/billing --ttl 2m -- true &
+    `holdfast acquire elections/billing/leader --ttl 1h
+    holdfast run elections/billing/leader --ttl 2m -- true &
     holdfast acquire billing/report --ttl 1h --label stuck-job
     holdfast run billing/report --ttl 2m -- true`
   )

@@ -4,7 +4,7 @@ import { readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { eventually, run } from "../Commands.ts"
 import { type Cluster, kubectl } from "./Cluster.ts"
-import { codeBlock, shell } from "./Guide.ts"
+import { codeBlock, readPage, shell } from "./Guide.ts"
 import type { List, Metadata, Pod, ServiceMonitor } from "./Objects.ts"
 import {
   accountNames,
@@ -45,14 +45,18 @@ export const checkInstall = async (cluster: Cluster): Promise<void> => {
         status: { expectedPods: 3, disruptionsAllowed: 1 }
       })
     }))
+  await step("the guide's status command lists the three nodes and no other address", async () => {
+    const [, command] = /^\| Run a command \| `(.*)`/m.exec(readPage("kubernetes.md"))!
+    await eventually(async () => assert.equal(JSON.parse(await shell(cluster, `${command} --json`)).nodes.length, 3))
+  })
   await step("helm test acquires a lock", async () => {
     await run("helm", ["test", "holdfast", "--namespace=locks", timeout])
     assert.match(kubelet.log("holdfast-test"), /Acquired a lock with token \d+/)
   })
-  await step("a pod with only its token acquires a lock of its account, and is denied another", async () => {
+  await step("a pod with only its token wins an election of its account, and is denied another lock", async () => {
     await kubectl("create", "serviceaccount", "worker", "--namespace=billing")
     await shell(cluster, codeBlock("kubernetes.md", "Connect a pod"))
-    const script = "holdfast run billing/a --ttl 2m -- echo granted; holdfast run payroll/a -- true"
+    const script = "holdfast run elections/billing/a --ttl 2m -- echo granted; holdfast run payroll/a -- true"
     await startClient(cluster, "worker", script)
     const { code, log } = await outcome(cluster, "worker")
     assert.match(log, /^granted$[^]*payroll\/a/m)

@@ -7,7 +7,9 @@ import { checkOperations } from "./operations.ts"
 import { checkPlainManifests } from "./plainManifests.ts"
 import { checkPlatformValues } from "./platformValues.ts"
 import { startPrometheus } from "./Prometheus.ts"
+import { basicValues, helm, timeout } from "./Release.ts"
 import { checkRendering } from "./rendering.ts"
+import { checkRestore } from "./restore.ts"
 
 const rendering = async (cluster: Cluster): Promise<void> => {
   await checkRendering()
@@ -30,7 +32,12 @@ const features = async (cluster: Cluster): Promise<void> => {
   await checkKeyProtection(cluster)
 }
 
-const scenarios = { features, operations: checkOperations, rendering }
+const restore = async (cluster: Cluster): Promise<void> => {
+  await helm("install", { ...basicValues, replicas: 5 }, "--no-hooks", "--wait", timeout)
+  await checkRestore(cluster)
+}
+
+const scenarios = { features, operations: checkOperations, rendering, restore }
 
 const cluster = await startCluster(process.argv[2]!)
 

@@ -2,12 +2,12 @@
 import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import type { Members } from "../../../src/api/ClusterEndpoints.ts"
 import { chart, eventually, root, run } from "../Commands.ts"
 import { type Cluster, kubectl } from "./Cluster.ts"
 import { codeBlock, shell } from "./Guide.ts"
 import type { Claim, List, Pod } from "./Objects.ts"
-import { accountNames, asOperator, basicValues, helm, timeout } from "./Release.ts"
+import { asOperator, awaitVoters, basicValues, helm, timeout } from "./Release.ts"
+import { checkRestore } from "./restore.ts"
 import { step } from "./Step.ts"
 
 /** Release 0.2.0. Its chart runs the current image: `npm run check -- upgrade` covers the nodes of older releases. */
@@ -21,16 +21,6 @@ const claims = (cluster: Cluster): Promise<ReadonlyArray<Claim>> => list(cluster
 const scale = async (cluster: Cluster, replicas: number): Promise<void> => {
   await kubectl("scale", "statefulset/holdfast", "--namespace=locks", `--replicas=${replicas}`)
   await eventually(async () => assert.equal((await list<Pod>(cluster, "pods")).length, replicas))
-}
-
-const awaitVoters = async (cluster: Cluster, count: number): Promise<void> => {
-  const expected = Array.from({ length: count }, (_, number) => `holdfast-${number} true`)
-  await kubectl("rollout", "status", "statefulset/holdfast", "--namespace=locks", timeout)
-  await eventually(async () => {
-    const { leaderId, members } = await asOperator<Members>(cluster, "GET", "/cluster/members")
-    assert.notEqual(leaderId, null)
-    assert.deepEqual(members.map(({ nodeId, voter }) => `${nodeId} ${voter}`).toSorted(), expected)
-  })
 }
 
 const heldTokens = (cluster: Cluster): Promise<ReadonlyArray<number>> =>
@@ -115,16 +105,6 @@ const checkVolumes = async (cluster: Cluster, expectIntact: ExpectIntact): Promi
     await helm("install", { ...values, clusterKey, replicas: 5 }, "--no-hooks")
     await expectIntact(5)
   })
-  await step("the guide's steps restore a backup to five nodes", async () => {
-    const accounts = await accountNames(cluster)
-    const save = "holdfast snapshot save backup --nodes"
-    const node = `${cluster.kubelet.address("holdfast-0")}:7081`
-    await eventually(() => shell(cluster, `HOLDFAST_CLUSTER_KEY_FILE=cluster.pem ${save} ${node}`))
-    await eventually(() => asOperator(cluster, "POST", "/access/keys", { account: "later", may: ["see"] }))
-    await shell(cluster, codeBlock("kubernetes.md", "Restore a backup").replace("--replicas 3", "--replicas 5"))
-    await awaitVoters(cluster, 5)
-    assert.deepEqual(await accountNames(cluster), accounts)
-  })
 }
 
 export const checkOperations = async (cluster: Cluster): Promise<void> => {
@@ -138,4 +118,5 @@ export const checkOperations = async (cluster: Cluster): Promise<void> => {
   })
   await checkScaling(cluster, expectIntact)
   await checkVolumes(cluster, expectIntact)
+  await checkRestore(cluster)
 }

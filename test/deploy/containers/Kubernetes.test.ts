@@ -89,7 +89,7 @@ const restore = Effect.suspend(() => {
   return podman("exec", nameOf(0), shell, "-c", `${shell} ${file} restore --grant-now </outside/backup`)
 })
 
-/** Follows docs/operate/kubernetes.md: deletes all volumes, and restores the backup in the first pod. */
+/** Follows the manual steps of 0.3.0: deletes all volumes, and restores the backup in the first pod. */
 const beginAnew = Effect.fnUntraced(function*({ loseVolume, remove, restart, start }: Effect.Success<typeof makeHost>) {
   yield* holdfast(nameOf(0), "snapshot", "save", "/outside/backup")
   assert.match((yield* Effect.flip(restore)).message, /has to run alone, with an empty disk/)

@@ -7,6 +7,8 @@
   {{- end -}}
 {{- end -}}
 {{- $affinity := .Values.affinity | default dict -}}
+{{- $extraNames := list -}}
+{{- range .Values.extraEnv }}{{ $extraNames = append $extraNames .name }}{{ end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -77,6 +79,10 @@ spec:
           env:
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            {{- if not (has "HOLDFAST_NODES" $extraNames) }}
+            # For commands that run in the pod.
+            - { name: HOLDFAST_NODES, value: "127.0.0.1:7081" }
+            {{- end }}
             {{- with include "holdfast.settings" . | trim }}
             {{- nindent 12 . }}
             {{- end }}
