@@ -3,7 +3,7 @@
  * carry the leader's wall clock, for display only.
  */
 import { Schema } from "effect"
-import { AccountLimits, DeclaredAccount } from "./AccessState.ts"
+import { AccessState, AccountLimits, DeclaredAccount } from "./AccessState.ts"
 
 /** Changes only the account limits that are present. A value of 0 removes that limit. */
 const limits = Schema.optionalKey(AccountLimits)
@@ -96,9 +96,14 @@ export const AccessReply = Schema.TaggedUnion({
 })
 export type AccessReply = typeof AccessReply.Type
 
-/** Queries the leader's count of access changes. A node that has applied that many changes knows every access key. */
-export const AccessQuery = Schema.TaggedUnion({ AccessChanges: {} })
+/**
+ * Queries the leader's count of access changes. A node that has applied that many changes knows every access key.
+ * `withState` also requests the table. Releases before 0.4.0 ignore that field.
+ */
+export const AccessQuery = Schema.TaggedUnion({ AccessChanges: { withState: Schema.optionalKey(Schema.Boolean) } })
 export type AccessQuery = typeof AccessQuery.Type
 
-export const AccessQueryResult = Schema.TaggedUnion({ AccessChanges: { changes: Schema.Number } })
+export const AccessQueryResult = Schema.TaggedUnion({
+  AccessChanges: { changes: Schema.Number, state: Schema.optionalKey(AccessState) }
+})
 export type AccessQueryResult = typeof AccessQueryResult.Type

@@ -61,7 +61,7 @@ const payloads = {
   gap: Schema.Struct({ after: Schema.String, reason: openEnum(["forgotten", "snapshot", "unknown"]) }),
   /** A progress marker: the watcher has received all events up to this ID. */
   at: Schema.Struct({}),
-  /** The final event when the node closes the stream, because the watcher is too slow or the node is stopping. */
+  /** The final event of a stream. The watcher is too slow, or the node is stopping or has a stale state. */
   "cut-off": Schema.Struct({ reason: openEnum(["too-slow", "stopping"]) })
 } as const
 

@@ -224,7 +224,7 @@ const descriptions: Readonly<Record<string, string>> = {
   memory: "The memory for locks and sessions. Every node stores all of them.",
   usedBytes: "The estimated size of all locks and sessions.",
   maxBytes: "The quota of the node with the least memory. Beyond it, new locks and sessions are rejected.",
-  waitsFor: "Why the node cannot make progress (no leader, or a full disk), and what to do. Absent otherwise.",
+  waitsFor: "Why the node cannot make progress (no leader, a full disk, a lag), and what to do. Absent otherwise.",
   diagnoses: "The slow nodes, faulty links and other problems that the node knows of. Absent if there are none.",
   "Diagnosis.nodeId": "The node that has the problem.",
   "Diagnosis.cause": "The kind of problem.",

@@ -84,17 +84,22 @@ export const statusReportOf = (node: HostAndPort): Effect.Effect<NodeStatusRepor
         onFailure: (error) => new NoAnswer({ address, why: describeRpcError(error) })
       })))
 
-/** Connects to the first node that responds, trying the nodes in order. The connection closes with the scope. */
+/**
+ * Connects to the first node that can make progress or, if there is none, to the first node that responds. The
+ * connection closes with the scope.
+ */
 export const connectToAny = Effect.fnUntraced(function*(
   nodes: ReadonlyArray<HostAndPort>
 ): Effect.fn.Return<RpcNode, NoNodeAnswers | NotAllowed, Scope.Scope> {
   const failures: Array<NoAnswer> = []
+  let stalled: RpcNode | undefined
   for (const node of nodes) {
     const attempt = yield* Effect.result(connect(node))
-    if (Result.isSuccess(attempt)) return attempt.success
-    failures.push(attempt.failure)
+    if (Result.isFailure(attempt)) failures.push(attempt.failure)
+    else if (attempt.success.status.waitsFor === undefined) return attempt.success
+    else stalled ??= attempt.success
   }
-  return yield* unreachableError(failures)
+  return stalled ?? (yield* unreachableError(failures))
 })
 
 const clientOf = ({ address, rpc }: RpcNode): AdminClient["Service"] => {

@@ -189,8 +189,6 @@ const repairIfDiverged = (replica: Replica, batch: Batch, divergence: Divergence
 const dispatchRaftMessage = (replica: Replica, batch: Batch, from: NodeId, message: RaftMessage): void => {
   // A snapshot arrives as an offer. The core sees `InstallSnapshot` only from the fetcher, once all bytes are here.
   if (message._tag === "InstallSnapshot") return
-  if (message._tag === "AppendEntries") {
-    replica.leaderTracker.committed(message.term, message.leaderCommit, replica.applier.index)
-  }
+  if (message._tag === "AppendEntries") replica.freshness.announced(message.term, message.leaderCommit)
   batch.events.push({ _tag: "Received", from, message })
 }

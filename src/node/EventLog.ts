@@ -69,7 +69,7 @@ export class EventLog {
     return endOf(this.#lastIndex)
   }
 
-  /** Whether the events must not be delivered, because they come from a state that has diverged. */
+  /** Whether the events must not be delivered, because they come from a stale state. */
   get isSuspended(): boolean {
     return this.#isSuspended
   }
@@ -79,7 +79,7 @@ export class EventLog {
     this.wake()
   }
 
-  /** Must follow a `jump`, which discards the earlier events. */
+  /** After a divergence, must follow a `jump`, which discards the earlier events. */
   resume(): void {
     this.#isSuspended = false
   }

@@ -28,7 +28,9 @@ export interface NodeStatus {
   readonly leaderId: NodeId | null
   /** The time since the leader or the term last changed. */
   readonly leaderMillis: number
-  /** How long this node has been without a leader, which indicates how stale its state may be; 0 with a leader. */
+  /** How long this node has been without a leader; 0 with a leader. */
+  readonly leaderlessMillis: number
+  /** The age of the applied state; 0 while the state is current. */
   readonly ageMillis: number
   readonly commitIndex: LogIndex
   readonly lastApplied: LogIndex
@@ -42,8 +44,8 @@ export interface NodeStatus {
   /** Why log writes are suspended; null during normal operation. */
   readonly stalled: string | null
   /**
-   * Explains what the node is waiting for: disk space, a repair, or the peers needed to elect a leader. Null if the
-   * node has a leader, or if enough peers are connected for an election.
+   * Explains what the node is waiting for: disk space, a repair, committed entries, or the peers needed to elect a
+   * leader. Null during normal operation, and if enough peers are connected for an election.
    */
   readonly waitsFor: string | null
   /** The slow nodes, faulty links and other problems that this node knows of. */
@@ -58,7 +60,7 @@ export interface NodeStatus {
 }
 
 export const statusOf = (replica: Replica): NodeStatus => {
-  const { applier, env, leaderTracker, logWriter, state } = replica
+  const { applier, env, freshness, leaderTracker, logWriter, state } = replica
   const millisSince = (at: number) => Math.max(0, Math.floor(env.now() - at))
   return {
     nodeId: state.self,
@@ -66,7 +68,8 @@ export const statusOf = (replica: Replica): NodeStatus => {
     term: state.term,
     leaderId: leaderOf(state),
     leaderMillis: millisSince(leaderTracker.changedAt),
-    ageMillis: leaderTracker.leaderlessSince === null ? 0 : millisSince(leaderTracker.leaderlessSince),
+    ageMillis: freshness.ageMillis,
+    leaderlessMillis: leaderTracker.leaderlessSince === null ? 0 : millisSince(leaderTracker.leaderlessSince),
     commitIndex: state.commitIndex,
     lastApplied: applier.index,
     lastLogIndex: state.log.lastIndex,
@@ -78,7 +81,7 @@ export const statusOf = (replica: Replica): NodeStatus => {
       ...addressesOf(replica, member.nodeId)
     })),
     upMillis: millisSince(replica.startedAtMillis),
-    isCaughtUp: isLeading(state) ? applier.index >= state.commitIndex : leaderTracker.isCaughtUp(state.term),
+    isCaughtUp: isLeading(state) ? applier.index >= state.commitIndex : freshness.isCaughtUp,
     stalled: logWriter.stallReason,
     waitsFor: waitsFor(replica),
     diagnoses: replica.health.diagnoses,
@@ -94,8 +97,11 @@ const diskFull = "This node's disk is full, so it accepts no writes. It resumes 
 const diverged =
   "This node's state has diverged; use another node. It resumes when it has loaded a snapshot of the majority."
 
+const behind = "This node is behind its leader; use another node. It resumes when it has caught up."
+
 const waitsFor = (replica: Replica): string | null => {
   if (replica.logWriter.stallReason !== null) return diskFull
+  if (replica.freshness.staleness === "behind") return behind
   return replica.repair.isDiverged ? diverged : NoLeaderReason.describe(replica, replica.state) ?? missingLink(replica)
 }
 

@@ -35,10 +35,12 @@ import * as ClusterKeyStartupCheck from "./ClusterKeyStartupCheck.ts"
 import type { Answer, Query } from "./Command.ts"
 import { type Environment, makeFibers } from "./Environment.ts"
 import type { EventLog } from "./EventLog.ts"
+import type { FreshnessView } from "./Freshness.ts"
 import * as HealthMonitor from "./health/HealthMonitor.ts"
 import { inboxLengthMax, type NodeEvent } from "./Inbox.ts"
 import { StartupCorruption } from "./integrity/Corruptions.ts"
 import * as Scrubber from "./integrity/Scrubber.ts"
+import * as LatestAccessTable from "./LatestAccessTable.ts"
 import { LockStore } from "./LockStore.ts"
 import { MemoryLimit } from "./MemoryQuota.ts"
 import { type Readings, readingsOf } from "./metrics/MetricsSample.ts"
@@ -94,6 +96,8 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly query: (query: LockQuery) => Effect.Effect<LockQueryResult, RequestFailed>
   /** A read of this node's applied state, which may be stale. */
   readonly queryStale: (query: LockQuery) => Effect.Effect<LockQueryResult>
+  /** Whether the applied state may be used to serve clients. */
+  readonly freshness: FreshnessView
   /**
    * Whether this node's applied state differs from that of the majority. Until it is repaired, requests fail with
    * `no-leader`, and callers must not serve clients from the applied state.
@@ -104,12 +108,14 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly place: (lock: LockName, session: SessionHash, owner: Owner) => Effect.Effect<Place | null>
   /** Whether the session exists in this node's applied state. */
   readonly hasSession: (session: SessionHash) => boolean
-  /** After a restore from backup, the time until locks are granted again, in this node's applied state. */
+  /** After a restore from backup, the time until locks are granted again. A node that is behind estimates it. */
   readonly heldBackMillis: () => number
   /** Returns the cluster members. Redis and etcd addresses are included for members that have connected. */
   readonly compatPorts: () => ReadonlyArray<MemberPorts>
-  /** The accounts and their permissions in this node's applied state. */
+  /** The accounts and their permissions: the applied table, or a newer copy of the leader's. */
   readonly access: () => AccessTable
+  /** The number of changes to accounts and permissions that this node has applied. */
+  readonly appliedAccessChanges: () => number
   /** Changes accounts and permissions. */
   readonly changeAccess: (
     commandOf: (request: string) => AccessCommand
@@ -118,8 +124,11 @@ export class RaftNode extends Context.Service<RaftNode, {
   readonly needsKey: () => boolean
   /** Reports whether each member uses the cluster key. Must be called only if this node has the key. */
   readonly keyHolders: () => ReadonlyArray<KeyHolders.KeyHolder>
-  /** The number of changes to accounts and permissions that the leader has applied. */
-  readonly accessChanges: Effect.Effect<number, RequestFailed>
+  /**
+   * Returns the leader's number of changes to accounts and permissions. `access` then includes these changes, unless
+   * this node is behind a leader of a release before 0.4.0.
+   */
+  readonly syncAccess: Effect.Effect<number, RequestFailed>
   /** Whether a committed membership includes this node's store. */
   readonly isAdmitted: () => boolean
   readonly status: Effect.Effect<NodeStatus>
@@ -159,6 +168,7 @@ const start = Effect.gen(function*() {
   yield* replica.repair.resume()
   const roles = yield* Effect.forkScoped(Role.run(replica))
   yield* env.fibers.forkScoped(router.sweep(() => administration.hasPending))
+  yield* env.fibers.forkScoped(replica.freshness.monitor)
   yield* env.fibers.forkScoped(memoryQuota.monitor(env.now, state))
   yield* env.fibers.forkScoped(NoLeaderReason.monitor(replica, state))
   yield* env.fibers.forkScoped(HealthMonitor.run(replica))
@@ -175,7 +185,7 @@ const makeOperations = (
   submitter: Submitter.Submitter,
   processId: string
 ): Omit<RaftNode["Service"], "join" | "needsKey"> => {
-  const { administration, applier, env, lockStore, repair } = replica
+  const { administration, applier, env, freshness, lockStore, repair } = replica
   let count = 0
   // The process id keeps a restarted node from reusing request ids.
   const prefix = `${env.config.nodeId}/${processId}/`
@@ -183,7 +193,6 @@ const makeOperations = (
   const nextRequest = Effect.sync(newRequestId)
   const read = <A extends Answer>(query: Query) =>
     Effect.flatMap(nextRequest, (request) => submitter.run<A>(request, { query }, 0))
-  const queryStale = (query: LockQuery) => Effect.sync(() => lockStore.answer(query, applier.time))
   return {
     nextRequest,
     submit: (command, waitMillis = 0) => {
@@ -199,18 +208,20 @@ const makeOperations = (
     onSettled: (listener) => replica.requests.onSettled(listener),
     onNotice: (listener) => applier.onNotice(listener),
     query: (query) => read<LockQueryResult>(query),
-    queryStale,
+    queryStale: (query) => Effect.sync(() => lockStore.answer(query, applier.time)),
+    freshness,
     isDiverged: () => repair.isDiverged,
     untilDiverged: repair.untilDiverged,
     place: (lock, session, owner) => Effect.sync(() => lockStore.place(lock, session, owner, applier.time)),
     hasSession: (session) => lockStore.hasSession(session),
-    heldBackMillis: () => lockStore.heldBackMillis(),
+    heldBackMillis: () =>
+      Math.max(0, lockStore.heldBackMillis() - (freshness.staleness === "behind" ? freshness.ageMillis : 0)),
     compatPorts: () => compatPortsOf(replica),
-    access: () => lockStore.access(),
+    ...LatestAccessTable.make(lockStore.access, read<AccessQueryResult>),
+    appliedAccessChanges: () => lockStore.access().changes,
     changeAccess: (commandOf) =>
       Effect.flatMap(nextRequest, (id) => submitter.run<AccessReply | NodeTooOld>(id, { command: commandOf(id) }, 0)),
     keyHolders: () => KeyHolders.list(replica.state, replica.peers, replica.staleStores),
-    accessChanges: Effect.map(read<AccessQueryResult>({ _tag: "AccessChanges" }), ({ changes }) => changes),
     isAdmitted: () => isAdmitted(replica.state),
     status: Effect.sync(() => statusOf(replica)),
     readings: Effect.sync(() => readingsOf(replica)),

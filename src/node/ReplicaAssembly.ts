@@ -12,6 +12,7 @@ import { Applier } from "./Applier.ts"
 import { Comparison } from "./comparison/Comparison.ts"
 import { Repair } from "./comparison/Repair.ts"
 import type { Environment } from "./Environment.ts"
+import { Freshness } from "./Freshness.ts"
 import { ClusterHealth } from "./health/ClusterHealth.ts"
 import { HealthExchange } from "./health/HealthExchange.ts"
 import { Housekeeping } from "./Housekeeping.ts"
@@ -71,6 +72,7 @@ export interface Replica extends ReplicaOptions {
   readonly writes: WriteQueue
   readonly logWriter: LogWriter
   readonly applier: Applier
+  readonly freshness: Freshness
 
   readonly requests: Requests
   readonly router: Router
@@ -91,8 +93,7 @@ export interface Replica extends ReplicaOptions {
 export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snapshot | null): Replica => {
   const { env, inbox, lockStore, logStore, memoryLimit, snapshotStore, versionStore } = options
   const state = (): RaftState => replica.state
-  const peers = new Peers(env.now)
-  const outbox = new Outbox()
+  const [peers, outbox] = [new Peers(env.now), new Outbox()]
   const staleStores = new StaleStoreDetector(logStore.recovered)
   const memberVersions = new MemberVersions({ outbox, peers, staleStores, state, versionStore })
   const corruptions = new Corruptions(env, options.startupCorruption ?? null)
@@ -101,8 +102,7 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const dialedPeers = new DialedPeers({ admission, config: env.config, outbox, peers })
   const writes = new WriteQueue(env, staleStores)
   const healthExchange = new HealthExchange({ env, outbox, peers, state, writes })
-  const health = new ClusterHealth()
-  const leaderTracker = new LeaderTracker(env.now)
+  const [health, leaderTracker] = [new ClusterHealth(), new LeaderTracker(env.now)]
   const requests = new Requests({ countMax: requestsMax, bytesMax: requestBytesMax })
   const memoryQuota = new MemoryQuota({ lockStore, memberVersions, memoryLimit })
   const proposer = new Proposer({ env, lockStore, memoryQuota, requests })
@@ -111,7 +111,9 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
   const snapshotter = new Snapshotter({ applier, corruptions, env, inbox, lockStore, snapshotStore, state, writes })
   const snapshotSender = new SnapshotSender({ applier, env, inbox, outbox, snapshotStore, snapshotter, state })
   const snapshotFetcher = new SnapshotFetcher({ env, inbox, lockStore, outbox, snapshotStore })
-  const repair = new Repair({ applier, env, inbox, lockStore, outbox, peers, snapshotFetcher, snapshotStore, state })
+  const freshness = new Freshness({ env, events: applier.events, state })
+  const common = { env, freshness, inbox, lockStore, outbox, peers, state }
+  const repair = new Repair({ ...common, applier, snapshotFetcher, snapshotStore })
   const electionTimer = new ElectionTimer(env, initial.arming, health)
   const maintained = { administration, dialedPeers, outbox, peers, snapshotSender, snapshotter, staleStores }
   const forWriter = { corruptions, electionTimer, env, inbox, logStore, outbox, snapshotFetcher, staleStores }
@@ -131,13 +133,14 @@ export const make = (options: ReplicaOptions, initial: RaftState, snapshot: Snap
     writes,
     logWriter: new LogWriter({ ...forWriter, state, writes }),
     applier,
+    freshness,
     requests,
-    router: new Router({ env, inbox, leaderTracker, lockStore, memberVersions, memoryQuota, outbox, peers, requests }),
+    router: new Router({ ...common, leaderTracker, memberVersions, memoryQuota, requests }),
     waiterBatcher: new WaiterBatcher({ env, lockStore, requests }),
     reads: new Reads({ applier, env, lockStore, requests }),
     memoryQuota,
     snapshotFetcher,
-    comparison: new Comparison({ applier, env, inbox, lockStore, outbox, peers, repair, state }),
+    comparison: new Comparison({ ...common, applier, repair }),
     repair,
     housekeeping: new Housekeeping({ env, ...maintained })
   }

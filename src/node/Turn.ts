@@ -47,7 +47,7 @@ export function* turn(replica: Replica, before: RaftState, input: TurnInput): Ta
     after = yield* execute(replica, tickBeforeReads(replica, after, blocked))
   }
   replica.requests.notifySettled()
-  replica.leaderTracker.applied(applier.index)
+  replica.freshness.applied(applier.index)
   return after
 }
 

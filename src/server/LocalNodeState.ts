@@ -13,7 +13,7 @@ export class LocalNode extends Context.Service<
   LocalNode,
   Pick<
     RaftNode["Service"],
-    "compatPorts" | "events" | "heldBackMillis" | "isDiverged" | "queryStale" | "status" | "untilDiverged"
+    "compatPorts" | "events" | "freshness" | "heldBackMillis" | "isDiverged" | "queryStale" | "status" | "untilDiverged"
   > & {
     /** The caller's account name, or `operator`; null for a caller without a key. */
     readonly accountOf: (caller: Caller) => string | null
@@ -31,10 +31,11 @@ export const localNodeOf = (node: RaftNode["Service"]): LocalNode["Service"] => 
   compatPorts: node.compatPorts,
   heldBackMillis: node.heldBackMillis,
   events: node.events,
+  freshness: node.freshness,
   isDiverged: node.isDiverged,
   untilDiverged: node.untilDiverged,
   queryStale: node.queryStale,
   accountOf: (caller) => accountOf(node.access(), caller),
   sessionAccount: (caller) => sessionAccountOf(node, caller),
-  confirmLeader: Effect.asVoid(orUnreadable(node.accessChanges))
+  confirmLeader: Effect.asVoid(orUnreadable(node.syncAccess))
 })

@@ -82,19 +82,23 @@ const accessOf = (
   table: AccessTable,
   locks: LockTable,
   apply: (revoked: ReadonlyArray<Revoked>) => void
-): Pick<RaftNode["Service"], "access" | "accessChanges" | "changeAccess" | "keyHolders" | "needsKey"> => {
+): Pick<
+  RaftNode["Service"],
+  "access" | "appliedAccessChanges" | "syncAccess" | "changeAccess" | "keyHolders" | "needsKey"
+> => {
   locks.limit((account) => table.account(account)?.limits)
   return {
     needsKey: () => false,
     keyHolders: () => [],
     access: () => table,
+    appliedAccessChanges: () => table.changes,
     changeAccess: (commandOf) =>
       Effect.sync(() => {
         const { replies, revoked } = table.applyAll([commandOf("test/access")], clock.currentTimeMillisUnsafe())
         apply(revoked)
         return replies[0]!.reply
       }),
-    accessChanges: Effect.sync(() => table.changes)
+    syncAccess: Effect.sync(() => table.changes)
   }
 }
 
@@ -135,6 +139,7 @@ const unsupported = {
   handOver: Effect.void,
   join: Effect.never,
   isAdmitted: () => true,
+  freshness: { currentSince: -Infinity, staleness: null, untilStale: Effect.never },
   isDiverged: () => false,
   untilDiverged: Effect.never,
   status: absent("status"),

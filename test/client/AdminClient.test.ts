@@ -50,6 +50,14 @@ describe("AdminClient", { concurrent: true }, () => {
       assert.strictEqual((yield* statusOf(at(port))).nodeId, "node1")
     }).pipe(Effect.provide(RpcTestServer.layer())))
 
+  it.live("AdminClient uses a node that cannot make progress only if no other node responds", () =>
+    Effect.gen(function*() {
+      const context = yield* Layer.build(Layer.fresh(RpcTestServer.layer({ says: { waitsFor: "a disk" } })))
+      const [stalled, healthy] = [yield* Effect.provide(RpcTestServer.port, context), yield* RpcTestServer.port]
+      assert.strictEqual((yield* connect(stalled, healthy)).address, `127.0.0.1:${healthy}`)
+      assert.strictEqual((yield* connect(stalled, yield* closedPort)).address, `127.0.0.1:${stalled}`)
+    }).pipe(Effect.provide(RpcTestServer.layer())))
+
   it.live("AdminClient reports the reason for each unreachable node", () =>
     Effect.gen(function*() {
       const dead = yield* closedPort

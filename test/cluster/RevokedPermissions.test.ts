@@ -2,30 +2,17 @@
  * Tests that a request is not executed if its caller has lost the permission in the meantime.
  */
 import { assert, describe } from "@effect/vitest"
-import { Context, Effect, Fiber, Layer } from "effect"
+import { Effect, Fiber } from "effect"
 import { RaftNode } from "../../src/node/RaftNode.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
-import { allowed, Guard } from "../../src/server/access/AuthorizationGuard.ts"
-import * as GuardedLocks from "../../src/server/access/GuardedLocks.ts"
-import { Locks } from "../../src/server/locks/Locks.ts"
+import { allowed } from "../../src/server/access/AuthorizationGuard.ts"
+import type { Locks } from "../../src/server/locks/Locks.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
-import { ClusterKeys } from "../../src/transport/keys/ClusterKeys.ts"
 import { accountWith, as, change, noWait, operator, tagOf, withKey } from "../server/access/Accounts.ts"
-import { serverDefaults } from "../support/ServerDefaults.ts"
-import { clusterTest, during, makeCluster, pass, type Running, wanted } from "./Cluster.ts"
+import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
+import { portsOf } from "./GuardedNode.ts"
 
 const worker = withKey("worker")
-
-/** The services that a node's clients use. */
-const portsOf = Effect.fnUntraced(function*({ locks, node }: Pick<Running, "locks" | "node">) {
-  const dependencies = Layer.mergeAll(
-    Layer.succeed(RaftNode, node),
-    Layer.succeed(Locks, locks),
-    Layer.succeed(ClusterKeys, Effect.succeed([]))
-  )
-  const context = yield* Layer.build(Layer.provide(Layer.provideMerge(Guard.layer, dependencies), serverDefaults))
-  return { guard: Context.get(context, Guard), locks: yield* Effect.provide(GuardedLocks.make, context) }
-})
 
 /** A cluster with an account, as that account's client sees it through a follower. */
 const secured = Effect.gen(function*() {
@@ -35,6 +22,8 @@ const secured = Effect.gen(function*() {
   const leading = Effect.provideService(RaftNode, cluster.at(leader).node)
   yield* during(leading(accountWith("worker", "admin")))
   yield* pass(100)
+  const ports = yield* portsOf(cluster.at(at))
+  yield* during(ports.guard.catchUpFor(worker))
   return {
     cut: cluster.network.hold(at, leader),
     lost: cluster.network.partition(at, leader),
@@ -42,7 +31,7 @@ const secured = Effect.gen(function*() {
     crash: cluster.crash(at),
     lose: during(leading(change({ _tag: "SetRights", account: "worker", may: ["look:*"] }))),
     node: cluster.at(at).node,
-    ...yield* portsOf(cluster.at(at)),
+    ...ports,
     elsewhere: (yield* portsOf(cluster.at(other))).locks
   }
 })

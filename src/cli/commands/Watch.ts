@@ -124,4 +124,7 @@ const gapReasons = {
   unknown: "the node has not reached that event; it may belong to another cluster"
 } as const
 
-const cutOffReasons = { "too-slow": "this reader was too slow; resuming", stopping: "the node is stopping" } as const
+const cutOffReasons = {
+  "too-slow": "this reader was too slow; resuming",
+  stopping: "the node is stopping or has a stale state"
+} as const

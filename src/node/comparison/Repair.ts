@@ -17,6 +17,7 @@ import type { PeerMessageOf } from "../../transport/PeerMessage.ts"
 import { oldestWithComparison } from "../../transport/ProtocolVersions.ts"
 import type { Applier } from "../Applier.ts"
 import type { Environment } from "../Environment.ts"
+import type { Freshness } from "../Freshness.ts"
 import { type Diagnosis, diagnosis, duration } from "../health/Diagnosis.ts"
 import type { LockStore } from "../LockStore.ts"
 import type { Outbox } from "../peers/Outbox.ts"
@@ -25,8 +26,9 @@ import type { SnapshotFetcher } from "../snapshots/SnapshotFetcher.ts"
 import { blocksOf } from "../snapshots/SnapshotStreams.ts"
 
 interface Dependencies {
-  readonly applier: Pick<Applier, "events" | "index">
+  readonly applier: Pick<Applier, "index">
   readonly env: Pick<Environment, "fibers" | "metrics" | "now">
+  readonly freshness: Pick<Freshness, "setDiverged">
   readonly inbox: Queue.Enqueue<Event>
   readonly lockStore: Pick<LockStore["Service"], "snapshot">
   readonly outbox: Pick<Outbox, "links">
@@ -112,13 +114,13 @@ export class Repair {
 
   #suspend(divergence: Divergence): void {
     this.#divergence = divergence
-    this.#deps.applier.events.suspend()
+    this.#deps.freshness.setDiverged(true)
     this.#diverged.openUnsafe()
   }
 
   #repair(prepare: Effect.Effect<void>): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
-      const { applier, env, inbox, snapshotStore } = this.#deps
+      const { env, freshness, inbox, snapshotStore } = this.#deps
       const { index, majority } = this.#divergence!
       yield* Effect.logError("this node's state differs from that of the majority; serving no clients until repaired")
         .pipe(Effect.annotateLogs({ index, majority: majority.join() }))
@@ -126,7 +128,7 @@ export class Repair {
       const source = yield* this.#fetch()
       yield* retry(snapshotStore.divergence.clear)
       yield* Queue.offer(inbox, Event.Repaired())
-      applier.events.resume()
+      freshness.setDiverged(false)
       this.#diverged.closeUnsafe()
       this.#repairedAtMillis = env.now()
       env.metrics.repairs++

@@ -79,9 +79,12 @@ const unreservedShare = 7 / 8
  * node rejects acquires first.
  */
 export const capacityFor = ({ operation }: Pending, capacity: number): number =>
-  "command" in operation && mayUseReserve(operation.command) ? capacity : capacity * unreservedShare
+  mayUseReserve(operation) ? capacity : capacity * unreservedShare
 
-const mayUseReserve = (command: Command): boolean => {
+const mayUseReserve = (operation: Operation): boolean => {
+  // Renewals may be waiting for this query.
+  if ("query" in operation) return operation.query._tag === "AccessChanges"
+  const { command } = operation
   if (command._tag === "Transact") return acquiresNothing(command)
   if (command._tag === "KeyTxn") return onlyDeletes(command.txn)
   return command._tag === "TransactBatch" ? command.steps.every(acquiresNothing) : keepingOrFreeing.has(command._tag)
@@ -211,14 +214,31 @@ export class Requests {
    * returns whether more requests may have expired.
    */
   expire(nowMillis: number, leaderlessBefore: number | null): boolean {
-    let expired = 0
+    return this.#failBatch(({ deadlineMillis, origin, receivedAtMillis }) =>
+      deadlineMillis <= nowMillis ||
+      (origin === null && leaderlessBefore !== null && receivedAtMillis <= leaderlessBefore)
+    )
+  }
+
+  /**
+   * Fails the requests that a node with a stale state cannot complete: acquires that have been waiting since
+   * `waitingBefore`, and commands of an earlier term, whose retry depends on applying an entry of `term`. Handles one
+   * batch, like `expire`.
+   */
+  failStranded(term: Term, waitingBefore: number): boolean {
+    return this.#failBatch(({ attempts, operation, receivedAtMillis, sentTo }) => {
+      if ("query" in operation || sentTo === null || attempts === 0) return false
+      return sentTo.term < term || (waitMillisOf(operation) > 0 && receivedAtMillis <= waitingBefore)
+    })
+  }
+
+  #failBatch(shouldFail: (pending: Pending) => boolean): boolean {
+    let failed = 0
     for (const pending of this.#table.values()) {
-      const isLeaderless = pending.origin === null && leaderlessBefore !== null &&
-        pending.receivedAtMillis <= leaderlessBefore
-      if (!isLeaderless && pending.deadlineMillis > nowMillis) continue
+      if (!shouldFail(pending)) continue
       this.#fail(pending, pending.attempts === 0 && !pending.isQueued ? "no-leader" : "outcome-unknown")
-      expired += 1
-      if (expired === expiryBatchSize) return true
+      failed += 1
+      if (failed === expiryBatchSize) return true
     }
     return false
   }
@@ -239,8 +259,10 @@ export class Requests {
 
 /** Returns the time at which a leader discards a forwarded request. The sender times out much earlier. */
 export const forwardedDeadline = (operation: Operation, nowMillis: number): number =>
-  nowMillis + forwardedTimeoutMillis +
-  ("command" in operation && operation.command._tag === "Acquire" ? operation.command.waitMs : 0)
+  nowMillis + forwardedTimeoutMillis + waitMillisOf(operation)
+
+const waitMillisOf = (operation: Operation): number =>
+  "command" in operation && operation.command._tag === "Acquire" ? operation.command.waitMs : 0
 
 const forwardedTimeoutMillis = 3_600_000
 

@@ -96,7 +96,9 @@ export class Reads {
     const operation = requests.get(request)?.operation
     if (!operation || !("query" in operation)) return
     if (operation.query._tag === "AccessChanges") {
-      return requests.settle(request, { _tag: "AccessChanges", changes: lockStore.access().changes })
+      const table = lockStore.access()
+      const state = operation.query.withState === true && { state: table.state }
+      return requests.settle(request, { _tag: "AccessChanges", changes: table.changes, ...state })
     }
     const answer = lockStore.answer(operation.query, now)
     if (answer._tag === "Check" && !answer.valid) env.metrics.fencingRejections++

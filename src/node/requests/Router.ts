@@ -14,6 +14,7 @@ import type { PeerMessage, PeerMessageOf } from "../../transport/PeerMessage.ts"
 import * as Codec from "../codec/Codec.ts"
 import type { Answer, Reply } from "../Command.ts"
 import type { Environment } from "../Environment.ts"
+import { type Freshness, lagMillisMax } from "../Freshness.ts"
 import type { LeaderTracker } from "../LeaderTracker.ts"
 import type { LockStore } from "../LockStore.ts"
 import type { MemoryQuota } from "../MemoryQuota.ts"
@@ -42,6 +43,7 @@ export interface RetryDue {
 
 interface Dependencies {
   readonly env: Environment
+  readonly freshness: Pick<Freshness, "staleness">
   readonly inbox: Queue.Enqueue<RetryDue>
   readonly leaderTracker: Pick<LeaderTracker, "leaderlessSince">
   readonly lockStore: LockStore["Service"]
@@ -50,6 +52,7 @@ interface Dependencies {
   readonly outbox: Pick<Outbox, "post">
   readonly peers: Pick<Peers, "get">
   readonly requests: Requests
+  readonly state: () => RaftState
 }
 
 export class Router {
@@ -130,12 +133,16 @@ export class Router {
    * Times out requests, and periodically enqueues `RetryDue` while requests are pending or `hasOtherPending` is true.
    */
   sweep(hasOtherPending: () => boolean): Effect.Effect<never> {
-    const { env, inbox, leaderTracker, requests } = this.#deps
+    const { env, freshness, inbox, leaderTracker, requests, state } = this.#deps
     return Effect.forever(Effect.suspend(() => {
       const now = env.now()
       const cutoff = now - env.config.timings.leaderWaitMillis
       const isLeaderless = (leaderTracker.leaderlessSince ?? Infinity) <= cutoff
       if (requests.expire(now, isLeaderless ? cutoff : null)) return Effect.yieldNow
+      // A new acquire gets time for the leader's response, so that a stale node can still obtain a free lock.
+      if (freshness.staleness !== null && requests.failStranded(state().term, now - lagMillisMax)) {
+        return Effect.yieldNow
+      }
       if (requests.size === 0 && !hasOtherPending()) return CoalescedTimers.pause(idleSweepMillis)
       Queue.offerUnsafe(inbox, { _tag: "RetryDue" })
       return Effect.sleep(sweepMillis)

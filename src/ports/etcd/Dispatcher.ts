@@ -9,6 +9,7 @@ import { tokenBytesMax } from "../../access/IdentityTokenFormat.ts"
 import { Limits } from "../../api/Limits.ts"
 import * as FairScheduler from "../../net/FairScheduler.ts"
 import type { TlsIdentity } from "../../net/TlsIdentity.ts"
+import type { Staleness } from "../../node/Freshness.ts"
 import type { NodeStatus } from "../../node/NodeStatus.ts"
 import { Guard } from "../../server/access/AuthorizationGuard.ts"
 import { makeCallerOf } from "../../server/access/Caller.ts"
@@ -103,11 +104,14 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
       if (method === undefined) return finish(call, client, unsupportedCall(name))
       traffic.etcdCalls += 1
       if (!admit(stream, method, own)) return finish(call, client, tooManyCalls())
+      const requiresLeader = headers["hasleader"] === "true"
       const served = Effect.andThen(
         method.kind === "public" ? Effect.void : authenticated(guard, client, connection, own.buffers),
-        Effect.suspend(() => unlessDiverged(node, method, () => method.serve(call, client)))
+        Effect.suspend(() =>
+          unlessStale(node, method, rejectAsStale(stream, requiresLeader), () => method.serve(call, client))
+        )
       )
-      const guarded = headers["hasleader"] === "true" ? whileLeaderExists(node.status, status, served) : served
+      const guarded = requiresLeader ? whileLeaderExists(node.status, status, served) : served
       const fiber = run(Effect.matchCauseEffect(withDeadline(guarded, client.timeoutMillis), {
         onSuccess: () => Effect.sync(() => call.end()),
         onFailure: (cause) => fail(call, client, cause)
@@ -171,20 +175,42 @@ const withDeadline = (effect: Effect.Effect<void, GrpcError>, millis: number): E
     orElse: () => Effect.fail(new GrpcError("deadlineExceeded", "context deadline exceeded"))
   })
 
-/** Watches and some reads use this node's own state. The error is not "no leader", so that clients resume elsewhere. */
-const unlessDiverged = (
-  node: LocalNode["Service"],
+/**
+ * Waiting calls depend on this node's state, so they end when it is stale. The leader decides all other calls,
+ * including renewals, and only a diverged node does not forward them.
+ */
+const unlessStale = (
+  { freshness, untilDiverged }: LocalNode["Service"],
   { kind }: Method<Client>,
+  reject: (staleness: Staleness) => Effect.Effect<never, GrpcError>,
   serve: () => Effect.Effect<void, GrpcError>
 ): Effect.Effect<void, GrpcError> => {
   if (kind === "public") return serve()
-  if (node.isDiverged()) return diverged
-  return kind === "unary" ? serve() : Effect.raceFirst(serve(), Effect.andThen(node.untilDiverged, diverged))
+  const { staleness, untilStale } = freshness
+  if (staleness === "diverged" || (staleness !== null && kind === "waiting")) return reject(staleness)
+  if (kind === "unary") return serve()
+  const ended = kind === "waiting" ? untilStale : Effect.as(untilDiverged, "diverged" as const)
+  return Effect.raceFirst(serve(), Effect.flatMap(ended, reject))
 }
 
-const diverged = Effect.failSync(() =>
-  new GrpcError("unavailable", "This node's state has diverged. Use another node.")
-)
+/**
+ * Fails a call, and sends GOAWAY so that its retry can reach another node through a load balancer. Open calls continue.
+ * Clients do not resume a watch after "no leader", so only a call that requires a leader gets that error.
+ */
+const rejectAsStale = (stream: ServerHttp2Stream, requiresLeader: boolean) => (staleness: Staleness) =>
+  Effect.failSync(() => {
+    const { session } = stream
+    stream.once("close", () => session?.close())
+    return requiresLeader && staleness === "leaderless"
+      ? noLeader()
+      : new GrpcError("unavailable", `${staleMessages[staleness]} Use another node.`)
+  })
+
+const staleMessages: Readonly<Record<Staleness, string>> = {
+  leaderless: "This node cannot reach a leader.",
+  behind: "This node is behind its cluster.",
+  diverged: "This node's state has diverged."
+}
 
 const statusMillis = 250
 
@@ -198,7 +224,9 @@ const whileLeaderExists = (
   effect: Effect.Effect<void, GrpcError>
 ): Effect.Effect<void, GrpcError> => {
   const lost = Effect.delay(recentStatus, 4 * statusMillis).pipe(
-    Effect.repeat({ until: ({ ageMillis, tooSlow }) => ageMillis >= leaderlessMillisMax || tooSlow !== null }),
+    Effect.repeat({
+      until: ({ leaderlessMillis, tooSlow }) => leaderlessMillis >= leaderlessMillisMax || tooSlow !== null
+    }),
     Effect.flatMap(() => Effect.fail(noLeader()))
   )
   return Effect.flatMap(

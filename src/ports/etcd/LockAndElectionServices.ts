@@ -65,9 +65,14 @@ export const acquire = Effect.fnUntraced(function*(
     // For a waiter on the legacy path, `createRevision` holds the lease ID instead of a revision.
     return { key, lease, createRevision: createRevision === lease ? granted : createRevision, token: granted }
   })
+  // A stale node ends the call itself. A client that knows its lease resumes the wait on another node.
+  const canResume = () => request.lease !== 0n && context.node.freshness.staleness !== null
   return yield* Effect.onExit(
     wait,
-    (exit) => Exit.isSuccess(exit) ? Effect.void : Effect.ignore(Kv.leaveQueue(context, client, key))
+    (exit) =>
+      Exit.isSuccess(exit) || (Exit.hasInterrupts(exit) && canResume())
+        ? Effect.void
+        : Effect.ignore(Kv.leaveQueue(context, client, key))
   )
 })
 

@@ -6,7 +6,7 @@
  */
 import { Effect } from "effect"
 import type { SessionHash } from "../../lock/Identifiers.ts"
-import { type Client, leaseSession, localHeader, queryLocal } from "./Backend.ts"
+import { asClient, type Client, leaseSession, localHeader, queryLocal } from "./Backend.ts"
 import * as Kv from "./Kv.ts"
 import { awaitDeletion, whileAllowed } from "./LockAndElectionServices.ts"
 import type { WatchContext } from "./Watch.ts"
@@ -16,6 +16,9 @@ export type Fork = (effect: Effect.Effect<void>) => void
 
 /** A check reads every key of a lease, and a client can renew its lease at any rate. */
 const checkMillisMin = 1_000
+
+/** A stale node sees no deletions, so it limits each supervision. The next renewal starts a new one. */
+const staleSupervisionMillis = 60_000
 
 export class WaiterPermissionMonitor {
   readonly #context: WatchContext
@@ -35,12 +38,19 @@ export class WaiterPermissionMonitor {
     if (this.#isExempt(client)) return
     const [context, name, supervision] = [this.#context, key.toString(), Symbol()]
     this.#supervised.set(name, supervision)
+    const { freshness } = context.node
+    const expired = Effect.repeat(Effect.andThen(freshness.untilStale, Effect.sleep(staleSupervisionMillis)), {
+      until: () => freshness.staleness !== null
+    })
     this.#fork(
-      whileAllowed(context, client, lock, awaitDeletion(context, client, key, revision)).pipe(
-        Effect.catchIf(({ status }) => status === "permissionDenied", () => Kv.leaveQueue(context, client, key)),
-        Effect.ignore,
-        Effect.ensuring(Effect.sync(() => this.#supervised.get(name) === supervision && this.#supervised.delete(name)))
-      )
+      whileAllowed(context, client, lock, Effect.raceFirst(awaitDeletion(context, client, key, revision), expired))
+        .pipe(
+          Effect.catchIf(({ status }) => status === "permissionDenied", () => Kv.leaveQueue(context, client, key)),
+          Effect.ignore,
+          Effect.ensuring(
+            Effect.sync(() => this.#supervised.get(name) === supervision && this.#supervised.delete(name))
+          )
+        )
     )
   }
 
@@ -57,11 +67,13 @@ export class WaiterPermissionMonitor {
     return Effect.gen({ self: this }, function*() {
       const context = this.#context
       const { revision } = yield* localHeader(context)
-      const { found } = yield* queryLocal(context, { _tag: "Session", session })
+      const found = context.node.freshness.staleness === null
+        ? (yield* queryLocal(context, { _tag: "Session", session })).found
+        : yield* Effect.orElseSucceed(asClient(client, context.locks.session(session)), () => null)
       if (found === null) return
       for (const { key, lock, owner } of found.claims) {
         if (key === undefined || key === lock || this.#supervised.has(key)) continue
-        const isWaiting = (yield* context.locks.queuePosition(lock, session, owner)) !== null
+        const isWaiting = yield* context.locks.isWaiting(lock, session, owner)
         if (isWaiting) this.supervise(client, Buffer.from(key), lock, revision + 1n)
       }
       yield* Effect.sleep(checkMillisMin)

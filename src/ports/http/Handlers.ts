@@ -22,6 +22,7 @@ import { ClusterAdmin } from "../../server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
 import { DashboardOverview } from "../../server/cluster/DashboardOverview.ts"
 import { Events } from "../../server/events/Events.ts"
+import { nodeBehind } from "../../server/locks/ErrorMapping.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import * as SessionApi from "../../server/locks/SessionApi.ts"
 import { Metrics } from "../../server/metrics/Metrics.ts"
@@ -82,6 +83,8 @@ const eventHandlers = (api: Api) =>
       handlers.handleRaw("watch", ({ headers, query }) =>
         Effect.gen(function*() {
           yield* unbuffered
+          // After a `cut-off`, clients reconnect to the same node. Only an error makes them try another.
+          if (events.isStale()) return yield* nodeBehind()
           const batches = yield* events.watch({
             prefix: query.prefix ?? "",
             // The header is newer than the query: a browser adds it when it reconnects to the same URL.

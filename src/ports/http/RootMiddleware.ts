@@ -27,6 +27,12 @@ export const layer = (paths: Paths) =>
       const { age } = yield* ClusterStatus
       const withAge = (response: HttpServerResponse.HttpServerResponse) =>
         Effect.map(age, (millis) => HttpServerResponse.setHeader(response, ageHeader, String(millis)))
+      // Behind a load balancer, a retry can reach another node only on a new connection.
+      const closeIfNotCurrent = (response: HttpServerResponse.HttpServerResponse) =>
+        Effect.map(
+          age,
+          (millis) => millis > 0 ? HttpServerResponse.setHeader(response, "connection", "close") : response
+        )
       return (route) =>
         Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
           const url = normalizeTarget(request.url)
@@ -40,11 +46,13 @@ export const layer = (paths: Paths) =>
           const traced = tracing === null ? aged : aroundHttp(tracing, request, path, aged)
           const isRejected = origin !== undefined && isCrossOriginWrite(origin, request, ownOrigins, certificate)
           const served = isRejected ? HttpServerRespondable.toResponse(new ForbiddenOrigin()) : traced
-          return Effect.map(
-            measure(served, traffic, request.method, path, clock),
-            (response) =>
-              HttpServerResponse.setHeaders(response, response.status === 401 ? challenge(authorization) : headers)
-          )
+          return Effect.flatMap(measure(served, traffic, request.method, path, clock), (bare) => {
+            const response = HttpServerResponse.setHeaders(
+              bare,
+              bare.status === 401 ? challenge(authorization) : headers
+            )
+            return bare.status === 503 || bare.status === 504 ? closeIfNotCurrent(response) : Effect.succeed(response)
+          })
         })
     }),
     { global: true }

@@ -100,10 +100,10 @@ export class Failover {
     return this.#hasQuorum || !this.#clusterClients.has(host) ? null : this.layout(local).master
   }
 
-  #update({ ageMillis, nodeId, stalled, tooSlow, upMillis }: Effect.Success<Node["status"]>): void {
+  #update({ leaderlessMillis, nodeId, stalled, tooSlow, upMillis }: Effect.Success<Node["status"]>): void {
     const [hadQuorum, before] = [this.#hasQuorum, this.#peers]
     this.#isTooSlow = tooSlow !== null
-    this.#hasQuorum = ageMillis < leaderlessMillisMax && stalled === null && !this.#isTooSlow
+    this.#hasQuorum = leaderlessMillis < leaderlessMillisMax && stalled === null && !this.#isTooSlow
     this.#rotation = Math.floor(upMillis / rotationMillis)
     this.#selfId = idOf(nodeId)
     this.#peers = this.#node.compatPorts().flatMap(({ isConnected, isSelf, nodeId, redis }) => {

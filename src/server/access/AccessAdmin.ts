@@ -27,9 +27,9 @@ import type { ClusterKey } from "../../net/ClusterKeyFile.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
 import { type IssuerState, TokenVerifier } from "../identity/TokenVerifier.ts"
-import { nodeTooOld, orUnavailable } from "../locks/ErrorMapping.ts"
+import { nodeBehind, nodeTooOld, orUnavailable, unavailable } from "../locks/ErrorMapping.ts"
 import { wallTime } from "../TimestampFormat.ts"
-import { awaitAccessChanges } from "./AccessTableCatchUp.ts"
+import { awaitAccess } from "./AccessTableCatchUp.ts"
 import { makeApplyAccounts } from "./ApplyAccounts.ts"
 import { Guard } from "./AuthorizationGuard.ts"
 import { accountOf, type Caller, CurrentCaller } from "./Caller.ts"
@@ -101,16 +101,11 @@ const make = Effect.gen(function*() {
   const { issuers } = yield* TokenVerifier
   const keys = clusterKeys ?? noKeys
 
+  // This node may lag behind the leader, and its next response should reflect the change.
   const change = Effect.fnUntraced(function*(command: Change) {
-    const caller = yield* CurrentCaller
-    const by = accountOf(node.access(), caller) || anonymous
-    const reply = yield* orUnavailable(
-      node.changeAccess((request) => ({ ...command, request, by, from: caller.from }) as AccessCommand)
-    )
-    if (reply._tag === "NodeTooOld") return yield* Effect.fail(nodeTooOld(reply))
-    if (reply._tag === "AccessRefused") return yield* Effect.fail(toProblem(reply.reason, command))
-    // This node may lag behind the leader, and its next response should reflect the change.
-    yield* awaitAccessChanges(node, reply.changes)
+    const changes = yield* commit(node, command)
+    if (node.freshness.staleness !== null) yield* Effect.ignore(node.syncAccess)
+    yield* awaitAccess(() => node.access().changes >= changes)
   })
 
   return AccessAdmin.of({
@@ -133,11 +128,34 @@ const make = Effect.gen(function*() {
         authStatusView(nodeId, node.access().requiresAuthentication, guard.strangers(), keys, issuers)
     ),
     acts: Effect.sync(() => ({ acts: node.access().state.acts.map(accessLogEntryView) })),
-    closeAccess: withoutNotFound(enableAuthentication(node, clusterKeys !== null, change)),
+    closeAccess: withoutNotFound(
+      enableAuthentication(node, clusterKeys !== null, (step) => commitAndApply(node, step))
+    ),
     openAccess: withoutNotFound(change({ _tag: "Open" })),
     revoke: (account, key, now) =>
       Effect.catchTag(change({ _tag: "Revoke", account, key, ...(now && { now }) }), "AccessRefused", Effect.die)
   })
+})
+
+/** Commits a change, and returns the resulting number of access changes. */
+const commit = Effect.fnUntraced(function*(node: RaftNode["Service"], command: Change) {
+  const caller = yield* CurrentCaller
+  const by = accountOf(node.access(), caller) || anonymous
+  const reply = yield* orUnavailable(
+    node.changeAccess((request) => ({ ...command, request, by, from: caller.from }) as AccessCommand)
+  )
+  if (reply._tag === "NodeTooOld") return yield* Effect.fail(nodeTooOld(reply))
+  if (reply._tag === "AccessRefused") return yield* Effect.fail(toProblem(reply.reason, command))
+  return reply.changes
+})
+
+/** Succeeds only after this node has applied the change itself. */
+const commitAndApply = Effect.fnUntraced(function*(node: RaftNode["Service"], command: Change) {
+  if (node.freshness.staleness !== null) return yield* nodeBehind()
+  const changes = yield* commit(node, command)
+  if (!(yield* awaitAccess(() => node.appliedAccessChanges() >= changes))) {
+    return yield* unavailable["outcome-unknown"]()
+  }
 })
 
 /** Returns a function that issues access keys, with expiry times based on the leader's clock. */

@@ -13,15 +13,15 @@ const queryIntervalMillis = 100
 const pollMillis = 10
 const pollsMax = 200
 
-/** Waits up to two seconds until this node has applied the given number of access changes. */
-export const awaitAccessChanges = (
-  node: Pick<RaftNode["Service"], "access">,
-  changes: number,
-  pollsLeft = pollsMax
-): Effect.Effect<void> =>
-  node.access().changes >= changes || pollsLeft === 0
-    ? Effect.void
-    : Effect.flatMap(Effect.sleep(pollMillis), () => awaitAccessChanges(node, changes, pollsLeft - 1))
+/** Waits up to two seconds for a condition on this node's access table. Returns whether the condition holds. */
+export const awaitAccess = (condition: () => boolean, pollsLeft = pollsMax): Effect.Effect<boolean> =>
+  condition() || pollsLeft === 0
+    ? Effect.sync(condition)
+    : Effect.flatMap(Effect.sleep(pollMillis), () => awaitAccess(condition, pollsLeft - 1))
+
+/** Waits until this node knows all access changes made so far. Returns false on timeout. */
+export const catchUpWithLeader = (node: Pick<RaftNode["Service"], "access" | "syncAccess">) =>
+  Effect.flatMap(orUnreadable(node.syncAccess), (changes) => awaitAccess(() => node.access().changes >= changes))
 
 /** Creates an effect that waits for this node to catch up with the leader, and returns false on timeout. */
 const makeCatchUp = Effect.gen(function*() {
@@ -37,12 +37,7 @@ const makeCatchUp = Effect.gen(function*() {
     queriedAt = yield* now
     // Later callers may have a key that is newer than this query.
     next = null
-    const hasCaughtUp = Effect.gen(function*() {
-      const changes = yield* orUnreadable(node.accessChanges)
-      yield* awaitAccessChanges(node, changes)
-      return node.access().changes >= changes
-    })
-    yield* Deferred.into(hasCaughtUp, waiting)
+    yield* Deferred.into(catchUpWithLeader(node), waiting)
   })
 
   return Effect.suspend(() => {

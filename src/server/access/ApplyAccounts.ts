@@ -11,8 +11,7 @@ import type { AccountsApplied, ApplyAccounts } from "../../api/AccessEndpoints.t
 import { NoLeader, type Unreadable } from "../../api/Problems.ts"
 import { AccessRefused } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { RaftNode } from "../../node/RaftNode.ts"
-import { orUnreadable } from "../locks/ErrorMapping.ts"
-import { awaitAccessChanges } from "./AccessTableCatchUp.ts"
+import { catchUpWithLeader } from "./AccessTableCatchUp.ts"
 import { accountOf, type Caller, CurrentCaller } from "./Caller.ts"
 import { anonymousIsUnrestricted, confusableName, tooManyAccounts } from "./DenialMessages.ts"
 
@@ -30,7 +29,7 @@ const retriesMax = 3
  * until this node has applied it. `issuers` lists the token issuers that this node trusts.
  */
 export const makeApplyAccounts = <E>(
-  node: Pick<RaftNode["Service"], "access" | "accessChanges">,
+  node: Pick<RaftNode["Service"], "access" | "syncAccess">,
   issuers: ReadonlyArray<string>,
   change: (step: Step) => Effect.Effect<void, E>
 ): (request: ApplyAccounts) => Effect.Effect<AccountsApplied, E | AccessRefused | Unreadable> =>
@@ -67,10 +66,8 @@ const stepFor = ({ changes }: AccountPlan, table: AccessTable): Step => ({
  * Returns the access table after catching up with the leader. A stale table could wrongly show that there is nothing to
  * change.
  */
-const currentTable = Effect.fnUntraced(function*(node: Pick<RaftNode["Service"], "access" | "accessChanges">) {
-  const changes = yield* orUnreadable(node.accessChanges)
-  yield* awaitAccessChanges(node, changes)
-  if (node.access().changes >= changes) return node.access()
+const currentTable = Effect.fnUntraced(function*(node: Pick<RaftNode["Service"], "access" | "syncAccess">) {
+  if (yield* catchUpWithLeader(node)) return node.access()
   return yield* new NoLeader({ detail: "This node is still behind its cluster." })
 })
 

@@ -3,23 +3,27 @@
  *
  * The node that receives a request authorizes it before proposing a command. Log entries are not checked again when
  * they are applied, because members that run different releases must reach the same state. If a node does not recognize
- * an access key, the key may be new, so the node first catches up with the leader.
+ * an access key, the key may be new, so the node first catches up with the leader. A node whose state is not
+ * current confirms its access table with the leader (`AccessConfirmation.ts`).
  */
 import { Clock, Context, Effect, FiberSet, Layer, Stream } from "effect"
 import { accountsMax, keysMax } from "../../access/AccessState.ts"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { Permissions } from "../../access/Permissions.ts"
-import type { NoLeader, Overloaded } from "../../api/Problems.ts"
+import type { Consistency } from "../../api/FieldSchemas.ts"
+import type { NoLeader, Overloaded, Unreadable } from "../../api/Problems.ts"
 import { Forbidden, type NotAllowed, Unauthenticated } from "../../api/ProblemsAfterFirstRelease.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
+import { nodeBehind, withDiagnosis } from "../locks/ErrorMapping.ts"
+import { type Confirmation, makeAccessConfirmation } from "./AccessConfirmation.ts"
 import { makeAccessSync } from "./AccessTableCatchUp.ts"
 import { type AuditEntry, callerFields, logAuditEntry, makeDenialLog } from "./Audit.ts"
 import { type Caller, CurrentCaller } from "./Caller.ts"
 import * as DenialMessages from "./DenialMessages.ts"
 import { permissionsOf, type Principal, principalOf } from "./Principal.ts"
 import { RateLimiter } from "./RateLimiter.ts"
-import { isForAdministrators, missingPermission, type Operation, required } from "./RequiredPermissions.ts"
+import { isForAdministrators, isLocalRead, missingPermission, type Operation, required } from "./RequiredPermissions.ts"
 import { makeRevocationWatcher } from "./RevocationWatcher.ts"
 import { UnauthenticatedCallers } from "./UnauthenticatedCallers.ts"
 
@@ -32,6 +36,15 @@ export class Guard extends Context.Service<Guard, {
    * before authentication could be enabled.
    */
   readonly isExempt: (caller: Caller) => boolean
+  /** Whether the access table is recent enough to authorize the caller. If not, `confirm` must precede `authorize`. */
+  readonly isConfirmed: (caller: Caller) => boolean
+  /**
+   * Confirms the access table with the leader, and calls back with null or a retryable error. A request that
+   * `keepsLease` also proceeds if the leader's release cannot confirm the table.
+   */
+  readonly confirm: (caller: Caller, keepsLease: boolean, callback: (error: Unreadable | null) => void) => void
+  /** Like `confirm`, for reads and administration. */
+  readonly awaitConfirmation: (caller: Caller, operation: Operation) => Effect.Effect<void, Unreadable>
   /** Returns the caller's lock permissions, or null if the caller is unrestricted. */
   readonly permissionsOf: (caller: Caller) => Permissions | null
   /**
@@ -58,7 +71,7 @@ export class Guard extends Context.Service<Guard, {
   readonly strangers: () => UnauthenticatedCallers | null
   /**
    * Prepares for authorizing a caller, and must run before the caller's first operation. Verifies the caller's identity
-   * token, if any. If the key or identity is unknown, waits until this node has applied all access changes made so far.
+   * token, if any. If the key or identity is unknown, waits until this node knows all access changes made so far.
    */
   readonly catchUpFor: (caller: Caller) => Effect.Effect<void, NoLeader | Overloaded>
 }>()("server/access/Guard") {
@@ -94,7 +107,9 @@ const make = Effect.gen(function*() {
     else if (_tag === "Account" && caller.key !== null) recordUse(caller.key)
     return denialFor(principal, access(), operation, name, caller)
   }
+  const { refresh, ...confirmation } = yield* makeConfirmation(resolve)
   return Guard.of({
+    ...confirmation,
     authorize: (caller, operation, name) => {
       const denial = check(caller, operation, name)
       if (denial !== null) logDenial(caller, operation, name, denial)
@@ -110,13 +125,54 @@ const make = Effect.gen(function*() {
       const principal = resolve(caller)
       if ("account" in principal && principal.account !== undefined) rateLimiter.refund(principal.account, count)
     },
-    watchPermission: yield* makeRevocationWatcher(access, check),
+    watchPermission: yield* makeRevocationWatcher(access, check, hasKey ? refresh : Effect.void),
     audit: (caller, entry) => void run(logAuditEntry(callerFields(access(), caller), entry)),
     lastUseOf: (key) => lastUses.get(key) ?? null,
     strangers: () => unauthenticated,
-    catchUpFor: (caller) => isExempt(caller) ? Effect.void : syncFor(caller)
+    catchUpFor: (caller) => isExempt(caller) ? Effect.void : Effect.andThen(refresh, () => syncFor(caller))
   })
 })
+
+const makeConfirmation = Effect.fnUntraced(function*(resolve: (caller: Caller) => Principal) {
+  const { status } = yield* RaftNode
+  const { confirm, isConfirmed } = yield* makeAccessConfirmation
+  const permissionsText = (caller: Caller): string | null => {
+    const principal = resolve(caller)
+    if (principal._tag === "Guest") return principal._tag
+    return "account" in principal ? principal.account?.may.join("\n") ?? null : null
+  }
+  const confirmFor: Guard["Service"]["confirm"] = (caller, keepsLease, callback) => {
+    const before = permissionsText(caller)
+    confirm((result) => {
+      if (typeof result !== "string") return callback(result)
+      // A port may have built the request from the earlier permissions. A caller that has none left is denied anyway.
+      const after = permissionsText(caller)
+      const isValid = result === "confirmed" && (after === before || after === null)
+      return callback(isValid || keepsLease ? null : nodeBehind())
+    })
+  }
+  const attempt = Effect.callback<Confirmation>((resume) => confirm((result) => resume(Effect.succeed(result)))).pipe(
+    Effect.timeoutOption(refreshMillisMax),
+    Effect.when(Effect.map(status, ({ leaderId }) => leaderId !== null)),
+    Effect.asVoid
+  )
+  return {
+    isConfirmed: (caller: Caller) => caller.isOperator || isConfirmed(),
+    confirm: confirmFor,
+    awaitConfirmation: (caller: Caller, operation: Operation) => {
+      // The Redis port reads a lock in order to extend it.
+      const keepsLease = operation === "keys" || operation === "holders"
+      const confirmed = Effect.callback<void, Unreadable>((resume) =>
+        confirmFor(caller, keepsLease, (error) => resume(error === null ? Effect.void : Effect.fail(error)))
+      )
+      return operation === "free" ? confirmed : withDiagnosis({ status }, confirmed)
+    },
+    /** Updates the access table if the leader responds promptly. Local reads need no more than that. */
+    refresh: Effect.suspend(() => isConfirmed() ? Effect.void : attempt)
+  }
+})
+
+const refreshMillisMax = 250
 
 const denialFor = (
   principal: Principal,
@@ -163,13 +219,18 @@ export const allowed = <A, E, R>(
   guard: Guard["Service"],
   operation: Operation,
   name: string | undefined,
-  effect: Effect.Effect<A, E, R>
+  effect: Effect.Effect<A, E, R>,
+  consistency?: Consistency
 ): Effect.Effect<A, E, R> =>
   Effect.flatMap(CurrentCaller, (caller) => {
     if (guard.isExempt(caller) && !isForAdministrators(operation)) return effect
-    const denial = guard.authorize(caller, operation, name)
-    if (denial !== null) return Effect.fail(denial) as Effect.Effect<never>
-    return Effect.raceFirst(effect, failWhenDenied(guard, caller, operation, name) as Effect.Effect<never>)
+    const authorized = () => {
+      const denial = guard.authorize(caller, operation, name)
+      if (denial !== null) return Effect.fail(denial) as Effect.Effect<never>
+      return Effect.raceFirst(effect, failWhenDenied(guard, caller, operation, name) as Effect.Effect<never>)
+    }
+    if (consistency === "stale" || isLocalRead(operation) || guard.isConfirmed(caller)) return authorized()
+    return Effect.flatMap(guard.awaitConfirmation(caller, operation) as Effect.Effect<void>, authorized)
   })
 
 /**

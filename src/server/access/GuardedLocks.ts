@@ -17,7 +17,8 @@ import {
   type AcquireOperation,
   type MayEnd,
   type Perform,
-  type SessionContext
+  type SessionContext,
+  type SessionOperation
 } from "../locks/SessionOperations.ts"
 import { audited } from "./Audit.ts"
 import { allowed, Guard } from "./AuthorizationGuard.ts"
@@ -28,13 +29,39 @@ export const make = Effect.gen(function*() {
   const guard = yield* Guard
   const locks: LockPrimitives = yield* Locks
   const run = yield* FiberSet.makeRuntime()
+  const perform = guardPerform(
+    guard,
+    locks,
+    (operation, inSession) => void run(leaveQueue(locks, operation, inSession))
+  )
   return makeLocks({
     ...locks,
     ...guardReads(guard, locks),
     free: guardFree(guard, locks),
-    perform: guardPerform(guard, locks, (operation, inSession) => void run(leaveQueue(locks, operation, inSession)))
+    perform: afterConfirmation(guard, perform)
   })
 })
+
+/** Delays an operation until the access table is recent enough. If canceled meanwhile, the operation never starts. */
+const afterConfirmation = (guard: Guard["Service"], perform: Perform): Perform => (operation, inSession, settle) => {
+  const { caller = noCredentials } = inSession
+  if (guard.isExempt(caller) || guard.isConfirmed(caller)) return perform(operation, inSession, settle)
+  let isCanceled = false
+  let cancel: Cancel = () => void (isCanceled = true)
+  guard.confirm(caller, keepsLease(operation), (error) => {
+    if (isCanceled) return
+    if (error === null) cancel = perform(operation, inSession, settle)
+    else settle(error)
+  })
+  return (reason) => cancel(reason)
+}
+
+const keepsLease = (operation: SessionOperation): boolean => {
+  if (operation._tag === "Transact") return onlyExtends(operation)
+  return operation._tag === "TransactBatch" ? operation.steps.every(onlyExtends) : operation._tag === "RenewSession"
+}
+
+const onlyExtends = ({ changes }: TransactStep): boolean => changes.every(({ _tag }) => _tag === "Update")
 
 const guardPerform = (
   guard: Guard["Service"],
@@ -160,7 +187,7 @@ const whilePermitted = ({ dequeue, facts, settle, start, watchPermissions }: Gua
 const leaveQueue = Effect.fnUntraced(
   function*(locks: LockPrimitives, denied: AcquireOperation, inSession: SessionContext) {
     const { implicitSession: _, takeBackMs: __, ...acquire } = denied
-    if ((yield* locks.queuePosition(acquire.lock, inSession.session, acquire.owner)) === null) return
+    if (!(yield* locks.isWaiting(acquire.lock, inSession.session, acquire.owner))) return
     // A non-blocking retry leaves the queue. If the lock was granted in the meantime, the retry receives the grant.
     yield* Effect.callback<void>((resume) => {
       const cancel = locks.perform(
@@ -193,14 +220,14 @@ const guardReads = (guard: Guard["Service"], locks: LockPrimitives) => {
   const callerPermissions = Effect.map(CurrentCaller, guard.permissionsOf)
   return {
     check: (name, token) => allowed(guard, "check", name, locks.check(name, token)),
-    holders: (name, consistency) => allowed(guard, "holders", name, locks.holders(name, consistency)),
+    holders: (name, consistency) => allowed(guard, "holders", name, locks.holders(name, consistency), consistency),
     claim: (name, session, owner, consistency) =>
-      allowed(guard, "claim", name, locks.claim(name, session, owner, consistency)),
+      allowed(guard, "claim", name, locks.claim(name, session, owner, consistency), consistency),
     session: (session) => allowed(guard, "session", undefined, locks.session(session)),
     keys: (names, consistency) =>
-      names.reduce((read, name) => allowed(guard, "keys", name, read), locks.keys(names, consistency)),
+      names.reduce((read, name) => allowed(guard, "keys", name, read, consistency), locks.keys(names, consistency)),
     readKeys: (txn) => allowed(guard, "readKeys", undefined, locks.readKeys(txn)),
-    get: (name, consistency) => allowed(guard, "get", name, locks.get(name, consistency)),
+    get: (name, consistency) => allowed(guard, "get", name, locks.get(name, consistency), consistency),
     explain: (name, consistency) => {
       const redacted = Effect.zipWith(
         locks.explain(name, consistency),
@@ -211,14 +238,14 @@ const guardReads = (guard: Guard["Service"], locks: LockPrimitives) => {
           return circle === undefined ? visible : { ...visible, circle: redactCycle(permissions, circle) }
         }
       )
-      return allowed(guard, "explain", name, redacted)
+      return allowed(guard, "explain", name, redacted, consistency)
     },
-    history: (name, consistency) => allowed(guard, "history", name, locks.history(name, consistency)),
+    history: (name, consistency) => allowed(guard, "history", name, locks.history(name, consistency), consistency),
     list: (options) =>
       Effect.flatMap(callerPermissions, (permissions) => {
         const scopes = permissions?.within("look", options.prefix ?? "") ?? []
         const list = scopes.length === 0 ? locks.list : listWithin(locks.list, scopes)
-        return allowed(guard, "list", scopes[0] ?? `${options.prefix ?? ""}*`, list(options))
+        return allowed(guard, "list", scopes[0] ?? `${options.prefix ?? ""}*`, list(options), options.consistency)
       }),
     search: (options) =>
       Effect.flatMap(callerPermissions, (permissions) => {
@@ -228,9 +255,9 @@ const guardReads = (guard: Guard["Service"], locks: LockPrimitives) => {
           cursor,
           locks: locks.map((lock) => redactWaitingOn(permissions, lock))
         }))
-        return allowed(guard, "search", within[0] ?? `${options.prefix ?? ""}*`, visible)
+        return allowed(guard, "search", within[0] ?? `${options.prefix ?? ""}*`, visible, options.consistency)
       }),
-    sessions: (options) => allowed(guard, "sessions", undefined, locks.sessions(options))
+    sessions: (options) => allowed(guard, "sessions", undefined, locks.sessions(options), options.consistency)
   } satisfies Partial<LockPrimitives>
 }
 

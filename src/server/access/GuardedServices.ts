@@ -32,6 +32,8 @@ type Unguarded =
   | "checkLimits"
   | "drain"
   | "execute"
+  | "isStale"
+  | "isWaiting"
   | "onNotice"
   | "onSettled"
   | "openSession"

@@ -81,6 +81,30 @@ export const isForAdministrators = (operation: Operation): boolean => {
   return right === "admin" || right === "cluster key"
 }
 
+/**
+ * Whether the operation reads only this node's own state. Such an operation stays available without a leader, under the
+ * last known permissions, which are no older than the state that it reads.
+ */
+export const isLocalRead = (operation: Operation): boolean => localReads.has(operation)
+
+const localReads: ReadonlySet<Operation> = new Set([
+  "watch",
+  "status",
+  "goesBackTo",
+  "members",
+  "view",
+  "overview",
+  "viewPast",
+  "overviewPast",
+  "scrape",
+  "takeSnapshot",
+  "downloadSnapshot",
+  "whoAmI",
+  "accounts",
+  "strangers",
+  "acts"
+])
+
 /** Returns the permission that the caller lacks for a requirement, or null if the requirement is satisfied. */
 export const missingPermission = (
   permissions: Permissions,

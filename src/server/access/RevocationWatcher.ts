@@ -23,30 +23,31 @@ const intervalMillis = 400
 
 /**
  * Returns a function that watches the permission of a long-running operation. One fiber rechecks all watched
- * operations, and it stops when none remain.
+ * operations, and it stops when none remain. `refresh` updates the access table before each check.
  */
 export const makeRevocationWatcher = Effect.fnUntraced(function*(
   access: () => AccessTable,
-  check: (caller: Caller, operation: Operation, name?: string) => NotAllowed | null
+  check: (caller: Caller, operation: Operation, name?: string) => NotAllowed | null,
+  refresh: Effect.Effect<void>
 ) {
   const run = yield* FiberSet.makeRuntime()
   const clock = yield* Clock.Clock
   const watches = new ShortLivedMap<Watch, true>()
   let isRunning = false
-  const checkAll = (): Effect.Effect<void> =>
-    Effect.suspend(() => {
-      const { changes } = access()
-      const now = clock.currentTimeMillisUnsafe()
-      // A cluster without keys denies nothing. There may be very many waiters, and permissions rarely change.
-      for (const watch of changes === 0 ? [] : watches.keys()) {
-        if (watch.checkedAt === changes && now < watch.endsAt && watch.token?.isSigningKeyWithdrawn !== true) continue
-        watch.checkedAt = changes
-        const denial = watch.check()
-        if (denial !== null) watch.onDenied(denial)
-      }
-      isRunning = watches.size > 0
-      return isRunning ? Effect.delay(checkAll(), intervalMillis) : Effect.void
-    })
+  const checkAll: Effect.Effect<void> = Effect.suspend(() => {
+    const { changes } = access()
+    const now = clock.currentTimeMillisUnsafe()
+    // A cluster without keys denies nothing. There may be very many waiters, and permissions rarely change.
+    for (const watch of changes === 0 ? [] : watches.keys()) {
+      if (watch.checkedAt === changes && now < watch.endsAt && watch.token?.isSigningKeyWithdrawn !== true) continue
+      watch.checkedAt = changes
+      const denial = watch.check()
+      if (denial !== null) watch.onDenied(denial)
+    }
+    isRunning = watches.size > 0
+    return isRunning ? checkLater : Effect.void
+  })
+  const checkLater = Effect.delay(Effect.andThen(refresh, checkAll), intervalMillis)
   return (
     caller: Caller,
     operation: Operation,
@@ -63,7 +64,7 @@ export const makeRevocationWatcher = Effect.fnUntraced(function*(
       checkedAt: -1
     }
     watches.set(watch, true)
-    if (!isRunning) run(Effect.delay(checkAll(), intervalMillis))
+    if (!isRunning) run(checkLater)
     isRunning = true
     return () => void watches.delete(watch)
   }

@@ -17,7 +17,7 @@ import {
   SnapshotFailed,
   type Unavailable
 } from "../../api/Problems.ts"
-import type { SnapshotRefused } from "../../node/NodeErrors.ts"
+import { SnapshotRefused } from "../../node/NodeErrors.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { NodeId } from "../../raft/Membership.ts"
 import type { SnapshotStoreError } from "../../storage/SnapshotStore.ts"
@@ -66,6 +66,12 @@ const make = Effect.gen(function*() {
       node,
       orUnavailable(Effect.flatMap(node.administer(request), (outcome) => toResult(request, outcome)))
     )
+  // A node without a leader still serves backups, because it may be the only survivor.
+  const takeBackup = Effect.suspend(() =>
+    node.freshness.staleness === "behind"
+      ? Effect.fail(new SnapshotRefused({ message: "this node is behind its leader; use another node" }))
+      : node.takeSnapshot
+  )
   return ClusterAdmin.of({
     members: Effect.map(status, ({ leaderId, members }) => ({ leaderId, members })),
     addMember: ({ nodeId, raft }) =>
@@ -77,7 +83,7 @@ const make = Effect.gen(function*() {
       onSuccess: ({ bytes, snapshot: { index } }) => ({ index, bytes }),
       onFailure: snapshotFailed
     }),
-    downloadSnapshot: Effect.mapBoth(node.takeSnapshot, {
+    downloadSnapshot: Effect.mapBoth(takeBackup, {
       onSuccess: (stored) => Stream.onEnd(Stream.mapError(node.readSnapshot(stored), snapshotFailed), recordBackup),
       onFailure: snapshotFailed
     })

@@ -12,7 +12,7 @@ export class ClusterStatus extends Context.Service<ClusterStatus, {
   readonly status: Effect.Effect<Status>
   /** The reason why this node is not ready, or null if it has a leader, has caught up and is not too slow. */
   readonly unready: Effect.Effect<string | null>
-  /** How stale this node's state may be, in milliseconds; 0 while it has a leader. */
+  /** The age of this node's state in milliseconds; 0 only while the state is current. */
   readonly age: Effect.Effect<number>
   /** The oldest release to which this node can be downgraded; null if there is none. */
   readonly goesBackTo: Effect.Effect<string | null>

@@ -33,6 +33,8 @@ export class Events extends Context.Service<Events, {
     options: WatchOptions,
     audience?: WatcherAccess
   ) => Effect.Effect<Stream.Stream<Batch>, Overloaded>
+  /** Whether this node's state is stale. Every stream then ends with the reason `stopping`. */
+  readonly isStale: () => boolean
   /** Ends every stream with the reason `stopping`. */
   readonly drain: Effect.Effect<void>
 }>()("server/Events") {
@@ -59,6 +61,7 @@ export const makeEvents = Effect.fnUntraced(function*(log: Log) {
         const pull = Effect.andThen(slot, pullOf(fanOut, watcher, audience))
         return Effect.succeed(Stream.unwrap(Effect.map(pull, (pull) => Stream.fromPull(Effect.succeed(pull)))))
       }),
+    isStale: () => log.isSuspended,
     drain: Effect.sync(() => fanOut.end())
   })
 })

@@ -25,6 +25,7 @@ export const layer = Layer.effect(
   Effect.gen(function*() {
     const node = yield* RaftNode
     const draining = new Draining()
+    const reads = makeReads(node, draining)
     return makeLocks({
       perform: explainRestore(node, makePerform(node, draining, yield* makeWithdraw(node))),
       newSession: makeNewSession(node, yield* SecureRandom.SecureRandom),
@@ -34,7 +35,13 @@ export const layer = Layer.effect(
       free: makeFree(node, draining),
       onSettled: node.onSettled,
       onNotice: node.onNotice,
-      ...makeReads(node, draining),
+      ...reads,
+      isWaiting: (name, session, owner) =>
+        Effect.suspend(() =>
+          reads.claim(name, session, owner, node.freshness.staleness === null ? "stale" : "linearizable")
+        ).pipe(
+          Effect.match({ onFailure: () => false, onSuccess: (claim) => claim?.token === null })
+        ),
       drain: draining.drain
     })
   })

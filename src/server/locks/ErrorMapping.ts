@@ -25,6 +25,9 @@ export const unavailable = {
   "outcome-unknown": () => new Problems.OutcomeUnknown({})
 } as const
 
+/** The error for a request that this node did not start because its state is not current. */
+export const nodeBehind = () => new Problems.NoLeader({ detail: "This node is behind its cluster. Use another node." })
+
 /**
  * Maps the failure of a read to an API error. A read changes nothing, so it never fails with `OutcomeUnknown`, and its
  * messages omit "Nothing was done".

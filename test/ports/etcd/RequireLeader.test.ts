@@ -1,6 +1,6 @@
-/** Calls at a node that has lost its leader, is too slow, or has diverged. */
+/** Calls at a node that has lost its leader or is too slow. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Latch, Layer, Logger } from "effect"
+import { Effect, Layer, Logger } from "effect"
 import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
 import * as EtcdPort from "../../../src/ports/etcd/EtcdPort.ts"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
@@ -13,14 +13,14 @@ import { memoryCluster } from "./support/MemoryPort.ts"
 import { open } from "./support/RawEtcd.ts"
 
 it.live.each([
-  { condition: "has no leader", change: { leaderId: null, ageMillis: 2_000 } },
+  { condition: "has no leader", change: { leaderId: null, leaderlessMillis: 2_000 } },
   { condition: "is too slow", change: { tooSlow: "too slow" } }
 ])(
   "a node that $condition fails only the calls that require a leader, and is not serving",
   ({ change }) =>
     Effect.gen(function*() {
       const [port = 0] = yield* freePorts(1)
-      let status = { leaderId: "other", ageMillis: 0, isCaughtUp: true, tooSlow: null } as NodeStatus
+      let status = { leaderId: "other", leaderlessMillis: 0, isCaughtUp: true, tooSlow: null } as NodeStatus
       yield* Layer.build(EtcdPort.layer({ host: "127.0.0.1", port })).pipe(
         Effect.provideService(LocalNode, { ...yield* LocalNode, status: Effect.sync(() => status) })
       )
@@ -46,21 +46,3 @@ it.live.each([
       assert.strictEqual(health.answer!.status, Messages.servingStatuses.notServing)
     }).pipe(Effect.provide([memoryCluster, FakeGuard.layer(), tlsDefaults, Logger.layer([])]))
 )
-
-it.live("a diverged node ends its watches and rejects new calls, even if they require no leader", () =>
-  Effect.gen(function*() {
-    const [port = 0] = yield* freePorts(1)
-    const diverged = yield* Latch.make(false)
-    const node = { ...yield* LocalNode, isDiverged: () => diverged.isOpen(), untilDiverged: diverged.await }
-    yield* Effect.provideService(Layer.build(EtcdPort.layer({ host: "127.0.0.1", port })), LocalNode, node)
-    const { call, client } = yield* open(`127.0.0.1:${port}`)
-    const key = Buffer.from("leader")
-    const watch = client.open("Watch/Watch", Messages.WatchRequest, Messages.WatchResponse, {}).send({
-      create: { key }
-    })
-    assert.isTrue(yield* Effect.promise(() => watch.until(({ length }) => length > 0)))
-    yield* diverged.open
-    const unavailable = { status: statuses.unavailable, message: "This node's state has diverged. Use another node." }
-    assert.deepStrictEqual(yield* Effect.promise(() => watch.ended), unavailable)
-    assert.deepInclude(yield* call("KV/Range", Messages.RangeRequest, { key }, Messages.RangeResponse), unavailable)
-  }).pipe(Effect.provide([memoryCluster, FakeGuard.layer(), tlsDefaults, Logger.layer([])])))

@@ -14,7 +14,7 @@ import { cluster, connect } from "./support/MemoryPort.ts"
 
 /** The test's node is n1 at 10.0.0.1, and its peers are n2 and n3. */
 const setUp = Effect.gen(function*() {
-  const state = { ageMillis: 0, down: [] as ReadonlyArray<number>, tooSlow: null as string | null }
+  const state = { leaderlessMillis: 0, down: [] as ReadonlyArray<number>, tooSlow: null as string | null }
   const failover = new Failover({
     status: Effect.sync(() => ({ nodeId: "n1", ...state, stalled: null, upMillis: 0 }) as unknown as NodeStatus),
     compatPorts: () =>
@@ -56,7 +56,7 @@ describe("A node with a quorum", () => {
     Effect.gen(function*() {
       const { ask, change, events } = yield* setUp
       yield* ask("SENTINEL get-master-addr-by-name locks")
-      yield* change({ ageMillis: 500, down: [2] })
+      yield* change({ leaderlessMillis: 500, down: [2] })
       assert.deepStrictEqual(events, ["mymaster", "locks"].map((name) => `${name} 10.0.0.2 6379 10.0.0.1 6379`))
       assert.deepStrictEqual(hostsIn(yield* ask("CLUSTER SLOTS")), ["10.0.0.1", "10.0.0.3"])
     }).pipe(Effect.provide(cluster)))
@@ -88,16 +88,16 @@ describe("A node without a quorum", () => {
   it.effect("a node that regains its quorum publishes +switch-master for a peer that is still down", () =>
     Effect.gen(function*() {
       const { change, events } = yield* setUp
-      yield* change({ ageMillis: 2_000, down: [2, 3] })
+      yield* change({ leaderlessMillis: 2_000, down: [2, 3] })
       assert.deepStrictEqual(events.splice(0), ["mymaster 10.0.0.1 6379 10.0.0.2 6379", "close"])
-      yield* change({ ageMillis: 0, down: [2] })
+      yield* change({ leaderlessMillis: 0, down: [2] })
       assert.deepStrictEqual(events, ["mymaster 10.0.0.2 6379 10.0.0.1 6379"])
     }).pipe(Effect.provide(cluster)))
 
   it.effect("a node without a quorum reports an unreachable peer as the master and closes connections once", () =>
     Effect.gen(function*() {
       const { ask, change, events } = yield* setUp
-      yield* change({ ageMillis: 2_000, down: [3] })
+      yield* change({ leaderlessMillis: 2_000, down: [3] })
       assert.deepStrictEqual(events, ["mymaster 10.0.0.1 6379 10.0.0.3 6379", "close"])
       assert.deepStrictEqual(yield* ask("SENTINEL get-master-addr-by-name any"), ["10.0.0.3", "6379"])
       assert.deepStrictEqual(yield* ask("ROLE"), ["slave", "10.0.0.3", 6379, "connect", -1])
@@ -111,10 +111,10 @@ describe("A node without a quorum", () => {
       const { ask, change, failover } = yield* setUp
       const standalone = yield* connect({ failover, from: "10.0.0.8" })
       yield* ask("CLUSTER SLOTS")
-      yield* change({ ageMillis: 2_000, down: [2, 3] })
+      yield* change({ leaderlessMillis: 2_000, down: [2, 3] })
       assert.strictEqual(yield* ask("GET foo"), "-MOVED 12182 10.0.0.2:6379")
       assert.isNull(yield* standalone.ask("GET foo"))
-      yield* change({ ageMillis: 0, down: [] })
+      yield* change({ leaderlessMillis: 0, down: [] })
       assert.isNull(yield* (yield* connect({ failover })).ask("GET foo"))
     }).pipe(Effect.provide(cluster)))
 
@@ -122,7 +122,7 @@ describe("A node without a quorum", () => {
     Effect.gen(function*() {
       const { ask, change, failover } = yield* setUp
       yield* ask("CLUSTER SLOTS")
-      yield* change({ ageMillis: 2_000, down: [2, 3] })
+      yield* change({ leaderlessMillis: 2_000, down: [2, 3] })
       const late = yield* connect({ failover })
       assert.strictEqual(yield* late.ask("GET foo"), "-MOVED 12182 10.0.0.2:6379")
       yield* late.closed

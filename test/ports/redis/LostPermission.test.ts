@@ -35,12 +35,10 @@ const connectGuarded = Effect.fnUntraced(
   }
 )
 
-const place = { position: 1, waitedMs: 0, ttlMs: 5_000, expiresInMs: 5_000, isImplicit: true }
-
 describe("An acquire that loses its permission", () => {
-  it.effect.each([["has no waiter", null], ["still shows the waiter", place]] as const)(
+  it.effect.each([["has no waiter", false], ["still shows the waiter", true]] as const)(
     "an acquire that loses its permission keeps a committed grant if the node's copy of the queue %s",
-    ([, position]) =>
+    ([, isWaiting]) =>
       Effect.gen(function*() {
         const { perform } = yield* Locks
         let requests = 0
@@ -48,7 +46,7 @@ describe("An acquire that loses its permission", () => {
           // The reply to the first request never arrives.
           perform: (operation, inSession, settle) =>
             perform(operation, inSession, requests++ === 0 ? () => {} : settle),
-          queuePosition: () => Effect.succeed(position)
+          isWaiting: () => Effect.succeed(isWaiting)
         })
         const other = yield* connect()
         yield* client.send("SET a v NX PX 5000")

@@ -7,6 +7,9 @@ export const layer = (refuses: NotAllowed | null = null) =>
   Layer.succeed(Guard, {
     authorize: () => refuses,
     isExempt: () => refuses === null,
+    isConfirmed: () => true,
+    confirm: (_caller, _keepsLease, callback) => callback(null),
+    awaitConfirmation: () => Effect.void,
     permissionsOf: () => null,
     checkRate: () => null,
     refundRate: () => {},

@@ -14,7 +14,7 @@ describe("An operation in progress", () => {
     Effect.gen(function*() {
       const table = new AccessTable()
       const refusalOf = () => table.requiresAuthentication ? new Unauthenticated({ detail: "closed" }) : null
-      const watchPermission = yield* makeRevocationWatcher(() => table, refusalOf)
+      const watchPermission = yield* makeRevocationWatcher(() => table, refusalOf, Effect.void)
       for (const _ of [1, 2]) {
         const told: Array<string> = []
         watchPermission(noCredentials, "watch", "jobs/*", ({ _tag }) => told.push(_tag))

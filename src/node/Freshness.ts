@@ -1,0 +1,154 @@
+/**
+ * Decides whether this node's applied state may be used to serve clients.
+ *
+ * Each AppendEntries announces the leader's commit index. The *age* of the state is the time since the latest
+ * announcement that this node has applied. The age grows with any fault: a disk, a partition, a pause, a snapshot
+ * transfer or a divergence. It does not grow if all nodes are slow, because the commit index then slows down too.
+ *
+ * - The state is *current* while the node has a leader and the age is below half a second. Otherwise, a decision needs
+ *   the leader's confirmation.
+ * - The state is *stale* once the fault has outlasted an ordinary election or lag. Requests that wait for the state to
+ *   change then end, so that their clients retry on another node.
+ */
+import { Deferred, Effect } from "effect"
+import type { LogIndex, Term } from "../raft/Entry.ts"
+import { isLeading, leaderOf, type RaftState } from "../raft/RaftState.ts"
+import * as CoalescedTimers from "../time/CoalescedTimers.ts"
+import type { Environment } from "./Environment.ts"
+import type { EventLog } from "./EventLog.ts"
+
+/** Why a state is stale: no leader reaches the node, committed entries remain unapplied, or the state is wrong. */
+export type Staleness = "leaderless" | "behind" | "diverged"
+
+export type FreshnessView = Pick<Freshness, "currentSince" | "staleness" | "untilStale">
+
+export const currentAgeMillisMax = 500
+
+/** How long a committed entry may remain unapplied. */
+export const lagMillisMax = 1_000
+
+/** How long an election may take, unless `leaderWaitMillis` is longer. */
+const electionMillis = 2_000
+
+const checkMillis = 250
+
+/** An announcement is merged into the previous one within this time, or beyond this number. */
+const resolutionMillis = 50
+const announcementsMax = 1_024
+
+interface Dependencies {
+  readonly env: Pick<Environment, "config" | "now">
+  readonly events: Pick<EventLog, "resume" | "suspend">
+  readonly state: () => RaftState
+}
+
+export class Freshness {
+  readonly #deps: Dependencies
+  /** The announcements that this node has not applied, oldest first. */
+  readonly #unapplied: Array<{ index: number; readonly atMillis: number }> = []
+  /** The highest commit index of any term. A new leader may start with a lower one. */
+  #commitIndex = 0
+  #announcedTerm = 0
+  #hasCaughtUp = false
+  /** When the latest applied announcement arrived. */
+  #asOfMillis: number
+  #currentSince = Infinity
+  /** Counted in checks, so that a pause of this process is not taken for a missing leader. */
+  #silentMillis = 0
+  #isDiverged = false
+  #staleness: Staleness | null = null
+  #becameStale = Deferred.makeUnsafe<Staleness>()
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps
+    this.#asOfMillis = deps.env.now()
+  }
+
+  /** The monotonic time since which the state has been current without interruption; null if it is not current. */
+  get currentSince(): number | null {
+    const { env, state } = this.#deps
+    const isRecent = this.#hasCaughtUp && env.now() - this.#asOfMillis < currentAgeMillisMax
+    return isRecent && !this.#isDiverged && leaderOf(state()) !== null ? this.#currentSince : null
+  }
+
+  /** The age of the state, counted at most from the start of the process; 0 only while the state is current. */
+  get ageMillis(): number {
+    return this.currentSince === null ? Math.max(1, Math.floor(this.#deps.env.now() - this.#asOfMillis)) : 0
+  }
+
+  /** Whether this node has caught up with the leader of its term, apart from an ordinary lag. */
+  get isCaughtUp(): boolean {
+    return this.#hasCaughtUp && this.#announcedTerm === this.#deps.state().term && !this.#isBehind()
+  }
+
+  get staleness(): Staleness | null {
+    return this.#staleness
+  }
+
+  readonly untilStale: Effect.Effect<Staleness> = Effect.suspend(() =>
+    this.#staleness === null ? Deferred.await(this.#becameStale) : Effect.succeed(this.#staleness)
+  )
+
+  /** Detects a stale state. A node without input runs no turns, so this needs a timer. */
+  readonly monitor: Effect.Effect<never> = Effect.forever(Effect.map(CoalescedTimers.pause(checkMillis), () => {
+    this.#update()
+    this.#silentMillis += checkMillis
+  }))
+
+  /** Records the commit index of the leader of `term`. */
+  announced(term: Term, commitIndex: LogIndex): void {
+    if (term < this.#deps.state().term || term < this.#announcedTerm) return
+    this.#announcedTerm = term
+    this.#silentMillis = 0
+    const index = this.#commitIndex = Math.max(this.#commitIndex, commitIndex)
+    const atMillis = this.#deps.env.now()
+    const last = this.#unapplied.at(-1)
+    const isFull = this.#unapplied.length === announcementsMax
+    if (last !== undefined && (isFull || atMillis - last.atMillis < resolutionMillis)) last.index = index
+    else this.#unapplied.push({ index, atMillis })
+  }
+
+  /** Records the last applied index at the end of a turn. */
+  applied(index: LogIndex): void {
+    const state = this.#deps.state()
+    if (isLeading(state)) this.announced(state.term, state.commitIndex)
+    while (!this.#isDiverged && this.#unapplied.length > 0 && this.#unapplied[0]!.index <= index) {
+      const now = this.#deps.env.now()
+      if (!this.#hasCaughtUp || now - this.#asOfMillis >= currentAgeMillisMax) this.#currentSince = now
+      this.#asOfMillis = this.#unapplied.shift()!.atMillis
+      this.#hasCaughtUp = true
+    }
+    if (this.#staleness !== null) this.#update()
+  }
+
+  setDiverged(isDiverged: boolean): void {
+    this.#isDiverged = isDiverged
+    this.#update()
+  }
+
+  #isBehind(): boolean {
+    return this.#unapplied.length > 0 && this.#deps.env.now() - this.#unapplied[0]!.atMillis >= lagMillisMax
+  }
+
+  #diagnose(): Staleness | null {
+    if (this.#isDiverged) return "diverged"
+    // No other node would serve the leader's clients sooner.
+    if (isLeading(this.#deps.state())) return null
+    const { electionMillisMax, leaderWaitMillis } = this.#deps.env.config.timings
+    if (this.#silentMillis >= electionMillisMax + Math.max(electionMillis, leaderWaitMillis)) return "leaderless"
+    return this.#isBehind() ? "behind" : null
+  }
+
+  #update(): void {
+    const staleness = this.#diagnose()
+    if (staleness === this.#staleness) return
+    this.#staleness = staleness
+    if (staleness === null) {
+      this.#becameStale = Deferred.makeUnsafe()
+      this.#deps.events.resume()
+    } else {
+      this.#deps.events.suspend()
+      Deferred.doneUnsafe(this.#becameStale, Effect.succeed(staleness))
+    }
+  }
+}
