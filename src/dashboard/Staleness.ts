@@ -25,15 +25,15 @@ export const FallbackLinks = ({ prompt }: { readonly prompt: string }) => {
   return links.length === 0 ? null : html`${prompt} ${links}.`
 }
 
-/** How long a node may be without a leader before its data is marked stale. A normal election takes less time. */
-const leaderlessMsMax = 3000
+/** How long a node may be out of date before its data is marked stale. A normal election takes less time. */
+const stateAgeMsMax = 3000
 
 /** The age at which a response is marked stale. It allows for busy nodes and for queries that run every 10 seconds. */
 const responseAgeMsMax = 20_000
 
 const stalenessOf = (ageMs: number, sinceReceivedMs: number) => {
   const totalMs = ageMs + sinceReceivedMs
-  if (ageMs > 0 && totalMs > leaderlessMsMax) return { millis: totalMs, cause: "has had no leader" }
+  if (ageMs > 0 && totalMs > stateAgeMsMax) return { millis: totalMs, cause: "has been out of date" }
   return sinceReceivedMs > responseAgeMsMax ? { millis: sinceReceivedMs, cause: "has not responded" } : undefined
 }
 

@@ -45,7 +45,7 @@ export interface NodeStatus {
   readonly stalled: string | null
   /**
    * Explains what the node is waiting for: disk space, a repair, committed entries, or the peers needed to elect a
-   * leader. Null during normal operation, and if enough peers are connected for an election.
+   * leader. Null during normal operation, and during an ordinary election.
    */
   readonly waitsFor: string | null
   /** The slow nodes, faulty links and other problems that this node knows of. */
@@ -99,10 +99,14 @@ const diverged =
 
 const behind = "This node is behind its leader; use another node. It resumes when it has caught up."
 
+const leaderless = "No leader has reached this node for several seconds; use another node."
+
 const waitsFor = (replica: Replica): string | null => {
   if (replica.logWriter.stallReason !== null) return diskFull
-  if (replica.freshness.staleness === "behind") return behind
-  return replica.repair.isDiverged ? diverged : NoLeaderReason.describe(replica, replica.state) ?? missingLink(replica)
+  const { staleness } = replica.freshness
+  if (staleness === "diverged") return diverged
+  if (staleness === "behind") return behind
+  return NoLeaderReason.describe(replica, replica.state) ?? missingLink(replica) ?? (staleness && leaderless)
 }
 
 /** Explains a missing leader on a node that reaches a quorum, but not the leader. */

@@ -32,7 +32,6 @@ import { ClusterKeys } from "../transport/keys/ClusterKeys.ts"
 import { timeoutsFor } from "../transport/Timeouts.ts"
 import { Transport } from "../transport/Transport.ts"
 import * as ClusterKeyStartupCheck from "./ClusterKeyStartupCheck.ts"
-import type { Answer, Query } from "./Command.ts"
 import { type Environment, makeFibers } from "./Environment.ts"
 import type { EventLog } from "./EventLog.ts"
 import type { FreshnessView } from "./Freshness.ts"
@@ -175,24 +174,27 @@ const start = Effect.gen(function*() {
   yield* env.fibers.forkScoped(Scrubber.run(replica))
   const submitter = yield* Submitter.make(env, requests, inbox)
   const operations = makeOperations(replica, submitter, processId)
+  const accessTable = yield* LatestAccessTable.make(
+    lockStore.access,
+    (query) =>
+      Effect.flatMap(operations.nextRequest, (request) => submitter.run<AccessQueryResult>(request, { query }, 0))
+  )
   // A node that has failed cannot transfer its leadership.
   const handOver = Effect.suspend(() => roles.pollUnsafe() === undefined ? operations.handOver : Effect.void)
-  return RaftNode.of({ ...operations, handOver, needsKey, join: Fiber.join(roles) })
+  return RaftNode.of({ ...operations, ...accessTable, handOver, needsKey, join: Fiber.join(roles) })
 })
 
 const makeOperations = (
   replica: ReplicaAssembly.Replica,
   submitter: Submitter.Submitter,
   processId: string
-): Omit<RaftNode["Service"], "join" | "needsKey"> => {
+): Omit<RaftNode["Service"], "access" | "join" | "needsKey" | "syncAccess"> => {
   const { administration, applier, env, freshness, lockStore, repair } = replica
   let count = 0
   // The process id keeps a restarted node from reusing request ids.
   const prefix = `${env.config.nodeId}/${processId}/`
   const newRequestId = () => `${prefix}${(count += 1)}` as RequestId
   const nextRequest = Effect.sync(newRequestId)
-  const read = <A extends Answer>(query: Query) =>
-    Effect.flatMap(nextRequest, (request) => submitter.run<A>(request, { query }, 0))
   return {
     nextRequest,
     submit: (command, waitMillis = 0) => {
@@ -207,7 +209,7 @@ const makeOperations = (
     },
     onSettled: (listener) => replica.requests.onSettled(listener),
     onNotice: (listener) => applier.onNotice(listener),
-    query: (query) => read<LockQueryResult>(query),
+    query: (query) => Effect.flatMap(nextRequest, (request) => submitter.run<LockQueryResult>(request, { query }, 0)),
     queryStale: (query) => Effect.sync(() => lockStore.answer(query, applier.time)),
     freshness,
     isDiverged: () => repair.isDiverged,
@@ -217,7 +219,6 @@ const makeOperations = (
     heldBackMillis: () =>
       Math.max(0, lockStore.heldBackMillis() - (freshness.staleness === "behind" ? freshness.ageMillis : 0)),
     compatPorts: () => compatPortsOf(replica),
-    ...LatestAccessTable.make(lockStore.access, read<AccessQueryResult>),
     appliedAccessChanges: () => lockStore.access().changes,
     changeAccess: (commandOf) =>
       Effect.flatMap(nextRequest, (id) => submitter.run<AccessReply | NodeTooOld>(id, { command: commandOf(id) }, 0)),

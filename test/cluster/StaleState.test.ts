@@ -147,6 +147,26 @@ describe("a node that is behind a reachable leader", () => {
     assert.strictEqual(yield* during(as(former)(tagOf(countOnly.locks.acquire("free", wanted)))), "NoLeader")
   })
 
+  clusterTest("a read of many keys needs one confirmation, even if the leader responds slowly", function*() {
+    const { fail, faulty } = yield* setUp
+    yield* fail("full")
+    const syncAccess = Effect.delay(faulty.node.syncAccess, 600)
+    const { locks } = yield* portsOf({ ...faulty, node: { ...faulty.node, syncAccess } })
+    assert.lengthOf((yield* during(as(worker)(locks.keys(["a", "b", "c"], "linearizable")), 700)).keys, 3)
+  })
+
+  clusterTest("a client that disconnects during the confirmation releases its lock, but acquires none", function*() {
+    const { fail, healthy, locks } = yield* setUp
+    const { session: id } = yield* during(as(worker)(locks.openSession(session)))
+    const { token } = yield* during(as(worker)(locks.acquire("own/a", { ...noWait, session: id })))
+    yield* fail("full")
+    const context = { ...locks.sessionOf(id, worker), caller: worker, seqDone: undefined }
+    locks.perform({ _tag: "Release", lock: "own/a", token }, context, () => {})("detached")
+    locks.perform({ _tag: "Acquire", lock: "own/b", ...noWait }, context, () => {})("disconnected")
+    yield* advance(200)
+    assert.isEmpty((yield* during(healthy.locks.list({ prefix: "own/", limit: 9, consistency: "linearizable" }))).locks)
+  })
+
   clusterTest("more waits than one batch all end, and waits last again after the disk recovers", function*() {
     const { cluster, fail, faulty, id } = yield* setUp
     const wait = tagOf(faulty.locks.acquire("job", { ...wanted, ...session, waitMs: 5_000 }))

@@ -150,7 +150,7 @@ describe.runIf(has(Browser.program))("The dashboard during an incident", () => {
       yield* waitForText(
         page,
         ".stale [role=alert]",
-        /node1 has had no leader for 4\d s\. This data is from \d\d:\d\d:\d\d/
+        /node1 has been out of date for 4\d s\. This data is from \d\d:\d\d:\d\d/
       )
       yield* waitForText(page, ".old", /ci-runner-7/)
       assert.deepStrictEqual(yield* axeViolations(page), [])

@@ -72,6 +72,8 @@ export class Reads {
     const ready = this.#confirmed.filter(({ index }) => index <= applier.index)
     if (ready.length === 0) return []
     this.#confirmed = this.#confirmed.filter(({ index }) => index > applier.index)
+    // No expiry affects the access table, and renewals may be waiting for these reads.
+    for (const { requests } of ready) for (const request of requests) this.#answerAccessQuery(request)
     const isDeadlineDue = (lockStore.nextDeadline() ?? Infinity) <= now
     for (const { isAfterTick, requests } of ready) {
       if (isDeadlineDue && !isAfterTick) continue
@@ -91,15 +93,19 @@ export class Reads {
     this.#confirmed = []
   }
 
+  #answerAccessQuery(request: string): void {
+    const { lockStore, requests } = this.#deps
+    const operation = requests.get(request)?.operation
+    if (!operation || !("query" in operation) || operation.query._tag !== "AccessChanges") return
+    const table = lockStore.access()
+    const state = operation.query.withState === true && { state: table.state }
+    requests.settle(request, { _tag: "AccessChanges", changes: table.changes, ...state })
+  }
+
   #answer(request: string, now: number): void {
     const { env, lockStore, requests } = this.#deps
     const operation = requests.get(request)?.operation
-    if (!operation || !("query" in operation)) return
-    if (operation.query._tag === "AccessChanges") {
-      const table = lockStore.access()
-      const state = operation.query.withState === true && { state: table.state }
-      return requests.settle(request, { _tag: "AccessChanges", changes: table.changes, ...state })
-    }
+    if (!operation || !("query" in operation) || operation.query._tag === "AccessChanges") return
     const answer = lockStore.answer(operation.query, now)
     if (answer._tag === "Check" && !answer.valid) env.metrics.fencingRejections++
     requests.settle(request, answer)

@@ -83,8 +83,10 @@ const eventHandlers = (api: Api) =>
       handlers.handleRaw("watch", ({ headers, query }) =>
         Effect.gen(function*() {
           yield* unbuffered
-          // After a `cut-off`, clients reconnect to the same node. Only an error makes them try another.
-          if (events.isStale()) return yield* nodeBehind()
+          // The client packages try another node only after an error. An `EventSource`, which resumes with the header,
+          // would stop for good after an error, so its stream ends with another `cut-off`.
+          const isStale = events.isStale()
+          if (isStale && headers["last-event-id"] === undefined) return yield* nodeBehind()
           const batches = yield* events.watch({
             prefix: query.prefix ?? "",
             // The header is newer than the query: a browser adds it when it reconnects to the same URL.
@@ -92,7 +94,10 @@ const eventHandlers = (api: Api) =>
             words: query.words && 2
           })
           const bytes = Stream.map(batches, ({ serverSent }) => serverSent)
-          return HttpServerResponse.stream(bytes, { contentType: "text/event-stream" })
+          return HttpServerResponse.stream(bytes, {
+            contentType: "text/event-stream",
+            headers: isStale ? { connection: "close" } : {}
+          })
         }))))
 
 /**

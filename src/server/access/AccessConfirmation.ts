@@ -18,14 +18,14 @@ export type Confirmation = "confirmed" | "outdated" | Unreadable
 export interface AccessConfirmation {
   readonly isConfirmed: () => boolean
   /** Queries the leader. Callbacks run in the order of the calls, so that the operations of a client keep theirs. */
-  readonly confirm: (callback: (result: Confirmation) => void) => void
+  readonly confirm: (callback: (result: Confirmation) => void, keepsLease?: boolean) => void
 }
 
 /** Requests share a query that was sent this recently. */
 const sharingMillis = 100
 
-/** The maximum number of requests that wait for a confirmation. */
-export const waitingMax = 100_000
+/** The maximum number of requests that wait for a confirmation. As many places again are reserved for renewals. */
+export const waitingMax = 20_000
 
 interface Round {
   readonly sentAtMillis: number
@@ -61,8 +61,8 @@ export const makeAccessConfirmation = Effect.gen(function*() {
     isConfirmed: () =>
       waiting === 0 &&
       (confirmedAt >= (freshness.currentSince ?? Infinity) || now() - confirmedAt < currentAgeMillisMax),
-    confirm: (callback) => {
-      if (waiting >= waitingMax) return callback(new Overloaded({}))
+    confirm: (callback, keepsLease = false) => {
+      if (waiting >= (keepsLease ? 2 * waitingMax : waitingMax)) return callback(new Overloaded({}))
       waiting += 1
       const last = rounds.at(-1)
       if (last !== undefined && now() - last.sentAtMillis < sharingMillis) return void last.callbacks.push(callback)

@@ -149,7 +149,7 @@ const makeConfirmation = Effect.fnUntraced(function*(resolve: (caller: Caller) =
       const after = permissionsText(caller)
       const isValid = result === "confirmed" && (after === before || after === null)
       return callback(isValid || keepsLease ? null : nodeBehind())
-    })
+    }, keepsLease)
   }
   const attempt = Effect.callback<Confirmation>((resume) => confirm((result) => resume(Effect.succeed(result)))).pipe(
     Effect.timeoutOption(refreshMillisMax),
@@ -218,16 +218,20 @@ const denialFor = (
 export const allowed = <A, E, R>(
   guard: Guard["Service"],
   operation: Operation,
-  name: string | undefined,
+  names: string | ReadonlyArray<string> | undefined,
   effect: Effect.Effect<A, E, R>,
   consistency?: Consistency
 ): Effect.Effect<A, E, R> =>
   Effect.flatMap(CurrentCaller, (caller) => {
     if (guard.isExempt(caller) && !isForAdministrators(operation)) return effect
     const authorized = () => {
-      const denial = guard.authorize(caller, operation, name)
-      if (denial !== null) return Effect.fail(denial) as Effect.Effect<never>
-      return Effect.raceFirst(effect, failWhenDenied(guard, caller, operation, name) as Effect.Effect<never>)
+      const all = typeof names === "object" ? names : [names]
+      for (const name of all) {
+        const denial = guard.authorize(caller, operation, name)
+        if (denial !== null) return Effect.fail(denial) as Effect.Effect<never>
+      }
+      const denials = all.map((name) => failWhenDenied(guard, caller, operation, name) as Effect.Effect<never>)
+      return Effect.raceAllFirst([effect, ...denials])
     }
     if (consistency === "stale" || isLocalRead(operation) || guard.isConfirmed(caller)) return authorized()
     return Effect.flatMap(guard.awaitConfirmation(caller, operation) as Effect.Effect<void>, authorized)

@@ -42,15 +42,18 @@ export const make = Effect.gen(function*() {
   })
 })
 
-/** Delays an operation until the access table is recent enough. If canceled meanwhile, the operation never starts. */
+/** Delays an operation until the access table is recent enough. After a cancellation, only a release still starts. */
 const afterConfirmation = (guard: Guard["Service"], perform: Perform): Perform => (operation, inSession, settle) => {
   const { caller = noCredentials } = inSession
   if (guard.isExempt(caller) || guard.isConfirmed(caller)) return perform(operation, inSession, settle)
   let isCanceled = false
   let cancel: Cancel = () => void (isCanceled = true)
   guard.confirm(caller, keepsLease(operation), (error) => {
-    if (isCanceled) return
-    if (error === null) cancel = perform(operation, inSession, settle)
+    if (isCanceled) {
+      if (error === null && (operation._tag === "Release" || operation._tag === "EndSession")) {
+        perform(operation, inSession, () => {})
+      }
+    } else if (error === null) cancel = perform(operation, inSession, settle)
     else settle(error)
   })
   return (reason) => cancel(reason)
@@ -224,8 +227,7 @@ const guardReads = (guard: Guard["Service"], locks: LockPrimitives) => {
     claim: (name, session, owner, consistency) =>
       allowed(guard, "claim", name, locks.claim(name, session, owner, consistency), consistency),
     session: (session) => allowed(guard, "session", undefined, locks.session(session)),
-    keys: (names, consistency) =>
-      names.reduce((read, name) => allowed(guard, "keys", name, read, consistency), locks.keys(names, consistency)),
+    keys: (names, consistency) => allowed(guard, "keys", names, locks.keys(names, consistency), consistency),
     readKeys: (txn) => allowed(guard, "readKeys", undefined, locks.readKeys(txn)),
     get: (name, consistency) => allowed(guard, "get", name, locks.get(name, consistency), consistency),
     explain: (name, consistency) => {

@@ -26,7 +26,7 @@ export const unavailable = {
 } as const
 
 /** The error for a request that this node did not start because its state is not current. */
-export const nodeBehind = () => new Problems.NoLeader({ detail: "This node is behind its cluster. Use another node." })
+export const nodeBehind = () => new Problems.NoLeader({ detail: "This node's state is out of date. Use another node." })
 
 /**
  * Maps the failure of a read to an API error. A read changes nothing, so it never fails with `OutcomeUnknown`, and its

@@ -22,3 +22,11 @@ it.live.each([
       assert.strictEqual(first.headers["connection"], connection)
     }).pipe(Effect.provide(HttpTestServer.layer({ eventLog, ready })))
 )
+
+it.live("an EventSource that resumes at a stale node gets a cut-off, not an error, and loses its connection", () =>
+  Effect.gen(function*() {
+    const request = encode({ target: "/v1/events", headers: { "last-event-id": "7.1" } })
+    const { body, headers, status } = parse(yield* exchange(yield* HttpTestServer.port, request))
+    assert.deepStrictEqual([status, headers["connection"]], [200, "close"])
+    assert.include(body, "event: cut-off")
+  }).pipe(Effect.provide(HttpTestServer.layer({ eventLog }))))

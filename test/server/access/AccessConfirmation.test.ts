@@ -19,7 +19,8 @@ const setUp = Effect.fnUntraced(function*(currentSince: number | null, ...delays
     syncAccess
   })
   const results: Array<string> = []
-  const request = (name: string) => confirm((result) => results.push(typeof result === "string" ? name : result._tag))
+  const request = (name: string, keepsLease = false) =>
+    confirm((result) => results.push(typeof result === "string" ? name : result._tag), keepsLease)
   return { freshness, isConfirmed, request, results }
 })
 
@@ -71,10 +72,11 @@ describe("AccessConfirmation", () => {
       assert.deepStrictEqual([results, isConfirmed()], [["a", "b", "c"], true])
     }))
 
-  it.effect("a request beyond the limit is rejected at once", () =>
+  it.effect("a request beyond the limit is rejected at once, unless it is a renewal", () =>
     Effect.gen(function*() {
       const { request, results } = yield* setUp(null, 10)
       for (let count = 0; count <= waitingMax; count++) request("a")
+      request("renewal", true)
       assert.deepStrictEqual(results, ["Overloaded"])
     }))
 })
