@@ -76,11 +76,7 @@ final class DefaultLock implements HoldfastLock {
     @Override
     public void onLost(Consumer<? super LockLostException> listener) {
         Objects.requireNonNull(listener, "listener");
-        lease.onStop(reason -> {
-            if (reason != Reason.RELEASED) {
-                scheduler.deliver(() -> listener.accept(new LockLostException(name(), token, reason)));
-            }
-        });
+        lease.onLoss(reason -> listener.accept(new LockLostException(name(), token, reason)));
     }
 
     @Override

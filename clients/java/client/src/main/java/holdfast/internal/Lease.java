@@ -5,7 +5,9 @@ import holdfast.Notice;
 import holdfast.internal.Scheduler.Timer;
 import java.time.Instant;
 import java.util.Objects;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
@@ -24,6 +26,8 @@ final class Lease {
     private final AtomicReference<Timer> alarm = new AtomicReference<>(Timer.NONE);
     private final CompletableFuture<Reason> stopped = new CompletableFuture<>();
     private final CompletableFuture<Notice> noticed = new CompletableFuture<>();
+    /** The listeners that have not started. */
+    private final Queue<Consumer<Reason>> lossListeners = new ConcurrentLinkedQueue<>();
 
     /**
      * The times that determine the end of the lease.
@@ -120,6 +124,30 @@ final class Lease {
     void onStop(Consumer<Reason> listener) {
         scheduler.when(stopped, (reason, never) -> listener.accept(reason));
         stopReason();
+    }
+
+    /** Unlike the other listeners, this one runs on a worker, and may block. */
+    void onLoss(Consumer<Reason> listener) {
+        lossListeners.add(listener);
+        onStop(reason -> deliverLoss(listener));
+    }
+
+    /** Repeats the notifications that an internal error may have dropped. No listener runs twice. */
+    void redeliverLoss() {
+        lossListeners.forEach(this::deliverLoss);
+    }
+
+    private void deliverLoss(Consumer<Reason> listener) {
+        Reason reason = stopReason();
+        if (reason == Reason.RELEASED) {
+            lossListeners.remove(listener);
+        } else if (reason != null) {
+            scheduler.deliver(() -> {
+                if (lossListeners.remove(listener)) {
+                    listener.accept(reason);
+                }
+            });
+        }
     }
 
     void onNotice(Consumer<Notice> listener) {

@@ -96,6 +96,7 @@ final class Renewer {
                 session.cancelObsoleteCalls();
                 // Until the cluster expires the session, closing the client waits for its work.
                 if (now >= session.lease.expiresAt()) {
+                    session.lease.redeliverLoss();
                     sessions.remove(session);
                 } else if (!cluster.isClosed()) {
                     scanAt = Math.min(scanAt, session.lease.expiresAt());

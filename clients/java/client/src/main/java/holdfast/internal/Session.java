@@ -263,6 +263,7 @@ final class Session {
     /** Continues after an internal error has failed all calls, and with them all acquires. */
     void recover() {
         isRenewing = false;
+        lease.redeliverLoss();
         if (release != null) {
             start(release);
         } else if (token == 0) {

@@ -272,10 +272,10 @@ class LeaseTest {
     void renewalsUntilReleasedEndWithTheMaximumHoldOrTheGrant() {
         sim.hold(client, "expired", LockOptions.builder().renewUntilReleased());
         sim.hold(client, "revoked", LockOptions.builder().renewUntilReleased());
-        sim.hold(client, "x", LockOptions.builder().renewUntilReleased().maxHold(ofSeconds(300)));
+        sim.hold(client, "x", LockOptions.builder().renewUntilReleased().maxHold(ofSeconds(290)));
         sim.server.expire("expired");
         sim.server.revoke("revoked", 0, "");
-        assertFreedIn(300_000);
+        assertFreedIn(290_000);
         sim.sent.clear();
         sim.advance(60_000);
         assertThat(sim.sent).isEmpty();

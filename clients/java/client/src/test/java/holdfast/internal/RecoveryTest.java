@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.HoldfastLock;
 import holdfast.LockOptions;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -23,6 +24,9 @@ class RecoveryTest {
         var sim = new Simulation();
         var client = sim.client("a");
         var held = List.of(sim.hold(client, "held-1"), sim.hold(client, "held-2"));
+        var losses = new ArrayList<Exception>();
+        sim.hold(client, "lost").onLost(losses::add);
+        sim.server.expire("lost");
         var first = sim.hold(client, "x");
         var waiter = client.withLockAsync("x", LockOptions.defaults(), lock -> CompletableFuture.completedFuture(1));
         var calls = List.of(waiter, first.releaseAsync(), client.holdersAsync("x"));
@@ -34,6 +38,7 @@ class RecoveryTest {
         sim.advance(6_000);
         assertThat(calls).as("step %d", step).allMatch(CompletableFuture::isDone);
         assertThat(sim.isTaken("x")).as("step %d", step).isFalse();
+        assertThat(losses).as("step %d", step).hasSize(1);
         sim.advance(20_000);
         assertThat(held).as("step %d", step).allMatch(HoldfastLock::isHeld);
         return hasFailed;
