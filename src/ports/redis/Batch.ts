@@ -1,5 +1,5 @@
 /**
- * Executes the waiting commands of one connection in order, with at most one read and one commit.
+ * Executes the waiting commands of one connection in order, on one read and with at most one commit.
  *
  * Each command runs on the result of the read, updated with the planned changes of the commands before it. Its reads
  * and changes become one step of a log command, and the state machine stops at the first step whose reads are no longer
@@ -20,7 +20,7 @@ import {
   type Step,
   type Tokens
 } from "./Transaction.ts"
-import type { KeyState, KeyStates } from "./TransactionView.ts"
+import type { KeyState, KeyStates, Take } from "./TransactionView.ts"
 
 /** A batch ends after the command that reaches one of these limits, which bound its log entry and its replies. */
 const limits = { locks: 256, valueBytes: 256 * 1024, steps: 200_000 } as const
@@ -55,8 +55,7 @@ export const transactBatch = Effect.fnUntraced(function*(
   }
   const surveyed = yield* survey(context, programs)
   if (surveyed.filter(accessesLocks).length < 2) return repliesBefore(surveyed, accessesLocks)
-  const names = new Set(surveyed.flatMap(({ ifUnavailable, run }) => ifUnavailable ? [] : run.view.names))
-  const states = names.size === 0 ? nothingKnown : yield* orRejection(backend.readBatch([...names]))
+  const states = yield* orRejection(read(backend, surveyed))
   if (states instanceof Rejection) return afterFailure(surveyed, accessesLocks, states)
   const planned = yield* plan(backend, surveyed, new Map(states))
   const steps = planned.flatMap(({ step }) => step ?? [])
@@ -91,6 +90,22 @@ const survey = Effect.fnUntraced(function*({ pacer }: BatchContext, programs: Re
   return surveyed
 })
 
+/**
+ * Reads the locks that the commands may access. In the survey, a script that extends several locks returns at the first
+ * one, so its declared keys are read too. Those need not be valid names, or readable by this client.
+ */
+const read = (backend: Backend, surveyed: ReadonlyArray<Planned>): Effect.Effect<KeyStates, Rejection> => {
+  const views = surveyed.flatMap(({ ifUnavailable, run }) => ifUnavailable ? [] : run.view)
+  const accessed = new Set(views.flatMap(({ names }) => names))
+  if (accessed.size === 0) return Effect.succeed(nothingKnown)
+  const likely = new Set(views.flatMap(({ likelyNames }) => likelyNames))
+  return Effect.catchIf(
+    backend.readBatch([...likely]),
+    ({ reason }) => likely.size > accessed.size && (reason === "name" || reason === "Forbidden"),
+    () => backend.readBatch([...accessed])
+  )
+}
+
 /** Plans the commands in order, up to the first one that needs a state that is not in `states`. */
 const plan = Effect.fnUntraced(
   function*(backend: Backend, surveyed: ReadonlyArray<Planned>, states: Map<string, KeyState>) {
@@ -100,7 +115,7 @@ const plan = Effect.fnUntraced(
     for (const command of surveyed) {
       const { executor, ifUnavailable } = command
       const ifFree = ifUnavailable !== undefined
-      const run = ifFree || !accessesLocks(command) ? command.run : yield* executeOn(executor, states)
+      const run: Execution | null = yield* executionOf(backend, command, states, hasChanges)
       if (run === null) break
       hasChanges ||= run.plan.changes.length > 0
       const step = hasChanges && accessesLocks(command) ? yield* backend.stage(run.plan, states, ifFree) : undefined
@@ -111,6 +126,18 @@ const plan = Effect.fnUntraced(
     return planned
   }
 )
+
+/**
+ * Before the first change, the read alone can deny an acquire. Attempts on a busy lock then need no commit, which each
+ * change of its holder would end early.
+ */
+const executionOf = (backend: Backend, command: Planned, states: KeyStates, followsChange: boolean) => {
+  const { executor, ifUnavailable, run } = command
+  if (ifUnavailable === undefined) return accessesLocks(command) ? executeOn(executor, states) : Effect.succeed(run)
+  const take = run.plan.changes[0] as Take
+  if (followsChange || states.get(take.name)?._tag !== "Held") return Effect.succeed(run)
+  return Effect.map(backend.deny(take), (isDenied) => isDenied ? ifUnavailable : run)
+}
 
 /** Returns null if the command needs an unknown state. The result does not refer to `states`, which will change. */
 const executeOn = (executor: Executor, states: KeyStates): Effect.Effect<Execution | null> =>
@@ -127,7 +154,7 @@ class Usage {
 
   /** Adds one command, and returns whether the batch is full. */
   add({ plan, view }: Execution, alternative?: Execution): boolean {
-    this.#locks += view.names.length
+    this.#locks += view.likelyNames.length
     this.#steps += view.budget.spent + (alternative?.view.budget.spent ?? 0)
     for (const change of plan.changes) this.#valueBytes += change._tag === "Release" ? 0 : change.value?.length ?? 0
     return this.#locks >= limits.locks || this.#valueBytes >= limits.valueBytes || this.#steps >= limits.steps
@@ -157,13 +184,15 @@ const repliesAfterFailure = (
 const repliesAfterCommit = Effect.fnUntraced(
   function*(planned: ReadonlyArray<Planned>, results: ReadonlyArray<Tokens | null>) {
     const replies: Array<Reply> = []
+    const latestTokens = new Map<string, number>()
     const remaining = results.values()
     for (const { executor, ifUnavailable, run, step } of planned) {
       const tokens = step && remaining.next().value
       if (step !== undefined && tokens === undefined) break
+      for (const [name, token] of tokens ?? []) latestTokens.set(name, token)
       if (tokens === null) replies.push(replyOf(ifUnavailable!))
       else if (tokens === undefined || run.rejection !== null) replies.push(replyOf(run))
-      else replies.push(yield* orRejection(replyAfter(executor, run, tokens)))
+      else replies.push(yield* orRejection(replyAfter(executor, run, latestTokens)))
     }
     return replies
   }

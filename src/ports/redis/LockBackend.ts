@@ -109,6 +109,13 @@ class ClusterBackend implements Backend {
     return this.#asClient(names.map((name) => ({ name })), () => this.#readAtomically(names))
   }
 
+  deny(take: Take): Effect.Effect<boolean> {
+    const { mayAcquire, node } = this.#deps
+    return mayAcquire(this.#client, take.name) && checkLimits(this.#deps, take) === null && node.heldBackMillis() === 0
+      ? Effect.as(this.#detectRedlock(take, null), true)
+      : Effect.succeed(false)
+  }
+
   stage(plan: Plan, before: KeyStates, ifFree: boolean): Effect.Effect<Step> {
     return Effect.map(Effect.forEach(plan.changes, (change) => this.#lockChange(change)), (changes) => {
       const after = new Map<string, KeyState>()

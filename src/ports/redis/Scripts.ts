@@ -78,6 +78,7 @@ export interface ScriptCall {
  */
 export const runScript = (keyspace: Keyspace, invocation: ScriptCall): Reply => {
   const { args, keys, onHandled, script } = invocation
+  keyspace.view.beginScript(keyspace.database, keys)
   let unknown: UnknownCommand | undefined
   const call = (words: CommandArgs): Reply => {
     const name = words[0]!.toUpperCase()

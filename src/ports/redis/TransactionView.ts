@@ -93,11 +93,12 @@ export class TransactionView {
   readonly budget = new Budget()
   /** Whether the command needs more lock state than the result of an acquire reveals, so the lock must be read. */
   needsRead = false
-  /** Whether the command has read the fencing token of a lock that it is acquiring. */
+  /** Whether the command has read the fencing token of a grant that is not committed yet. */
   needsTokens = false
   readonly #known: KeyStates
   readonly #tokens: ReadonlyMap<string, number>
   readonly #accesses = new Map<string, Access>()
+  readonly #scripts: Array<{ readonly database: number; readonly keys: ReadonlyArray<string> }> = []
 
   /** `tokens` holds the new fencing tokens when a command is re-executed after its commit. */
   constructor(known: KeyStates, tokens: ReadonlyMap<string, number> = new Map()) {
@@ -108,6 +109,23 @@ export class TransactionView {
   /** The names of the locks that the command has accessed. */
   get names(): ReadonlyArray<string> {
     return [...this.#accesses.keys()]
+  }
+
+  /** The accessed locks, and those that the command's scripts declare and may access in another state. */
+  get likelyNames(): ReadonlyArray<string> {
+    const names = new Set(this.#accesses.keys())
+    for (const { database, keys } of this.#scripts) {
+      for (const key of keys.slice(0, locksMax)) {
+        if (names.size === locksMax) break
+        names.add(databasePrefix(database) + Buffer.from(key.replace(tokenMarker, ""), "latin1").toString())
+      }
+    }
+    return [...names]
+  }
+
+  /** Records that the command starts a script with these `KEYS`. */
+  beginScript(database: number, keys: ReadonlyArray<string>): void {
+    this.#scripts.push({ database, keys })
   }
 
   /** Whether the state of every lock that the command accessed was known, and not guessed. */
@@ -138,8 +156,9 @@ export class TransactionView {
   token(name: string): number | null {
     if (!this.has(name)) return null
     const held = this.#held(name)
-    if (held?.grant?.token === pendingToken) this.needsRead = true
-    if (held !== undefined) return held.grant?.token ?? null
+    if (held !== undefined && held.grant?.token !== pendingToken) return held.grant?.token ?? null
+    // A script's writes may depend on the token, so a script waits until the earlier command is committed.
+    if (held !== undefined && this.#scripts.length > 0) this.needsRead = true
     this.needsTokens = true
     return this.#tokens.get(name) ?? 0
   }

@@ -4,30 +4,29 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { NodeTooOld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
+import { Forbidden } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import type { Problem } from "../../../src/api/rpc/StreamProtocol.ts"
 import { BatchQuota, ClientMemory } from "../../../src/ports/redis/ClientMemoryLimit.ts"
 import { batchCommandsMax } from "../../../src/ports/redis/CommandSequencer.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
 import { generate } from "./differential/Generator.ts"
-import { cluster, connect, extend, type Line, type Options, release } from "./support/MemoryPort.ts"
+import { cluster, connect, extend, type Line, type Options, release, withoutWaiting } from "./support/MemoryPort.ts"
 
 const times = <A>(count: number, make: (at: number) => A): Array<A> =>
   Array.from({ length: count }, (_, at) => make(at))
 
 const acquires = (count: number): Array<Line> => times(count, (at) => `SET ${at} v NX PX 9000`)
 
+const extendAll = `for _, key in ipairs(KEYS) do if redis.call('get', key) ~= ARGV[1] then return 0 end end
+  for _, key in ipairs(KEYS) do redis.call('pexpire', key, ARGV[2]) end
+  return #KEYS`
+
 const failingBatches = (problem: Problem): Options => ({
   locks: (locks) => ({
     perform: (operation, inSession, settle) =>
       operation._tag === "TransactBatch" ? (settle(problem), () => {}) : locks.perform(operation, inSession, settle)
   })
-})
-
-/** Makes an acquire fail at once instead of waiting in the queue, which would need the clock to advance. */
-const withoutWaiting: NonNullable<Options["locks"]> = (locks) => ({
-  perform: (operation, ...rest) =>
-    locks.perform(operation._tag === "Acquire" ? { ...operation, waitMs: 0 } : operation, ...rest)
 })
 
 describe("A batch", () => {
@@ -76,6 +75,69 @@ describe("A batch", () => {
       const lines = ["SETNX a v", "DEL a", "SETNX a w", "GET holdfast:token:a"]
       const replies = yield* pipeline(...lines, ...["b", "c", "b"].map((key) => ["EVAL", acquire, 1, key]))
       assert.deepStrictEqual(replies, [1, 1, 1, "2", "3", "4", null])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("300 extensions of two locks each take three commits, also in another database", () =>
+    Effect.gen(function*() {
+      const { ask, operations, pipeline } = yield* connect()
+      yield* pipeline("SELECT 2", ...acquires(600))
+      operations.length = 0
+      const replies = yield* pipeline(...times(300, (at) => ["EVAL", extendAll, 2, at, 300 + at, "v", 7_000]))
+      assert.deepStrictEqual(replies, times(300, () => 2))
+      assert.deepStrictEqual([operations, yield* ask("PTTL 599")], [times(3, () => "TransactBatch"), 7_000])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("scripts share a commit even if a key that they only declare is not a valid lock name", () =>
+    Effect.gen(function*() {
+      const { operations, pipeline } = yield* connect()
+      yield* pipeline(...acquires(3))
+      assert.deepStrictEqual(yield* pipeline(...times(3, (at) => ["EVAL", release, 2, at, "", "v"])), [1, 1, 1])
+      assert.deepStrictEqual(operations, ["TransactBatch", "TransactBatch"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("100 cycles of one lock take two commits, and each reads the token of its own grant", () =>
+    Effect.gen(function*() {
+      const { operations, pipeline } = yield* connect()
+      const replies = yield* pipeline(...times(100, () => ["SETNX a v", "MGET a holdfast:token:a", "DEL a"]).flat())
+      assert.deepStrictEqual(replies, times(100, (at) => [1, ["v", `${at + 1}`], 1]).flat())
+      assert.deepStrictEqual(operations, ["TransactBatch", "TransactBatch"])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("a script whose write depends on the token of an earlier command sees the real token", () =>
+    Effect.gen(function*() {
+      const { pipeline } = yield* connect()
+      const script = "return redis.call('get', 'holdfast:token:a') == '1' and redis.call('del', 'a')"
+      assert.deepStrictEqual(yield* pipeline("SETNX a v", ["EVAL", script, 0], "GET a"), [1, 1, null])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("300 attempts on a held lock, each with its release, take no commit", () =>
+    Effect.gen(function*() {
+      const [client, holder] = [yield* connect(), yield* connect()]
+      yield* holder.ask("SETNX a other")
+      const attempt: Array<Line> = ["SET a v NX PX 9000", ["EVAL", release, 1, "a", "v"]]
+      const replies = yield* client.pipeline(...times(300, () => attempt).flat())
+      assert.deepStrictEqual([replies, client.operations], [times(300, () => [null, 0]).flat(), []])
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("an invalid or forbidden attempt on a held lock gets its error", () =>
+    Effect.gen(function*() {
+      const client = yield* connect()
+      yield* client.ask("SETNX a other")
+      assert.match(String(yield* client.pipeline("SET a v NX EX 999999", "GET a")), /^-REJECTED .*,other$/)
+      const reader = yield* connect({
+        mayAcquire: () => false,
+        locks: () => ({ perform: (_, __, settle) => (settle(new Forbidden({ detail: "" })), () => {}) })
+      })
+      assert.match(String(yield* reader.pipeline("SETNX a v", "GET a")), /^-NOPERM .*,other$/)
+    }).pipe(Effect.provide(cluster)))
+
+  it.effect("an attempt behind a change acquires a lock that its holder releases before the commit", () =>
+    Effect.gen(function*() {
+      const [client, holder] = [yield* connect(), yield* connect()]
+      yield* holder.ask("SETNX a other")
+      yield* Effect.andThen(client.pause, client.send("SETNX b v", "SETNX a v", "GET a"))
+      yield* Effect.andThen(holder.ask("DEL a"), client.resume)
+      assert.deepStrictEqual(yield* client.receive(3), [1, 1, "v"])
     }).pipe(Effect.provide(cluster)))
 
   it.effect("a pipeline with one change uses no new log format", () =>

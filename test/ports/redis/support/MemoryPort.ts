@@ -135,6 +135,12 @@ const pausable = (real: Locks["Service"]) => {
   return { locks: makeLocks({ ...real, perform }), operations, pause: Effect.sync(() => void (held = [])), resume }
 }
 
+/** Makes an acquire fail at once instead of waiting in the queue, which would need the clock to advance. */
+export const withoutWaiting: NonNullable<Options["locks"]> = (locks) => ({
+  perform: (operation, ...rest) =>
+    locks.perform(operation._tag === "Acquire" ? { ...operation, waitMs: 0 } : operation, ...rest)
+})
+
 export const release = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end return 0"
 
 export const extend =
