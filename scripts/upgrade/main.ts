@@ -1,7 +1,8 @@
 /**
  * `npm run check -- upgrade` verifies the upgrade guarantees of `docs/operate/upgrade.md` against every release:
  *
- * 1. The current code and each release apply the same logs with the same results (`logs/`).
+ * 1. The current code and each release apply the same logs with the same results and states (`logs/`). The
+ *    current library passes the tests of each release (`clientTests.ts`).
  * 2. A cluster of earlier releases serves clients of all releases. Its nodes are upgraded one by one, then downgraded.
  *    Throughout, holders keep their locks, waiters keep their places, and no lock is granted twice or denied.
  * 3. Backups are restored across releases, in both directions.
@@ -18,6 +19,7 @@ import { isDeepStrictEqual } from "node:util"
 import { freePorts } from "../../test/support/FreePorts.ts"
 import { optionsOf } from "../CommandLine.ts"
 import { restoreBackup } from "./backup.ts"
+import { runClientTests } from "./clientTests.ts"
 import { runCommands, startScript } from "./cliScripts.ts"
 import { type Fact, faultsIn } from "./Fact.ts"
 import { holdersOf, leaderOf, waitersOf } from "./httpQueries.ts"
@@ -127,15 +129,18 @@ const serveQueue = async (programs: ReadonlyArray<Program>): Promise<void> => {
 }
 
 const check = async (): Promise<void> => {
-  const [first, second, third, fourth] = await Promise.all([
+  const [first, second, third, fourth, fifth] = await Promise.all([
     install(released.first, join(directory, "first")),
     install(released.second, join(directory, "second")),
     install(released.third, join(directory, "third")),
     install(released.fourth, join(directory, "fourth")),
+    install(released.fifth, join(directory, "fifth")),
     compareLogs(directory)
   ])
   report("earlier releases are installed, and apply logs with the same results as this release")
-  const earlier = [first, second, third, fourth]
+  await runClientTests(join(directory, "tests"))
+  report("the current library passes the tests of earlier releases")
+  const earlier = [first, second, third, fourth, fifth]
   const releases = [...earlier, current]
   const [nodes, spare] = await makeNodes()
   await Promise.all(nodes.map((node, index) => replace(node, earlier[index]!)))
@@ -157,9 +162,11 @@ const check = async (): Promise<void> => {
   }
   await restore(nodes[0], current, first)
   await restore(nodes[0], current, fourth)
-  await replaceAll(nodes, programs, fourth)
+  await restore(nodes[0], current, fifth)
+  await replaceAll(nodes, programs, fifth, fifth, fourth)
   await runCommands(current, nodes)
-  await restore(nodes[0], fourth, current)
+  await restore(nodes[0], fifth, current)
+  await restore(nodes[2], fourth, current)
   await replaceAll(nodes, programs, current)
   await replaceAll(nodes, programs, third, second, first)
   await restore(nodes[0], third, current)

@@ -15,6 +15,8 @@ export interface StateMachine {
   readonly codec: Pick<typeof Codecs, "command" | "outcome" | "query">
   /** Creates an empty store. */
   readonly make: () => Store
+  /** Loads a snapshot into a new store. */
+  readonly load: (snapshot: Uint8Array) => Store
   /** The state in a snapshot, one record per line. */
   readonly read: (snapshot: Uint8Array) => ReadonlyArray<string>
 }
@@ -24,9 +26,17 @@ export const loadStateMachine = async (directory: string): Promise<StateMachine>
   const codec: typeof Codecs = await load("node/codec/Codec.ts")
   const { restoreLockTable }: typeof Tables = await load("lock/LockTable.ts")
   const { accessIn, LockStore }: typeof Stores = await load("node/LockStore.ts")
+  const make = () => Effect.runSync(Effect.provide(LockStore, LockStore.layer))
   return {
     codec,
-    make: () => Effect.runSync(Effect.provide(LockStore, LockStore.layer)),
+    make,
+    load: (snapshot) => {
+      const store = make()
+      const { add, install } = store.restoring()
+      add(snapshot)
+      install()
+      return store
+    },
     read: (snapshot) => {
       const restoring = restoreLockTable()
       restoring.add(snapshot)

@@ -1,6 +1,6 @@
 /**
  * Checks that an earlier release and the current code apply a log identically. Both apply the same bytes. After each
- * entry their replies, events and query results must match. At the end, both snapshots must contain the same state.
+ * entry their replies, events, query results and whole states must match.
  *
  * Messages between the two pass through their codecs, as they do between nodes.
  */
@@ -68,6 +68,7 @@ function* factsOf(log: Log, { leader, locks, machines }: Comparison, entries: Ar
     yield { what: "access replies", earlier: earlier.access, current: current.access }
     yield { what: "events", earlier: earlier.events, current: current.events }
     yield* viewsOf(stores, forwarding, locks, time + 3)
+    if (leader === "earlier") yield wholeStateOf(stores, machines.current)
     next = log.next(earlier.settled)
   }
   yield* recordsOf(stores, machines.earlier, "the earlier")
@@ -104,6 +105,18 @@ function* viewsOf(
   }
 }
 
+/**
+ * After an upgrade, one node has loaded a snapshot of the earlier release, and another has replayed the log. Nodes
+ * compare hashes of their snapshots, so a difference in any byte would raise a divergence, even if no client sees it.
+ */
+const wholeStateOf = (stores: Both<Store>, { load }: StateMachine): Fact => {
+  const [written, current] = [snapshotOf(stores.earlier), snapshotOf(stores.current)]
+  const earlier = written.equals(current) ? written : snapshotOf(load(written))
+  return { what: wholeState, earlier: earlier.toString("hex"), current: current.toString("hex") }
+}
+
+export const wholeState = "bytes of the state"
+
 /** Returns the records in both releases' snapshots, all decoded by the same release. */
 function* recordsOf({ earlier, current }: Both<Store>, { read }: StateMachine, reader: string): Generator<Fact> {
   const [before, after] = [read(snapshotOf(earlier)), read(snapshotOf(current))]
@@ -112,7 +125,7 @@ function* recordsOf({ earlier, current }: Both<Store>, { read }: StateMachine, r
   }
 }
 
-const snapshotOf = (store: Store): Uint8Array => {
+const snapshotOf = (store: Store): Buffer => {
   const reader = store.snapshot()
   const chunks: Array<Uint8Array> = []
   for (let chunk = reader.next(); chunk !== null; chunk = reader.next()) chunks.push(chunk.slice())
