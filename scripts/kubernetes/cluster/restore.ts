@@ -7,7 +7,7 @@ import { eventually } from "../Commands.ts"
 import { type Cluster, kubectl } from "./Cluster.ts"
 import { codeBlock, shell } from "./Guide.ts"
 import { accountNames, asOperator, awaitVoters, timeout } from "./Release.ts"
-import { claimDirectory } from "./Sandbox.ts"
+import { claimDirectory, createClaim } from "./Sandbox.ts"
 import { step } from "./Step.ts"
 
 const fromBackup = codeBlock("kubernetes.md", "Restore a backup").trim()
@@ -95,6 +95,8 @@ export const checkRestore = async (cluster: Cluster): Promise<void> => {
   })
   await step("restoring the same backup again after the loss of all volumes issues higher tokens", async () => {
     await loseVolumes(0, 1, 2)
+    // A claim that remains from five replicas is mounted too.
+    await createClaim(cluster, "locks", "data-holdfast-4")
     await restore(cluster, `${fromBackup} --grant-now --replace ${clusterId}`)
     await awaitVoters(cluster, 3)
     assert.deepEqual([await accountNames(cluster), await tokenRange(cluster)], [accounts, 3])

@@ -25,6 +25,8 @@ export const Journal = Schema.Struct({
     ...TokenCounter.fields,
     /** Identifies the backup and the flags. */
     request: Schema.String,
+    /** The longest TTL of the old cluster that was known when the new cluster was created. */
+    longestTtl: Schema.Finite,
     isComplete: Schema.Boolean
   }))
 })
@@ -33,7 +35,7 @@ export type Journal = typeof Journal.Type
 /** A verified backup on the operator's machine. */
 export type Backup = Pick<
   BackupFacts,
-  "clusterId" | "file" | "index" | "lastToken" | "longestTtlMs" | "sha256" | "term"
+  "clusterId" | "file" | "index" | "lastToken" | "longestTtlMs" | "members" | "sha256" | "term"
 >
 
 export type Contents =
@@ -71,7 +73,7 @@ export interface Installation {
   /** Stops all nodes, and unmounts the volumes of earlier attempts. */
   readonly stop: Step
   /** Mounts all volumes until the scope closes, creating any that pods 0 to 2 lack. The first belongs to pod 0. */
-  readonly mount: (attempt: number) => Step<ReadonlyArray<Volume>, Scope.Scope>
+  readonly mount: (journal: Journal) => Step<ReadonlyArray<Volume>, Scope.Scope>
   /** Starts the nodes, and waits until all are ready. */
   readonly start: (replicas: number) => Step
   /** Queries the running node of pod 0. */

@@ -6,8 +6,10 @@
  * - A resumed restore reads the volumes to find out what remains to be done, and keeps the new cluster's data.
  */
 import { Console, Effect } from "effect"
+import { duration } from "../output/Format.ts"
 import {
   type Backup,
+  type Contents,
   type Installation,
   type Journal,
   replicasMin,
@@ -72,15 +74,18 @@ const findResumable = ({ restored }: Journal, request: Request): Step<Restored |
 
 const prepareVolumes = Effect.fnUntraced(
   function*(installation: Installation, request: Request, journal: Journal, resumed: Restored | null) {
-    const volumes = yield* installation.mount(journal.attempt)
-    const exports = yield* Effect.forEach(volumes, (volume) => exportVolume(volume, request))
-    const obsolete = volumes.filter((_, at) => resumed === null || exports[at]?.clusterId !== resumed.clusterId)
+    const volumes = yield* installation.mount(journal)
+    const contents = yield* Effect.forEach(volumes, (volume) => exportVolume(volume, request))
+    if (resumed !== null) yield* requireResumable(resumed, contents, request)
+    const obsolete = volumes.filter((_, at) =>
+      resumed === null || backupOf(contents[at]!)?.clusterId !== resumed.clusterId
+    )
     if (resumed !== null && obsolete.length < volumes.length) {
       yield* Console.error(`Keeping the cluster ${resumed.clusterId}, which an earlier attempt restored.`)
       return yield* Effect.as(clear(installation, obsolete), resumed)
     }
     const first = volumes[0]!
-    const restored = yield* stage(first, request, journal, exports.filter((backup) => backup !== null))
+    const restored = yield* stage(first, request, journal, exportsOf(contents))
     yield* requireStopped(installation)
     yield* installation.writeJournal({ ...journal, restored })
     yield* first.activate
@@ -96,18 +101,39 @@ const exportVolume = Effect.fnUntraced(function*(volume: Volume, { discard }: Re
     case "Exported": {
       const { clusterId, file, index, term } = contents.backup
       yield* Console.error(`Exported ${claim} to ${file}: cluster ${clusterId}, entry ${index} of term ${term}.`)
-      return contents.backup
+      return contents
     }
     case "Empty":
       yield* volume.requireJoin
-      return yield* Effect.as(Console.error(`${claim} is empty.`), null)
+      return yield* Effect.as(Console.error(`${claim} is empty.`), contents)
     case "Unreadable": {
       const problem = `${claim} cannot be exported: ${contents.reason}`
-      if (discard.includes(claim)) return yield* Effect.as(Console.error(problem), null)
+      if (discard.includes(claim)) return yield* Effect.as(Console.error(problem), contents)
       return yield* fail(`${problem}\nTo delete its data without an export, add --discard ${claim}`)
     }
   }
 })
+
+const backupOf = (contents: Contents): Backup | null => contents._tag === "Exported" ? contents.backup : null
+
+const exportsOf = (contents: ReadonlyArray<Contents>): ReadonlyArray<Backup> =>
+  contents.flatMap((each) => backupOf(each) ?? [])
+
+/** Either cluster may have run since the failed attempt, for any length of time. */
+const requireResumable = (resumed: Restored, contents: ReadonlyArray<Contents>, { grantNow }: Request): Step => {
+  const reject = (reason: string) =>
+    fail(`The unfinished restore cannot be resumed: ${reason}. To start a new one, use --replace ${resumed.clusterId}`)
+  const exports = exportsOf(contents)
+  const kept = exports.filter(({ clusterId }) => clusterId === resumed.clusterId).toSorted(newestFirst)
+  if (kept[0] === undefined) {
+    return contents[0]?._tag === "Unreadable" ? reject("its cluster may be on an unreadable volume") : Effect.void
+  }
+  if (2 * kept.length <= kept[0].members.filter(({ voter }) => voter).length) {
+    return reject("its cluster has lost its quorum")
+  }
+  const hasNewHolders = exports.some((each) => !kept.includes(each) && each.longestTtlMs > resumed.longestTtl)
+  return hasNewHolders && !grantNow ? reject("the old cluster has since granted locks with a longer TTL") : Effect.void
+}
 
 const stage = Effect.fnUntraced(
   function*(volume: Volume, request: Request, { restored }: Journal, exports: ReadonlyArray<Backup>) {
@@ -119,21 +145,21 @@ const stage = Effect.fnUntraced(
           "--tokens-above with the highest token issued so far, or with 0 if there has been no restore since the backup"
       )
     }
-    yield* Console.error(`Restoring ${backup.file} to ${volume.claim}.`)
+    // The volumes may have holders that are newer than the backup.
+    const longestTtl = Math.max(request.longestTtl, ...[backup, ...exports].map(({ longestTtlMs }) => longestTtlMs))
+    const grants = request.grantNow || longestTtl === 0 ? "immediately" : `after ${duration(longestTtl)}`
+    yield* Console.error(`Restoring ${backup.file} to ${volume.claim}. The new cluster will grant locks ${grants}.`)
     const tokens = [request.tokensAbove ?? 0, restored?.lastToken ?? 0, ...exports.map(({ lastToken }) => lastToken)]
-    const counter = yield* volume.stage(backup, {
-      ...request,
-      tokensAbove: Math.max(...tokens),
-      // The volumes may have holders that are newer than the backup.
-      longestTtl: Math.max(request.longestTtl, ...exports.map(({ longestTtlMs }) => longestTtlMs))
-    })
-    return { ...counter, request: identify(request), isComplete: false } satisfies Restored
+    const counter = yield* volume.stage(backup, { ...request, tokensAbove: Math.max(...tokens), longestTtl })
+    return { ...counter, request: identify(request), longestTtl, isComplete: false } satisfies Restored
   }
 )
 
-/** Selects the most up-to-date log, as an election does (§5.4.1). */
+/** Compares logs as an election does (§5.4.1). */
+const newestFirst = (a: Backup, b: Backup): number => b.term - a.term || b.index - a.index
+
 const newestOf = (exports: ReadonlyArray<Backup>): Step<Backup> => {
-  const [newest] = exports.toSorted((a, b) => b.term - a.term || b.index - a.index)
+  const [newest] = exports.toSorted(newestFirst)
   if (newest === undefined) return fail("No volume has readable data. Specify a backup instead of --from-volumes")
   return exports.every(({ clusterId }) => clusterId === newest.clusterId)
     ? Effect.succeed(newest)

@@ -58,7 +58,7 @@ export const find = Effect.fnUntraced(function*(kubectl: Kubectl, name: string, 
       Effect.andThen(kubectl.run(["delete", "pods", `--selector=${maintenanceLabel}=${name}`])),
       Effect.andThen(kubectl.wait("delete", "pods", `--selector=app=${name}`))
     ),
-    mount: (attempt) => Effect.map(mount(kubectl, set, attempt), (mounts) => mounts.map(volumeOf)),
+    mount: (journal) => Effect.map(mount(kubectl, set, journal), (mounts) => mounts.map(volumeOf)),
     start: (replicas) =>
       Effect.andThen(scale(replicas), kubectl.wait(`jsonpath={.status.readyReplicas}=${replicas}`, object)),
     tokenCounter: Effect.flatMap(kubectl.exec(`${name}-0`, tokenCounterScript), parse(TokenCounter))
@@ -93,13 +93,14 @@ const journalIn = (kubectl: Kubectl, name: string): Pick<Installation, "readJour
   }
 }
 
-const mount = Effect.fnUntraced(function*(kubectl: Kubectl, set: StatefulSet, attempt: number) {
+const mount = Effect.fnUntraced(function*(kubectl: Kubectl, set: StatefulSet, { attempt, replicas }: Journal) {
   const { name } = set.metadata
   const existing = yield* ordinalsWithClaim(kubectl, name)
   const missing = Array.from({ length: replicasMin }, (_, ordinal) => ordinal).filter((at) => !existing.includes(at))
   const mountOf = (ordinal: number): Volume.Mount => ({
     nodeId: `${name}-${ordinal}`,
     claim: `data-${name}-${ordinal}`,
+    isScaledAway: ordinal >= replicas,
     // With the attempt in the name, a superseded restore cannot use the pods of its successor.
     pod: `${name}-restore-${attempt}-${ordinal}`
   })
@@ -148,16 +149,20 @@ const claimOf = (set: StatefulSet, { claim }: Volume.Mount): object => {
   }
 }
 
-/** The pod has the labels and scheduling rules of a node, so that a new volume is created where a node can use it. */
-const podOf = (set: StatefulSet, { claim, pod }: Volume.Mount): object => {
+/**
+ * The pod has the labels and scheduling rules of a node, so that a new volume is created where a node can use it. The
+ * pod of a volume that was scaled away has neither, because there may no longer be a separate machine for it.
+ */
+const podOf = (set: StatefulSet, { claim, isScaledAway, pod }: Volume.Mount): object => {
   const { metadata, spec } = set.spec.template
+  const labels = isScaledAway ? Struct.omit(metadata.labels, ["app"]) : metadata.labels
   const unused = ["args", "lifecycle", "livenessProbe", "ports", "readinessProbe", "startupProbe"]
   return {
     apiVersion: "v1",
     kind: "Pod",
-    metadata: { ...metadata, name: pod, labels: { ...metadata.labels, [maintenanceLabel]: set.metadata.name } },
+    metadata: { ...metadata, name: pod, labels: { ...labels, [maintenanceLabel]: set.metadata.name } },
     spec: {
-      ...spec,
+      ...isScaledAway ? Struct.omit(spec, ["affinity", "topologySpreadConstraints"]) : spec,
       restartPolicy: "Never",
       terminationGracePeriodSeconds: 1,
       containers: [{ ...Struct.omit(nodeContainerOf(set)!, unused), command: ["sleep", "86400"] }],

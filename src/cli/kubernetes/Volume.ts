@@ -14,6 +14,8 @@ export interface Mount {
   readonly pod: string
   readonly claim: string
   readonly nodeId: string
+  /** Whether the claim remains from a time when the StatefulSet was larger. */
+  readonly isScaledAway: boolean
 }
 
 /** The volumes save their exports in `exportDir`, with the time of this call in the file names. */

@@ -37,7 +37,7 @@ export class FakeInstallation implements Installation {
   readonly readJournal = this.#step(() => this.#journal)
   readonly writeJournal = (journal: Journal) => this.#step(() => void (this.#journal = journal))
   readonly size = this.#step(() => ({ replicas: this.replicas, ready: this.replicas }))
-  readonly mount = (attempt: number) => this.#step(() => this.disks.map((_, at) => this.#volume(at, attempt)))
+  readonly mount = ({ attempt }: Journal) => this.#step(() => this.disks.map((_, at) => this.#volume(at, attempt)))
   readonly start = (replicas: number) => this.#step(() => void (this.replicas = replicas))
   readonly stop = this.#step(() => {
     this.replicas = 0

@@ -7,10 +7,13 @@ import type { Backup, Installation } from "../../../src/cli/kubernetes/Installat
 import { type Request, restore } from "../../../src/cli/kubernetes/RestoreProcedure.ts"
 import { type Data, FakeInstallation, range } from "./FakeInstallation.ts"
 
+const voter = { nodeId: "", raft: "", voter: true }
+
 const old = (facts: Partial<Backup> = {}): Backup => ({
   clusterId: "old",
   file: "export",
   sha256: "",
+  members: [voter],
   term: 2,
   index: 50,
   lastToken: 9,
@@ -61,6 +64,25 @@ describe("A Kubernetes restore that fails at any point", () => {
         assert.isAbove((yield* run(fake, { tokensAbove: 0 })).lastToken, before)
       }
     }))
+
+  const changes: ReadonlyArray<readonly [string, (restored: Backup) => Array<Data>]> = [
+    [
+      "its cluster has lost its quorum",
+      (restored) => [{ ...restored, members: [voter, voter, voter] }, "empty", "empty"]
+    ],
+    ["its cluster may be on an unreadable volume", () => ["corrupt", "empty", "empty"]],
+    ["the old cluster has since granted locks", (restored) => [restored, old({ longestTtlMs: 1_000 }), old()]]
+  ]
+  for (const [reason, disksOf] of changes) {
+    it.effect(`needs --replace if ${reason}`, () =>
+      Effect.gen(function*() {
+        const fake = (yield* failAtEveryPoint()).at(-1)!
+        Object.assign(fake, { disks: disksOf(fake.activated[0]!), replicas: 0 })
+        assert.include(yield* errorOf(fake, { discard: ["data-0"] }), reason)
+        assert.deepStrictEqual(fake.disks, disksOf(fake.activated[0]!))
+        assert.strictEqual((yield* run(fake, { discard: ["data-0"], replace: "new-1" })).lastToken, 2 * range)
+      }))
+  }
 
   it.effect("resumes without a restart if the new cluster is running, but not with another backup", () =>
     Effect.gen(function*() {
