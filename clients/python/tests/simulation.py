@@ -42,6 +42,8 @@ class Simulation:
         self.down: set[str] = set()
         self.responses: dict[str, Response] = {}
         """A fixed response to every request, by node."""
+        self.gateway: dict[str, Response] = {}
+        """A fixed response in place of every node's, by path."""
         self.closes = 0
         """How many times the client has closed its connections."""
         self.latency = 0.0
@@ -80,6 +82,8 @@ class Simulation:
         self.sent.append(sent)
         if name in self.down:
             raise NoResponse("connection refused")
+        if request.path in self.gateway:
+            return self.gateway[request.path]
         if name in self.responses:
             return self.responses[name]
         if name in self.old and request.path == RENEW_MANY:

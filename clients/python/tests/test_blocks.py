@@ -9,7 +9,7 @@ import itertools
 import sys
 import threading
 from collections.abc import AsyncGenerator, Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from types import FrameType
 from typing import Any, TypeVar
 
@@ -152,11 +152,14 @@ def generator(*_: object) -> Iterator[None]:
     yield
 
 
-@pytest.mark.parametrize("deferred", [coroutine, generator, contextlib.contextmanager(generator)])
-def test_job_and_lead_reject_a_result_that_would_run_later(cluster: FakeCluster, deferred: Any) -> None:
+@pytest.mark.parametrize("deferred", [coroutine, generator, contextlib.contextmanager(generator), lambda *_: Future()])
+def test_job_and_lead_reject_a_result_that_would_run_later_and_keep_the_minimum_hold(
+    cluster: FakeCluster, deferred: Any
+) -> None:
     client = cluster.client()
     with pytest.raises(TypeError, match="after the release"):
-        client.job("a", at_least=3600)(lambda: deferred())()
+        client.job("kept", at_least=3600)(lambda: deferred())()
+    assert cluster.holders("kept") != []
     with pytest.raises(TypeError, match="after the release"):
         client.lead("a", lambda lock: deferred(lock), wait=0)
 
@@ -166,6 +169,31 @@ def test_job_and_lead_reject_a_result_that_would_run_later(cluster: FakeCluster,
     with pytest.raises(TypeError, match="after the release"):
         asyncio.run(cluster.async_client().lead("a", work, wait=0))
     assert cluster.holders("a") == []
+
+
+def test_job_accepts_a_finished_future_and_warns_about_a_lazy_iterator(
+    cluster: FakeCluster, caplog: pytest.LogCaptureFixture
+) -> None:
+    future: Future[int] = Future()
+    future.set_result(1)
+    assert cluster.client().job("a")(lambda: future)() is future
+    assert list(cluster.client().job("a")(lambda: map(str, [1]))()) == ["1"]
+    assert caplog.text.count("lazy iterator") == 1
+
+
+def test_error_of_work_that_lost_its_lock_is_the_cause_in_a_job_and_is_logged_by_lead(
+    cluster: FakeCluster, caplog: pytest.LogCaptureFixture
+) -> None:
+    def work(*_: object) -> None:
+        if current_lock().token < 3:
+            cluster.expire("a")
+            raise OSError("disk full")
+
+    with pytest.raises(LockLost) as raised:
+        cluster.client().job("a")(work)()
+    assert isinstance(raised.value.__cause__, OSError)
+    cluster.client().lead("a", work)
+    assert "disk full" in caplog.text
 
 
 def test_lock_from_an_earlier_event_loop_cancels_its_block(cluster: FakeCluster) -> None:

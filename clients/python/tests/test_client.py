@@ -11,7 +11,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
+from typing import Any, get_type_hints
 
 import pytest
 
@@ -23,6 +23,7 @@ from holdfast import (
     Lock,
     LockHeld,
     LockLost,
+    LockOptions,
     LossReason,
     ModeConflict,
     Notice,
@@ -236,6 +237,18 @@ def test_forked_child_does_not_inherit_locks_but_can_use_the_client(cluster: Fak
         process.start()
         process.join(TIMEOUT)
         assert process.exitcode == 0
+
+
+def test_annotations_of_lock_options_resolve_at_run_time() -> None:
+    assert get_type_hints(LockOptions)["permits"] is int
+
+
+def test_fake_cluster_ignores_the_credentials_in_the_environment(
+    cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setenv("HOLDFAST_CA_FILE", "default")
+    monkeypatch.setenv("HOLDFAST_KEY_FILE", str(tmp_path / "not mounted"))
+    assert cluster.client().acquire("a").held
 
 
 def test_lock_inside_its_own_block_raises_deadlock(cluster: FakeCluster) -> None:

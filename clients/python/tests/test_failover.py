@@ -28,6 +28,7 @@ async def test_transient_problem_is_retried_at_the_next_node(sim: Simulation, st
     sim.down = {"b"}
     await sim.acquire()
     assert [sent.node for sent in sim.sent] == ["a", "b", "c", "c"]
+    assert sim.resets == (["b"] if status == 429 else ["a", "b"])
     assert sim.now() == 0
 
 
@@ -168,6 +169,18 @@ async def test_waiters_do_not_all_move_at_the_same_instant(sim: Simulation) -> N
 
 
 @simulated
+async def test_failover_resends_waiters_at_a_limited_rate(sim: Simulation) -> None:
+    await sim.acquire(ttl=15)
+    waiters = [asyncio.create_task(sim.acquire(ttl=15)) for _ in range(400)]
+    await asyncio.sleep(2)
+    sim.frozen = {"a"}
+    await asyncio.sleep(8)
+    times = [sent.at for sent in sim.requests("/acquire") if sent.node == "b"]
+    assert len(times) == len(waiters)
+    assert times[-1] - times[0] == pytest.approx(2, abs=0.1)
+
+
+@simulated
 async def test_each_address_of_a_name_is_a_node_and_a_failure_refreshes_the_addresses() -> None:
     sim = Simulation("locks")
     sim.dns = {"locks": ["a", "b"]}
@@ -207,8 +220,9 @@ async def test_silence_of_the_only_node_discards_its_idle_connections_before_the
 async def test_account_limit_raises_overloaded_and_retry_after_is_honored(sim: Simulation) -> None:
     limit = Response(429, {"type": "/problems/overloaded", "detail": "limit of locks"}, retry_after=2)
     sim.responses = dict.fromkeys("abc", limit)
-    with pytest.raises(Overloaded, match="limit of locks"):
+    with pytest.raises(Overloaded, match="limit of locks") as raised:
         await sim.acquire(wait=0)
+    assert isinstance(raised.value, Unavailable)
     assert len(sim.sent) == 5
 
 

@@ -74,6 +74,20 @@ def test_sleep_and_asynchronous_block_end_at_the_loss_although_the_io_loop_is_bl
     assert output_of(PRELUDE, program) == ["expired", "expired"]
 
 
+def test_io_loop_continues_after_a_memory_error() -> None:
+    program = """
+        def fail(_):
+            del selector.select
+            raise MemoryError
+
+        selector = _runtime._loop()._selector
+        selector.select = fail
+        client.acquire("a").release()
+        print("select" in vars(selector))
+    """
+    assert output_of(PRELUDE, program) == ["False"]
+
+
 def test_close_in_a_signal_handler_returns_at_every_point_of_a_block() -> None:
     program = """
         import itertools

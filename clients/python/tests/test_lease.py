@@ -8,6 +8,7 @@ import pytest
 from holdfast import LockLost, LossReason
 from holdfast._acquisition import Caller
 from holdfast._claim import Claim
+from holdfast._failover import RENEW_MANY
 from holdfast._transport import Node, Request, Response
 
 from simulation import Simulation, simulated
@@ -209,6 +210,37 @@ async def test_batch_without_any_definite_result_fails_over(sim: Simulation) -> 
     await asyncio.sleep(45)
     assert [sent.node for sent in sim.requests("/renew-many")] == ["a", "b", "b", "b", "b"]
     assert not any(session.loss for session in sessions)
+
+
+@pytest.mark.parametrize(
+    "response",
+    [*(Response(status, {}) for status in (200, 302, 401, 429, 503)), Response(200, {"results": [{}] * 3}, api=4)],
+    ids=lambda response: f"{response.status} {response.body}",
+)
+@simulated
+async def test_locks_are_renewed_singly_if_a_gateway_answers_the_batch(sim: Simulation, response: Response) -> None:
+    sessions = [await sim.acquire(name) for name in "xyz"]
+    sim.gateway = {RENEW_MANY: response}
+    await asyncio.sleep(70)
+    assert all(session.loss is None and sim.server.holders(session.name) for session in sessions)
+
+
+@simulated
+async def test_outage_adds_the_single_renewal_of_only_one_session_to_the_batch(sim: Simulation) -> None:
+    for name in "xyz":
+        await sim.acquire(name)
+    sim.down = ALL
+    await asyncio.sleep(30)
+    assert len({sent.request.body["session"] for sent in sim.requests("/renew")}) == 1
+
+
+@simulated
+async def test_renewals_continue_after_a_memory_error(sim: Simulation) -> None:
+    session = await sim.acquire()
+    with patch.object(sim.engine._renewer, "_scan", side_effect=MemoryError):
+        await asyncio.sleep(3)
+    await asyncio.sleep(60)
+    assert session.loss is None
 
 
 @simulated

@@ -9,13 +9,14 @@ import math
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 
 from ._claim import Claim
 from ._errors import Cancelled, Deadlock, LockLost, NodeTooOld, Rejected, SessionExpired, Unavailable, WaitTimeout
 from ._failover import REQUEST_TIMEOUT, Nodes, Reply
 from ._renewer import Renewer
 from ._runtime import now, unless
-from ._session import Session
+from ._session import RELEASE_TIMEOUT, Session, end_surplus
 from ._transport import Request
 from ._types import millis
 
@@ -51,9 +52,14 @@ class Acquisition:
         try:
             for name in self._claim.names:
                 self._held.append(await self._acquire(name))
-        except BaseException:
+        except BaseException as error:
             for session in self._held:
                 session.end()
+            # The program may exit after the error. During an outage, waiting would only overrun the deadline.
+            if type(error) not in (Unavailable, GeneratorExit):
+                deadline = now() + RELEASE_TIMEOUT
+                for session in self._held:
+                    await session.ended.wait_async(deadline - now())
             raise
         for session in self._held:
             session.start_work(self._caller.worker, self._claim.progress)
@@ -74,7 +80,8 @@ class Acquisition:
     async def _acquire_in_new_session(self, name: str, deadline: float) -> Session | None:
         """Returns None if the session, or a lock that was acquired before it, is lost before the lock is usable."""
         claim, earlier = self._claim, [held.stopped for held in self._held]
-        request = Request("/v1/sessions", {"ttlMs": millis(claim.ttl), "label": self._label, "notices": True})
+        fields = {"ttlMs": millis(claim.ttl), "label": self._label, "notices": True}
+        request = Request("/v1/sessions", fields, undo=partial(end_surplus, self._nodes))
         if (opened := await unless(earlier, self._nodes.call(request, claim.ttl, deadline))) is None:
             return None
         session = Session(self._nodes, name, claim.ttl, opened)

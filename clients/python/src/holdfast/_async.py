@@ -4,7 +4,8 @@ import asyncio
 import functools
 import inspect
 from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterable, Sequence
-from contextlib import AbstractAsyncContextManager, suppress
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
+from itertools import filterfalse
 from typing import Any, Generic, ParamSpec, Self, TypeVar, Unpack
 
 from ._base import BaseClient, release_all, several
@@ -14,6 +15,7 @@ from ._errors import LockHeld, LockLost
 from ._host import lease_clock
 from ._latch import post
 from ._lock import BaseLock
+from ._override import OverrideCalls, is_genuine, uses_override
 from ._runtime import Job, is_loop_available
 from ._session import RELEASE_TIMEOUT, Session
 from ._types import Duration, Holder, LockEvent, LockOptions, LossReason, seconds
@@ -143,14 +145,15 @@ class AsyncClient(BaseClient):
 
     def lock(self, name: str, **options: Unpack[LockOptions]) -> AbstractAsyncContextManager[AsyncLock, None]:
         """Holds the lock during an `async with` block. Tasks can share the result. See `acquire` and `AsyncLock`."""
-        return _Scope(functools.partial(self._acquire, [name], options), lambda locks: locks[0])
+        return _Scope(functools.partial(self._acquire_for, "lock", [name], options), lambda locks: locks[0])
 
     def locks(
         self, names: Iterable[str], **options: Unpack[LockOptions]
     ) -> AbstractAsyncContextManager[dict[str, AsyncLock], None]:
         """Holds several locks during an `async with` block, which gets them by name. See `Client.locks`."""
-        acquire = functools.partial(self._acquire, several(names), options)
-        return _Scope(acquire, lambda locks: {lock.name: lock for lock in locks})
+        ordered = several(names)
+        acquire = functools.partial(self._acquire_for, "locks", ordered, options)
+        return _Scope(acquire, lambda locks: dict(zip(ordered, locks, strict=True)))
 
     async def acquire(self, name: str, **options: Unpack[LockOptions]) -> AsyncLock:
         """Waits for the lock in FIFO order. The caller must release it. Cancelling the task leaves the queue.
@@ -233,6 +236,26 @@ class AsyncClient(BaseClient):
         wrap = functools.partial(AsyncLock, loop=asyncio.get_running_loop())
         return await _run(self._acquisition(names, options, asyncio.current_task(), is_gone, wrap), release_all)
 
+    async def _acquire_for(
+        self, method: str, names: list[str], options: LockOptions, is_gone: Callable[[], bool]
+    ) -> list[AsyncLock]:
+        if not uses_override(self, method, _ORIGINAL_METHODS):
+            return await self._acquire(names, options, is_gone)
+        calls: OverrideCalls[AsyncLock] = OverrideCalls(self, options, is_gone)
+        try:
+            with calls:
+                for name, arguments in calls.arguments(names):
+                    calls.add(await self.acquire(name, **arguments))
+        except BaseException:
+            for substitute in filterfalse(is_genuine, calls.results):
+                await substitute.release()
+            await _wait_for_release(list(calls.held))
+            raise
+        return calls.results
+
+
+_ORIGINAL_METHODS = dict(vars(AsyncClient))
+
 
 class _Scope(Scope[_AsyncBlock], Generic[T]):
     def __init__(
@@ -247,6 +270,12 @@ class _Scope(Scope[_AsyncBlock], Generic[T]):
     async def __aenter__(self) -> T:
         statement = self._entering()
         locks = await self._acquire(statement.has_ended)
+        if not all(map(is_genuine, locks)):
+            async with AsyncExitStack() as stack:
+                entered, block = [await stack.enter_async_context(lock) for lock in locks], _AsyncBlock([])
+                block.substitutes = stack.pop_all()
+            self._entered(statement, block)
+            return self._present(entered)
         try:
             self._entered(statement, await _AsyncBlock(locks).enter())
             return self._present(locks)
@@ -259,7 +288,10 @@ class _Scope(Scope[_AsyncBlock], Generic[T]):
         self, _type: object, error: BaseException | None, _traceback: object, statement: Statement | None = None
     ) -> None:
         if (block := self._exiting(statement)) is not None:
-            await block.exit(error)
+            if block.substitutes is None:
+                await block.exit(error)
+            else:
+                await block.substitutes.__aexit__(_type, error, _traceback)
 
 
 async def _wait_for_release(locks: Sequence[BaseLock]) -> None:

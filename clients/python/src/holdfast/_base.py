@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 from ._acquisition import Caller
 from ._block import enclosing_locks
-from ._claim import Claim
+from ._claim import Claim, in_lock_order
 from ._credential_cache import CredentialCache
 from ._credentials import Credentials, KeySource, StrPath, has_identity_token, load_credentials
 from ._engine import Engine
@@ -60,7 +60,8 @@ class BaseClient:
         encrypted = [url.startswith("https:") for url in self._urls]
         if key is not None and not all(encrypted):
             raise ConfigError("keys and identity tokens are sent only over TLS: node URLs must start with https://")
-        if not all(encrypted) and (ca_file or os.environ.get("HOLDFAST_CA_FILE")):
+        # `FakeCluster` supplies the transport, and has no network to secure.
+        if _transport is None and not all(encrypted) and (ca_file or os.environ.get("HOLDFAST_CA_FILE")):
             self._urls = _verifiable(self._urls)
         self._reload = partial(load_credentials, key, ca_file)
         self._credentials = self._reload() if any(encrypted) else Credentials()
@@ -118,7 +119,7 @@ def release_all(locks: Iterable[BaseLock]) -> None:
 def several(names: Iterable[str]) -> list[str]:
     if isinstance(names, str):
         raise TypeError("names must be a list of lock names, not a string")
-    return list(names)
+    return in_lock_order(names)
 
 
 def _verifiable(urls: list[str]) -> list[str]:

@@ -5,6 +5,7 @@ A block can end in another thread, task or context than the one in which it bega
 """
 
 import asyncio
+import concurrent.futures
 import contextlib
 import inspect
 import threading
@@ -14,8 +15,9 @@ from contextvars import ContextVar
 from functools import partial
 from typing import Any, Generic, TypeVar
 
+from ._errors import LockLost
 from ._lock import BaseLock
-from ._runtime import call_soon
+from ._runtime import call_soon, log
 from ._types import LossReason
 
 T = TypeVar("T")
@@ -52,6 +54,8 @@ class Block:
     def __init__(self, locks: Sequence[BaseLock]) -> None:
         self.locks = locks
         self.owner = _task_or_thread()
+        self.substitutes: Any = None
+        """An exit stack with the context managers that an override of `acquire` has returned instead of locks."""
         self._has_ended = False
 
     @property
@@ -79,8 +83,11 @@ class Block:
         """Raises `LockLost` after the block, unless the block has raised it or the program is exiting."""
         if (error is None or isinstance(error, Exception)) and not any(lock._is_own_loss(error) for lock in self.locks):
             for lock in self.locks:
-                if lock._loss not in (LossReason.RELEASED, LossReason.FORKED):
-                    lock.check()
+                if (loss := lock._loss) is not None and loss not in (LossReason.RELEASED, LossReason.FORKED):
+                    lost = LockLost(lock.name, lock.token, loss)
+                    if error is None:
+                        raise lost
+                    raise lost from error
 
 
 B = TypeVar("B", bound=Block)
@@ -170,13 +177,16 @@ def require_finished(lock: BaseLock, result: T, *, allow_awaitable: bool = False
             isinstance(result, contextlib.ContextDecorator | contextlib.AsyncContextDecorator)
             and hasattr(result, "gen")
         )
+        or (isinstance(result, concurrent.futures.Future) and not result.done())
         or (not result.done() if asyncio.isfuture(result) else inspect.isawaitable(result) and not allow_awaitable)
     )
+    if isinstance(result, map | filter):  # Often only a view of finished results, which earlier releases accept.
+        log.warning("the work under lock %r returned a lazy iterator, which runs after the release", lock.name)
     if not is_deferred:
         return result
     if inspect.iscoroutine(result):
         result.close()
-    lock._session.keeps = False  # The work has not run, so another host may try.
+    # The minimum hold stays, because the function may have done its work before it returned.
     raise TypeError(
         f"the work under lock {lock.name!r} returned a {type(result).__name__}, which would run after the release; "
         "finish it in the work, or use AsyncClient for coroutines"

@@ -44,8 +44,7 @@ class Claim:
             **{key: value for key, value in options.items() if key in ("permits", "take", "value")},
         }
         return cls(
-            # JavaScript compares strings by UTF-16 code units.
-            names=sorted(set(names), key=lambda name: str(name).encode("utf-16-be", "surrogatepass")),
+            names=in_lock_order(names),
             ttl=ttl,
             wait=math.inf if wait is None else seconds("wait", wait),
             at_least=seconds("at_least", options.get("at_least", 0)),
@@ -53,6 +52,11 @@ class Claim:
             max_hold=math.inf if max_hold is None else seconds("max_hold", max_hold),
             fields=fields,
         )
+
+
+def in_lock_order(names: Iterable[str]) -> list[str]:
+    """Removes duplicates, and sorts by UTF-16 code units, as JavaScript does."""
+    return sorted(set(names), key=lambda name: str(name).encode("utf-16-be", "surrogatepass"))
 
 
 def _positive(name: str, duration: Duration) -> float:

@@ -1,9 +1,8 @@
 """The core that `Client` and `AsyncClient` share. Its methods run on the I/O loop."""
 
-import asyncio
 import math
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from functools import partial
 from typing import Generic, Protocol, TypeVar
 
@@ -11,10 +10,10 @@ from ._acquisition import Acquisition, Caller
 from ._claim import Claim
 from ._errors import ClientClosed
 from ._failover import REQUEST_TIMEOUT, Nodes
-from ._latch import Latch
+from ._lifetime import Lifetime
 from ._renewer import Renewer
 from ._runtime import call_soon, now, unless
-from ._session import RELEASE_TIMEOUT, Session
+from ._session import Session
 from ._transport import Request
 from ._types import Holder, LockEvent, LossReason
 from ._watch import Observation, Watch
@@ -25,29 +24,29 @@ T_co = TypeVar("T_co", covariant=True)
 
 class Engine:
     def __init__(self, nodes: Nodes, label: str) -> None:
-        self.closed: Latch[bool] = Latch()
+        self._lifetime = nodes.lifetime
         self._nodes = nodes
         self._renewer = Renewer(nodes)
         self._label = label
 
     async def acquire(self, claim: Claim, caller: Caller) -> list[Session]:
-        return await self.while_open(Acquisition(self._nodes, self._renewer, self._label, claim, caller).run)
+        return await self._lifetime.while_open(Acquisition(self._nodes, self._renewer, self._label, claim, caller).run)
 
     async def holders(self, name: str, timeout: float = REQUEST_TIMEOUT) -> list[Holder]:
         request = Request("/v1/lock", {"name": name}, method="GET", expect="holders")
-        reply = await self.while_open(partial(self._nodes.call, request, deadline=now() + timeout))
+        reply = await self._lifetime.while_open(partial(self._nodes.call, request, deadline=now() + timeout))
         return [Holder._parse(holder) for holder in reply.body["holders"]]
 
     async def check(self, name: str, token: int) -> bool:
         request = Request("/v1/locks/check", {"name": name, "token": token}, expect="valid")
-        reply = await self.while_open(partial(self._nodes.call, request, deadline=now() + REQUEST_TIMEOUT))
+        reply = await self._lifetime.while_open(partial(self._nodes.call, request, deadline=now() + REQUEST_TIMEOUT))
         return reply.body["valid"] is True
 
     def watch(self, prefix: str) -> "Stream[LockEvent]":
-        return Stream(self, lambda: Watch(self._nodes, prefix))
+        return Stream(self._lifetime, lambda: Watch(self._nodes, prefix))
 
     def observe(self, name: str) -> "Stream[Holder | None]":
-        return Stream(self, lambda: Observation(self._nodes, name, partial(self.holders, name)))
+        return Stream(self._lifetime, lambda: Observation(self._nodes, name, partial(self.holders, name)))
 
     async def renew_all(self) -> None:
         sessions = list(self._renewer.sessions)
@@ -58,32 +57,21 @@ class Engine:
 
     async def close(self, worker: object = None, timeout: float = math.inf) -> None:
         """Marks all locks as lost, and waits for their work to end, except for the work of the calling `worker`."""
-        self.closed.set(True)
+        self._lifetime.closed.set(True)
         sessions = list(self._renewer.sessions)
         for session in sessions:
             session.stop(LossReason.CLOSED)
             if session.needs_end:
                 session.end()
         self._nodes.transport.close()
-        others = [s for s in sessions if s.worker is None or s.worker != worker or s.ending.value]
-        await unless((), asyncio.gather(*map(_drain, others)), now() + timeout)
+        others = [session for session in sessions if session.worker is None or session.worker != worker]
+        await unless((), self._drain(others), now() + timeout)
 
-    async def while_open(self, work: Callable[[], Awaitable[T]]) -> T:
-        """Runs `work`, and cancels it if the client is closed."""
-
-        async def boxed() -> tuple[T]:
-            return (await work(),)
-
-        if self.closed.value or (result := await unless([self.closed], boxed())) is None:
-            raise ClientClosed("the client is closed")
-        return result[0]
-
-
-async def _drain(session: Session) -> None:
-    """Waits until the work has ended and the lock is released, or until the lease has expired."""
-    await session.ending.wait_async(session.expires_at - now())
-    if session.ending.value is not None:
-        await session.ended.wait_async(RELEASE_TIMEOUT)
+    async def _drain(self, sessions: list[Session]) -> None:
+        """Waits until the work of each session has ended or its lease has expired, and then for the releases."""
+        for session in sessions:
+            await session.ending.wait_async(session.expires_at - now())
+        await self._lifetime.drain()
 
 
 class _Source(Protocol[T_co]):
@@ -95,8 +83,9 @@ class _Source(Protocol[T_co]):
 class Stream(Generic[T]):
     """A watch or an observation. Any thread can create it; it connects when the first item is requested."""
 
-    def __init__(self, engine: Engine, start: Callable[[], _Source[T]]) -> None:
-        self._engine = engine
+    def __init__(self, lifetime: Lifetime, start: Callable[[], _Source[T]]) -> None:
+        self._lifetime = lifetime
+        self._unsubscribe: Callable[[], object] = lambda: None
         self._start = start
         self._source: _Source[T] | None = None
         self._is_reading = False
@@ -105,15 +94,19 @@ class Stream(Generic[T]):
     async def next(self) -> T:
         if os.getpid() != self._pid:
             raise ClientClosed("the stream belongs to the process from which this one was forked")
-        self._source = self._source or self._start()
+        if self._source is None:
+            self._source = self._start()
+            self._unsubscribe = self._lifetime.closed.subscribe(self._close)
         self._is_reading = True
         try:
-            return await self._engine.while_open(self._source.next)
+            return await self._lifetime.while_open(self._source.next)
         except BaseException:
             self._source.close()
             raise
         finally:
             self._is_reading = False
+            if self._lifetime.closed.value:  # The item arrived while the client was being closed.
+                self._close()
 
     def close(self) -> None:
         """Any thread can call this, after it has cancelled a pending `next`."""
@@ -121,6 +114,7 @@ class Stream(Generic[T]):
             call_soon(self._close)
 
     def _close(self) -> None:
+        self._unsubscribe()
         # A cancelled `next` closes the connection itself, once the loop has stopped polling it.
         if self._source is not None and not self._is_reading:
             self._source.close()

@@ -91,8 +91,11 @@ class Deadlock(Rejected):
         return _deadlock(self.problem)
 
 
-class Overloaded(Rejected):
-    """A limit of the account or the cluster was reached, and still applied at the deadline."""
+class Overloaded(Rejected, Unavailable):
+    """A limit of the account or the cluster was reached, and still applied at the deadline.
+
+    It is also an `Unavailable`, so a handler that retries later covers both. To distinguish them, catch this one first.
+    """
 
 
 class ModeConflict(Rejected):

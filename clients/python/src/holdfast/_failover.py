@@ -1,9 +1,9 @@
 """Retries a request across the nodes until one of them accepts or rejects it.
 
-Every request of this client is idempotent, so it can be sent to several nodes. An overdue request also goes to the next
-node, the first definite response wins, and the client stays with the node that sent it. Earlier attempts stay open.
-That matters for waiters: a node removes a waiter from the queue when its connection closes, unless a newer attempt has
-taken over its place.
+Every request of this client is idempotent or can be undone, so it can be sent to several nodes. An overdue request also
+goes to the next node, the first definite response wins, and the client stays with the node that sent it. Earlier
+attempts stay open. That matters for waiters: a node removes a waiter from the queue when its connection closes, unless
+a newer attempt has taken over its place.
 """
 
 import asyncio
@@ -16,12 +16,15 @@ from dataclasses import dataclass, replace
 from ._directory import MAX_AGE_AFTER_FAILURE, Directory
 from ._errors import HoldfastError, Overloaded, Unavailable, rejection
 from ._latch import Latch
+from ._lifetime import Lifetime
 from ._runtime import now, spawn, unless, warn
 from ._transport import Node, NoResponse, Request, Response, Transport
 from ._types import Json
 
 REQUEST_TIMEOUT = 10.0
 """How long to retry a request that does not wait for a lock."""
+SURPLUS_GRACE = 1.0
+"""How long a closed client waits for a late response, and then for the request that undoes it."""
 RENEW, RENEW_MANY = "/v1/sessions/renew", "/v1/sessions/renew-many"
 
 _MIN_HEDGE_DELAY, _MAX_HEDGE_DELAY = 0.1, 10.0
@@ -33,6 +36,10 @@ _FIRST_BACKOFF, _MAX_BACKOFF = 0.05, 1.0
 _MAX_ATTEMPTS_IN_FLIGHT = 6
 _MAX_CALLS_PER_ROUTE = 64
 _WARN_AFTER = 3.0
+_MAX_LATE_ATTEMPTS, _LATE_ATTEMPT_TIMEOUT = 128, 30.0
+_RESEND_INTERVAL, _RESEND_BURST = 0.005, 16
+_RESEND_MARGIN = 2.0
+"""A long poll is resent at least this long before its deadline, regardless of the rate limit."""
 
 
 @dataclass(frozen=True)
@@ -52,6 +59,7 @@ class Nodes:
 
     def __init__(self, urls: list[str], transport: Transport) -> None:
         self.transport = transport
+        self.lifetime = Lifetime()
         self.directory = Directory(urls, transport)
         self.current = self.directory.nodes[0]
         self.moved: Latch[Node] = Latch()
@@ -62,6 +70,8 @@ class Nodes:
         self.has_warned = False
         self._slow_node, self._slow_until = self.current, -math.inf
         self._hedge_delay, self._hedged_at = _MIN_HEDGE_DELAY, 0.0
+        self._resend_at = -math.inf
+        self._late_attempts: set[asyncio.Task[None]] = set()
         self._routes: dict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(_MAX_CALLS_PER_ROUTE))
 
     async def call(
@@ -73,11 +83,12 @@ class Nodes:
         """
         build = request if callable(request) else lambda: request
         max_delay = max(_MIN_HEDGE_DELAY, min(ttl / 4, (deadline - now()) / 3, _MAX_HEDGE_DELAY))
-        call = _Call(self, build, max_delay)
+        call = _Call(self, build, max_delay, deadline)
         if (reply := await unless((), self._admit(call, build()), deadline)) is None:
             raise call.error()
         if reply.response.status >= 400:
-            raise rejection({"type": "unknown", "status": reply.response.status, **reply.body})
+            problem = reply.body if _is_problem(reply.body) else {"type": "unknown"}
+            raise rejection({"status": reply.response.status, **problem})
         return reply
 
     async def _admit(self, call: "_Call", request: Request) -> Reply:
@@ -102,6 +113,22 @@ class Nodes:
     def hedged(self) -> None:
         self._hedge_delay, self._hedged_at = min(2 * self.hedge_delay, _MAX_HEDGE_DELAY), now()
 
+    def reserve_resend(self, latest: float) -> float:
+        """Returns when a long poll may be resent. Each needs a connection, so all at once would overload the node."""
+        turn = max(self._resend_at, now() - _RESEND_BURST * _RESEND_INTERVAL) + _RESEND_INTERVAL
+        if turn <= latest:
+            self._resend_at = turn
+        return min(turn, latest)
+
+    def await_late_response(self, attempt: asyncio.Task[None]) -> None:
+        """Keeps an attempt open after its call has ended, because only the response identifies what to undo."""
+        if len(self._late_attempts) < _MAX_LATE_ATTEMPTS:
+            self._late_attempts.add(attempt)
+            attempt.add_done_callback(self._late_attempts.discard)
+            self.lifetime.spawn(lambda: unless((), attempt, now() + _LATE_ATTEMPT_TIMEOUT), SURPLUS_GRACE)
+        else:
+            attempt.cancel()
+
     def replied(self, node: Node, response: Response, is_first_attempt: bool) -> None:
         self.api, self.replied_at, self.has_warned = response.api, now(), False
         if self.current.address is None and self.current.url == node.url:
@@ -122,10 +149,11 @@ class _Attempt:
 class _Call:
     """The attempts of one request. A single timer decides when the next attempt starts."""
 
-    def __init__(self, nodes: Nodes, build: Callable[[], Request], max_delay: float) -> None:
+    def __init__(self, nodes: Nodes, build: Callable[[], Request], max_delay: float, deadline: float) -> None:
         self._nodes = nodes
         self._build = build
         self._max_delay = max_delay
+        self._deadline = deadline
         self._result: asyncio.Future[Reply] = asyncio.get_running_loop().create_future()
         self._in_flight: dict[_Attempt, asyncio.Task[None]] = {}
         self._first: _Attempt | None = None
@@ -133,6 +161,8 @@ class _Call:
         self._ready_at: dict[Node, float] = {}
         """When each node that was tried may be tried again."""
         self._paused_until = -math.inf
+        self._is_rate_limited = False
+        """Whether the next attempt resends a long poll, and has not yet reserved its turn."""
         self._failures: Counter[Node] = Counter()
         self._errors: dict[Node, str] = {}
         self._overloaded: Json = {}
@@ -149,14 +179,17 @@ class _Call:
             return await self._result
         except BaseException:
             if self._result.done() and not self._result.cancelled() and self._result.exception() is None:
-                _discard(self._result.result().response)
+                _discard(self._result.result().request, self._result.result().response)
             raise
         finally:
             self._unsubscribe()
             if self._timer is not None:
                 self._timer.cancel()
-            for task in self._in_flight.values():
-                task.cancel()
+            for attempt, task in self._in_flight.items():
+                if attempt.request.undo is None:
+                    task.cancel()
+                else:
+                    self._nodes.await_late_response(task)
 
     def error(self) -> HoldfastError:
         if now() < self._overloaded_until:
@@ -177,6 +210,8 @@ class _Call:
                 self._ready_at[self._nodes.current] = -math.inf
                 spread = random.uniform(0, self._max_delay / 10) if self._latest.request.blocks else 0
                 self._at(now() + spread, self._send_next)
+            elif self._latest in self._in_flight and self._latest.request.blocks:
+                self._at(now(), self._hedge_when_overdue)  # The client has returned before the poll's turn to move.
 
         self._unsubscribe = self._nodes.moved.subscribe(moved)
 
@@ -189,6 +224,10 @@ class _Call:
         node = min(self._nodes.in_order(), key=lambda node: self._ready_at.get(node, -math.inf))
         if (ready_at := max(self._ready_at.get(node, -math.inf), self._paused_until)) > now() + 0.001:
             return self._at(ready_at, self._send_next)
+        if self._is_rate_limited:
+            self._is_rate_limited = False
+            self._paused_until = self._nodes.reserve_resend(self._deadline - _RESEND_MARGIN)
+            return self._send_next()
         try:
             attempt = _Attempt(node, self._build(), now())
         except Exception as error:
@@ -197,6 +236,7 @@ class _Call:
             # The oldest attempt stays open. Otherwise, no attempt would last long enough if all nodes were slow.
             self._in_flight.pop(list(self._in_flight)[1]).cancel()
         self._first, self._latest = self._first or attempt, attempt
+        self._is_rate_limited = attempt.request.blocks > 0
         self._ready_at[node] = now() + attempt.request.blocks + min(_SILENCE, self._max_delay)
         self._in_flight[attempt] = spawn(self._attempt(attempt))
         return self._hedge_when_overdue()
@@ -218,8 +258,11 @@ class _Call:
         try:
             unresolved, attempt.node = attempt.node, await self._nodes.directory.resolve(attempt.node)
             self._ready_at.setdefault(attempt.node, self._ready_at[unresolved])
+            if self._result.done():
+                return
             response = await self._nodes.transport.send(attempt.node, attempt.request)
         except NoResponse as error:
+            self._nodes.transport.reset(attempt.node)  # The idle connections have probably failed too.
             self._failed(attempt, str(error))
         except Exception as error:  # For example, an argument cannot be encoded. A retry would not help.
             if not self._result.done():
@@ -230,16 +273,19 @@ class _Call:
             self._in_flight.pop(attempt, None)
 
     def _received(self, attempt: _Attempt, response: Response) -> None:
-        response = _summarize(response)
+        if attempt.request.path == RENEW_MANY and response.status < 300:
+            response = _summarize(attempt.request, response)
+        if response.status >= 500:  # Through a load balancer, only a new connection can reach another node.
+            self._nodes.transport.reset(attempt.node)
         # A 202 for an older attempt must not cancel the latest attempt, which holds the place in the queue.
         if self._result.done() or (response.status == 202 and attempt is not self._latest):
-            _discard(response)
+            _discard(attempt.request, response)
         elif _is_definite(attempt.request, response):
             self._result.set_result(Reply(attempt.request, response, attempt.sent_at))
             self._unsubscribe()
             self._nodes.replied(attempt.node, response, attempt is self._first)
         else:
-            _discard(response)
+            _discard(attempt.request, response)
             is_renewal = attempt.request.path in (RENEW, RENEW_MANY)
             delay = min(response.retry_after, self._max_delay) if is_renewal else response.retry_after
             delay *= random.uniform(1, 1.2)
@@ -268,13 +314,25 @@ class _Call:
             warn("%s; still trying", self.error())
 
 
-def _summarize(response: Response) -> Response:
-    """Treats a batch in which every renewal must be retried like a single renewal with that result."""
+def _summarize(batch: Request, response: Response) -> Response:
+    """Drops malformed results. Treats a batch in which every renewal must be retried like one such renewal."""
     results = response.body.get("results")
-    if isinstance(results, list) and results and all("type" in r and is_transient(r["status"]) for r in results):
+    if not (
+        isinstance(results, list) and len(results) == len(batch.body["sessions"]) and all(map(_is_result, results))
+    ):
+        return replace(response, body={})
+    if all("type" in result and is_transient(result["status"]) for result in results):
         first = results[0]
         return replace(response, status=first["status"], body=first, retry_after=first.get("retryAfterMs", 0) / 1000)
     return response
+
+
+def _is_result(item: object) -> bool:
+    return isinstance(item, dict) and (_is_problem(item) if "type" in item else "expiresInMs" in item)
+
+
+def _is_problem(body: Json) -> bool:
+    return str(body.get("type")).startswith("/problems/")
 
 
 def is_transient(status: int) -> bool:
@@ -288,10 +346,11 @@ def _is_definite(request: Request, response: Response) -> bool:
             return response.status == 204 if request.method == "POST" else response.events is not None
         return request.expect in response.body
     # An older node, or a proxy with a list of allowed paths, rejects the batch route in its own way.
-    is_problem = str(response.body.get("type")).startswith("/problems/") or request.path == RENEW_MANY
-    return is_problem and not is_transient(response.status)
+    return (_is_problem(response.body) or request.path == RENEW_MANY) and not is_transient(response.status)
 
 
-def _discard(response: Response) -> None:
+def _discard(request: Request, response: Response) -> None:
     if response.events is not None:
         response.events.close()
+    if request.undo is not None and response.status < 300 and _is_definite(request, response):
+        request.undo(response.body)

@@ -123,12 +123,15 @@ class HttpTransport:
 
     def close(self) -> None:
         self._is_closed = True
+        if self._sweep_timer is not None:
+            self._sweep_timer.cancel()
         for pool in self._pools.values():
             pool.clear()
 
     async def _send(self, node: Node, request: Request, credentials: Credentials) -> Response:
         origin = _parse_url(node.url)
-        target, body, headers = origin.path + request.path, b"", [("Host", origin.authority)]
+        target, body = origin.path + request.path, b""
+        headers = [("Host", origin.authority), ("Cache-Control", "no-cache, no-store")]
         if request.method == "GET":
             target += "?" + urlencode(request.body, quote_via=quote)
         else:
@@ -171,7 +174,7 @@ class HttpTransport:
         if node not in self._pools:
             self._pools[node] = _Pool(node, [*self._contexts] if is_tls else [None])
         self._used.add(node)
-        if self._sweep_timer is None:
+        if self._sweep_timer is None and not self._is_closed:
             self._sweep_timer = asyncio.get_running_loop().call_later(_IDLE_TIMEOUT, self._sweep)
         return self._pools[node]
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from functools import partial
 
 from ._errors import LockLost
-from ._runtime import call_soon
+from ._runtime import call_soon, log
 from ._session import Session
 from ._types import LossReason, Notice
 
@@ -100,4 +100,7 @@ class BaseLock:
         return isinstance(error, LockLost) and (error.name, error.token) == (self.name, self.token)
 
     def _should_campaign_again(self, error: LockLost) -> bool:
-        return self._is_own_loss(error) and error.reason is not LossReason.RELEASED
+        is_lost = self._is_own_loss(error) and error.reason is not LossReason.RELEASED
+        if is_lost and error.__cause__ is not None:  # No caller will receive this error.
+            log.warning("%s, and the leader's work has failed", error, exc_info=error.__cause__)
+        return is_lost

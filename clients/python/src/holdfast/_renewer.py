@@ -9,7 +9,8 @@ import math
 
 from ._errors import Rejected, SessionExpired, Unauthenticated, rejection
 from ._failover import RENEW, RENEW_MANY, Nodes, is_transient
-from ._runtime import now, spawn, warn
+from ._latch import Latch
+from ._runtime import now, spawn, unless, warn
 from ._session import Session
 from ._transport import Request
 from ._types import LossReason
@@ -20,6 +21,7 @@ _MAX_SCAN_INTERVAL = 2.0
 """How long a lock can outlast a block whose exit was interrupted."""
 _MAX_BATCH = 1000
 _FIRST_API_WITH_BATCHES = 4
+_MAX_FALLBACK_DELAY = 5.0
 
 
 class _NothingToRenew(Exception):
@@ -38,14 +40,14 @@ class Renewer:
 
     def add(self, session: Session) -> None:
         self.sessions[session] = None
-        session.ended.subscribe(lambda: self.sessions.pop(session, None))
+        session.ended.subscribe(lambda: self._remove(session))
         self.scan_by(min(session.renew_at, now() + _MAX_SCAN_INTERVAL))
 
     def scan_by(self, when: float) -> None:
         """Ensures that the sessions are examined at the given time or earlier."""
         self._scan_at = min(self._scan_at, when)
         wake_at = min(self._scan_at, now() + _TICK)
-        if self._timer is None or wake_at < self._timer.when():
+        if self.sessions and (self._timer is None or wake_at < self._timer.when()):
             if self._timer is not None:
                 self._timer.cancel()
             self._timer = asyncio.get_running_loop().call_at(wake_at, self._tick)
@@ -55,11 +57,19 @@ class Renewer:
         size = self._batch_size if self._nodes.api >= _FIRST_API_WITH_BATCHES else 1
         await asyncio.gather(*(self._renew_batch(sessions[i : i + size]) for i in range(0, len(sessions), size)))
 
+    def _remove(self, session: Session) -> None:
+        self.sessions.pop(session, None)
+        if not self.sessions and self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+
     def _tick(self) -> None:
         self._timer = None
-        if now() + 0.001 >= self._scan_at:
-            self._scan_at = self._scan()
-        if self.sessions:
+        try:
+            if now() + 0.001 >= self._scan_at:
+                self._scan_at = now() + _TICK  # If the scan fails, as after a `MemoryError`, the next tick repeats it.
+                self._scan_at = self._scan()
+        finally:
             self.scan_by(self._scan_at)
 
     def _scan(self) -> float:
@@ -88,26 +98,51 @@ class Renewer:
             if self._nodes.api < _FIRST_API_WITH_BATCHES:  # Single renewals stay spread out.
                 candidates = [session for session in candidates if session.renew_at <= time + _TICK]
             self._renewing.update(candidates)
-            spawn(self.renew(candidates))
+            self._nodes.lifetime.spawn(lambda: self.renew(candidates))
         return scan_at
 
     async def _renew_batch(self, batch: list[Session]) -> None:
         try:
-            await self._send(batch)
-        except _NothingToRenew:
-            pass
-        except Rejected as error:
-            if len(batch) == 1 or isinstance(error, Unauthenticated):
-                for session in batch:
-                    _rejected(session, error)
-            elif error.problem["status"] == 413:
-                self._batch_size = len(batch) // 2
-                await self.renew(batch)
-            else:  # The node or a proxy does not have the route.
-                await asyncio.gather(*(self._renew_batch([session]) for session in batch))
+            await (self._renew_one(batch[0]) if len(batch) == 1 else self._renew_many(batch))
         finally:
             self._renewing.difference_update(batch)
             self.scan_by(min(min(session.renew_at, session.deadline) for session in batch))
+
+    async def _renew_one(self, session: Session) -> None:
+        try:
+            await self._send([session])
+        except Exception as error:
+            _failed(session, error)
+
+    async def _renew_many(self, batch: list[Session]) -> None:
+        renewed_singly: Latch[bool] = Latch()
+        fallback = spawn(self._fall_back(batch, renewed_singly))
+        try:
+            await unless([renewed_singly], self._send(batch))
+            return
+        except Exception as error:
+            failure = error
+        finally:
+            fallback.cancel()
+        if isinstance(failure, Unauthenticated):
+            for session in batch:
+                _failed(session, failure)
+        elif isinstance(failure, Rejected) and failure.problem["status"] == 413:
+            self._batch_size = len(batch) // 2
+            await self.renew(batch)
+        else:  # The node or a proxy does not have the route.
+            await asyncio.gather(*(self._renew_batch([session]) for session in batch))
+
+    async def _fall_back(self, batch: list[Session], done: Latch[bool]) -> None:
+        """Renews singly while a batch is overdue, because a proxy that blocks the route can look like an outage."""
+        await asyncio.sleep(min(_MAX_FALLBACK_DELAY, *(session.remaining / 4 for session in batch)))
+        sessions = iter(batch)
+        for probe in sessions:  # In a real outage, this adds one request to the batch, and not one per session.
+            await self._renew_one(probe)
+            if not (probe.loss or probe.is_stalled):
+                break
+        await asyncio.gather(*map(self._renew_one, sessions))
+        done.set(True)
 
     async def _send(self, batch: list[Session]) -> None:
         by_id = {session.id: session for session in batch}
@@ -120,7 +155,10 @@ class Renewer:
                 return Request(RENEW, items[0])
             return Request(RENEW_MANY, {"sessions": items}, expect="results")
 
-        reply = await self._nodes.call(request, min(session.ttl for session in batch))
+        try:
+            reply = await self._nodes.call(request, min(session.ttl for session in batch))
+        except _NothingToRenew:
+            return None
         if len(batch) == 1:
             return batch[0].renewed(reply.sent_at, reply.body)
         for item, result in zip(reply.request.body["sessions"], reply.body["results"], strict=True):
@@ -128,11 +166,11 @@ class Renewer:
             if "type" not in result:
                 session.renewed(reply.sent_at, result)
             elif not is_transient(result["status"]):
-                _rejected(session, rejection(result))
+                _failed(session, rejection(result))
         return None
 
 
-def _rejected(session: Session, error: Rejected) -> None:
+def _failed(session: Session, error: Exception) -> None:
     if isinstance(error, SessionExpired | Unauthenticated):
         session.stop(LossReason.SESSION_ENDED)
     else:  # The session may still exist, so the lease stays valid.

@@ -13,6 +13,7 @@ import selectors
 import sys
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
+from contextlib import suppress
 from functools import partial
 from typing import Any, Generic, TypeVar
 
@@ -25,6 +26,8 @@ T = TypeVar("T")
 log = logging.getLogger("holdfast")
 
 _MAX_QUEUED_WARNINGS = 1000
+_RESTART_DELAY = 0.1
+_native_sleep: Callable[[float], None] = original("time", "sleep")
 _native_thread_id: Callable[[], int] = original("_thread", "get_ident")
 _native_poll: "Callable[[], select.poll] | None" = original("select", "poll")
 
@@ -104,7 +107,13 @@ def _loop() -> _Loop:
 def _serve(pid: int, loop: _Loop) -> None:
     if _loops.setdefault(pid, loop) is loop:
         loop.thread_id = _native_thread_id()
-        loop.run_forever()
+        while True:
+            try:
+                loop.run_forever()
+            except BaseException as error:  # For example, `MemoryError`. Without the loop, every call would hang.
+                with suppress(Exception):
+                    _native_sleep(_RESTART_DELAY)
+                    loop.call_exception_handler({"message": "restarting the I/O loop", "exception": error})
     loop.close()
 
 
@@ -182,14 +191,21 @@ def warn(message: str, *args: object) -> None:
     _loop().log(partial(log.warning, message, *args))
 
 
-async def unless(latches: Iterable[Latch[Any]], work: Awaitable[T], deadline: float = math.inf) -> T | None:
-    """Awaits `work`. If one of the latches is set or the deadline passes first, cancels it and returns None."""
+async def unless(
+    latches: Iterable[Latch[Any]], work: Awaitable[T], deadline: float = math.inf, grace: float = 0
+) -> T | None:
+    """Awaits `work`. At the deadline, or `grace` seconds after a latch is set, cancels the work and returns None."""
+
+    def stop() -> None:
+        if not scope.expired():
+            scope.reschedule(min(deadline, now() + grace))
+
     scope = asyncio.timeout_at(None if deadline == math.inf else deadline)
     subscriptions = []
     try:
         async with scope:
             for latch in latches:
-                subscriptions.append(latch.subscribe(lambda: None if scope.expired() else scope.reschedule(0)))
+                subscriptions.append(latch.subscribe(stop))
             return await work
     except TimeoutError:
         if not scope.expired():

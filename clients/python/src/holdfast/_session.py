@@ -8,11 +8,12 @@ the holder does not depend on the I/O loop to detect a loss. A loss is permanent
 import asyncio
 import math
 from collections.abc import Callable
+from contextlib import suppress
 
 from ._errors import HoldfastError, InvalidRequest
-from ._failover import RENEW, Nodes, Reply
+from ._failover import RENEW, REQUEST_TIMEOUT, SURPLUS_GRACE, Nodes, Reply
 from ._latch import Latch
-from ._runtime import spawn, warn
+from ._runtime import now, warn
 from ._transport import Request
 from ._types import Json, LossReason, Notice, millis
 
@@ -20,10 +21,13 @@ _RENEW_AFTER = 1 / 3
 _LOST_AFTER = 0.9
 _MIN_TTL = 1.0
 RELEASE_TIMEOUT = 5.0
+"""How long a caller waits for a release, and how long a closed client retries one."""
+_MAX_OUTAGE = 3600.0
+"""How long a release is retried after the lease. A new leader restarts every TTL, so a grant outlasts an outage."""
 
 
 class Session:
-    """Any thread can use the attributes, the properties, `beat` and `lose`. Other methods run on the I/O loop."""
+    """Any thread can use attributes, properties, `beat`, `lose` and `start_work`. The rest needs the I/O loop."""
 
     def __init__(self, nodes: Nodes, name: str, ttl: float, opened: Reply) -> None:
         self.id: str = opened.body["session"]
@@ -50,7 +54,7 @@ class Session:
         self._renewed_at = opened.sent_at
         self._limit = math.inf, LossReason.FREED
         """The time and the reason of a loss that renewals cannot prevent."""
-        self._progress = math.inf
+        self.progress = math.inf
         self._beat_at = opened.sent_at
 
     @property
@@ -76,7 +80,7 @@ class Session:
 
     @property
     def is_stalled(self) -> bool:
-        return self._clock() - self._beat_at >= self._progress
+        return self._clock() - self._beat_at >= self.progress
 
     @property
     def needs_end(self) -> bool:
@@ -105,7 +109,7 @@ class Session:
 
     def start_work(self, worker: object, progress: float) -> None:
         """Starts the progress timeout. The caller cannot report progress while it waits for another lock."""
-        self.worker, self._beat_at, self._progress = worker, self._clock(), progress
+        self.worker, self._beat_at, self.progress = worker, self._clock(), progress
 
     def renewed(self, sent_at: float, result: Json) -> None:
         # The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
@@ -123,36 +127,58 @@ class Session:
     async def check_can_keep(self, duration: float, deadline: float) -> None:
         """Raises before the work starts if the cluster would reject this `at_least` duration."""
         # The node validates the TTL, but does not apply it, because the sequence number is marked as done.
-        await self._renew_with({"ttlMs": millis(max(duration, self.ttl)), "seq": 1, "seqDone": 1}, deadline)
+        await self._nodes.call(self._renewal(max(duration, self.ttl), seq=1, seqDone=1), self.ttl, deadline)
 
     def end(self) -> None:
         """Releases the lock or leaves the queue, in the background. It is safe to call this again."""
         self.stop(LossReason.RELEASED)
         if self.ending.value is None:
-            self.ending.set(spawn(self._end()))
+            self.ending.set(self._nodes.lifetime.spawn(self._end, RELEASE_TIMEOUT))
 
     async def _end(self) -> None:
-        deadline = max(self.expires_at, self._clock() + RELEASE_TIMEOUT)
-        keep = self.keep_until - self._clock()
-        is_kept = keep > 0 and self.keeps and self.loss is LossReason.RELEASED and self.noticed.value is None
+        deadline = max(self.expires_at, now()) + _MAX_OUTAGE
+        is_kept = self.keeps and self.loss in (LossReason.RELEASED, LossReason.CLOSED) and self.noticed.value is None
         try:
-            if not (is_kept and await self._leave(keep, deadline)):
-                request = Request("/v1/sessions/end", {"session": self.id}, expect=None)
-                await self._nodes.call(request, self.ttl, deadline)
-        except HoldfastError as error:
-            if self.token:
-                warn("lock %r is left to expire after its TTL: %s", self.name, error)
+            if not (is_kept and now() < self.keep_until and await self._leave(deadline)):
+                await self._nodes.call(_end_request(self.id), self.ttl, deadline)
+        except asyncio.CancelledError:
+            self._warn_unreleased("the client is closed")
+            raise
+        except Exception as error:
+            self._warn_unreleased(error)
         finally:
             self.ended.set(True)
 
-    async def _leave(self, duration: float, deadline: float) -> bool:
+    def _warn_unreleased(self, cause: object) -> None:
+        if self.token:
+            warn("lock %r is left to expire after its TTL: %s", self.name, cause)
+
+    async def _leave(self, deadline: float) -> bool:
         """Asks the cluster to keep the lock without this client. Returns False if the lock is being revoked."""
+
+        def request(min_ttl: float) -> Request:
+            return self._renewal(max(self.keep_until - now(), min_ttl), leaves=True)
+
         try:
-            reply = await self._renew_with({"ttlMs": millis(max(duration, _MIN_TTL)), "leaves": True}, deadline)
+            reply = await self._nodes.call(lambda: request(_MIN_TTL), self.ttl, deadline)
         except InvalidRequest:
             # The cluster has a higher minimum TTL. It has accepted the session's own.
-            reply = await self._renew_with({"ttlMs": millis(max(duration, self.ttl)), "leaves": True}, deadline)
+            reply = await self._nodes.call(lambda: request(self.ttl), self.ttl, deadline)
         return not reply.body.get("notices")
 
-    async def _renew_with(self, fields: Json, deadline: float) -> Reply:
-        return await self._nodes.call(Request(RENEW, {"session": self.id, **fields}), self.ttl, deadline)
+    def _renewal(self, ttl: float, **fields: object) -> Request:
+        return Request(RENEW, {"session": self.id, "ttlMs": millis(ttl), **fields})
+
+
+def end_surplus(nodes: Nodes, opened: Json) -> None:
+    """Ends a session that a duplicate or cancelled request has opened. It would count toward the account's limit."""
+
+    async def end() -> None:
+        with suppress(HoldfastError):  # The session holds no lock, and expires by itself.
+            await nodes.call(_end_request(opened["session"]), deadline=now() + REQUEST_TIMEOUT)
+
+    nodes.lifetime.spawn(end, SURPLUS_GRACE)
+
+
+def _end_request(session: str) -> Request:
+    return Request("/v1/sessions/end", {"session": session}, expect=None)

@@ -5,7 +5,8 @@ import inspect
 import math
 import threading
 from collections.abc import Callable, Coroutine, Generator, Iterable, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, ExitStack
+from itertools import filterfalse
 from typing import Any, Generic, ParamSpec, Self, TypeVar, Unpack
 
 from ._base import BaseClient, release_all, several
@@ -14,6 +15,7 @@ from ._engine import Stream
 from ._errors import LockHeld, LockLost
 from ._host import current_host, lease_clock
 from ._lock import BaseLock
+from ._override import OverrideCalls, is_genuine, uses_override
 from ._runtime import Job, can_wait
 from ._session import RELEASE_TIMEOUT
 from ._types import Duration, Holder, LockEvent, LockOptions, seconds
@@ -73,7 +75,7 @@ class Client(BaseClient):
         self, name: str, *, cancel: threading.Event | None = None, **options: Unpack[LockOptions]
     ) -> AbstractContextManager[Lock, None]:
         """Holds the lock for the duration of a `with` block. Threads can share the result. See `acquire` and `Lock`."""
-        return _Scope(functools.partial(self._acquire, [name], cancel, options), lambda locks: locks[0])
+        return _Scope(functools.partial(self._acquire_for, "lock", [name], cancel, options), lambda locks: locks[0])
 
     def locks(
         self, names: Iterable[str], *, cancel: threading.Event | None = None, **options: Unpack[LockOptions]
@@ -83,8 +85,9 @@ class Client(BaseClient):
         All clients acquire them in the same order, which prevents deadlocks. `wait` limits the total time. If a lock is
         lost during the wait for another, all are released, and the error is `LockLost`.
         """
-        acquire = functools.partial(self._acquire, several(names), cancel, options)
-        return _Scope(acquire, lambda locks: {lock.name: lock for lock in locks})
+        ordered = several(names)
+        acquire = functools.partial(self._acquire_for, "locks", ordered, cancel, options)
+        return _Scope(acquire, lambda locks: dict(zip(ordered, locks, strict=True)))
 
     def acquire(self, name: str, *, cancel: threading.Event | None = None, **options: Unpack[LockOptions]) -> Lock:
         """Waits for the lock in FIFO order. The caller must release it.
@@ -181,6 +184,32 @@ class Client(BaseClient):
     ) -> list[Lock]:
         return _run(self._acquisition(names, options, threading.current_thread(), is_gone, Lock), cancel, release_all)
 
+    def _acquire_for(
+        self,
+        method: str,
+        names: list[str],
+        cancel: threading.Event | None,
+        options: LockOptions,
+        is_gone: Callable[[], bool],
+    ) -> list[Lock]:
+        if not uses_override(self, method, _ORIGINAL_METHODS):
+            return self._acquire(names, cancel, options, is_gone)
+        acquire = self.acquire if cancel is None else functools.partial(self.acquire, cancel=cancel)
+        calls: OverrideCalls[Lock] = OverrideCalls(self, options, is_gone)
+        try:
+            with calls:
+                for name, arguments in calls.arguments(names):
+                    calls.add(acquire(name, **arguments))
+        except BaseException:
+            for substitute in filterfalse(is_genuine, calls.results):
+                substitute.release()
+            _wait_for_release(list(calls.held))
+            raise
+        return calls.results
+
+
+_ORIGINAL_METHODS = dict(vars(Client))
+
 
 class _Scope(Scope[Block], Generic[T]):
     """The result of `Client.lock`. With `@contextmanager`, it would also be an unsafe decorator for coroutines."""
@@ -193,6 +222,12 @@ class _Scope(Scope[Block], Generic[T]):
     def __enter__(self) -> T:
         statement = self._entering()
         locks = self._acquire(statement.has_ended)
+        if not all(map(is_genuine, locks)):
+            with ExitStack() as stack:
+                entered, block = [stack.enter_context(lock) for lock in locks], Block([])
+                block.substitutes = stack.pop_all()
+            self._entered(statement, block)
+            return self._present(entered)
         try:
             self._entered(statement, _begin(locks))
             return self._present(locks)
@@ -205,7 +240,10 @@ class _Scope(Scope[Block], Generic[T]):
         self, _type: object, error: BaseException | None, _traceback: object, statement: Statement | None = None
     ) -> None:
         if (block := self._exiting(statement)) is not None:
-            _end(block, error)
+            if block.substitutes is None:
+                _end(block, error)
+            else:
+                block.substitutes.__exit__(_type, error, _traceback)
 
 
 def _begin(locks: Sequence[Lock]) -> Block:
@@ -247,6 +285,7 @@ def _run(
         while job.done.value is None:
             if cancel is not None and cancel.is_set():
                 job.cancel()
+                cancel = None  # A second cancellation would interrupt the cleanup.
             job.done.wait(math.inf if cancel is None else _CANCEL_CHECK_INTERVAL)
         return job.result()
     except BaseException:  # For example, KeyboardInterrupt.

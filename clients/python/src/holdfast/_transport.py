@@ -1,5 +1,6 @@
 """The interface between the client's core and the network: one request to one node. `_failover` adds retries."""
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol
 
@@ -29,6 +30,8 @@ class Request:
     """A field that every successful response has, or None if success is a 204 or an event stream."""
     blocks: float = 0
     """The length of the long poll: how many seconds the node may wait before it responds."""
+    undo: Callable[[Json], None] | None = None
+    """For a request that is not idempotent: receives each successful response that the caller does not get."""
 
 
 class EventStream(Protocol):

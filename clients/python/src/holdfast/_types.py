@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Any, Self, TypedDict
 
 if TYPE_CHECKING:
     from ._lock import BaseLock
+else:  # The import would be circular, and validation libraries resolve `LockOptions` at run time.
+    BaseLock = Any
 
 Duration = float | timedelta
 """Seconds, or a `timedelta`."""
@@ -50,7 +52,7 @@ class LockOptions(TypedDict, total=False):
     """Lose the lock after this long, even if it is renewed. Default: no limit."""
     progress: Duration | None
     """Renew the lock only while the work calls `beat()` at least this often. Default: always renew it."""
-    holding: Sequence["BaseLock"]
+    holding: Sequence[BaseLock]
     """The locks held during the wait, for deadlock detection. Default: those of the enclosing blocks."""
 
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from ._errors import HoldfastError
 from ._failover import REQUEST_TIMEOUT, Nodes
-from ._runtime import now, spawn, unless
+from ._runtime import now, unless
 from ._transport import EventStream, NoResponse, Request
 from ._types import Holder, LockEvent
 
@@ -41,7 +41,7 @@ class Watch:
             if event is not None and event.type != "cut-off":
                 self._query["lastEventId"], self._start_by = event.id, math.inf
                 if event.type == "at" and not is_first:
-                    spawn(self._leave_if_not_ready())
+                    self._nodes.lifetime.spawn(self._leave_if_not_ready)
                 return event
             self.close()
             await asyncio.sleep(random.uniform(0, _MAX_RECONNECT_DELAY))
