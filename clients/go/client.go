@@ -37,18 +37,24 @@ func New(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	lifetime := newLifetime()
+	transport.closed = lifetime.closed
 	nodes := newNodeList(config.Nodes, leaseClock)
 	if config.Transport == nil {
-		nodes.lookup = net.DefaultResolver.LookupHost
+		nodes.lookup = func(ctx context.Context, host string) ([]string, error) {
+			ctx, cancel := until(ctx, lifetime.closed)
+			defer cancel()
+			return net.DefaultResolver.LookupHost(ctx, host)
+		}
 	}
 	cluster := &cluster{
-		nodes: nodes, transport: transport, now: leaseClock, logf: config.Logf,
+		nodes: nodes, transport: transport, lifetime: lifetime, now: leaseClock, logf: config.Logf,
 		opens:    make(limiter, maxConcurrentCalls),
 		renewals: make(limiter, maxConcurrentCalls),
 		ends:     make(limiter, maxConcurrentCalls),
 	}
 	renewer := &renewer{cluster: cluster, sessions: map[*session]struct{}{}, wake: make(chan struct{}, 1)}
-	return &Client{config: config, cluster: cluster, renewer: renewer, closed: make(chan struct{})}, nil
+	return &Client{config: config, cluster: cluster, renewer: renewer, closed: lifetime.closed}, nil
 }
 
 // Acquire waits for the lock in FIFO order. The caller must release it.
@@ -56,8 +62,8 @@ func New(config Config) (*Client, error) {
 // The context limits only the wait: once Acquire has returned, canceling it has no effect on the lock. If it ends
 // first, the request leaves the queue and the error matches the context's error.
 //
-// Locks are not reentrant. If ctx comes from the [Work] of another lock, and the wait would never end because of that
-// lock, Acquire fails with [ErrDeadlock].
+// Locks are not reentrant. If ctx comes from the [Work] of another lock, and this wait closes a cycle of waits that
+// includes that lock, Acquire fails with [ErrDeadlock], even if another wait in the cycle has a limit.
 func (c *Client) Acquire(ctx context.Context, name string, options ...Option) (*Lock, error) {
 	lock, err := c.acquire(ctx, c.newClaim(name, options))
 	if err == nil {
@@ -146,7 +152,13 @@ func (c *Client) read(ctx context.Context, req request, deadline time.Duration) 
 	if isClosed(c.closed) {
 		return nil, ErrClosed
 	}
-	return c.cluster.newCall(req, maxHedgeDelay, deadline).do(ctx)
+	ctx, cancel := until(ctx, c.closed)
+	defer cancel()
+	resp, err := c.cluster.newCall(req, maxHedgeDelay, deadline).do(ctx)
+	if err != nil && isClosed(c.closed) {
+		return nil, ErrClosed
+	}
+	return resp, err
 }
 
 // Refresh renews all leases now, so that revocations take effect without waiting for the next renewal.
@@ -167,7 +179,7 @@ func (c *Client) Refresh(ctx context.Context) error {
 //
 // A lock is released only when its work ends, by Release or by returning from a [Work], and is otherwise left to
 // expire. Close waits for either, or until ctx ends. Inside the work, pass the lock's context: Close then returns at
-// once, instead of waiting for the caller's own lease to expire.
+// once, instead of waiting for the caller's own lease to expire. A closed client retries each release for 5 seconds.
 func (c *Client) Close(ctx context.Context) error {
 	c.closeOnce.Do(func() { close(c.closed) })
 	c.renewer.close()
@@ -181,6 +193,7 @@ func (c *Client) Close(ctx context.Context) error {
 			return err
 		}
 	}
+	c.cluster.lifetime.drain(ctx)
 	return nil
 }
 
@@ -210,10 +223,12 @@ func (c *Client) acquireInNewSession(
 }
 
 func (c *Client) openSession(ctx context.Context, claim *claim, deadline time.Duration) (*session, error) {
+	c.cluster.lifetime.begin()
+	defer c.cluster.lifetime.done()
 	body := fields{"ttlMs": millis(claim.ttl), "label": c.config.Label, "notices": true}
 	req := request{path: "/v1/sessions", body: body, succeeded: hasLease}
 	open := c.cluster.newCall(req, attemptTimeout(claim.ttl), deadline)
-	open.limiter = c.cluster.opens
+	open.limiter, open.undo = c.cluster.opens, c.cluster.endSurplus
 	resp, err := open.do(ctx)
 	if err != nil {
 		return nil, err
@@ -225,7 +240,8 @@ func (c *Client) openSession(ctx context.Context, claim *claim, deadline time.Du
 	}
 	s.ctx, s.cancel = withCancelCause(detached{ctx})
 	if !c.renewer.add(s) {
-		return nil, ErrClosed // The session holds nothing, and expires by itself.
+		c.cluster.endSurplus(resp)
+		return nil, ErrClosed
 	}
 	return s, nil
 }

@@ -39,7 +39,8 @@ type Config struct {
 	CAFile string
 
 	// Transport replaces the HTTP transport. The replacement is responsible for verifying the nodes, and for
-	// choosing among the addresses of a host name.
+	// choosing among the addresses of a host name. After a failure, the client calls its CloseIdleConnections method, if
+	// it has one, and stops net/http from reusing the HTTP/2 connection. Another HTTP/2 implementation needs pings.
 	Transport http.RoundTripper
 
 	// Logf receives warnings, for example when no node has responded for 3 seconds. The default is [log.Printf].

@@ -18,6 +18,16 @@ func until(ctx context.Context, done <-chan struct{}) (context.Context, context.
 	return ctx, cancel
 }
 
+// sleep waits for the duration, or until ctx ends.
+func sleep(ctx context.Context, duration time.Duration) {
+	timer := time.NewTimer(duration)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}
+
 func isClosed(done <-chan struct{}) bool {
 	select {
 	case <-done:

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sort"
@@ -15,6 +16,8 @@ var (
 	ErrClosed = errors.New("holdfast: client is closed")
 	// ErrUnavailable means that no node gave a definite response in time, so the outcome is unknown. The caller does
 	// not hold the lock. If the cluster granted it anyway, the client releases it or lets it expire.
+	//
+	// Every error that matches [ErrOverloaded] also matches ErrUnavailable. To distinguish them, test for that one first.
 	ErrUnavailable = errors.New("holdfast: no node is available")
 )
 
@@ -46,8 +49,10 @@ type RejectedError struct {
 
 func (e *RejectedError) Error() string { return fmt.Sprintf("holdfast: %s: %s", e.Type, e.Detail) }
 
-// Is reports whether target is the sentinel error for e's type.
-func (e *RejectedError) Is(target error) bool { return target == problemType(e.Type) }
+// Is reports whether target is the sentinel error for e's type. An overload also matches [ErrUnavailable].
+func (e *RejectedError) Is(target error) bool {
+	return target == problemType(e.Type) || (target == ErrUnavailable && problemType(e.Type) == ErrOverloaded)
+}
 
 func invalidRequest(detail string) error {
 	return &RejectedError{Type: "invalid-request", Detail: detail}
@@ -88,10 +93,23 @@ type LostError struct {
 	Name   string
 	Token  int64
 	Reason LossReason
+
+	// WorkErr is the error that the work of [Client.Do] or [Client.DoAll] returned, if any. [errors.Is] does not match
+	// it, so that a handler for the work's errors, such as [context.Canceled], cannot hide the loss.
+	WorkErr error
 }
 
 func (e *LostError) Error() string {
-	return fmt.Sprintf("holdfast: lock %q (token %d) is no longer held: %s", e.Name, e.Token, e.Reason)
+	message := fmt.Sprintf("holdfast: lock %q (token %d) is no longer held: %s", e.Name, e.Token, e.Reason)
+	if e.hasWorkFailed() {
+		message += fmt.Sprintf("; the work failed: %v", e.WorkErr)
+	}
+	return message
+}
+
+// hasWorkFailed reports whether the work returned an error other than its reaction to the loss.
+func (e *LostError) hasWorkFailed() bool {
+	return e.WorkErr != nil && !errors.Is(e.WorkErr, context.Canceled) && !errors.Is(e.WorkErr, ErrLockLost)
 }
 
 // Is reports whether target is [ErrLockLost].

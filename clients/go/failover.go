@@ -22,13 +22,15 @@ const (
 
 // A cluster retries a request across the nodes until one of them accepts or rejects it.
 //
-// Every request of this package is idempotent, so it can be sent to several nodes. If a node is slow, the request also
-// goes to the next one, and the first attempt stays open. That matters for waiters: a node removes a waiter from the
-// queue when its connection closes, unless a newer attempt has taken over its place.
+// Every request of this package is idempotent or can be undone, so it can be sent to several nodes. If a node is slow,
+// the request also goes to the next one, and the first attempt stays open. That matters for waiters: a node removes a
+// waiter from the queue when its connection closes, unless a newer attempt has taken over its place.
 type cluster struct {
 	nodes     *nodeList
 	transport *transport
+	lifetime  *lifetime
 	hedger    hedger
+	pacer     pacer
 	now       clock
 	logf      func(format string, args ...any)
 	hasWarned atomic.Bool
@@ -56,6 +58,9 @@ type call struct {
 	limiter  limiter // May be nil.
 	isUrgent bool    // Whether a lease depends on the call, which therefore does not wait for Retry-After.
 	probe    func()  // Sends a request that reveals a slow node, because a long poll cannot. May be nil.
+
+	// undo is set if the request is not idempotent. It receives each successful response that the caller does not get.
+	undo func(*response)
 
 	attempts int
 	inFlight []attempt // Oldest first.
@@ -109,7 +114,10 @@ func (c *call) do(ctx context.Context) (*response, error) {
 		req := c.request()
 		c.start(ctx, target, req)
 		var won *result
-		if won, target = c.wait(ctx, target, req.blocks); won != nil {
+		if won, target = c.wait(ctx, target, req.blocks); target != nil && req.blocks > 0 {
+			won, target = c.awaitTurn(ctx, target)
+		}
+		if won != nil {
 			return c.accept(won)
 		}
 		if ctx.Err() != nil || c.now() >= c.deadline || target == nil {
@@ -124,8 +132,8 @@ func (c *call) do(ctx context.Context) (*response, error) {
 }
 
 func (c *call) enter(ctx context.Context) error {
-	if c.limiter == nil {
-		return nil
+	if c.limiter == nil || ctx.Err() != nil {
+		return ctx.Err()
 	}
 	select {
 	case c.limiter <- struct{}{}:
@@ -155,19 +163,19 @@ func (c *call) leave() {
 func (c *call) start(ctx context.Context, target *node, req request) {
 	c.attempts++
 	c.isWaiting = req.blocks > 0
-	ctx, cancel := context.WithCancel(ctx)
-	c.inFlight = append(c.inFlight, attempt{number: c.attempts, node: target, cancel: cancel})
-	r, sentAt := result{attempt: c.attempts, node: target}, c.now()
-	go func() {
-		var err error
-		if r.resp, err = c.transport.send(ctx, target, req); err != nil {
-			r.failure = err.Error()
-		} else {
-			r.resp.sentAt = sentAt
-			r.isDefinite = req.isDefinite(r.resp)
-			r.failure = strings.TrimSpace(fmt.Sprintf("status %d %s", r.resp.status, r.resp.Detail))
-		}
-		if ctx.Err() == nil {
+	derive := context.WithCancel
+	if c.undo != nil {
+		derive = c.lifetime.outlast
+	}
+	attemptCtx, cancel := derive(ctx)
+	a := attempt{number: c.attempts, node: target, cancel: cancel}
+	c.inFlight = append(c.inFlight, a)
+	c.lifetime.begin()
+	go func(sentAt time.Duration) {
+		defer c.lifetime.done()
+		defer cancel()
+		r := c.send(attemptCtx, a, req, sentAt)
+		if attemptCtx.Err() == nil {
 			select {
 			case c.results <- r:
 				return
@@ -177,7 +185,27 @@ func (c *call) start(ctx context.Context, target *node, req request) {
 		if r.resp != nil && r.resp.events != nil {
 			r.resp.events.close()
 		}
-	}()
+		if c.undo != nil && r.isDefinite && r.resp.status/100 == 2 {
+			c.undo(r.resp)
+		}
+	}(c.now())
+}
+
+func (c *cluster) send(ctx context.Context, a attempt, req request, sentAt time.Duration) result {
+	startedAt := time.Now()
+	resp, err := c.transport.send(ctx, a.node, req)
+	r := result{attempt: a.number, node: a.node, resp: resp}
+	if err != nil {
+		r.failure = err.Error()
+	} else {
+		resp.sentAt = sentAt
+		r.isDefinite = req.isDefinite(resp)
+		r.failure = strings.TrimSpace(fmt.Sprintf("status %d %s", resp.status, resp.Detail))
+	}
+	if (err == nil || ctx.Err() == nil) && needsNewConnection(resp, err) {
+		c.transport.discardConnections(ctx, a.node, startedAt)
+	}
+	return r
 }
 
 // finish cancels an attempt if it is still running, and stops counting it toward maxAttemptsInFlight.
@@ -207,11 +235,10 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 		select {
 		case r := <-c.results:
 			c.finish(r.attempt)
-			isLatest := r.attempt == c.attempts
-			// A 202 for an older attempt must not cancel the latest attempt, which holds the place in the queue.
-			if r.isDefinite && (isLatest || r.resp.status != http.StatusAccepted) {
+			if c.isFinal(r) {
 				return &r, nil
 			}
+			isLatest := r.attempt == c.attempts
 			// A long poll that a later attempt has replaced ends with an error, which is not a failure.
 			if !r.isDefinite && (isLatest || blocks == 0) {
 				c.recordFailure(r.node, r.failure, r.resp)
@@ -246,10 +273,37 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 				return nil, next
 			}
 		case <-silence:
-			c.recordSilence(sentAt, blocks == 0 && c.attempts >= count)
+			c.recordSilence(ctx, sentAt, blocks == 0 && c.attempts >= count)
 			return nil, next
 		case <-retry:
 			return nil, next
+		case <-ctx.Done():
+			return nil, nil
+		}
+	}
+}
+
+// isFinal reports whether a result ends the call. A 202 for an older attempt must not cancel the latest attempt, which
+// holds the place in the queue.
+func (c *call) isFinal(r result) bool {
+	return r.isDefinite && (r.attempt == c.attempts || r.resp.status != http.StatusAccepted)
+}
+
+// awaitTurn delays the next attempt of a long poll, but not beyond the wait limit. Its results are those of wait.
+func (c *call) awaitTurn(ctx context.Context, target *node) (*result, *node) {
+	turn := time.NewTimer(c.pacer.reserve(time.Now(), c.deadline-waitGrace-c.now()))
+	defer turn.Stop()
+	for {
+		select {
+		case r := <-c.results:
+			if c.finish(r.attempt); c.isFinal(r) {
+				return &r, nil
+			}
+		case <-c.changed:
+			c.origin, c.changed = c.nodes.preference()
+			target, c.staleThrough = c.origin, c.attempts
+		case <-turn.C:
+			return nil, target
 		case <-ctx.Done():
 			return nil, nil
 		}
@@ -276,11 +330,11 @@ func (c *call) recordFailure(n *node, failure string, resp *response) {
 }
 
 // recordSilence is called when the latest attempt, which was sent at this time, has timed out.
-func (c *call) recordSilence(sentAt time.Time, areAllNodesSlow bool) {
+func (c *call) recordSilence(ctx context.Context, sentAt time.Time, areAllNodesSlow bool) {
 	c.isWaiting = false
 	for _, a := range c.inFlight {
 		c.recordFailure(a.node, "no response", nil)
-		c.transport.discardConnections(a.node, sentAt)
+		c.transport.discardConnections(ctx, a.node, sentAt)
 	}
 	if areAllNodesSlow && !c.isUrgent {
 		c.timeout = earliest(2*c.timeout, maxAttemptTimeout) // Retries add to the nodes' load.

@@ -138,6 +138,41 @@ func TestStatus202ForAnOlderAttemptIsIgnored(t *testing.T) {
 	}
 }
 
+func TestPacerAdmitsABurstAndThenAFixedRateWithinTheCallersLimit(t *testing.T) {
+	var p pacer
+	now := time.Now()
+	for i := 1; i <= 200+resendBurst; i++ {
+		if delay := p.reserve(now, forever); (delay > 0) != (i > resendBurst) {
+			t.Fatalf("poll %d waits %v", i, delay)
+		}
+	}
+	if urgent, next := p.reserve(now, 0), p.reserve(now, forever); urgent != 0 || next != time.Second+resendInterval {
+		t.Fatalf("got delays %v and %v", urgent, next)
+	}
+}
+
+func TestWaiterAwaitsItsTurnAfterAFailoverAndStillReceivesItsGrant(t *testing.T) {
+	h := newHarness(t)
+	holder := h.acquire("x", WithTTL(time.Hour), WithWait(0))
+	h.inject("c", down)
+	h.prefer(0)
+	pacer, backlog := &h.cluster.pacer, time.Now().Add(time.Hour)
+	pacer.lastTurn = backlog
+	waiter := h.enqueue(background, "x", WithTTL(time.Hour))
+	before := h.count("c/v1/locks/acquire")
+	h.prefer(2)
+	h.eventually("the waiter reserves a turn", func() bool {
+		pacer.mu.Lock()
+		defer pacer.mu.Unlock()
+		return pacer.lastTurn.After(backlog)
+	})
+	wantError(t, holder.Release(background), nil)
+	wantError(t, receive(t, waiter), nil)
+	if h.count("c/v1/locks/acquire") > before {
+		t.Fatal("the waiter moved before its turn")
+	}
+}
+
 func TestHedgeDelayDoublesWithEachHedgeAndHalvesWithoutOne(t *testing.T) {
 	var h hedger
 	start := time.Now()
@@ -226,7 +261,7 @@ func TestAccountLimitIsErrOverloadedAndIsNotRetriedBeforeRetryAfter(t *testing.T
 	req := request{path: "/v1/lock", succeeded: hasHolders, blocks: time.Hour} // A long poll is never hedged.
 	_, err := h.cluster.newCall(req, time.Hour, time.Hour+requestTimeout).do(background)
 	wantError(t, err, ErrOverloaded)
-	if errors.Is(err, ErrUnavailable) || h.count("/v1/lock") != 1 {
+	if !errors.Is(err, ErrUnavailable) || h.count("/v1/lock") != 1 {
 		t.Fatalf("got %v after %d requests", err, h.count("/v1/lock"))
 	}
 }

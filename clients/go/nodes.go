@@ -21,6 +21,7 @@ type node struct {
 	url     string
 	address string       // The IP address to dial. Empty unless the URL's host name has several.
 	api     atomic.Int32 // The API version in the latest response, or 0 before the first.
+	isHTTP2 atomic.Bool  // Whether the latest response used HTTP/2, which only Config.Transport can select.
 
 	mu          sync.Mutex
 	pool        *http.Transport
@@ -71,14 +72,24 @@ func (n *node) target(address string) string {
 
 // discardConnections makes later requests open new connections, because a firewall or load balancer that has dropped
 // one connection has probably dropped the idle ones too. Connections that were opened after an earlier call, and after
-// the unanswered request was sent, are not suspect.
-func (n *node) discardConnections(sentAt time.Time) {
+// the failed request was sent, are not suspect. The result reports whether any connection was.
+func (n *node) discardConnections(sentAt time.Time) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.pool != nil && !sentAt.Before(n.discardedAt) {
-		go n.pool.CloseIdleConnections()
-		n.pool, n.discardedAt = nil, time.Now()
+	if sentAt.Before(n.discardedAt) {
+		return false
 	}
+	if n.pool != nil {
+		go n.pool.CloseIdleConnections()
+	}
+	n.pool, n.discardedAt = nil, time.Now()
+	return true
+}
+
+func (n *node) uses(pool *http.Transport) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.pool == pool
 }
 
 func (n *node) closeIdleConnections() {
@@ -206,7 +217,7 @@ func (l *nodeList) resolve(group *nodeGroup) {
 	}
 	for _, n := range previous.nodes {
 		if group.find(n.address) == nil {
-			go n.closeIdleConnections()
+			n.discardConnections(time.Now())
 			if n == l.preferred {
 				l.preferLocked(group.nodes[0])
 			}

@@ -17,17 +17,25 @@ type connectionKey struct{}
 
 // serveHolders starts a node that responds unless isSilent, given the number of the connection, returns true.
 func serveHolders(t *testing.T, isSilent func(connection int32) bool) *httptest.Server {
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isSilent(r.Context().Value(connectionKey{}).(int32)) {
+	server := newServer(t, func(connection int32, _ http.ResponseWriter, r *http.Request) {
+		if isSilent(connection) {
 			<-r.Context().Done()
 		}
+	})
+	server.Start()
+	return server
+}
+
+// newServer returns an unstarted node that calls before, with the number of the connection, and then responds.
+func newServer(t *testing.T, before func(connection int32, w http.ResponseWriter, r *http.Request)) *httptest.Server {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		before(r.Context().Value(connectionKey{}).(int32), w, r)
 		fmt.Fprint(w, `{"holders": []}`)
 	}))
 	var connections atomic.Int32
 	server.Config.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
 		return context.WithValue(ctx, connectionKey{}, connections.Add(1))
 	}
-	server.Start()
 	t.Cleanup(server.Close)
 	return server
 }
@@ -62,6 +70,40 @@ func TestRequestAfterSilenceUsesANewConnection(t *testing.T) {
 	if got := wasted.Load(); got > 1 {
 		t.Fatalf("the client tried %d dead connections", got)
 	}
+}
+
+func TestConnectionIsNotReusedAfterStatus503Or504(t *testing.T) {
+	clearEnvironment(t)
+	var failures atomic.Int32
+	server := newServer(t, func(connection int32, w http.ResponseWriter, _ *http.Request) {
+		if connection <= 2 {
+			failures.Add(1)
+			w.WriteHeader(502 + int(connection))
+		}
+	})
+	server.Start()
+	_, err := must(New(Config{Nodes: []string{server.URL}})).Holders(background, "x")
+	if err != nil || failures.Load() > 2 {
+		t.Fatalf("got %v after %d failures", err, failures.Load())
+	}
+}
+
+func TestSilentHTTP2ConnectionOfAWrappedTransportIsReplaced(t *testing.T) {
+	clearEnvironment(t)
+	var last, deadThrough atomic.Int32
+	server := newServer(t, func(connection int32, _ http.ResponseWriter, r *http.Request) {
+		if last.Store(connection); connection <= deadThrough.Load() {
+			<-r.Context().Done()
+		}
+	})
+	server.EnableHTTP2 = true
+	server.StartTLS()
+	wrapped := struct{ http.RoundTripper }{server.Client().Transport}
+	client := must(New(Config{Nodes: []string{server.URL}, Transport: wrapped}))
+	must(client.Holders(background, "x"))
+	deadThrough.Store(last.Load())
+	_, err := client.Holders(background, "x")
+	wantError(t, err, nil)
 }
 
 func TestAddressOfAHostNameIsDialedAsItsOwnNode(t *testing.T) {

@@ -12,6 +12,7 @@ const (
 	clockCheckInterval = 250 * time.Millisecond // Timers stop while the machine is suspended.
 	maxBatchSize       = 500
 	batchAPIVersion    = 4
+	maxFallbackDelay   = 5 * time.Second
 )
 
 // A renewer renews the sessions of a client in batches, and stops each session whose lease has run out.
@@ -48,13 +49,8 @@ func (r *renewer) add(s *session) bool {
 
 func (r *renewer) remove(s *session) {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	delete(r.sessions, s)
-	isClosed := r.isClosed
-	r.mu.Unlock()
-	if isClosed {
-		r.scanBy(-forever) // Ends the goroutine if this was the last session.
-		r.closeIdleConnections()
-	}
 }
 
 func (r *renewer) all() []*session {
@@ -67,11 +63,12 @@ func (r *renewer) all() []*session {
 	return sessions
 }
 
-// close rejects further sessions.
+// close rejects further sessions, and ends the goroutine. The caller must stop the existing sessions.
 func (r *renewer) close() {
 	r.mu.Lock()
-	defer r.mu.Unlock()
 	r.isClosed = true
+	r.mu.Unlock()
+	r.scanBy(-forever)
 }
 
 // scanBy schedules a scan for this time at the latest. The caller must not hold the mutex of a session.
@@ -90,7 +87,7 @@ func (r *renewer) scanBy(at time.Duration) {
 func (r *renewer) run() {
 	for {
 		r.mu.Lock()
-		if len(r.sessions) == 0 {
+		if len(r.sessions) == 0 || r.isClosed {
 			r.isRunning = false
 			r.mu.Unlock()
 			return
@@ -162,17 +159,18 @@ func (r *renewer) renew(batch []*session) {
 		return
 	}
 	switch resp, err := r.sendBatch(batch); {
-	case resp != nil && resp.lacksBatches():
-		r.renewSingly(batch)
 	case resp != nil && resp.status == http.StatusRequestEntityTooLarge:
 		go r.renew(batch[:len(batch)/2])
 		r.renew(batch[len(batch)/2:])
+	case errors.Is(err, ErrUnauthenticated) && resp.isProblem():
+		for _, s := range batch {
+			s.stop(ReasonSessionEnded)
+		}
+	case resp != nil && err != nil: // The node or a proxy does not have the route.
+		r.renewSingly(batch)
 	default:
 		for _, s := range batch {
-			if errors.Is(err, ErrUnauthenticated) {
-				s.stop(ReasonSessionEnded)
-			}
-			s.endRenewal(err)
+			s.endRenewal(nil)
 		}
 	}
 }
@@ -183,18 +181,47 @@ func (r *renewer) renewSingly(batch []*session) {
 	}
 }
 
+// fallBack renews singly while a batch is overdue, because a proxy that blocks the route can look like an outage. It
+// returns when no session needs the batch any longer, or when ctx ends.
+func (r *renewer) fallBack(ctx context.Context, batch []*session) {
+	delay := maxFallbackDelay
+	for _, s := range batch {
+		left, _ := s.status()
+		delay = earliest(delay, left/4)
+	}
+	sleep(ctx, delay)
+	var renewals sync.WaitGroup
+	defer renewals.Wait()
+	renew := func(s *session) {
+		defer renewals.Done()
+		ctx, cancel := until(ctx, s.ctx.Done())
+		defer cancel()
+		if s.ctx.Err() != nil {
+			return
+		}
+		if err := s.renew(ctx); ctx.Err() == nil {
+			s.endRenewal(err)
+		}
+	}
+	// One renewal at a time until one has a response, so that a real outage does not cause a request per session.
+	isReachable := false
+	for i := 0; i < len(batch) && ctx.Err() == nil; i++ {
+		if renewals.Add(1); isReachable {
+			go renew(batch[i])
+		} else {
+			renew(batch[i])
+			isReachable = batch[i].ctx.Err() == nil
+		}
+	}
+}
+
+// sendBatch returns no response if the batch has become unnecessary.
 func (r *renewer) sendBatch(batch []*session) (*response, error) {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := until(context.Background(), r.lifetime.closed)
 	defer cancel()
 	go func() {
 		defer cancel()
-		for _, s := range batch {
-			select {
-			case <-s.ctx.Done():
-			case <-ctx.Done():
-				return
-			}
-		}
+		r.fallBack(ctx, batch)
 	}()
 	renewal := call{cluster: r.cluster, timeout: maxHedgeDelay, deadline: forever, isUrgent: true}
 	for _, s := range batch {
@@ -223,18 +250,13 @@ func batchRequest(batch []*session) request {
 			case result.Type == "" && hasLease(result):
 				result.sentAt = resp.sentAt
 				s.extend(result)
-			case errors.Is(result.rejection(), errSessionExpired):
+			case result.isProblem() && errors.Is(result.rejection(), errSessionExpired):
 				s.stop(ReasonSessionEnded)
 			default:
-				isComplete, resp.Detail = false, result.Detail
+				isComplete, resp.Detail, resp.hasFailedResult = false, result.Detail, true
 			}
 		}
 		return isComplete
 	}
 	return request{path: "/v1/sessions/renew-many", body: fields{"sessions": items}, succeeded: apply, isBatch: true}
-}
-
-// lacksBatches reports whether a node that predates batch renewals has rejected one.
-func (r *response) lacksBatches() bool {
-	return r.api < batchAPIVersion && (r.status == http.StatusNotFound || r.status == http.StatusMethodNotAllowed)
 }

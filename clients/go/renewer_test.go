@@ -95,6 +95,23 @@ func TestBatchIsSplitIfTheNodeRejectsItsRouteOrSize(t *testing.T) {
 	}
 }
 
+func TestLocksAreRenewedSinglyIfAGatewayAnswersTheBatch(t *testing.T) {
+	faults := map[string]fault{"silence": frozen}
+	for _, status := range []int{200, 302, 401, 403, 503} {
+		faults[fmt.Sprint(status)] = responding(status, `{"type": "unauthenticated"}`)
+	}
+	for name, inject := range faults {
+		inject := inject
+		t.Run(name, func(t *testing.T) {
+			h := newHarness(t)
+			locks := h.hold(3)
+			h.inject("abc", on("/renew-many", inject))
+			h.setClock(54*time.Minute - ttl)
+			h.awaitRenewals(locks)
+		})
+	}
+}
+
 func TestNodeThatReportsAnOlderAPIGetsNoBatch(t *testing.T) {
 	h := newHarness(t)
 	serve := func(_ *http.Request, serve func() (*http.Response, error)) (*http.Response, error) { return serve() }

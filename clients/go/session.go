@@ -11,8 +11,11 @@ import (
 )
 
 const (
-	releaseTimeout = 5 * time.Second
+	releaseTimeout = 5 * time.Second // How long a caller waits for a release, and a closed client retries one.
 	minTTL         = time.Second
+	// maxOutage is how long a release is retried after the lease. A new leader restarts every TTL, so a grant outlasts
+	// an outage.
+	maxOutage = time.Hour
 )
 
 // usable returns the 90% of a lease during which the lock counts as held. The rest allows for clock drift, and for the
@@ -253,43 +256,76 @@ func (s *session) holding() (held []fields) {
 }
 
 // end releases the lock or leaves the queue, in the background. Unless the lock was lost or is being revoked, the
-// cluster keeps it for the duration keep.
+// cluster keeps it for the duration keep. That includes a lock whose work ends after Close.
 func (s *session) end(keep time.Duration) {
 	s.endOnce.Do(func() {
 		s.stop(ReasonReleased)
 		s.mu.Lock()
-		if s.reason != ReasonReleased || s.notice != nil {
+		if (s.reason != ReasonReleased && s.reason != ReasonClosed) || s.notice != nil {
 			keep = 0
 		}
-		deadline := latest(s.renewedAt+s.claim.ttl, s.now()+releaseTimeout)
+		keepUntil, deadline := s.now()+keep, latest(s.renewedAt+s.claim.ttl, s.now())+maxOutage
+		wasGranted := s.token != 0
 		s.mu.Unlock()
 		close(s.ending)
 		go func() {
-			s.endErr = s.sendEnd(keep, deadline)
+			ctx, cancel := s.lifetime.withGrace(context.Background(), releaseTimeout)
+			defer cancel()
+			if s.endErr = s.sendEnd(ctx, keepUntil, deadline); errors.Is(s.endErr, context.Canceled) {
+				s.endErr = s.unconfirmedEnd()
+			}
+			if s.endErr != nil && wasGranted {
+				s.logf("holdfast: lock %q is left to expire after its TTL: %v", s.claim.name, s.endErr)
+			}
 			s.renewer.remove(s)
 			close(s.ended)
 		}()
 	})
 }
 
-func (s *session) sendEnd(keep, deadline time.Duration) error {
-	ctx := context.Background()
-	if keep > 0 {
-		resp, err := s.sendRenewal(ctx, fields{"ttlMs": millis(latest(keep, minTTL)), "leaves": true}, deadline)
+func (s *session) sendEnd(ctx context.Context, keepUntil, deadline time.Duration) error {
+	if s.now() < keepUntil {
+		resp, err := s.sendLeave(ctx, keepUntil, minTTL, deadline)
 		if errors.Is(err, ErrInvalidRequest) {
 			// The cluster has a higher minimum TTL. It has accepted the session's own.
-			resp, err = s.sendRenewal(ctx, fields{"ttlMs": millis(latest(keep, s.claim.ttl)), "leaves": true}, deadline)
+			resp, err = s.sendLeave(ctx, keepUntil, s.claim.ttl, deadline)
 		}
 		if err != nil || len(resp.Notices) == 0 {
 			return err
 		}
 		// The lock is being revoked, so release it instead of keeping it.
 	}
-	req := request{path: "/v1/sessions/end", body: fields{"session": s.id}, succeeded: hasNoContent}
-	end := s.newCall(req, attemptTimeout(s.claim.ttl), deadline)
-	end.limiter = s.ends
+	return s.endSession(ctx, s.id, attemptTimeout(s.claim.ttl), deadline)
+}
+
+// sendLeave makes the cluster keep the lock without this client. Each attempt sends the time that is left.
+func (s *session) sendLeave(ctx context.Context, keepUntil, shortestTTL, deadline time.Duration) (*response, error) {
+	leave := call{
+		cluster: s.cluster, timeout: attemptTimeout(s.claim.ttl), deadline: deadline, limiter: s.renewals, isUrgent: true,
+	}
+	leave.request = func() request {
+		return s.renewal(fields{"ttlMs": millis(latest(keepUntil-s.now(), shortestTTL)), "leaves": true})
+	}
+	return leave.do(ctx)
+}
+
+func (c *cluster) endSession(ctx context.Context, id string, timeout, deadline time.Duration) error {
+	req := request{path: "/v1/sessions/end", body: fields{"session": id}, succeeded: hasNoContent}
+	end := c.newCall(req, timeout, deadline)
+	end.limiter = c.ends
 	_, err := end.do(ctx)
 	return err
+}
+
+// endSurplus ends a session that a duplicate or canceled request has opened. It would count toward the account's limit.
+func (c *cluster) endSurplus(opened *response) {
+	ctx, cancel := c.lifetime.withGrace(context.Background(), surplusGrace)
+	defer cancel()
+	_ = c.endSession(ctx, opened.Session, maxHedgeDelay, c.now()+requestTimeout) // It holds no lock, and will expire.
+}
+
+func (s *session) unconfirmedEnd() error {
+	return fmt.Errorf("%w to confirm the release of %q", ErrUnavailable, s.claim.name)
 }
 
 // awaitEnd waits for the cluster to confirm the end, for at most releaseTimeout.
@@ -300,7 +336,7 @@ func (s *session) awaitEnd(ctx context.Context) error {
 	case <-s.ended:
 		return s.endErr
 	case <-timer.C:
-		return fmt.Errorf("%w to confirm the release of %q", ErrUnavailable, s.claim.name)
+		return s.unconfirmedEnd()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -323,10 +359,13 @@ func (s *session) drain(ctx context.Context) error {
 	return nil
 }
 
-func (s *session) sendRenewal(ctx context.Context, body fields, deadline time.Duration) (*response, error) {
+func (s *session) renewal(body fields) request {
 	body["session"] = s.id
-	req := request{path: "/v1/sessions/renew", body: body, succeeded: hasLease}
-	renewal := s.newCall(req, attemptTimeout(s.claim.ttl), deadline)
+	return request{path: "/v1/sessions/renew", body: body, succeeded: hasLease}
+}
+
+func (s *session) sendRenewal(ctx context.Context, body fields, deadline time.Duration) (*response, error) {
+	renewal := s.newCall(s.renewal(body), attemptTimeout(s.claim.ttl), deadline)
 	renewal.limiter, renewal.isUrgent = s.renewals, true
 	return renewal.do(ctx)
 }

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/http/httptrace"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -15,6 +18,9 @@ import (
 
 // maxResponseBytes allows for a semaphore with 10,000 holders that all have a value.
 const maxResponseBytes = 64 << 20
+
+// maxDiscardDelay is how long a retry waits for Config.Transport to discard its connections.
+const maxDiscardDelay = 250 * time.Millisecond
 
 type fields map[string]any
 
@@ -29,13 +35,11 @@ type request struct {
 
 // isDefinite reports whether a node accepted or rejected the request. A page from a proxy counts as neither.
 func (req request) isDefinite(resp *response) bool {
-	switch {
-	case resp.status/100 == 2:
+	if resp.status/100 == 2 {
 		return req.succeeded(resp)
-	case req.isBatch && (resp.lacksBatches() || resp.status == http.StatusRequestEntityTooLarge):
-		return true
 	}
-	return resp.isProblem() && resp.status/100 == 4 && resp.status != http.StatusTooManyRequests
+	// An older node, or a proxy with a list of allowed paths, rejects the batch route in its own way.
+	return (resp.isProblem() || req.isBatch) && resp.status/100 == 4 && resp.status != http.StatusTooManyRequests
 }
 
 // A response has the fields of all responses that this package reads.
@@ -54,11 +58,11 @@ type response struct {
 	}
 	Type, Detail string
 
-	status     int
-	api        int32
-	retryAfter time.Duration
-	events     *eventStream
-	sentAt     time.Duration // When the successful attempt was sent. A renewed lease starts at this time.
+	status          int
+	hasFailedResult bool // Whether a renewal in a batch must be retried.
+	retryAfter      time.Duration
+	events          *eventStream
+	sentAt          time.Duration // When the successful attempt was sent. A renewed lease starts at this time.
 }
 
 func hasLease(r *response) bool     { return r.ExpiresInMs != nil }
@@ -84,6 +88,7 @@ type transport struct {
 	credentials *credentialCache
 	custom      http.RoundTripper // Config.Transport.
 	expectsTLS  bool              // Whether a CA file is configured.
+	closed      <-chan struct{}   // Closed when the client is.
 	hasWarned   atomic.Bool
 }
 
@@ -145,11 +150,48 @@ func (t *transport) admitPlaintext(ctx context.Context, node *node) error {
 	return nil
 }
 
-// discardConnections is called when a request that was sent at this time has had no response.
-func (t *transport) discardConnections(node *node, sentAt time.Time) {
-	node.discardConnections(sentAt)
-	if pool, ok := t.custom.(interface{ CloseIdleConnections() }); ok {
-		go pool.CloseIdleConnections()
+// needsNewConnection reports whether a retry must avoid the existing connections. If one has failed, the idle ones have
+// probably failed too. Through a load balancer, only a new connection can reach another node.
+func needsNewConnection(resp *response, err error) bool {
+	if err == nil {
+		return resp.status >= 500 || resp.hasFailedResult
+	}
+	var failed *net.OpError
+	return !errors.As(err, &failed) || failed.Op != "dial"
+}
+
+// discardConnections is called when a request that was sent at this time has failed or has had no response.
+func (t *transport) discardConnections(ctx context.Context, node *node, sentAt time.Time) {
+	if !node.discardConnections(sentAt) || t.custom == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxDiscardDelay)
+	go func() {
+		defer cancel()
+		if node.isHTTP2.Load() {
+			t.retireHTTP2Connection(ctx, node)
+		}
+		if pool, ok := t.custom.(interface{ CloseIdleConnections() }); ok {
+			pool.CloseIdleConnections()
+		}
+	}()
+	<-ctx.Done()
+}
+
+// retireHTTP2Connection handles a connection that is never idle, because earlier attempts stay open. After a request with
+// Close, net/http starts no further stream on that connection. This works through wrappers of the transport, and the
+// open streams continue, so waiters keep their places.
+func (t *transport) retireHTTP2Connection(ctx context.Context, node *node) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: cancel})
+	message, err := request{path: "/readyz"}.encode(ctx, node.url, "")
+	if err != nil {
+		return
+	}
+	message.Close = true
+	if raw, err := t.custom.RoundTrip(message); err == nil {
+		raw.Body.Close()
 	}
 }
 
@@ -204,14 +246,25 @@ func (t *transport) roundTrip(ctx context.Context, node *node, req request, c cr
 	}
 	pool := t.custom
 	if pool == nil {
-		pool = node.connections(c.trust)
+		own := node.connections(c.trust)
+		defer func() {
+			if isClosed(t.closed) || !node.uses(own) {
+				// This also cancels a handshake that has outlived its request, and closes connections that become idle.
+				own.CloseIdleConnections()
+			}
+		}()
+		pool = own
 	}
 	raw, err := pool.RoundTrip(message)
+	if err != nil {
+		return nil, err
+	}
+	node.isHTTP2.Store(raw.ProtoMajor == 2)
 	// A proxy's error page has no version, and says nothing about the node.
-	if err == nil && apiVersion(raw) > 0 {
+	if apiVersion(raw) > 0 {
 		node.api.Store(apiVersion(raw))
 	}
-	return raw, err
+	return raw, nil
 }
 
 func apiVersion(raw *http.Response) int32 {
@@ -231,7 +284,7 @@ func decode(raw *http.Response) (*response, error) {
 	}
 	seconds, _ := strconv.ParseUint(raw.Header.Get("Retry-After"), 10, 16)
 	resp.retryAfter = earliest(time.Duration(seconds)*time.Second, maxRetryAfter)
-	resp.status, resp.api = raw.StatusCode, apiVersion(raw)
+	resp.status = raw.StatusCode
 	return resp, nil
 }
 
@@ -249,6 +302,7 @@ func (req request) encode(ctx context.Context, node, key string) (*http.Request,
 		return nil, err
 	}
 	message.Header.Set("Content-Type", "application/json")
+	message.Header.Set("Cache-Control", "no-cache, no-store")
 	if key != "" {
 		message.Header.Set("Authorization", "Bearer "+key)
 	}

@@ -172,8 +172,10 @@ func (w *watcher) leaveIfNotReady(stream *eventStream) {
 	ctx, cancel := context.WithTimeout(w.ctx, requestTimeout)
 	defer cancel()
 	cluster := w.client.cluster
+	sentAt := time.Now()
 	resp, err := cluster.transport.send(ctx, stream.node, request{path: "/readyz"})
 	if err == nil && resp.status == http.StatusServiceUnavailable {
+		cluster.transport.discardConnections(ctx, stream.node, sentAt)
 		next, _ := cluster.nodes.after(stream.node)
 		cluster.nodes.failOver(stream.node, next)
 		stream.close()

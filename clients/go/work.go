@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 	"sort"
 	"sync"
 	"time"
@@ -13,7 +14,7 @@ import (
 type Work func(ctx context.Context, lock *Lock) error
 
 // Do acquires the lock, calls work, and releases the lock. If the lock was lost in the meantime, it returns a
-// [*LostError], and otherwise the error of work.
+// [*LostError] that contains the error of work, and otherwise that error itself.
 func (c *Client) Do(ctx context.Context, name string, work Work, options ...Option) error {
 	lock, err := c.Acquire(ctx, name, options...)
 	if err != nil {
@@ -51,8 +52,12 @@ func (c *Client) Lead(ctx context.Context, name string, work Work, options ...Op
 		if err != nil {
 			return err
 		}
-		if lost, err := lock.run(ctx, work); !lost {
+		lost, err := lock.run(ctx, work)
+		if lost == nil {
 			return err
+		}
+		if lost.hasWorkFailed() {
+			c.config.Logf("%v", lost) // No caller will receive this error.
 		}
 	}
 }
@@ -83,7 +88,13 @@ func (c *Client) acquireAll(ctx context.Context, names []string, options []Optio
 		if lost := held.err(); lost != nil && !isClosed(c.closed) {
 			err = lost
 		}
-		held.release((*Lock).ReleaseNow)
+		for _, lock := range held {
+			lock.session.end(0)
+		}
+		// The program may exit after the error. During an outage, waiting would only overrun the deadline.
+		if !errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOverloaded) {
+			held.release((*Lock).ReleaseNow)
+		}
 		return nil, err
 	}
 	// The progress timeouts start only now, because the caller cannot report progress while it waits for a lock.
@@ -108,7 +119,7 @@ func inLockOrder(names []string) []string {
 	return sorted
 }
 
-func (l *Lock) run(ctx context.Context, work Work) (lost bool, err error) {
+func (l *Lock) run(ctx context.Context, work Work) (lost *LostError, err error) {
 	return lockSet{l}.run(ctx, func(ctx context.Context) error { return work(ctx, l) })
 }
 
@@ -119,21 +130,24 @@ type lockSet []*Lock
 type enclosingLocks struct{}
 
 // run calls work and releases the locks. It returns the loss, if there was one, and otherwise the error of work.
-func (set lockSet) run(ctx context.Context, work func(context.Context) error) (lost bool, err error) {
+func (set lockSet) run(ctx context.Context, work func(context.Context) error) (lost *LostError, err error) {
+	release := (*Lock).ReleaseNow // The minimum hold applies only if the work has started.
 	defer func() {
-		set.release((*Lock).Release)
+		set.release(release)
 		for _, lock := range set {
-			if _, reason := lock.session.status(); reason != ReasonReleased && !lost {
-				lost, err = true, lock.Err()
+			if _, reason := lock.session.status(); reason != ReasonReleased && lost == nil {
+				lost = &LostError{Name: lock.Name(), Token: lock.token, Reason: reason, WorkErr: err}
+				err = lost
 			}
 		}
 	}()
 	ctx, cancel := set.context(ctx)
 	defer cancel(nil)
-	if err := set.err(); err != nil {
-		return true, err
+	if set.err() == nil {
+		release = (*Lock).Release
+		err = work(ctx)
 	}
-	return false, work(ctx)
+	return nil, err
 }
 
 // context returns a copy of ctx that is also canceled when a lock is lost.
@@ -182,8 +196,9 @@ func (set lockSet) release(how func(*Lock, context.Context) error) {
 		wg.Add(1)
 		go func(lock *Lock) {
 			defer wg.Done()
-			if err := how(lock, context.Background()); err != nil {
-				lock.session.logf("holdfast: lock %q is left to expire after its TTL: %v", lock.Name(), err)
+			// The session itself logs a final failure.
+			if err := how(lock, context.Background()); err != nil && !isClosed(lock.session.ended) {
+				lock.session.logf("%v; still trying", err)
 			}
 		}(lock)
 	}

@@ -156,3 +156,15 @@ func TestAcquireReportsNoMoreHeldLocksThanNodesAccept(t *testing.T) {
 		t.Fatalf("the acquire reports %d locks, want 64", got)
 	}
 }
+
+func TestLossContainsTheErrorOfTheWorkWithoutMatchingIt(t *testing.T) {
+	h := newHarness(t)
+	failure := errors.New("disk full")
+	err := h.Do(background, "x", func(context.Context, *Lock) error {
+		h.setClock(ttl)
+		return failure
+	})
+	if lost, ok := err.(*LostError); !ok || lost.WorkErr != failure || errors.Is(err, failure) {
+		t.Fatalf("got %#v", err)
+	}
+}

@@ -47,6 +47,7 @@ type Lock struct {
 	held      *holdfast.Lock // Nil until this candidate is elected.
 	updatedAt time.Time      // When the last successful update returned.
 	reads     int
+	rejection error // Why the cluster rejects this candidate, or nil.
 }
 
 var _ resourcelock.Interface = (*Lock)(nil)
@@ -75,8 +76,8 @@ func New(client *holdfast.Client, config Config) (*Lock, error) {
 		return nil, errors.New("holdfast: RenewDeadline and RetryPeriod must be at least 1 ms")
 	case config.LeaseDuration/10*9 <= config.leadsFor():
 		return nil, fmt.Errorf(
-			"holdfast: 90%% of LeaseDuration (%v) must exceed RenewDeadline plus RetryPeriod (%v)",
-			config.LeaseDuration, config.leadsFor(),
+			"holdfast: 90%% of LeaseDuration (%v) must exceed RenewDeadline plus RetryPeriod (%v): use %d s or more",
+			config.LeaseDuration, config.leadsFor(), config.leadsFor()*10/9/time.Second+1,
 		)
 	}
 	l := &Lock{client: client, config: config}
@@ -109,15 +110,33 @@ func (l *Lock) Token() (int64, error) {
 	return held.Token(), nil
 }
 
-// Err returns the reason why leadership was lost. It returns nil before and during the term, and after a voluntary
-// release. A manager whose context is canceled returns nil, so check Err afterward.
+// Err returns the reason why leadership was lost, or why the candidate cannot be elected, such as a missing permission.
+// It returns nil while the candidate waits or leads, and after a voluntary release. A manager whose context is canceled
+// returns nil, so check Err afterward. Err also serves as a readiness check.
 func (l *Lock) Err() error {
 	var lost *holdfast.LostError
-	_, err := l.current()
-	if errors.As(err, &lost) && lost.Reason == holdfast.ReasonReleased {
+	switch _, err := l.current(); {
+	case errors.As(err, &lost) && lost.Reason == holdfast.ReasonReleased:
 		return nil
+	case err != nil:
+		return err
 	}
-	return err
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.rejection
+}
+
+// recordOutcome keeps a rejection for Err. The campaign continues, because an operator can still grant a permission.
+func (l *Lock) recordOutcome(err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var rejected *holdfast.RejectedError
+	switch {
+	case err == nil || errors.Is(err, holdfast.ErrLockHeld):
+		l.rejection = nil
+	case errors.As(err, &rejected) && !errors.Is(err, holdfast.ErrOverloaded):
+		l.rejection = err
+	}
 }
 
 // current returns the lock of the term, nil before the term, or an error after it.
@@ -138,6 +157,7 @@ func (l *Lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []b
 	held, err := l.current()
 	if err == nil && held == nil {
 		identity, err = l.otherLeader(ctx)
+		l.recordOutcome(err)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -180,10 +200,12 @@ func (l *Lock) Update(ctx context.Context, record resourcelock.LeaderElectionRec
 	case record.HolderIdentity == "":
 		return l.release(ctx, held)
 	case record.LeaseDurationSeconds != l.leaseSeconds():
-		return fmt.Errorf(
+		err = fmt.Errorf(
 			"holdfast: the elector's LeaseDuration is %d s, but the lock's is %v",
 			record.LeaseDurationSeconds, l.config.LeaseDuration,
 		)
+		l.end(err) // No retry can succeed.
+		return err
 	case held == nil:
 		return l.acquire(ctx)
 	}
@@ -194,6 +216,7 @@ func (l *Lock) acquire(ctx context.Context) error {
 	// With a progress timeout, the lock expires after the elector has stopped, even if the process keeps running.
 	held, err := l.client.TryAcquire(ctx, l.config.Name, holdfast.WithValue(l.config.Identity),
 		holdfast.WithTTL(l.config.LeaseDuration), holdfast.WithProgress(l.config.RenewDeadline))
+	l.recordOutcome(err)
 	if errors.Is(err, holdfast.ErrLockHeld) {
 		return apierrors.NewConflict(resource, l.config.Name, err)
 	} else if err != nil {

@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -70,12 +71,16 @@ func wantError(t *testing.T, got, want error) {
 // A network connects a client to an in-memory cluster until it is partitioned.
 type network struct {
 	memory.Server
-	isPartitioned atomic.Bool
+	isPartitioned, isForbidden atomic.Bool
 }
 
 func (n *network) RoundTrip(r *http.Request) (*http.Response, error) {
 	if n.isPartitioned.Load() {
 		return nil, errors.New("partitioned")
+	}
+	if n.isForbidden.Load() && r.URL.Path == "/v1/locks/acquire" {
+		body := io.NopCloser(strings.NewReader(`{"type": "/problems/forbidden"}`))
+		return &http.Response{StatusCode: http.StatusForbidden, Body: body}, nil
 	}
 	return n.Server.RoundTrip(r)
 }
@@ -189,4 +194,29 @@ func TestUpdateRejectsAnElectorWithAnotherLeaseDuration(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "LeaseDuration") {
 		t.Fatalf("got %v", err)
 	}
+	wantError(t, l.Err(), err)
+	await(t, l.Context(t.Context()).Done())
+}
+
+func TestNewNamesTheShortestValidLease(t *testing.T) {
+	_, err := New(nil, Config{Name: name, Identity: "a", RenewDeadline: 107 * time.Second, RetryPeriod: 26 * time.Second})
+	if err == nil || !strings.Contains(err.Error(), "use 148 s") {
+		t.Fatalf("got %v", err)
+	}
+}
+
+func TestErrReportsAMissingPermissionUntilItIsGranted(t *testing.T) {
+	var n network
+	client, err := holdfast.New(holdfast.Config{Nodes: []string{"http://memory"}, Transport: &n})
+	wantError(t, err, nil)
+	l := candidate(t, client, "a")
+	n.isForbidden.Store(true)
+	wantError(t, update(t.Context(), l), holdfast.ErrForbidden)
+	if _, _, err := l.Get(t.Context()); !apierrors.IsNotFound(err) {
+		t.Fatalf("got %v", err)
+	}
+	wantError(t, l.Err(), holdfast.ErrForbidden)
+	n.isForbidden.Store(false)
+	wantError(t, update(t.Context(), l), nil)
+	wantError(t, l.Err(), nil)
 }
