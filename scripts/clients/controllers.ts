@@ -13,16 +13,16 @@ import { join } from "node:path"
 import type { Cluster } from "../../test/conformance/Cluster.ts"
 import { tempDir } from "../../test/support/TestCluster.ts"
 import { until } from "../../test/support/Until.ts"
-import { exec, goPackage } from "./tools.ts"
+import { checkSurface, kubernetesSurface } from "../surface/clients.ts"
+import { checkReleasedGoTests } from "./releasedTests.ts"
+import { exec, kubernetesModule, withGoModules } from "./tools.ts"
 
-const kubernetesModule = join(goPackage, "kubernetes")
 const controllerModule = join(import.meta.dirname, "controller")
 
 const election = "elections/invoices"
 
-/** Runs a Go command in a module that has dependencies. `go.sum` pins them. */
 const go = (module: string, ...args: ReadonlyArray<string>): Effect.Effect<string> =>
-  exec(module, ["nice", "go", ...args], { GOPROXY: process.env["GOPROXY"] ?? "" })
+  exec(module, ["nice", "go", ...args], withGoModules)
 
 /** Checks the adapter, and builds the program in a temporary directory. Returns that directory. */
 export const prepare = Effect.gen(function*() {
@@ -34,6 +34,8 @@ export const prepare = Effect.gen(function*() {
   const directory = yield* tempDir
   yield* go(controllerModule, "build", "-o", join(directory, "controller"), ".")
   yield* go(kubernetesModule, "test", "-vet=off", ".")
+  yield* checkReleasedGoTests("kubernetes")
+  yield* checkSurface(kubernetesSurface)
   yield* Effect.forEach([kubernetesModule, controllerModule], (module) => go(module, "vet", "."))
   return directory
 })

@@ -10,11 +10,12 @@ import { join } from "node:path"
 import * as Cluster from "../../test/conformance/Cluster.ts"
 import * as Suite from "../../test/conformance/Suite.ts"
 import { optionsOf } from "../CommandLine.ts"
-import { apiListers, checkClientsSurface } from "../surface/clients.ts"
+import { apiListers, checkSurface, clientsSurface } from "../surface/clients.ts"
 import { applicationSupport, checkApplications, missingForApplications } from "./applications.ts"
 import * as Controllers from "./controllers.ts"
 import { compete, install } from "./installed.ts"
 import { missingJava } from "./maven.ts"
+import { checkReleasedGoTests, checkReleasedPythonTests } from "./releasedTests.ts"
 import { checkSamples } from "./samples.ts"
 import { subjects } from "./subjects.ts"
 import {
@@ -50,6 +51,7 @@ const pythonChecks = Effect.all([
   step("ruff", Effect.andThen(inPython("ruff", "check", ...ruff), inPython("ruff", "format", "--check", ...ruff))),
   step("mypy --strict", inPython("mypy", ...pythonSources)),
   step("pytest", inPython("pytest", "--quiet")),
+  step("the Python tests of each release pass", checkReleasedPythonTests(python)),
   ...oldestPython() === undefined
     ? []
     : [step("pytest on Python 3.11", exec(pythonPackage, ["nice", oldestPython()!, "-m", "pytest", "--quiet"]))]
@@ -66,7 +68,8 @@ const goChecks = Effect.all([
   ),
   // Most of the time goes into compiling the standard library for the race detector, so skip what tests do not need.
   step("go test -race", inGo("go", "test", "-race", "-vet=off", "-gcflags=all=-dwarf=false", "./...")),
-  step("the released Python and Go APIs are unchanged", checkClientsSurface(python)),
+  step("the Go tests of each release pass", checkReleasedGoTests(".")),
+  step("the Python and Go APIs equal their snapshot", checkSurface(clientsSurface(python))),
   step("the sample files wait for an unresponsive node only once", checkSamples(python))
 ])
 
@@ -94,7 +97,7 @@ const clusterChecks = Effect.gen(function*() {
     return [conforms, competes, survive]
   }
   const elects = yield* step(
-    "the Kubernetes adapter passes go vet and its tests, and two managers take turns while the leader is killed",
+    "the Kubernetes adapter passes its checks, and two managers take turns while the leader is killed",
     Effect.flatMap(Fiber.join(controller), (path) => Controllers.elect(path, cluster))
   )
   return [conforms, competes, survive, elects]

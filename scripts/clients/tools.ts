@@ -8,6 +8,7 @@ import { join } from "node:path"
 export const root = join(import.meta.dirname, "../..")
 export const pythonPackage = join(root, "clients/python")
 export const goPackage = join(root, "clients/go")
+export const kubernetesModule = join(goPackage, "kubernetes")
 export const adapters = join(import.meta.dirname, "adapters")
 
 const succeeds = (command: string, ...args: ReadonlyArray<string>): boolean =>
@@ -32,6 +33,9 @@ export const missingGo = (oldestMinor = 19): ReadonlyArray<string> => {
   const minor = /go1\.(\d+)/.exec(spawnSync("go", ["version"], { encoding: "utf8" }).stdout ?? "")?.[1]
   return Number(minor) >= oldestMinor ? [] : [`Go 1.${oldestMinor} or later`]
 }
+
+/** The environment for a Go module that has dependencies. `go.sum` pins them. */
+export const withGoModules = { GOPROXY: process.env["GOPROXY"] ?? "" }
 
 /** Runs a program and returns its standard output. If it fails, the error has all of its output. */
 export const exec = (

@@ -2,10 +2,10 @@
  * The public APIs of the Python and Go packages. Listing them needs the tools of those languages, so they have their
  * own snapshot, which `npm run check -- clients` verifies.
  */
-import { Effect } from "effect"
+import { Effect, Record } from "effect"
 import assert from "node:assert/strict"
 import { join } from "node:path"
-import { exec, goPackage, pythonPackage } from "../clients/tools.ts"
+import { exec, goPackage, kubernetesModule, pythonPackage, withGoModules } from "../clients/tools.ts"
 import { difference, readSnapshot, snapshotDirectory, type Surface } from "./Snapshot.ts"
 
 export const clientsDirectory = join(snapshotDirectory, "../clients")
@@ -15,20 +15,29 @@ export const apiListers = join(import.meta.dirname, "clients")
 
 const linesOf = (output: string): ReadonlyArray<string> => output.trimEnd().split("\n")
 
+const goApi = (module: string): Effect.Effect<ReadonlyArray<string>> =>
+  Effect.map(exec(module, ["nice", "go", "run", join(apiListers, "go_api.go")], withGoModules), linesOf)
+
 export const clientsSurface = (python: string): Effect.Effect<Surface> =>
   Effect.all({
     python: Effect.map(
       exec(pythonPackage, [python, join(apiListers, "python_api.py")], { PYTHONPATH: "src" }),
       linesOf
     ),
-    go: Effect.map(exec(goPackage, ["nice", "go", "run", join(apiListers, "go_api.go")]), linesOf)
+    go: goApi(goPackage)
   })
 
-export const checkClientsSurface = (python: string): Effect.Effect<void> =>
-  Effect.map(clientsSurface(python), (current) => {
-    assert.deepEqual(
-      difference(readSnapshot(clientsDirectory), current),
-      [],
-      "released entries were removed or changed"
-    )
+/** The adapter is a separate module, and needs a later Go than the client does. */
+export const kubernetesSurface: Effect.Effect<Surface> = Effect.all({ "go-kubernetes": goApi(kubernetesModule) })
+
+/** Fails unless the given sections equal their snapshot. An unrecorded addition would be released unprotected. */
+export const checkSurface = (surface: Effect.Effect<Surface>): Effect.Effect<void> =>
+  Effect.map(surface, (current) => {
+    const recorded = Record.filter(readSnapshot(clientsDirectory), (_, section) => section in current)
+    const changes = [
+      ...difference(recorded, current).map((entry) => `removed or changed: ${entry}`),
+      ...difference(current, recorded).map((entry) => `not recorded: ${entry}`)
+    ]
+    const hint = "To record additions, run `npx node scripts/surface/main.ts --clients`."
+    assert.ok(changes.length === 0, [...changes, hint].join("\n"))
   })

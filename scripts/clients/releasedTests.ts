@@ -1,0 +1,68 @@
+/**
+ * Runs the Python and Go tests of each release against the current packages. The API snapshot detects a changed name
+ * or signature, and these tests detect changed behavior.
+ */
+import { Effect } from "effect"
+import { cpSync, globSync, rmSync } from "node:fs"
+import { basename, join } from "node:path"
+import { tempDir } from "../../test/support/TestCluster.ts"
+import { type Released, released } from "../upgrade/release.ts"
+import { exec, goPackage, pythonPackage, root, withGoModules } from "./tools.ts"
+
+/** Release 0.1.0 has no packages. */
+const releases = Object.values(released).filter(({ version }) => !version.startsWith("0.1."))
+
+/** The files that test private code, which may change. The conformance suite covers the behavior of that code. */
+const privateTests = new Set([
+  "test_failover.py",
+  "test_lease.py",
+  "test_ownership.py",
+  "test_transport.py",
+  "credentials_test.go",
+  "failover_test.go",
+  "nodes_test.go",
+  "renewer_test.go",
+  "transport_test.go"
+])
+
+/** The Python tests that expect a wrong result, by release. The changelog lists each correction under Safety. */
+const corrected: Readonly<Record<string, ReadonlyArray<string>>> = {
+  // Rejecting a result dropped the minimum hold, so the job ran again on another host.
+  "0.3.0": ["tests/test_blocks.py::test_job_and_lead_reject_a_result_that_would_run_later"]
+}
+
+/** Unpacks the test files of one package of a release, without the private tests, into a temporary directory. */
+const unpackTests = Effect.fnUntraced(function*({ commit }: Released, language: string, pathspec: string) {
+  const directory = yield* tempDir
+  const archive = join(directory, "tests.tar")
+  yield* exec(root, ["git", "archive", "--output", archive, `${commit}:clients/${language}`, pathspec])
+  yield* exec(directory, ["tar", "-xf", archive])
+  for (const file of globSync("**", { cwd: directory })) {
+    if (privateTests.has(basename(file))) rmSync(join(directory, file))
+  }
+  return directory
+})
+
+export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
+  for (const release of releases) {
+    const directory = yield* unpackTests(release, "python", "tests")
+    // conftest.py imports the simulation, which depends on private code.
+    for (const path of ["src", "pyproject.toml", "tests/simulation.py"]) {
+      cpSync(join(pythonPackage, path), join(directory, path), { recursive: true })
+    }
+    const skipped = (corrected[release.version] ?? []).map((test) => `--deselect=${test}`)
+    yield* exec(directory, ["nice", python, "-m", "pytest", "--quiet", ...skipped]).pipe(
+      Effect.withSpan(`the tests of ${release.version}`)
+    )
+  }
+})
+
+export const checkReleasedGoTests = Effect.fnUntraced(function*(module: "." | "kubernetes") {
+  for (const release of releases) {
+    const directory = yield* unpackTests(release, "go", "*_test.go")
+    cpSync(goPackage, directory, { recursive: true, filter: (path) => !path.endsWith("_test.go") })
+    yield* exec(join(directory, module), ["nice", "go", "test", "-vet=off", "./..."], withGoModules).pipe(
+      Effect.withSpan(`the tests of ${release.version}`)
+    )
+  }
+})
