@@ -49,9 +49,10 @@ func New(config Config) (*Client, error) {
 	}
 	cluster := &cluster{
 		nodes: nodes, transport: transport, lifetime: lifetime, now: leaseClock, logf: config.Logf,
-		opens:    make(limiter, maxConcurrentCalls),
-		renewals: make(limiter, maxConcurrentCalls),
-		ends:     make(limiter, maxConcurrentCalls),
+		opens:       make(limiter, maxConcurrentCalls),
+		renewals:    make(limiter, maxConcurrentCalls),
+		surplusEnds: make(limiter, maxSurplusEnds),
+		ends:        make(limiter, maxConcurrentCalls),
 	}
 	renewer := &renewer{cluster: cluster, sessions: map[*session]struct{}{}, wake: make(chan struct{}, 1)}
 	return &Client{config: config, cluster: cluster, renewer: renewer, closed: lifetime.closed}, nil

@@ -15,6 +15,7 @@ const (
 	maxConcurrentCalls  = 64 // For each of: opening, renewing and ending sessions.
 	maxAttemptTimeout   = 4 * time.Second
 	firstBackoff        = 50 * time.Millisecond
+	minPollBackoff      = 100 * time.Millisecond
 	maxRetryAfter       = time.Minute
 	probeAfter          = 500 * time.Millisecond
 	warnAfter           = 3 * time.Second
@@ -37,7 +38,7 @@ type cluster struct {
 	responses atomic.Uint64 // The number of calls that have received a definite response.
 
 	// Each kind of request has its own limit, so that a burst of acquires delays no renewal and no release.
-	opens, renewals, ends limiter
+	opens, renewals, ends, surplusEnds limiter
 }
 
 func (c *cluster) closeIdleConnections() {
@@ -381,6 +382,9 @@ func (c *call) backoff(nodes int, resp *response) time.Duration {
 			delay *= 2
 		}
 		delay = jitter(earliest(delay, c.timeout))
+		if c.isWaiting {
+			delay += minPollBackoff
+		}
 	}
 	if resp != nil && !c.isUrgent && (endsRound || resp.status == http.StatusTooManyRequests) {
 		delay += resp.retryAfter + jitter(resp.retryAfter/4)

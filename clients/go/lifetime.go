@@ -7,10 +7,11 @@ import (
 )
 
 const (
-	maxLateAttempts    = 128
-	lateAttemptTimeout = 30 * time.Second
-	// surplusGrace is how long a closed client waits for a late response, and then for the request that undoes it.
-	surplusGrace = time.Second
+	maxLateAttempts = 128
+	maxSurplusEnds  = 2 // Duplicates arise when the nodes are slow, so undoing them must add little load.
+
+	// How long an open and a closed client wait for a late response, and then for the request that undoes it.
+	surplusTimeout, surplusGrace = 30 * time.Second, time.Second
 )
 
 // A lifetime ties background work to its client, so that Close can end and await that work.
@@ -83,7 +84,7 @@ func (l *lifetime) outlast(call context.Context) (context.Context, context.Cance
 		}
 		select {
 		case l.lateAttempts <- struct{}{}:
-			sleep(ctx, lateAttemptTimeout)
+			sleep(ctx, surplusTimeout)
 			<-l.lateAttempts
 		default:
 		}

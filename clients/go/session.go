@@ -295,7 +295,7 @@ func (s *session) sendEnd(ctx context.Context, keepUntil, deadline time.Duration
 		}
 		// The lock is being revoked, so release it instead of keeping it.
 	}
-	return s.endSession(ctx, s.id, attemptTimeout(s.claim.ttl), deadline)
+	return s.endSession(ctx, s.id, s.ends, attemptTimeout(s.claim.ttl), deadline)
 }
 
 // sendLeave makes the cluster keep the lock without this client. Each attempt sends the time that is left.
@@ -309,10 +309,10 @@ func (s *session) sendLeave(ctx context.Context, keepUntil, shortestTTL, deadlin
 	return leave.do(ctx)
 }
 
-func (c *cluster) endSession(ctx context.Context, id string, timeout, deadline time.Duration) error {
+func (c *cluster) endSession(ctx context.Context, id string, limit limiter, timeout, deadline time.Duration) error {
 	req := request{path: "/v1/sessions/end", body: fields{"session": id}, succeeded: hasNoContent}
 	end := c.newCall(req, timeout, deadline)
-	end.limiter = c.ends
+	end.limiter = limit
 	_, err := end.do(ctx)
 	return err
 }
@@ -321,7 +321,8 @@ func (c *cluster) endSession(ctx context.Context, id string, timeout, deadline t
 func (c *cluster) endSurplus(opened *response) {
 	ctx, cancel := c.lifetime.withGrace(context.Background(), surplusGrace)
 	defer cancel()
-	_ = c.endSession(ctx, opened.Session, maxHedgeDelay, c.now()+requestTimeout) // It holds no lock, and will expire.
+	// After a failure, the session expires by itself, and it holds no lock.
+	_ = c.endSession(ctx, opened.Session, c.surplusEnds, maxAttemptTimeout, c.now()+surplusTimeout)
 }
 
 func (s *session) unconfirmedEnd() error {

@@ -145,7 +145,9 @@ func (set lockSet) run(ctx context.Context, work func(context.Context) error) (l
 	defer cancel(nil)
 	if set.err() == nil {
 		release = (*Lock).Release
-		err = work(ctx)
+		if err = work(ctx); err != nil && isClosed(set[0].session.lifetime.closed) {
+			release = (*Lock).ReleaseNow // The shutdown has aborted the work, so another host may run it.
+		}
 	}
 	return nil, err
 }

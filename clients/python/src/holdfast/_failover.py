@@ -23,8 +23,8 @@ from ._types import Json
 
 REQUEST_TIMEOUT = 10.0
 """How long to retry a request that does not wait for a lock."""
-SURPLUS_GRACE = 1.0
-"""How long a closed client waits for a late response, and then for the request that undoes it."""
+SURPLUS_TIMEOUT, SURPLUS_GRACE = 30.0, 1.0
+"""How long an open and a closed client wait for a late response, and then for the request that undoes it."""
 RENEW, RENEW_MANY = "/v1/sessions/renew", "/v1/sessions/renew-many"
 
 _MIN_HEDGE_DELAY, _MAX_HEDGE_DELAY = 0.1, 10.0
@@ -33,10 +33,11 @@ _SILENCE = 1.0
 """How long a connection may be silent before the request is repeated at the same node."""
 _AVOID_SLOW_NODE = 10.0
 _FIRST_BACKOFF, _MAX_BACKOFF = 0.05, 1.0
+_MIN_POLL_BACKOFF = 0.1
 _MAX_ATTEMPTS_IN_FLIGHT = 6
 _MAX_CALLS_PER_ROUTE = 64
 _WARN_AFTER = 3.0
-_MAX_LATE_ATTEMPTS, _LATE_ATTEMPT_TIMEOUT = 128, 30.0
+_MAX_LATE_ATTEMPTS, _MAX_UNDO_CALLS = 128, 2
 _RESEND_INTERVAL, _RESEND_BURST = 0.005, 16
 _RESEND_MARGIN = 2.0
 """A long poll is resent at least this long before its deadline, regardless of the rate limit."""
@@ -68,6 +69,8 @@ class Nodes:
         """The API version in the latest response."""
         self.replied_at = -math.inf
         self.has_warned = False
+        self.undo_calls = asyncio.Semaphore(_MAX_UNDO_CALLS)
+        """Duplicates arise when the nodes are slow, so undoing them must add little load."""
         self._slow_node, self._slow_until = self.current, -math.inf
         self._hedge_delay, self._hedged_at = _MIN_HEDGE_DELAY, 0.0
         self._resend_at = -math.inf
@@ -125,7 +128,7 @@ class Nodes:
         if len(self._late_attempts) < _MAX_LATE_ATTEMPTS:
             self._late_attempts.add(attempt)
             attempt.add_done_callback(self._late_attempts.discard)
-            self.lifetime.spawn(lambda: unless((), attempt, now() + _LATE_ATTEMPT_TIMEOUT), SURPLUS_GRACE)
+            self.lifetime.spawn(lambda: unless((), attempt, now() + SURPLUS_TIMEOUT), SURPLUS_GRACE)
         else:
             attempt.cancel()
 
@@ -300,7 +303,8 @@ class _Call:
             return
         self._failures[attempt.node] += 1
         backoff = min(_FIRST_BACKOFF * 2.0 ** min(self._failures[attempt.node], 10), _MAX_BACKOFF, self._max_delay)
-        self._ready_at[attempt.node] = now() + max(retry_after, random.uniform(0, backoff))
+        backoff = random.uniform(0, backoff) + (_MIN_POLL_BACKOFF if attempt.request.blocks else 0)
+        self._ready_at[attempt.node] = now() + max(retry_after, backoff)
         self._record_error(attempt.node, error)
         if attempt is self._latest:
             self._send_next()

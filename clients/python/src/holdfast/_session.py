@@ -11,9 +11,9 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from ._errors import HoldfastError, InvalidRequest
-from ._failover import RENEW, REQUEST_TIMEOUT, SURPLUS_GRACE, Nodes, Reply
+from ._failover import RENEW, SURPLUS_GRACE, SURPLUS_TIMEOUT, Nodes, Reply
 from ._latch import Latch
-from ._runtime import now, warn
+from ._runtime import now, unless, warn
 from ._transport import Request
 from ._types import Json, LossReason, Notice, millis
 
@@ -175,9 +175,10 @@ def end_surplus(nodes: Nodes, opened: Json) -> None:
 
     async def end() -> None:
         with suppress(HoldfastError):  # The session holds no lock, and expires by itself.
-            await nodes.call(_end_request(opened["session"]), deadline=now() + REQUEST_TIMEOUT)
+            async with nodes.undo_calls:
+                await nodes.call(_end_request(opened["session"]))
 
-    nodes.lifetime.spawn(end, SURPLUS_GRACE)
+    nodes.lifetime.spawn(lambda: unless((), end(), now() + SURPLUS_TIMEOUT), SURPLUS_GRACE)
 
 
 def _end_request(session: str) -> Request:
