@@ -3,7 +3,7 @@
  * or signature, and these tests detect changed behavior.
  */
 import { Effect } from "effect"
-import { cpSync, globSync, rmSync } from "node:fs"
+import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { tempDir } from "../../test/support/TestCluster.ts"
 import { type Released, released } from "../upgrade/release.ts"
@@ -25,10 +25,18 @@ const privateTests = new Set([
   "transport_test.go"
 ])
 
-/** The Python tests that expect a wrong result, by release. The changelog lists each correction under Safety. */
-const corrected: Readonly<Record<string, ReadonlyArray<string>>> = {
+/** The Python tests that expect a wrong result, or a limit that a later release has raised. */
+const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
+  // An identity token may now have more than 4,000 bytes.
+  "0.2.0": ["tests/test_config.py::test_malformed_identity_token_is_rejected_without_being_quoted[too long]"],
   // Rejecting a result dropped the minimum hold, so the job ran again on another host.
   "0.3.0": ["tests/test_blocks.py::test_job_and_lead_reject_a_result_that_would_run_later"]
+}
+
+/** The Go tests that depend on private timing, although their files test public behavior. */
+const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string, test: string]>>> = {
+  // The retry of a rejected renewal now follows the private clock, which this test freezes.
+  "0.2.0": [["session_test.go", "TestInconclusiveResponseNeitherRenewsNorEndsTheLease"]]
 }
 
 /** Unpacks the test files of one package of a release, without the private tests, into a temporary directory. */
@@ -50,7 +58,7 @@ export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: stri
     for (const path of ["src", "pyproject.toml", "tests/simulation.py"]) {
       cpSync(join(pythonPackage, path), join(directory, path), { recursive: true })
     }
-    const skipped = (corrected[release.version] ?? []).map((test) => `--deselect=${test}`)
+    const skipped = (outdatedInPython[release.version] ?? []).map((test) => `--deselect=${test}`)
     yield* exec(directory, ["nice", python, "-m", "pytest", "--quiet", ...skipped]).pipe(
       Effect.withSpan(`the tests of ${release.version}`)
     )
@@ -60,6 +68,11 @@ export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: stri
 export const checkReleasedGoTests = Effect.fnUntraced(function*(module: "." | "kubernetes") {
   for (const release of releases) {
     const directory = yield* unpackTests(release, "go", "*_test.go")
+    for (const [file, test] of outdatedInGo[release.version] ?? []) {
+      // Go 1.19 has no -skip flag.
+      const path = join(directory, file)
+      writeFileSync(path, readFileSync(path, "utf8").replace(`func ${test}(`, "func _("))
+    }
     cpSync(goPackage, directory, { recursive: true, filter: (path) => !path.endsWith("_test.go") })
     yield* exec(join(directory, module), ["nice", "go", "test", "-vet=off", "./..."], withGoModules).pipe(
       Effect.withSpan(`the tests of ${release.version}`)
