@@ -91,10 +91,10 @@ public interface HoldfastClient extends AutoCloseable {
      * future or on a stage that was derived from it. A timeout of {@code get} does not end the wait: the lock would
      * still be granted and renewed.
      *
-     * <p>If all stages that depend directly on the future end without running, for example by a timeout while their
-     * executor is busy, the lock is released and the future becomes canceled. Once any function has received the lock,
-     * only the application releases it. That includes the adapters of Reactor and Kotlin, so use {@link #withLockAsync}
-     * with those.
+     * <p>If the future is used only by stages such as {@code thenAcceptAsync}, and all of them end without running, for
+     * example by a timeout while their executor is busy, the lock is released and the future becomes canceled. After any
+     * other use, such as {@code join}, {@code exceptionally} or {@code toCompletableFuture}, only the application releases
+     * the lock. That includes the adapters of Reactor and Kotlin, so use {@link #withLockAsync} with those.
      */
     CompletableFuture<HoldfastLock> acquireAsync(String name, LockOptions options);
 
@@ -172,13 +172,11 @@ public interface HoldfastClient extends AutoCloseable {
     <E extends Exception> void lead(String name, LockOptions options, Task<E> task) throws E, InterruptedException;
 
     /**
-     * Ends all current and later calls of {@code lead} with {@link ClosedException}, and does not wait for them. The task
-     * of a leader is interrupted, as after a loss. Other locks are not affected, so a shutdown can call this method before
-     * it waits for its executors.
+     * Ends all current and later calls of {@code lead} with {@link ClosedException}, and does not wait for them. The
+     * task of a leader is interrupted as after a loss, but its lock is renewed until the task ends or the client is
+     * closed. Other locks are not affected, so a shutdown can call this method before it waits for its executors.
      */
-    default void stopLeading() {
-        throw new UnsupportedOperationException(getClass().getName() + " does not implement stopLeading");
-    }
+    default void stopLeading() {}
 
     /** Returns the current leader of an election. */
     default Optional<Holder> leader(String name) throws InterruptedException {

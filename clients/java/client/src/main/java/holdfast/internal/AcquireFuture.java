@@ -8,13 +8,13 @@ import org.jspecify.annotations.Nullable;
  * skips the function of such a stage, so nobody would release the lock.
  */
 sealed class AcquireFuture<T extends @Nullable Object> extends CompletableFuture<T> permits GrantFuture {
-    private final @Nullable CompletableFuture<?> source;
+    private final @Nullable AcquireFuture<?> source;
 
     AcquireFuture() {
         this(null);
     }
 
-    private AcquireFuture(@Nullable CompletableFuture<?> source) {
+    private AcquireFuture(@Nullable AcquireFuture<?> source) {
         this.source = source;
     }
 
@@ -38,9 +38,13 @@ sealed class AcquireFuture<T extends @Nullable Object> extends CompletableFuture
         return cancelSource(super.completeExceptionally(error));
     }
 
+    void onStageAbandoned() {
+        cancel(false);
+    }
+
     private boolean cancelSource(boolean hasCompleted) {
         if (hasCompleted && source != null) {
-            source.cancel(false);
+            source.onStageAbandoned();
         }
         return hasCompleted;
     }

@@ -41,6 +41,7 @@ final class Call {
     private final Runnable pacedMove = this::moveToPreferredNode;
 
     private long timeout;
+    private long maxSilence = Millis.FOREVER;
     private boolean isUrgent;
     private boolean isLongPoll;
     private Consumer<CompletableFuture<Response>> onSurplus = attempt -> attempt.cancel(false);
@@ -77,8 +78,9 @@ final class Call {
         this.target = origin;
     }
 
-    /** Declares that a lease depends on the call, which therefore does not wait for {@code Retry-After}. */
-    Call urgent() {
+    /** Declares that a lease of this TTL depends on the call, which therefore does not wait for {@code Retry-After}. */
+    Call urgent(long ttl) {
+        maxSilence = ttl / 4;
         isUrgent = true;
         return this;
     }
@@ -173,11 +175,11 @@ final class Call {
         }
     }
 
-    /** While all nodes are slow, a retry must not precede the hedge, which would defeat the growing hedge delay. */
+    /** The timeout grows while responses are slow. A retry before the hedge would also defeat the hedge delay. */
     private long attemptTimeout(long now) {
-        return isUrgent || attempts >= nodes.all().size()
-                ? timeout
-                : Math.max(timeout, Math.min(cluster.hedger.delay(now) + Hedger.MIN_DELAY, (deadline - now) / 3));
+        long afterHedge = attempts < nodes.all().size() ? cluster.hedger.delay(now) + Hedger.MIN_DELAY : 0;
+        long wanted = Math.max(afterHedge, cluster.hedger.normalSilence());
+        return Math.max(timeout, Math.min(wanted, Math.min(maxSilence, (deadline - now) / 3)));
     }
 
     private void retryInTurn() {
@@ -298,6 +300,9 @@ final class Call {
 
     private void accept(Attempt attempt, Response response) {
         cluster.accessFailures.record(attempt.request, response);
+        if (attempt.request.blocks() == 0) {
+            cluster.hedger.onResponse(scheduler.now() - attempt.sentAt);
+        }
         cluster.responses++;
         cluster.hasWarned = false;
         unsubscribe.run();

@@ -4,11 +4,11 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** The background tasks that free something in the cluster. Once the client is closed, each has a deadline. */
+/** The background tasks that free something in the cluster. Once the client is closed, each has a timeout. */
 final class Cleanups {
     private final Scheduler scheduler;
     private final Runnable onEmpty;
-    private final Map<CompletableFuture<?>, Long> deadlines = new HashMap<>();
+    private final Map<CompletableFuture<?>, Long> timeouts = new HashMap<>();
     private CompletableFuture<Boolean> drained = CompletableFuture.completedFuture(true);
     private boolean isClosed;
 
@@ -17,15 +17,15 @@ final class Cleanups {
         this.onEmpty = onEmpty;
     }
 
-    void add(CompletableFuture<?> task, long deadlineIfClosed) {
+    void add(CompletableFuture<?> task, long timeoutIfClosed) {
         if (drained.isDone()) {
             drained = new CompletableFuture<>();
         }
         // The removal is deferred, because another callback of the task may add a successor.
         scheduler.whenOnLoop(task, (value, error) -> remove(task));
-        deadlines.put(task, deadlineIfClosed);
+        timeouts.put(task, timeoutIfClosed);
         if (isClosed) {
-            cancelAt(task, deadlineIfClosed);
+            cancelAfter(task, timeoutIfClosed);
         }
     }
 
@@ -36,11 +36,11 @@ final class Cleanups {
 
     void close() {
         isClosed = true;
-        deadlines.forEach(this::cancelAt);
+        timeouts.forEach(this::cancelAfter);
     }
 
-    private void cancelAt(CompletableFuture<?> task, long deadline) {
-        var timer = scheduler.schedule(deadline - scheduler.now(), () -> task.cancel(false));
+    private void cancelAfter(CompletableFuture<?> task, long timeout) {
+        var timer = scheduler.schedule(timeout, () -> task.cancel(false));
         scheduler.whenOnLoop(task, (value, error) -> {
             timer.cancel();
             remove(task);
@@ -48,7 +48,7 @@ final class Cleanups {
     }
 
     private void remove(CompletableFuture<?> task) {
-        if (deadlines.remove(task) != null && deadlines.isEmpty()) {
+        if (timeouts.remove(task) != null && timeouts.isEmpty()) {
             drained.complete(true);
             onEmpty.run();
         }

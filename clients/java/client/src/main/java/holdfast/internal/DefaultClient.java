@@ -13,11 +13,11 @@ import holdfast.Watch;
 import java.net.URI;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -222,22 +222,30 @@ public final class DefaultClient implements HoldfastClient {
         }
         long maxWait = maxWait(options, Millis.FOREVER);
         long waitUntil = scheduler.now() + maxWait;
-        var held = new TreeMap<String, DefaultLock>();
+        // All clients sort by UTF-16 code units, which is the natural order of strings.
+        List<String> sorted = List.copyOf(new TreeSet<>(requested));
+        var held = new ArrayList<DefaultLock>(sorted.size());
+        boolean hasAll = false;
         try {
-            // All clients sort by UTF-16 code units, which is the natural order of strings.
-            for (String name : new TreeSet<>(requested)) {
+            for (String name : sorted) {
                 boolean isTimed = maxWait > 0 && maxWait < Millis.FOREVER;
                 long left = isTimed ? Math.max(1, waitUntil - scheduler.now()) : maxWait;
-                held.put(name, acquireBlocking(name, options, left, List.copyOf(held.values())));
+                held.add(acquireBlocking(name, options, left, held));
             }
-        } catch (Throwable e) {
-            held.values().forEach(lock -> lock.release(true));
-            held.values().forEach(DefaultLock::awaitRelease);
-            throw e;
+            List<HoldfastLock> locks = requested.stream()
+                    .<HoldfastLock>map(name -> held.get(Collections.binarySearch(sorted, name)))
+                    .toList();
+            hasAll = true;
+            return new CriticalSection(held).run(locks, work);
+        } finally {
+            // The section cannot release the locks if memory has run out. This loop needs none.
+            for (int i = 0; i < held.size(); i++) {
+                held.get(i).release(!hasAll);
+            }
+            if (!hasAll) {
+                held.forEach(DefaultLock::awaitRelease);
+            }
         }
-        List<HoldfastLock> locks =
-                requested.stream().<HoldfastLock>map(held::get).toList();
-        return new CriticalSection(List.copyOf(held.values())).run(locks, work);
     }
 
     @Override
@@ -265,7 +273,7 @@ public final class DefaultClient implements HoldfastClient {
     private <E extends Exception> boolean serveTerm(DefaultLock lock, CompletableFuture<Boolean> stop, Task<E> task)
             throws E, InterruptedException {
         try {
-            stop.thenRun(() -> lock.session.lease.stop(LockLostException.Reason.CLOSED));
+            stop.thenRun(lock.session::resign);
             return new CriticalSection(List.of(lock)).<HoldfastLock, Boolean, E>run(lock, held -> {
                 task.run(held);
                 return true;

@@ -31,6 +31,7 @@ final class GrantFuture<T> extends AcquireFuture<T> {
     final CompletableFuture<Boolean> settled = new CompletableFuture<>();
 
     private volatile @Nullable DefaultLock granted;
+    private volatile boolean hasStartedAStage;
 
     GrantFuture() {
         super.whenComplete((value, error) -> settled.complete(true));
@@ -45,6 +46,17 @@ final class GrantFuture<T> extends AcquireFuture<T> {
         granted = lock;
         if (!complete(value)) {
             lock.release(true);
+        }
+    }
+
+    @Override
+    void onStageAbandoned() {
+        cancel(false);
+        DefaultLock lock = granted;
+        if (lock != null && !hasStartedAStage && lock.isHeld()) {
+            lock.session.cluster.scheduler.warn(
+                    "a stage that depends on " + lock
+                            + " has ended early, and the lock stays held until the application closes it; prefer withLockAsync");
         }
     }
 
@@ -85,6 +97,7 @@ final class GrantFuture<T> extends AcquireFuture<T> {
             if ((isDecided.getAndSet(true) || uses.get() < 0) && error == null && granted != null) {
                 throw withdrawn();
             }
+            hasStartedAStage = true;
             return function;
         }
     }

@@ -13,10 +13,21 @@ final class Hedger {
 
     private long delay;
     private long hedgedAt;
+    /** A moving average of the response times. */
+    private long latency;
 
     /** Returns how long a request waits for a node. A renewal can try three nodes in time. */
     static long attemptTimeout(long ttl) {
         return Math.max(MIN_DELAY, Math.min(ttl / 6, MAX_ATTEMPT_TIMEOUT));
+    }
+
+    void onResponse(long responseTime) {
+        latency = (3 * latency + Math.min(responseTime, MAX_DELAY / 2)) / 4;
+    }
+
+    /** Returns for how long silence is normal at present. A retry needs a new connection, which adds to an overload. */
+    long normalSilence() {
+        return 2 * latency;
     }
 
     long delay(long now) {

@@ -20,6 +20,8 @@ final class Release {
     /** The default minimum TTL of a cluster. */
     private static final long MIN_TTL = 1_000;
 
+    private static final long MAX_RETRY_DELAY = 60_000;
+
     /** Completes when no further request will be sent. */
     final CompletableFuture<Boolean> finished = new CompletableFuture<>();
 
@@ -28,16 +30,19 @@ final class Release {
     private final Scheduler scheduler;
     private final long keepUntil;
     private final long confirmBy;
+    private final long expiresAt;
     private final long deadline;
+    private long retryDelay = 500;
     private @Nullable CompletableFuture<Response> call;
     private Timer timeout = Timer.NONE;
-    private Timer endOfHold = Timer.NONE;
+    private Timer nextStep = Timer.NONE;
 
     Release(Session session, long keepUntil, long expiresAt) {
         this.session = session;
         this.cluster = session.cluster;
         this.scheduler = cluster.scheduler;
         this.keepUntil = keepUntil;
+        this.expiresAt = expiresAt;
         confirmBy = scheduler.now() + TIMEOUT;
         deadline = Math.max(expiresAt, scheduler.now()) + MAX_OUTAGE;
         scheduler.when(finished, (done, error) -> {
@@ -53,11 +58,15 @@ final class Release {
             failUnlessConfirmed();
             return;
         }
-        cluster.cleanups.add(finished, confirmBy);
+        cluster.cleanups.add(finished, TIMEOUT);
         timeout = scheduler.schedule(confirmBy - scheduler.now(), () -> {
             timeout = scheduler.schedule(deadline - scheduler.now(), () -> finished.cancel(false));
             failUnlessConfirmed();
         });
+        leaveOrEnd();
+    }
+
+    private void leaveOrEnd() {
         if (keepUntil > scheduler.now()) {
             leave(MIN_TTL);
         } else {
@@ -75,20 +84,22 @@ final class Release {
                 new Json()
                         .with("ttlMs", Math.max(keepUntil - scheduler.now(), minTtl))
                         .with("leaves", true));
-        send(new Call(cluster, request, session.claim.attemptTimeout(), Millis.FOREVER).urgent(), response -> {
-            long rest = keepUntil - scheduler.now();
-            if (response.is("invalid-request") && minTtl != session.claim.ttl()) {
-                leave(session.claim.ttl()); // The cluster may have other limits, but it has accepted this TTL.
-            } else if (rest <= 0 || !response.body().objects("notices").isEmpty()) {
-                end(); // A lock that is being revoked is released instead of kept.
-            } else if (response.isRejection() || rest >= minTtl) {
-                finish(response);
-            } else {
-                // The hold is shorter than any TTL. If the process exits first, the hold only lasts longer.
-                endOfHold = scheduler.schedule(rest, this::end);
-                session.ended.complete(true);
-            }
-        });
+        send(
+                new Call(cluster, request, session.claim.attemptTimeout(), Millis.FOREVER).urgent(session.claim.ttl()),
+                response -> {
+                    long rest = keepUntil - scheduler.now();
+                    if (response.is("invalid-request") && minTtl != session.claim.ttl()) {
+                        leave(session.claim.ttl()); // The cluster may have other limits, but it has accepted this TTL.
+                    } else if (rest <= 0 || !response.body().objects("notices").isEmpty()) {
+                        end(); // A lock that is being revoked is released instead of kept.
+                    } else if (response.isRejection() || rest >= minTtl) {
+                        finish(response);
+                    } else {
+                        // The hold is shorter than any TTL. If the process exits first, the hold only lasts longer.
+                        nextStep = scheduler.schedule(rest, this::end);
+                        session.ended.complete(true);
+                    }
+                });
     }
 
     private void send(Call next, Consumer<Response> onResponse) {
@@ -106,7 +117,12 @@ final class Release {
         } else {
             session.ended.complete(true);
         }
-        finished.complete(true);
+        if (response.is("unauthenticated") && scheduler.now() < expiresAt && !cluster.isClosed()) {
+            nextStep = scheduler.schedule(retryDelay, this::leaveOrEnd); // The credentials may be about to rotate.
+            retryDelay = Math.min(2 * retryDelay, MAX_RETRY_DELAY);
+        } else {
+            finished.complete(true);
+        }
     }
 
     private void failUnlessConfirmed() {
@@ -117,7 +133,7 @@ final class Release {
 
     private void cancelSteps() {
         timeout.cancel();
-        endOfHold.cancel();
+        nextStep.cancel();
         if (call != null) {
             call.cancel(false);
         }

@@ -147,11 +147,11 @@ final class Renewer {
 
         Batch(List<Session> members) {
             this.members = members;
-            long timeout = least(session -> session.claim.attemptTimeout());
+            long ttl = least(session -> session.claim.ttl());
             long left =
                     least(session -> session.lease.renewedAt() + Millis.usable(session.claim.ttl())) - scheduler.now();
-            call = new Call(cluster, () -> request(members), timeout, Millis.FOREVER)
-                    .urgent()
+            call = new Call(cluster, () -> request(members), Hedger.attemptTimeout(ttl), Millis.FOREVER)
+                    .urgent(ttl)
                     .start();
             fallback = scheduler.schedule(left / 3, this::fallBack);
             scheduler.when(call, (response, error) -> onResult(response));

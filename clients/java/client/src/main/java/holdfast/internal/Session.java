@@ -46,9 +46,10 @@ final class Session {
     private boolean isRenewing;
     private boolean hasWarned;
     private boolean isRevoked;
+    private volatile boolean isResigning;
     private @Nullable Release release;
-    /** Until this time, the session is renewed even if its lease has stopped. */
-    private long renewUntil;
+    /** The latest time at which the cluster ends the grant, or 0 without a grant. */
+    private long grantEndsBy;
 
     private long minimumHoldUntil;
     private long reservedUntil;
@@ -71,7 +72,7 @@ final class Session {
     void onGrant(long token, long maxHoldLeft) {
         long now = scheduler.now();
         minimumHoldUntil = now + claim.atLeast();
-        renewUntil = claim.options().renewsUntilReleased() ? now + maxHoldLeft : 0;
+        grantEndsBy = now + maxHoldLeft;
         this.token = token;
     }
 
@@ -81,12 +82,22 @@ final class Session {
     }
 
     boolean needsRenewals() {
-        return !isReleased() && (lease.isValid() || scheduler.now() < renewUntil);
+        return !isReleased() && (lease.isValid() || (outlivesLease() && scheduler.now() < grantEndsBy));
+    }
+
+    private boolean outlivesLease() {
+        return claim.options().renewsUntilReleased() || (isResigning && !cluster.isClosed());
+    }
+
+    /** Stops the work as a loss would, but keeps the lock until the work has ended. Any thread may call this method. */
+    void resign() {
+        isResigning = lease.isValid();
+        lease.stop(Reason.CLOSED);
     }
 
     /** Returns when the lease stops, or after that, when the renewals stop. */
     long deadline() {
-        return lease.isValid() ? lease.deadline() : renewUntil;
+        return lease.isValid() ? lease.deadline() : grantEndsBy;
     }
 
     /** Returns when the next renewal should start. */
@@ -172,7 +183,7 @@ final class Session {
     void extend(long sentAt, Json renewal) {
         for (Json notice : renewal.objects("notices")) {
             isRevoked = true;
-            renewUntil = Math.min(renewUntil, scheduler.now() + notice.number("endsInMs"));
+            grantEndsBy = Math.min(grantEndsBy, scheduler.now() + notice.number("endsInMs"));
         }
         lease.extend(sentAt, renewal);
         dueAt = (lease.isValid() ? lease.renewedAt() : sentAt) + claim.ttl() / 3;
@@ -180,7 +191,7 @@ final class Session {
     }
 
     void onExpired() {
-        renewUntil = 0;
+        grantEndsBy = 0;
         lease.stop(Reason.SESSION_ENDED);
     }
 
@@ -225,9 +236,13 @@ final class Session {
      */
     void release(long time) {
         boolean isFirst = releaseAt.compareAndSet(NOT_RELEASED, time);
-        lease.stop(Reason.RELEASED);
-        if (isFirst) {
-            scheduler.execute(this::end);
+        try {
+            lease.stop(Reason.RELEASED);
+            if (isFirst) {
+                scheduler.execute(this::end);
+            }
+        } catch (OutOfMemoryError e) {
+            scheduler.report(e);
         }
     }
 
@@ -277,7 +292,7 @@ final class Session {
 
     private CompletableFuture<Response> sendRenewal(Supplier<Json> fields, long deadline) {
         return new Call(cluster, () -> Request.renew(id, fields.get()), claim.attemptTimeout(), deadline)
-                .urgent()
+                .urgent(claim.ttl())
                 .start(cluster.renewals);
     }
 }

@@ -32,7 +32,7 @@ final class SurplusSessions {
         var handled = new CompletableFuture<Boolean>();
         var timeout = scheduler.schedule(Acquisition.REQUEST_TIMEOUT, () -> handled.cancel(false));
         scheduler.when(handled, (done, error) -> attempt.cancel(false));
-        cluster.cleanups.add(handled, scheduler.now() + MAX_WAIT_IF_CLOSED);
+        cluster.cleanups.add(handled, MAX_WAIT_IF_CLOSED);
         scheduler.whenOnLoop(attempt, (response, error) -> {
             timeout.cancel();
             awaited.remove(attempt);
@@ -46,6 +46,6 @@ final class SurplusSessions {
     private void end(String session) {
         long now = scheduler.now();
         var call = cluster.call(Request.end(session), Hedger.MAX_ATTEMPT_TIMEOUT, now + Acquisition.REQUEST_TIMEOUT);
-        cluster.cleanups.add(call.start(cluster.withdrawals), now + MAX_WAIT_IF_CLOSED);
+        cluster.cleanups.add(call.start(cluster.withdrawals), MAX_WAIT_IF_CLOSED);
     }
 }

@@ -249,4 +249,15 @@ class FailoverTest {
         }
         assertThat(sim.sent).hasSizeLessThan(280);
     }
+
+    @Test
+    void onlyNodeThatRespondsSlowlyKeepsItsConnections() {
+        var single = sim.client("a");
+        sim.faults.put("a", sim.slow(2_000));
+        for (int i = 0; i < 20; i++) {
+            single.holdersAsync("x");
+            sim.advance(2_000);
+        }
+        assertThat(sim.discarded).hasSizeLessThan(5);
+    }
 }

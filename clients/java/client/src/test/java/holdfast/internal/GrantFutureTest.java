@@ -34,6 +34,7 @@ class GrantFutureTest {
         assertThat(received).isEmpty();
         assertThat(sim.isTaken("x")).isFalse();
         assertThat(acquire).isCancelled();
+        assertThat(sim.warnings).isEmpty();
     }
 
     @Test
@@ -81,5 +82,12 @@ class GrantFutureTest {
                         .handle((lock, error) -> error)
                         .join())
                 .isInstanceOf(TimeoutException.class);
+    }
+
+    @Test
+    void skippedStageBehindAnotherStageKeepsTheLockAndLogsAWarning() {
+        timeOut(acquire.copy().thenAcceptAsync(received::add, busyExecutor::add));
+        assertThat(sim.isTaken("x")).isTrue();
+        assertThat(sim.warnings).singleElement().asString().contains("stays held");
     }
 }

@@ -280,4 +280,24 @@ class LeaseTest {
         sim.advance(60_000);
         assertThat(sim.sent).isEmpty();
     }
+
+    @Test
+    void leaderThatResignsIsRenewedUntilTheClientIsClosed() {
+        var lock = (DefaultLock) sim.hold(client, "x");
+        lock.session.resign();
+        assertLost(lock, Reason.CLOSED);
+        sim.advance(4 * Simulation.TTL);
+        client.stop();
+        assertFreedIn(Simulation.TTL);
+    }
+
+    @Test
+    void releaseWithRejectedCredentialsFailsAndIsStillRetried() {
+        var lock = sim.hold(client, "x");
+        sim.faults.put("a", sim.responding("", 401, 4, 0, "{\"type\": \"/problems/unauthenticated\"}"));
+        assertThat(sim.failure(lock.releaseAsync())).isInstanceOf(RejectedException.class);
+        sim.advance(500);
+        sim.faults.clear();
+        assertFreedIn(1_000);
+    }
 }
