@@ -1,5 +1,5 @@
 /** Rules of the client engine that apply only after a long wait, a pause or many repetitions. */
-import { assert, it } from "@effect/vitest"
+import { assert, it, vi } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { OutcomeUnknown } from "../../src/api/Problems.ts"
@@ -43,6 +43,20 @@ it("a renewal that was held back while the work had stalled is sent at the next 
   assert.isEmpty(client.take())
   attempt.lock!.beat()
   assert.deepStrictEqual(tagsOf(client.take()), ["RenewSession"])
+})
+
+it("a client leaves a node that ends the same wait twice with an unknown outcome", () => {
+  const client = makeManualEngine()
+  const switchNode = vi.spyOn(client.dispatcher.options, "onNoLeader")
+  client.acquire("a")
+  client.settle()
+  client.acquire("a")
+  for (const switches of [0, 1]) {
+    client.reject(client.take()[0]!, new OutcomeUnknown({}))
+    assert.lengthOf(switchNode.mock.calls, switches)
+    client.pass(200)
+    client.dispatcher.tick()
+  }
 })
 
 it.effect("a client that changes nodes repeatedly keeps at most eight old connections that have not drained", () =>

@@ -92,6 +92,15 @@ describe("A rejection that says nothing about the outcome", () => {
     assert.deepStrictEqual([client.holders("a"), client.dispatcher.isIdle], [[], true])
   })
 
+  it("later acquires use another session while a withdrawal is rejected, so that retries do not accumulate", () => {
+    const { client } = busyClient()
+    client.acquire("a")
+    rejectAll(client)
+    rejectAll(client)
+    client.acquire("a")
+    assert.deepStrictEqual(tagsOf(client.take()), ["OpenSession"])
+  })
+
   it("an acquire that waits behind its owner's rejected withdrawal fails with that rejection", () => {
     const { client } = busyClient()
     client.acquire("a", { owner: "me" })
@@ -132,6 +141,29 @@ describe("An outage that outlasts the lease", () => {
     client.live(100)
     assert.deepStrictEqual([client.holders("a"), client.queueLength("contended")], [[], 0])
     assert.lengthOf(client.holders("other"), isInUse ? 1 : 0)
+  })
+
+  it("a lock that its holder releases within the loss notification is freed afterward", () => {
+    const { client } = busyClient()
+    const held = client.acquire("a")
+    client.settle()
+    held.lock!.onLost(() => held.lock!.release(ignore))
+    client.outage(20_000)
+    client.live(100)
+    assert.deepStrictEqual([client.holders("a"), client.holders("other").length], [[], 1])
+  })
+
+  it("the minimum hold of finished work takes effect afterward, and the caller does not wait for it", () => {
+    const client = makeManualEngine()
+    const job = client.acquire("a", { atLeastMillis: hour })
+    client.settle()
+    let isDone = false
+    job.lock!.finish(() => (isDone = true))
+    client.outage(20_000)
+    assert.isTrue(isDone)
+    client.settle()
+    client.pass(hour - 20_000)
+    assert.lengthOf(client.holders("a"), 1)
   })
 
   it("the client stops trying to end a session an hour after its TTL", () => {

@@ -129,6 +129,8 @@ export class ClientSession implements CallSession {
   #onEnded: (() => void) | null = null
   /** Called when the pending request for a minimum hold has ended. Null if there is no such request. */
   #onKept: Array<() => void> | null = null
+  /** The releases that holders request while the session notifies them of its end. Null at other times. */
+  #deferredReleases: Array<() => void> | null = null
   readonly #ownerPrefix: string
   #ownerCount = 0
   /** The value of `seqDone` at the last lease check. */
@@ -166,9 +168,9 @@ export class ClientSession implements CallSession {
     return this.#isReady
   }
 
-  /** Whether new acquires may be assigned to this session. */
+  /** Whether new acquires may be assigned to this session. Withdrawals that stay rejected must not accumulate. */
   get acceptsAcquires(): boolean {
-    return !this.#isOver && !this.isDedicated && !this.seqs.isFull
+    return !this.#isOver && !this.isDedicated && !this.seqs.isFull && this.rejectedWithdrawals.size === 0
   }
 
   get isDedicated(): boolean {
@@ -299,6 +301,7 @@ export class ClientSession implements CallSession {
 
   /** Releases a grant of a lingering session, unless a holder may rely on it. After `close`, only running work may. */
   releaseIfUnused(grant: GrantId, claim: PerOwnerSerializer | null): void {
+    if (this.#deferredReleases) return void this.#deferredReleases.push(() => this.releaseIfUnused(grant, claim))
     const isInUse = this.isClosed ? this.hasWorkUnder(grant) : claim?.isInUse(grant.token) === true
     if (this.isLingering && !isInUse) this.releaseInBackground(grant)
   }
@@ -315,11 +318,13 @@ export class ClientSession implements CallSession {
    */
   keepUntil(until: number, done: (problem: Problem | null) => void, minMillis = ttlMillisMin): void {
     const onKept = this.#onKept ??= []
-    this.#changeTtl((now) => ({ ttlMs: Math.ceil(Math.max(until - now, minMillis)), leaves: true }), (problem) => {
+    const changeAt = (now: number): TtlChange => ({ ttlMs: Math.ceil(Math.max(until - now, minMillis)), leaves: true })
+    this.#changeTtl(changeAt, (problem) => {
       // The nodes may have a longer minimum TTL. The session's own TTL is known to be acceptable, so retry with that.
       const isTooShort = problem?._tag === "InvalidRequest" && minMillis < this.ttlMillis
       if (isTooShort) return this.keepUntil(until, done, this.ttlMillis)
       this.#onKept = null
+      if (problem !== null && this.#isAbandoned) this.#keepInBackground(until, changeAt)
       done(problem)
       for (const callback of onKept) callback()
     })
@@ -502,15 +507,25 @@ export class ClientSession implements CallSession {
     this.#renewal = call
   }
 
+  /** Retries a minimum hold after the lease has ended, because the session may survive an outage of the cluster. */
+  #keepInBackground(deadline: number, changeAt: (now: number) => TtlChange): void {
+    const operation = (id: number, now: number): Operation => ({ _tag: "RenewSession", id, ...changeAt(now) })
+    const retryOn = isProxyRejection
+    this.dispatcher.submit({ session: this, operation, deadline, isBlocking: false, retryOn, settle: ignore })
+  }
+
   #end(reason: LossReason, problem: Problem): void {
     if (this.#isOver) return
     this.#isOver = true
+    const releases = this.#deferredReleases ??= []
     for (const handle of this.#held.keys()) handle.lose(reason)
+    this.#deferredReleases = null
     // Set only after the loop, because some holders release their locks from within the notification.
     this.#isAbandoned = reason !== "session-ended" && this.#id !== null
     // Unless the session lingers, ending it replaces its pending releases and withdrawals.
     const unawaited = this.isLingering ? "background" : "fail"
     this.dispatcher.failCallsOf(this, problem, reason === "closed" && !this.#isBlocked ? "continue" : unawaited)
+    for (const release of releases) release()
     this.options.onOver(this)
     this.#endIfUnused()
   }

@@ -21,7 +21,7 @@ export interface DispatcherOptions {
   readonly outbox: Outbox
   /** Called when a call becomes pending. From then on `tick` must be called until the dispatcher is idle. */
   readonly onBusy: () => void
-  /** Called when the node reports that it cannot reach a leader. */
+  /** Called when the node reports that it cannot reach a leader, or keeps ending waits because it lags behind. */
   readonly onNoLeader: () => void
   /** Called when the node reports the leader's address. */
   readonly onLeader: (address: string | null) => void
@@ -344,6 +344,9 @@ export class Dispatcher {
   }
 
   #scheduleRetry(call: Call, problem: TransientProblem): void {
+    // A single `OutcomeUnknown` may only mean that a late duplicate has superseded the attempt.
+    const keepsEndingWait = call.isBlocking && isRejected(call) && problem._tag === "OutcomeUnknown" &&
+      call.problem?._tag === "OutcomeUnknown"
     call.problem = problem
     const hasDelay = "retryAfterMs" in problem && problem._tag === "Overloaded"
     const jitter = this.options.random()
@@ -351,7 +354,7 @@ export class Dispatcher {
       call,
       hasDelay ? withinLease(call, problem.retryAfterMs) * (1 + jitter / 2) : transientRetryMillis * (0.5 + jitter)
     )
-    if (problem._tag === "NoLeader") this.options.onNoLeader()
+    if (problem._tag === "NoLeader" || keepsEndingWait) this.options.onNoLeader()
   }
 
   #retryIn(call: Call, millis: number): void {
