@@ -190,6 +190,18 @@ describe("A blocking acquire over HTTP", () => {
 })
 
 describe("An HTTP error that does not come from Holdfast", () => {
+  it.effect("a proxy's error page does not make the client traverse the objects behind the response", () =>
+    Effect.gen(function*() {
+      let reads = 0
+      const page = Response.json({ message: "no route" }, { status: 404 })
+      Object.defineProperty(page, "socket", { enumerable: true, get: () => ++reads })
+      yield* makeApiClient("http://127.0.0.1:8081").pipe(
+        Effect.flatMap((client) => Effect.flip(client.sessions.renewGiven({ payload: { session } }))),
+        Effect.provideService(FetchHttpClient.Fetch, () => Promise.resolve(page))
+      )
+      assert.strictEqual(reads, 0)
+    }))
+
   it.effect("a proxy's 400, 403 or 404 fails the request, while 408, 425, 429 and 5xx are retried", () =>
     Effect.gen(function*() {
       const session = Redacted.make("a-session") as SessionId

@@ -1,7 +1,7 @@
 /**
  * Translates each operation of the client protocol into an HTTP request, and its response into an outcome.
  */
-import { Clock, Context, Effect, type Layer, Schema, type Scope } from "effect"
+import { Clock, Context, Effect, Equal, type Layer, Schema, type Scope } from "effect"
 import { FetchHttpClient, HttpClient, HttpClientError, HttpClientRequest } from "effect/http"
 import { HttpApi, HttpApiClient } from "effect/http-api"
 import { makeApi } from "../../api/Api.ts"
@@ -66,7 +66,12 @@ export const makeApiClient = Effect.fnUntraced(function*(
   const isProxied = [credentials, ...others].at(-1)?.pin === null
   const all = key === null ? headers : Effect.map(headers, (own) => withKey(own, key, isProxied))
   const transformClient = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
-    HttpClient.mapRequestEffect(withVersionListener(untraced(client)), (request) => withHeaders(request, all))
+    client.pipe(
+      untraced,
+      comparedByReference,
+      withVersionListener,
+      HttpClient.mapRequestEffect((request) => withHeaders(request, all))
+    )
   const unverified = ip === undefined ? plainHttp : httpVia(ip, scope)
   return yield* HttpApiClient.make(api, { baseUrl, transformClient }).pipe(
     Effect.provide(isVerified ? verifiedHttp([credentials, ...others], ip, scope) : unverified)
@@ -102,6 +107,13 @@ const withHeaders = (request: HttpClientRequest.HttpClientRequest, headers: Head
   }).pipe(Effect.mapError((cause) =>
     new HttpClientError.HttpClientError({ reason: new HttpClientError.TransportError({ request, cause }) })
   ))
+
+/**
+ * If an error response cannot be decoded, Effect combines two errors that contain the response, and hashes them
+ * structurally. Through the socket, that would traverse much of the heap and block renewals for seconds.
+ */
+const comparedByReference = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
+  HttpClient.transformResponse(client, Effect.map(Equal.byReferenceUnsafe))
 
 const untraced = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
   HttpClient.transform(client, (response) => Effect.provideService(response, HttpClient.TracerDisabledWhen, () => true))
