@@ -32,6 +32,16 @@ export const javaWithVirtualThreads = (): string | undefined =>
 export const maven = (directory: string, ...args: ReadonlyArray<string>) =>
   exec(directory, ["mvn", "--batch-mode", "--no-transfer-progress", ...args], { MAVEN_OPTS: jvmOptions.join(" ") })
 
+const classPathFile = "target/classpath.txt"
+
+/** The Maven arguments that write each module's dependencies for `classPathOf`. */
+export const writeClassPath = [
+  "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath",
+  `-Dmdep.outputFile=${classPathFile}`
+]
+
+export const classPathOf = (module: string): string => readFileSync(join(module, classPathFile), "utf8")
+
 /** Copies the Java sources into the directory, and returns the root of the Maven project there. */
 export const copyJavaSources = (directory: string): string => {
   for (const folder of [javaPackage, javaPrograms]) {
