@@ -40,7 +40,8 @@ type Config struct {
 
 	// Transport replaces the HTTP transport. The replacement is responsible for verifying the nodes, and for
 	// choosing among the addresses of a host name. After a failure, the client calls its CloseIdleConnections method, if
-	// it has one, and stops net/http from reusing the HTTP/2 connection. Another HTTP/2 implementation needs pings.
+	// it has one, and stops net/http from reusing the HTTP/2 connection. So prefer a transport that the rest of
+	// the program does not use. Another HTTP/2 implementation needs pings.
 	Transport http.RoundTripper
 
 	// Logf receives warnings, for example when no node has responded for 3 seconds. The default is [log.Printf].

@@ -36,17 +36,12 @@ func TestReleaseIsRetriedThroughAnOutageThatOutlastsTheLease(t *testing.T) {
 	h.eventually("the lock is released", func() bool { return !h.isHeld("x") })
 }
 
-func TestWorkThatEndsAfterCloseKeepsItsMinimumHoldUnlessItFails(t *testing.T) {
-	for name, result := range map[string]error{"finished": nil, "aborted": context.Canceled} {
-		result := result
-		t.Run(name, func(t *testing.T) {
-			h := newHarness(t)
-			work := func(ctx context.Context, _ *Lock) error { _ = h.Close(ctx); return result }
-			wantLoss(t, h.Do(background, "x", work, WithAtLeast(time.Hour)), ReasonClosed)
-			if h.isHeld("x") != (result == nil) {
-				t.Fatalf("held: %v", h.isHeld("x"))
-			}
-		})
+func TestWorkThatCloseAbortsIsReleasedWithoutItsMinimumHold(t *testing.T) {
+	h := newHarness(t)
+	work := func(ctx context.Context, _ *Lock) error { _ = h.Close(ctx); return nil }
+	wantLoss(t, h.Do(background, "x", work, WithAtLeast(time.Hour)), ReasonClosed)
+	if h.isHeld("x") {
+		t.Fatal("no other host can run the aborted job")
 	}
 }
 

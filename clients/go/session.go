@@ -256,12 +256,12 @@ func (s *session) holding() (held []fields) {
 }
 
 // end releases the lock or leaves the queue, in the background. Unless the lock was lost or is being revoked, the
-// cluster keeps it for the duration keep. That includes a lock whose work ends after Close.
+// cluster keeps it for the duration keep.
 func (s *session) end(keep time.Duration) {
 	s.endOnce.Do(func() {
 		s.stop(ReasonReleased)
 		s.mu.Lock()
-		if (s.reason != ReasonReleased && s.reason != ReasonClosed) || s.notice != nil {
+		if s.reason != ReasonReleased || s.notice != nil {
 			keep = 0
 		}
 		keepUntil, deadline := s.now()+keep, latest(s.renewedAt+s.claim.ttl, s.now())+maxOutage

@@ -145,9 +145,7 @@ func (set lockSet) run(ctx context.Context, work func(context.Context) error) (l
 	defer cancel(nil)
 	if set.err() == nil {
 		release = (*Lock).Release
-		if err = work(ctx); err != nil && isClosed(set[0].session.lifetime.closed) {
-			release = (*Lock).ReleaseNow // The shutdown has aborted the work, so another host may run it.
-		}
+		err = work(ctx)
 	}
 	return nil, err
 }

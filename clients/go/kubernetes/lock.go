@@ -47,7 +47,9 @@ type Lock struct {
 	held      *holdfast.Lock // Nil until this candidate is elected.
 	updatedAt time.Time      // When the last successful update returned.
 	reads     int
-	rejection error // Why the cluster rejects this candidate, or nil.
+
+	// Why the cluster rejects each kind of request of this candidate, or nil. They need different permissions.
+	readRejection, acquireRejection error
 }
 
 var _ resourcelock.Interface = (*Lock)(nil)
@@ -123,19 +125,19 @@ func (l *Lock) Err() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.rejection
+	return errors.Join(l.readRejection, l.acquireRejection)
 }
 
 // recordOutcome keeps a rejection for Err. The campaign continues, because an operator can still grant a permission.
-func (l *Lock) recordOutcome(err error) {
+func (l *Lock) recordOutcome(rejection *error, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var rejected *holdfast.RejectedError
 	switch {
 	case err == nil || errors.Is(err, holdfast.ErrLockHeld):
-		l.rejection = nil
+		*rejection = nil
 	case errors.As(err, &rejected) && !errors.Is(err, holdfast.ErrOverloaded):
-		l.rejection = err
+		*rejection = err
 	}
 }
 
@@ -157,7 +159,6 @@ func (l *Lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []b
 	held, err := l.current()
 	if err == nil && held == nil {
 		identity, err = l.otherLeader(ctx)
-		l.recordOutcome(err)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -171,10 +172,13 @@ func (l *Lock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []b
 }
 
 func (l *Lock) otherLeader(ctx context.Context) (identity string, err error) {
-	switch leader, err := l.client.Leader(ctx, l.config.Name); {
+	leader, err := l.client.Leader(ctx, l.config.Name)
+	l.recordOutcome(&l.readRejection, err)
+	switch {
 	case err != nil:
 		return "", err
-	case leader == nil:
+	case leader == nil || l.Err() != nil:
+		// client-go then tries to acquire the lock, which also shows whether a rejection still applies.
 		return "", apierrors.NewNotFound(resource, l.config.Name)
 	case leader.Value == "" || leader.Value == l.config.Identity:
 		// A restarted pod keeps its name, but must wait for the lock of its predecessor like any other candidate.
@@ -216,7 +220,7 @@ func (l *Lock) acquire(ctx context.Context) error {
 	// With a progress timeout, the lock expires after the elector has stopped, even if the process keeps running.
 	held, err := l.client.TryAcquire(ctx, l.config.Name, holdfast.WithValue(l.config.Identity),
 		holdfast.WithTTL(l.config.LeaseDuration), holdfast.WithProgress(l.config.RenewDeadline))
-	l.recordOutcome(err)
+	l.recordOutcome(&l.acquireRejection, err)
 	if errors.Is(err, holdfast.ErrLockHeld) {
 		return apierrors.NewConflict(resource, l.config.Name, err)
 	} else if err != nil {

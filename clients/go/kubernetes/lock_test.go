@@ -210,6 +210,7 @@ func TestErrReportsAMissingPermissionUntilItIsGranted(t *testing.T) {
 	client, err := holdfast.New(holdfast.Config{Nodes: []string{"http://memory"}, Transport: &n})
 	wantError(t, err, nil)
 	l := candidate(t, client, "a")
+	n.leader(t)
 	n.isForbidden.Store(true)
 	wantError(t, update(t.Context(), l), holdfast.ErrForbidden)
 	if _, _, err := l.Get(t.Context()); !apierrors.IsNotFound(err) {
@@ -217,6 +218,8 @@ func TestErrReportsAMissingPermissionUntilItIsGranted(t *testing.T) {
 	}
 	wantError(t, l.Err(), holdfast.ErrForbidden)
 	n.isForbidden.Store(false)
-	wantError(t, update(t.Context(), l), nil)
+	if err := update(t.Context(), l); !apierrors.IsConflict(err) {
+		t.Fatalf("got %v", err)
+	}
 	wantError(t, l.Err(), nil)
 }

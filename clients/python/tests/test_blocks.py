@@ -196,16 +196,6 @@ def test_error_of_work_that_lost_its_lock_is_the_cause_in_a_job_and_is_logged_by
     assert "disk full" in caplog.text
 
 
-@pytest.mark.parametrize("is_aborted", [False, True])
-def test_block_that_ends_after_close_keeps_at_least_unless_it_raises(cluster: FakeCluster, is_aborted: bool) -> None:
-    client = cluster.client()
-    with contextlib.suppress(LockLost), client.lock("a", at_least=3600) as lock:
-        client.close()
-        if is_aborted:
-            lock.check()
-    assert (cluster.holders("a") == []) == is_aborted
-
-
 def test_lock_from_an_earlier_event_loop_cancels_its_block(cluster: FakeCluster) -> None:
     async def work(lock: AsyncLock) -> None:
         async with lock:

@@ -68,13 +68,15 @@ async def test_retried_minimum_hold_is_not_extended_by_the_outage(sim: Simulatio
 
 
 @simulated
-async def test_work_that_ends_after_close_keeps_its_minimum_hold(sim: Simulation) -> None:
-    session = await sim.acquire(at_least=100)
-    session.keeps = True
+async def test_close_completes_the_minimum_hold_of_finished_work_but_not_of_aborted_work(sim: Simulation) -> None:
+    finished, aborted = [await sim.acquire(name, at_least=100) for name in "xy"]
+    finished.keeps = aborted.keeps = True
+    finished.end()
     await sim.engine.close(timeout=0)
-    await sim.release(session)
+    await sim.release(aborted)
+    assert sim.server.holders("y") == []
     await asyncio.sleep(99)
-    assert sim.server.holders("lock") != []
+    assert sim.server.holders("x") != []
 
 
 @simulated

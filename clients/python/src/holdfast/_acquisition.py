@@ -22,6 +22,8 @@ from ._types import millis
 
 _WAIT_GRACE = 2.0
 """How long to wait for the response after the `wait` limit has passed."""
+_CANCEL_GRACE = 0.5
+"""How long a cancelled request waits for the release of the locks that it has already acquired."""
 _MIN_POLL, _MAX_POLL = 1.0, 30.0
 _FOREVER_MS = 10**12
 _PROBE_AFTER = 0.5
@@ -57,7 +59,7 @@ class Acquisition:
                 session.end()
             # The program may exit after the error. During an outage, waiting would only overrun the deadline.
             if type(error) not in (Unavailable, GeneratorExit):
-                deadline = now() + RELEASE_TIMEOUT
+                deadline = now() + (RELEASE_TIMEOUT if isinstance(error, Exception) else _CANCEL_GRACE)
                 for session in self._held:
                     await session.ended.wait_async(deadline - now())
             raise

@@ -124,7 +124,7 @@ class _AsyncBlock(Block):
     async def exit(self, error: BaseException | None) -> None:
         for alarm in self._alarms:
             alarm.cancel()
-        self.end(error)
+        self.end()
         is_ours = self._has_cancelled and self._task.uncancel() <= self._earlier_cancellations
         await _wait_for_release(self.locks)
         self.raise_if_lost(None if is_ours and isinstance(error, asyncio.CancelledError) else error)

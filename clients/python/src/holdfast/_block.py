@@ -71,11 +71,9 @@ class Block:
             lock._session.worker, lock._session.keeps = worker, True
         _blocks.set((*(block for block in _blocks.get() if block.is_open), self))
 
-    def end(self, error: BaseException | None = None) -> None:
+    def end(self) -> None:
         """Starts to release the locks."""
         for lock in self.locks:
-            if error is not None and lock._loss is LossReason.CLOSED:
-                lock._session.keeps = False  # The shutdown has aborted the work, so another host may run it.
             lock._release()
         self._has_ended = True
         if self in (blocks := _blocks.get()):

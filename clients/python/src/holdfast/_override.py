@@ -38,7 +38,11 @@ def uses_override(client: object, method: str, originals: Mapping[str, object]) 
 
 @functools.cache
 def _warn_once(subclass: str, method: str) -> None:
-    log.warning("%s overrides both acquire() and %s(), so %s() does not call acquire()", subclass, method, method)
+    log.warning(
+        "%(subclass)s overrides both acquire() and %(method)s(), so %(method)s() does not call acquire(); "
+        "unless both overrides change a lock's name in the same way, their callers do not exclude each other",
+        {"subclass": subclass, "method": method},
+    )
 
 
 def is_genuine(lock: object) -> bool:
@@ -71,6 +75,8 @@ class OverrideCalls(Generic[L]):
     def arguments(self, names: list[str]) -> Iterator[tuple[str, LockOptions]]:
         started_at = lease_clock()
         for name in names:
+            for lock in self.held:
+                lock.check()
             options = self._options.copy()
             if self.results and (wait := options.get("wait")):
                 options["wait"] = max(seconds("wait", wait) - (lease_clock() - started_at), 0.001)

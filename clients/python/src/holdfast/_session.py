@@ -137,7 +137,7 @@ class Session:
 
     async def _end(self) -> None:
         deadline = max(self.expires_at, now()) + _MAX_OUTAGE
-        is_kept = self.keeps and self.loss in (LossReason.RELEASED, LossReason.CLOSED) and self.noticed.value is None
+        is_kept = self.keeps and self.loss is LossReason.RELEASED and self.noticed.value is None
         try:
             if not (is_kept and now() < self.keep_until and await self._leave(deadline)):
                 await self._nodes.call(_end_request(self.id), self.ttl, deadline)

@@ -259,7 +259,7 @@ def _begin(locks: Sequence[Lock]) -> Block:
 
 
 def _end(block: Block, error: BaseException | None) -> None:
-    block.end(error)
+    block.end()
     _wait_for_release(block.locks)
     block.raise_if_lost(error)
 
