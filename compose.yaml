@@ -1,11 +1,11 @@
-# Three nodes on one machine, to try them and for tests: npm ci && npm pack && docker compose up --build --detach --wait
-# They find each other by name, so a container may come back with another address.
+# Three nodes on one machine, for evaluation and tests: npm ci && npm pack && docker compose up --build --detach --wait
+# Peers are listed by host name, so a container may restart with another IP address.
 x-node: &node
   image: holdfast
-  # node1 builds it for all.
+  # The node1 service builds the image for all three.
   pull_policy: never
   restart: unless-stopped
-  # A leader hands over before it ends, and a node gives up after ten seconds.
+  # A leader transfers leadership before it exits. A shutdown times out after ten seconds.
   stop_grace_period: 15s
   read_only: true
   tmpfs: [/tmp]

@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { existsSync, globSync, readdirSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
-import { settingsPage } from "../scripts/settings/page.ts"
+import { generatedPages } from "../scripts/manual/pages.ts"
 
 const root = join(import.meta.dirname, "..")
 const read = (path: string) => readFileSync(join(root, path), "utf8")
@@ -151,6 +151,6 @@ const missingTestFiles = (text: string): ReadonlyArray<string> =>
   namesIn(text).filter((name) => /^[\w./]+\.test\.ts$/.test(name))
     .filter((name) => !existsSync(join(root, name)) && globSync(`test/**/${name}`, { cwd: root }).length === 0)
 
-it("docs/reference/settings.md matches the output of `npm run docs:settings`", () => {
-  assert.strictEqual(read("docs/reference/settings.md"), settingsPage(), "regenerate it with: npm run docs:settings")
+it.each(Object.entries(generatedPages))("%s matches the output of `npm run docs:reference`", async (path, generate) => {
+  assert.strictEqual(read(path), await generate(root), "regenerate it with: npm run docs:reference")
 })

@@ -9,20 +9,26 @@ import { globSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 
-type AnyParam = Param.Param<Param.ParamKind, unknown>
+export type AnyParam = Param.Param<Param.ParamKind, unknown>
 
 /** The internal shape of a command definition. `effect/cli` has no public accessor for hidden parameters. */
-type Definition = Command.Command.Any & { readonly config: Record<"flags" | "arguments", ReadonlyArray<AnyParam>> }
+export type Definition = Command.Command.Any & {
+  readonly config: Record<"flags" | "arguments", ReadonlyArray<AnyParam>>
+}
 
-const subcommandsOf = ({ subcommands }: Definition) =>
+export const subcommandsOf = ({ subcommands }: Definition) =>
   subcommands.flatMap(({ commands }) => commands) as unknown as ReadonlyArray<Definition>
 
-export const commandEntries = async (root: string): Promise<ReadonlyArray<string>> => {
+export const topCommands = async (root: string): Promise<ReadonlyArray<Definition>> => {
   const files = globSync(join(root, "src/cli/commands/**/*.ts"))
   const modules: ReadonlyArray<object> = await Promise.all(files.map((file) => import(pathToFileURL(file).href)))
   const all = modules.flatMap((module) => Object.values(module).filter(Command.isCommand)) as Array<Definition>
   const nested = new Set(all.flatMap(subcommandsOf))
-  const entries = Effect.forEach(all.filter((command) => !nested.has(command)), (top) => entriesOf("holdfast", top))
+  return all.filter((command) => !nested.has(command))
+}
+
+export const commandEntries = async (root: string): Promise<ReadonlyArray<string>> => {
+  const entries = Effect.forEach(await topCommands(root), (top) => entriesOf("holdfast", top))
   return (await Effect.runPromise(Effect.provide(entries, NodeServices.layer))).flat()
 }
 
@@ -40,10 +46,10 @@ const entriesOf = (parent: string, command: Definition): Entries =>
     ]
   })).pipe(Effect.map((lists) => lists.flat()))
 
-const singleOf = (param: AnyParam): Param.Single<Param.ParamKind, unknown> =>
+export const singleOf = (param: AnyParam): Param.Single<Param.ParamKind, unknown> =>
   "param" in param ? singleOf(param.param as AnyParam) : param as Param.Single<Param.ParamKind, unknown>
 
-const spellings = (flag: AnyParam): ReadonlyArray<string> => {
+export const spellings = (flag: AnyParam): ReadonlyArray<string> => {
   const { aliases, name } = singleOf(flag)
   return [name, ...aliases].map((spelling) => spelling.length === 1 ? `-${spelling}` : `--${spelling}`)
 }

@@ -131,7 +131,7 @@ const identity = {
     Schema.NonEmptyString,
     "a PEM file with CA certificates",
     null,
-    "The CAs for https:// issuers, added to Node's trust store if there are several issuers; by default that store"
+    "The CAs for https:// issuers, added to the default if there are several issuers; by default Node's trust store"
   ),
   oidcKeysAgeMillisMax: millis(
     "oidcKeysAgeMillisMax",

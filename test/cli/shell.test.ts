@@ -54,25 +54,6 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
       assert.deepStrictEqual([code, out.split(":", 2).join()], [1, "holdfast, cannot write the output"])
     }), slow)
 
-  it.effect("the README's failover walkthrough prints the documented output", () =>
-    Effect.gen(function*() {
-      const [, section = ""] = readFileSync(join(root, "README.md"), "utf8").split("## Try a failover")
-      const blocks = [...section.matchAll(/```(?:sh)?\n([^]*?)\n```/g)].map(([, text = ""]) => text)
-      const [, status, nodes, run, ran, second, rejected, killAndLook = "", locks] = blocks
-      const work = run?.replace("sleep 60", "until [ -e seen ]; do sleep 0.05; done")
-      const look = killAndLook.split("\n").at(-1)
-      const { out } = yield* bash(`
-        exec 2>&1; npx() { "$@"; }
-        ${status} | head -1
-        ${work} > ran & until grep -s token ran; do sleep 0.05; done
-        ${second}
-        ${look} backup; touch seen; wait`)
-      // On a slow machine a duration may exceed a minute, and then has two units.
-      const masked = (text = "") =>
-        text.replaceAll(/\d+m (?=\d+s)/g, "").replaceAll(/\d+(ms|m|s)?\b/g, "0").replaceAll(/ +/g, " ")
-      assert.strictEqual(masked(out), masked([nodes?.split("\n")[0], ran, rejected, locks, ""].join("\n")))
-    }), slow)
-
   it.effect("`run` needs no --, and rejects a trailing flag that would weaken the lock", () =>
     Effect.gen(function*() {
       const { out } = yield* bash(`

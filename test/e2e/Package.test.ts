@@ -10,6 +10,7 @@ import { join } from "node:path"
 import { importAll } from "../../scripts/package/programs.ts"
 import { version } from "../../src/config/ReleaseVersion.ts"
 import { tempDir } from "../support/TestCluster.ts"
+import { followTutorial } from "./Tutorial.ts"
 
 const root = join(import.meta.dirname, "../..")
 
@@ -45,6 +46,11 @@ layer(Project.layer, { excludeTestServices: true, timeout: 240_000 })(
         const { directory } = yield* Project
         assert.strictEqual(yield* run(process.execPath, ["-e", importAll], directory), "true\n")
       }))
+
+    it.effect("the tutorial's commands print the documented output", () =>
+      Effect.gen(function*() {
+        assert.strictEqual(yield* followTutorial((yield* Project).directory), 9)
+      }), 300_000)
 
     it.effect("the published package has no install scripts, although a clone keeps `prepare`", () =>
       Effect.gen(function*() {

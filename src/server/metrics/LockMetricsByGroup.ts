@@ -89,12 +89,35 @@ export const collectLockGroups = (to: Exposition, groups: ReadonlyArray<LockGrou
   to.gauge("lock_longest_wait_seconds", "Age of the oldest current wait.", longest("waitMs"))
   for (const { account, contendedHoldMs, holdMs, holders, prefix, waitMs, waiters } of groups) {
     const labels = { account, prefix }
-    const by = "by the account of the lock's oldest holder and by name prefix."
-    to.gauge("lock_group_held", `Current grants, ${by}`, holders, labels)
-    to.gauge("lock_group_waiters", `Waiting acquires, ${by}`, waiters, labels)
-    to.gauge("lock_group_longest_hold_seconds", `Age of the oldest grant, ${by}`, holdMs / 1000, labels)
-    to.gauge("lock_group_longest_wait_seconds", `Age of the oldest wait, ${by}`, waitMs / 1000, labels)
-    const contended = `Age of the oldest grant of a lock that has waiters, ${by}`
-    to.gauge("lock_group_longest_contended_hold_seconds", contended, contendedHoldMs / 1000, labels)
+    to.gauge(
+      "lock_group_held",
+      "Current grants, by the account of the lock's oldest holder and by name prefix.",
+      holders,
+      labels
+    )
+    to.gauge(
+      "lock_group_waiters",
+      "Waiting acquires, by the account of the lock's oldest holder and by name prefix.",
+      waiters,
+      labels
+    )
+    to.gauge(
+      "lock_group_longest_hold_seconds",
+      "Age of the oldest grant, by the account of the lock's oldest holder and by name prefix.",
+      holdMs / 1000,
+      labels
+    )
+    to.gauge(
+      "lock_group_longest_wait_seconds",
+      "Age of the oldest wait, by the account of the lock's oldest holder and by name prefix.",
+      waitMs / 1000,
+      labels
+    )
+    to.gauge(
+      "lock_group_longest_contended_hold_seconds",
+      "Age of the oldest grant of a lock with waiters, by the account of the lock's oldest holder and by name prefix.",
+      contendedHoldMs / 1000,
+      labels
+    )
   }
 }

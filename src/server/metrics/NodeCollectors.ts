@@ -33,8 +33,9 @@ export const collectRaft = (to: Exposition, { metrics, peers, status }: Readings
       peer: nodeId
     })
     if (roundTripMillis !== null) {
-      const description = "Estimated round trip to a peer."
-      to.gauge("raft_peer_round_trip_seconds", description, roundTripMillis / 1000, { peer: nodeId })
+      to.gauge("raft_peer_round_trip_seconds", "Estimated round trip to a peer.", roundTripMillis / 1000, {
+        peer: nodeId
+      })
     }
     if (lagEntries === null) continue
     to.gauge("raft_follower_lag_entries", "Entries by which a follower lags behind the leader.", lagEntries, {
@@ -46,7 +47,7 @@ export const collectRaft = (to: Exposition, { metrics, peers, status }: Readings
 export const collectNode = (to: Exposition, readings: Readings): void => {
   const { inboxLength, inboxLengthMax, metrics, requestsPending, snapshotBytes, status } = readings
   to.counter("turns_total", "Batches of input (turns) that the node has processed.", metrics.turns)
-  to.histogram("turn_duration_seconds", "Duration of a turn, including the log write and fsync.", metrics.turnSeconds)
+  to.histogram("turn_duration_seconds", "Duration of a turn, which does not wait for the disk.", metrics.turnSeconds)
   to.histogram("log_append_duration_seconds", "Duration of a log write, including fsync.", metrics.appendSeconds)
   to.gauge("inbox_length", "Messages waiting for the next turn.", inboxLength)
   to.gauge("inbox_length_max", "Inbox length above which requests are rejected.", inboxLengthMax)
@@ -64,8 +65,11 @@ export const collectNode = (to: Exposition, readings: Readings): void => {
     const isFound = status.diagnoses.some((found) => found.nodeId === status.nodeId && found.cause === cause)
     to.gauge("diagnosis", "Whether the node has diagnosed this problem in itself.", Number(isFound), { cause })
   }
-  const dropped = "Time for which this leader was paused, which extends leases."
-  to.counter("clock_dropped_seconds_total", dropped, metrics.clockDroppedMicros / 1e6)
+  to.counter(
+    "clock_dropped_seconds_total",
+    "Time for which this leader was paused, which extends leases.",
+    metrics.clockDroppedMicros / 1e6
+  )
   to.gauge("snapshot_index", "Index of the last entry in the latest snapshot.", status.snapshotIndex)
   to.gauge("snapshot_size_bytes", "Size of the latest snapshot.", snapshotBytes)
   to.counter("snapshots_taken_total", "Snapshots that the node has written.", metrics.snapshotsTaken)

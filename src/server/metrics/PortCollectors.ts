@@ -15,16 +15,25 @@ export const collectTraffic = (to: Exposition, traffic: Traffic): void => {
       const labels = { method, route, status: String(status) }
       to.counter("http_requests_total", "HTTP requests by route; status 499 is a client disconnect.", count, labels)
     }
-    const what = "Duration of an HTTP request, including the wait for a lock."
-    to.histogram("http_request_duration_seconds", what, seconds, { method, route })
+    to.histogram(
+      "http_request_duration_seconds",
+      "Duration of an HTTP request, including the wait for a lock.",
+      seconds,
+      { method, route }
+    )
   }
   for (const { count, reason, right } of traffic.refusals.values()) {
-    const what = "Denied requests, by required permission and reason."
-    to.counter("access_refusals_total", what, count, { right: permissionNames[right], reason })
+    to.counter("access_refusals_total", "Denied requests, by required permission and reason.", count, {
+      right: permissionNames[right],
+      reason
+    })
   }
   if (traffic.backupMillis !== null) {
-    const what = "When this node last sent a complete backup, in Unix time."
-    to.gauge("backup_timestamp_seconds", what, traffic.backupMillis / 1000)
+    to.gauge(
+      "backup_timestamp_seconds",
+      "When this node last sent a complete backup, in Unix time.",
+      traffic.backupMillis / 1000
+    )
   }
   to.gauge("rpc_connections", "Open client RPC connections.", traffic.rpcConnections)
   to.counter("rpc_requests_total", "RPC requests; each may carry many operations.", traffic.rpcRequests)
@@ -54,12 +63,20 @@ export const collectFiles = (
   expiries: ReadonlyArray<Expiry>
 ): void => {
   for (const [what, { isRefused }] of files) {
-    const description = "1 while the TLS files on disk are invalid and the node uses the previous ones."
-    to.gauge("tls_files_refused", description, Number(isRefused), { what })
+    to.gauge(
+      "tls_files_refused",
+      "1 while the TLS files on disk are invalid and the node uses the previous ones.",
+      Number(isRefused),
+      { what }
+    )
   }
   for (const { endsAtMillis, what } of expiries) {
-    const description = "When your own certificate or the last key of an account expires, in Unix time."
-    to.gauge("expiry_timestamp_seconds", description, endsAtMillis / 1000, { what })
+    to.gauge(
+      "expiry_timestamp_seconds",
+      "When your own certificate or the last key of an account expires, in Unix time.",
+      endsAtMillis / 1000,
+      { what }
+    )
   }
 }
 
@@ -72,8 +89,19 @@ export const collectRuntime = (to: Exposition, reading: RuntimeReading): void =>
   to.gauge("process_heap_size_bytes", "Total size of the JavaScript heap.", heapTotalBytes)
   to.gauge("process_heap_limit_bytes", "Heap size at which the process runs out of memory.", heapLimitBytes)
   to.gauge("process_external_memory_bytes", "Off-heap memory referenced by JavaScript objects.", externalBytes)
-  const lag = "Event loop lag over the last one to two minutes"
-  to.gauge("process_event_loop_lag_p50_seconds", `${lag}: median.`, lagSeconds.p50)
-  to.gauge("process_event_loop_lag_p99_seconds", `${lag}: 99th percentile.`, lagSeconds.p99)
-  to.gauge("process_event_loop_lag_max_seconds", `${lag}: maximum.`, lagSeconds.max)
+  to.gauge(
+    "process_event_loop_lag_p50_seconds",
+    "Event loop lag over the last one to two minutes: median.",
+    lagSeconds.p50
+  )
+  to.gauge(
+    "process_event_loop_lag_p99_seconds",
+    "Event loop lag over the last one to two minutes: 99th percentile.",
+    lagSeconds.p99
+  )
+  to.gauge(
+    "process_event_loop_lag_max_seconds",
+    "Event loop lag over the last one to two minutes: maximum.",
+    lagSeconds.max
+  )
 }

@@ -27,7 +27,7 @@ variables enable [tracing](../operate/monitoring.md#traces).
 `
 
 const tail = `
-<!-- Made from src/config/Settings.ts by \`npm run docs:settings\`. -->
+<!-- Made from src/config/Settings.ts by \`npm run docs:reference\`. -->
 `
 
 /** The separator in a setting's description before the explanation of a computed default. */
