@@ -75,7 +75,7 @@ const read = Effect.flatMap(LockClient, (locks) => locks.get("a"))
 describe("A closed client", () => {
   it.effect.each(
     [
-      { race: "a leader redirect", program: work, millis: [3, 1], redirects: true },
+      { race: "a leader redirect", program: work, millis: [2, 1], redirects: true },
       { race: "a token rotation", program: work, millis: [3, 1], rotatesToken: true },
       { race: "a winning hedge", program: read, millis: [900, 1] }
     ] as const
