@@ -4,11 +4,11 @@
  */
 import { Effect } from "effect"
 import assert from "node:assert/strict"
-import { spawn } from "node:child_process"
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
+import { keepOnFailure } from "../../../test/support/Logs.ts"
+import * as Process from "../../../test/support/Process.ts"
 import { tempDir } from "../../../test/support/TestCluster.ts"
-import { until } from "../../../test/support/Until.ts"
 import { jvmOptions, maven } from "../maven.ts"
 import { root } from "../tools.ts"
 
@@ -61,23 +61,9 @@ export type Jvm = Effect.Success<ReturnType<typeof start>>
 
 /** Runs a main class until the scope closes. */
 export const start = Effect.fnUntraced(function*(directory: string, mainClass: string, args: ReadonlyArray<string>) {
-  let output = ""
   // Without this property, H2's server listens on all interfaces.
-  const command = ["-Dh2.bindAddress=127.0.0.1", ...launchArguments(mainClass), ...args]
-  const child = yield* Effect.acquireRelease(
-    Effect.sync(() => spawn("java", command, { cwd: directory })),
-    (jvm) => Effect.sync(() => void jvm.kill("SIGKILL"))
-  )
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => output += String(text))
-  const waitFor = <A>(what: string, poll: () => A | null) =>
-    until(`${mainClass} ${what}`, Effect.sync(poll), 120_000).pipe(
-      Effect.catch(({ message }) => Effect.die(new Error(`${message}\n${output}`)))
-    )
-  return {
-    output: () => output,
-    send: (line: string) => Effect.sync(() => void child.stdin.write(`${line}\n`)),
-    kill: (signal: NodeJS.Signals) => Effect.sync(() => void child.kill(signal)),
-    prints: (pattern: RegExp) => waitFor(`prints ${pattern}`, () => pattern.exec(output)),
-    exit: waitFor("exits", () => child.exitCode ?? child.signalCode)
-  }
+  const command = ["java", "-Dh2.bindAddress=127.0.0.1", ...launchArguments(mainClass), ...args]
+  const jvm = yield* Process.start(command, { cwd: directory, timeoutMillis: Process.defaultTimeoutMillis })
+  yield* keepOnFailure(mainClass, () => jvm.stdout() + jvm.stderr())
+  return { ...jvm, prints: (pattern: RegExp) => Effect.orDie(Process.untilPrints(jvm, pattern, 180_000)) }
 })

@@ -8,6 +8,7 @@ import assert from "node:assert/strict"
 import { randomUUID } from "node:crypto"
 import { rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { isDeepStrictEqual } from "node:util"
 import { freePorts } from "../../../test/support/FreePorts.ts"
 import { makeNodes, settled } from "../../../test/support/TestCluster.ts"
 import * as Boot from "./boot.ts"
@@ -40,7 +41,7 @@ const events = (host: Boot.Jvm, run: string, pattern: string): Effect.Effect<Out
 
 const trigger = (host: Boot.Jvm, run: string, { atLeastSeconds = 0, atMostSeconds = 3_600, name }: Job) =>
   Effect.andThen(
-    host.send(`${run} ${name} ${atMostSeconds} ${atLeastSeconds}`),
+    host.write(`${run} ${name} ${atMostSeconds} ${atLeastSeconds}\n`),
     events(host, run, "ran|skipped|failed")
   )
 
@@ -50,12 +51,14 @@ const attempt = Effect.fnUntraced(function*(host: Boot.Jvm, job: Job) {
   return yield* Effect.tap(trigger(host, run, job), events(host, run, "ended"))
 })
 
-const expect = Effect.fnUntraced(function*(when: string, host: Boot.Jvm, job: Job, expected: Outcomes) {
-  const actual = yield* attempt(host, job)
+const compare = Effect.fnUntraced(function*(when: string, actual: Outcomes, expected: Outcomes) {
   const columns = Object.entries(actual).map(([provider, outcome]) => `${provider} ${outcome.padEnd(8)}`)
   yield* Console.log(`       ${columns.join(" ")} ${when}`)
-  assert.deepEqual(actual, expected, `${when}: expected ${JSON.stringify(expected)}\n${host.output()}`)
+  assert.deepEqual(actual, expected, `${when}: expected ${JSON.stringify(expected)}`)
 })
+
+const expect = (when: string, host: Boot.Jvm, job: Job, expected: Outcomes) =>
+  Effect.flatMap(attempt(host, job), (actual) => compare(when, actual, expected))
 
 type Site = Effect.Success<ReturnType<typeof makeSite>>
 
@@ -69,7 +72,7 @@ const makeSite = Effect.fnUntraced(function*(directory: string) {
   })
   let database = yield* startStores
   return {
-    killStores: Effect.suspend(() => Effect.all([database.kill("SIGKILL"), node.kill("SIGKILL"), database.exit])),
+    killStores: Effect.suspend(() => Effect.all([database.kill("SIGKILL"), node.kill("SIGKILL"), database.ended])),
     restartStores: Effect.map(startStores, (server) => void (database = server)),
     heldLocks: Effect.map(
       Effect.orDie(node.request("GET", "/v1/locks")),
@@ -91,18 +94,21 @@ const makeSite = Effect.fnUntraced(function*(directory: string) {
   }
 })
 
-/** Four jobs are due on both hosts at once. If an unlock blocks the scheduler, a later job starts after its hold. */
-const shortJobs = Effect.fnUntraced(function*(first: Boot.Jvm, second: Boot.Jvm) {
-  const runsOnce = Effect.fnUntraced(function*() {
+/**
+ * If an unlock waits for the minimum hold, the scheduler's next job starts after the other host's hold, and runs twice.
+ * Such an unlock fails in every round. A stall of a second has the same effect with any provider, but only in some.
+ */
+const shortJob = Effect.fnUntraced(function*(first: Boot.Jvm, second: Boot.Jvm) {
+  const round = Effect.suspend(() => {
     const job = { name: randomUUID(), atLeastSeconds: 1 }
-    const [one, other] = yield* Effect.all([attempt(first, job), attempt(second, job)], { concurrency: 2 })
-    return Object.values(forAll((provider) => [one[provider], other[provider]].toSorted().join()))
-      .every((outcomes) => outcomes === "ran,skipped")
+    return Effect.all([attempt(first, job), attempt(second, job)])
   })
-  const period = Effect.map(Effect.replicateEffect(runsOnce(), 4, { concurrency: 4 }), (jobs) => jobs.every(Boolean))
-  // With any provider, a stall of a second repeats a job, but not in most periods.
-  const periods = yield* Effect.replicateEffect(period, 5)
-  assert.ok(periods.filter(Boolean).length >= 3, `short jobs ran once in these periods: ${periods.join()}`)
+  const [run, rerun] = yield* Effect.repeat(round, {
+    until: (both) => isDeepStrictEqual(both, [ran, skipped]),
+    times: 20
+  })
+  assert.deepEqual(run, ran)
+  yield* compare("right after a job whose lockAtLeastFor is 1 s", rerun, skipped)
 })
 
 const outage = Effect.fnUntraced(function*(site: Site, first: Boot.Jvm, second: Boot.Jvm) {
@@ -134,7 +140,7 @@ const shutdown = Effect.fnUntraced(function*(site: Site, first: Boot.Jvm, second
   // Closing the client can take a TTL, and the renewals must continue after that too.
   yield* Effect.all([first.kill("SIGTERM"), Effect.sleep(`${ttlSeconds} seconds`), outlastTtl])
   yield* expect("while a shutdown waits for the job", second, job, skipped)
-  yield* Effect.andThen(run.finish, first.exit)
+  yield* Effect.andThen(run.finish, first.ended)
   yield* expect("after the shutdown", second, job, ran)
 })
 
@@ -154,7 +160,7 @@ export const check = Effect.fnUntraced(function*(directory: string) {
   const [first, second] = [yield* site.startHost, yield* site.startHost]
   const hourly = { name: "hourly", atLeastSeconds: 3_000 }
   yield* expect("when the lock is free", first, hourly, ran)
-  yield* shortJobs(first, second)
+  yield* shortJob(first, second)
   yield* outage(site, first, second)
   yield* hang(site, first, second)
   // All clients are still open, and would renew an orphaned lock.

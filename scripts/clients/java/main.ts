@@ -1,6 +1,6 @@
 /**
  * `npm run check -- java`: checks the Java packages. It runs the formatter, the linter and the unit tests, builds the
- * jars of a release, installs them in the local Maven repository, and runs a Spring Boot application on a cluster.
+ * jars of a release, installs them in the local Maven repository, and runs Spring Boot applications on a cluster.
  * It also checks the recorded API, the tests of earlier releases, and a Kotlin caller.
  * Without a JDK and Maven, it exits with 77. `npm run check -- clients` runs the conformance suite.
  */
@@ -12,8 +12,11 @@ import { checkJavaSurface } from "../../surface/java.ts"
 import { copyJavaSources, javaWithVirtualThreads, maven, missingJava, writeClassPath } from "../maven.ts"
 import { step } from "../tools.ts"
 import * as Application from "./application.ts"
+import { versionOf } from "./boot.ts"
+import * as Comparison from "./comparison.ts"
 import { checkKotlin } from "./kotlin.ts"
 import { runReleasedTests } from "./releasedTests.ts"
+import * as Spring from "./spring.ts"
 
 optionsOf("npm run check -- java", { options: {} })
 
@@ -33,21 +36,35 @@ const onNewerJava = (project: string) => {
     )
 }
 
+const springApplications = Effect.fnUntraced(function*(project: string) {
+  const [billing, boot3, boot4] = yield* Effect.all([
+    Application.build,
+    Spring.build(versionOf("spring-boot3")),
+    Spring.build(versionOf("spring-boot"))
+  ])
+  const cluster = yield* Cluster.make
+  return [
+    yield* step("the starter's README and integrations work on Spring Boot 3.5", Spring.check(boot3, cluster)),
+    yield* step("the starter's README and integrations work on Spring Boot 4", Spring.check(boot4, cluster)),
+    yield* step(
+      "three Spring Boot instances run a job once per period, and exclude holdfast run",
+      Application.check(billing, cluster, project)
+    ),
+    yield* step("jobs run as with ShedLock's JDBC provider, except as documented", Comparison.check(boot3))
+  ]
+})
+
 const checks = Effect.gen(function*() {
   const project = copyJavaSources(yield* tempDir)
   const title = "Spotless, Error Prone, NullAway, the unit tests and Javadoc pass"
   const build = maven(project, "--activate-profiles", "lint,release", "install", ...writeClassPath)
   if (!(yield* step(title, build))) return [false]
-  const application = Effect.gen(function*() {
-    const directory = yield* Application.build
-    yield* Application.check(directory, yield* Cluster.make, project)
-  })
   return [
     yield* onNewerJava(project),
     yield* step("the public APIs and the Spring properties are as recorded", checkJavaSurface(project)),
     yield* step("the tests of each release pass with the current packages", runReleasedTests(project)),
     yield* step("a Kotlin program compiles and runs", checkKotlin(project)),
-    yield* step("three Spring Boot instances run a job once per period, and exclude holdfast run", application)
+    ...yield* springApplications(project)
   ]
 })
 

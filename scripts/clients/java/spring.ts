@@ -28,7 +28,7 @@ const runReadmeApplication = Effect.fnUntraced(function*(directory: string, clus
     "--holdfast.shedlock.prefix=app/"
   ])
   yield* application.prints(/sending the report with fencing token [1-9]/)
-  yield* Effect.andThen(application.kill("SIGTERM"), application.exit)
+  yield* Effect.andThen(application.kill("SIGTERM"), application.ended)
 }, Effect.scoped)
 
 const runIntegrations = Effect.fnUntraced(function*(directory: string, cluster: Cluster) {
@@ -51,8 +51,8 @@ const runIntegrations = Effect.fnUntraced(function*(directory: string, cluster: 
   yield* cluster.send("DELETE", `/access/accounts/${account}/keys/${first.id}`)
   yield* application.prints(/waiting for a new key/)
   writeFileSync(join(directory, "key"), second.key)
-  assert.equal(yield* application.exit, 0, application.output())
-  assert.equal(application.output().match(/WARN.*Cannot acquire lock "restricted": forbidden/g)?.length, 1)
+  assert.equal((yield* application.ended).code, 0)
+  assert.equal(application.stdout().match(/WARN.*Cannot acquire lock "restricted": forbidden/g)?.length, 1)
 }, Effect.scoped)
 
 export const check = Effect.fnUntraced(function*(directory: string, cluster: Cluster) {
