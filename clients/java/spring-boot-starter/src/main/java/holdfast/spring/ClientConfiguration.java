@@ -72,15 +72,22 @@ final class ClientConfiguration {
      */
     @Bean
     ApplicationListener<ContextClosedEvent> holdfastResignation(ConfigurableApplicationContext context) {
+        var beans = context.getBeanFactory();
         return event -> {
             // A context also receives the events of its children.
             if (event.getApplicationContext().equals(context)) {
                 for (String name : context.getBeanNamesForType(HoldfastClient.class, false, false)) {
-                    if (context.getBeanFactory().getSingleton(name) instanceof HoldfastClient client) {
+                    if (isOwned(beans, name) && beans.getSingleton(name) instanceof HoldfastClient client) {
                         client.stopLeading();
                     }
                 }
             }
         };
+    }
+
+    /** A client that this context does not close may be shared with other contexts. */
+    private static boolean isOwned(ConfigurableListableBeanFactory beans, String name) {
+        return beans.containsBeanDefinition(name)
+                && !"".equals(beans.getBeanDefinition(name).getDestroyMethodName());
     }
 }

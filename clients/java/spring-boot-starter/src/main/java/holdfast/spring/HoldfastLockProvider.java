@@ -41,9 +41,11 @@ public final class HoldfastLockProvider implements LockProvider {
     private final Warnings warnings = new Warnings(LOGGER);
 
     private record Grant(HoldfastLock lock, Instant atMostUntil, Timer expiry) {
-        /** Releases the lock at this time, but not before the job has been notified of the loss. */
-        void expireAt(Instant time) {
-            expiry.set(until(time), this::expire);
+        /** Releases the lock at {@code atMostUntil}, but not before the job has been notified of the loss. */
+        void startExpiry() {
+            if (atMostUntil.isBefore(Instant.MAX)) {
+                expiry.set(until(atMostUntil), this::expire);
+            }
         }
 
         private void expire() {
@@ -132,9 +134,7 @@ public final class HoldfastLockProvider implements LockProvider {
                 return Optional.empty();
             }
             grant.lock.onLost(HoldfastLockProvider::logLoss);
-            if (grant.atMostUntil.isBefore(Instant.MAX)) {
-                grant.expireAt(grant.atMostUntil);
-            }
+            grant.startExpiry();
             return Optional.of(enter(configuration, grant));
         } catch (HoldfastException e) {
             throw new LockException("Cannot acquire lock \"" + prefix + configuration.getName() + "\"", e);
@@ -267,7 +267,7 @@ public final class HoldfastLockProvider implements LockProvider {
             }
         }
 
-        /** Returns an empty result if the lock may have been lost. */
+        /** Returns an empty result if the lock may have been lost. The job may continue, so renewals do too. */
         @Override
         public Optional<SimpleLock> extend(Duration lockAtMostFor, Duration lockAtLeastFor) {
             requireCurrent();
@@ -282,8 +282,6 @@ public final class HoldfastLockProvider implements LockProvider {
                 }
                 reserve(grant.lock, extended);
             } catch (LockLostException e) {
-                // ShedLock does not require an unlock after an empty result, so the renewals need another end.
-                grant.expireAt(configuration.getLockAtMostUntil());
                 return Optional.empty();
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();

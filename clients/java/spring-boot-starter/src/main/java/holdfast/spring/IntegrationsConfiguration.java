@@ -2,9 +2,10 @@ package holdfast.spring;
 
 import holdfast.HoldfastClient;
 import io.micrometer.core.instrument.binder.MeterBinder;
+import java.util.List;
+import java.util.Objects;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.boot.autoconfigure.condition.AnyNestedCondition;
-import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
@@ -12,8 +13,11 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnSingleCandi
 import org.springframework.boot.health.autoconfigure.contributor.ConditionalOnEnabledHealthIndicator;
 import org.springframework.boot.health.contributor.HealthIndicator;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Condition;
+import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.integration.support.locks.DistributedLock;
 import org.springframework.integration.support.locks.LockRegistry;
 
@@ -35,8 +39,17 @@ final class IntegrationsConfiguration {
         @ConditionalOnSingleCandidate(HoldfastClient.class)
         interface ByType {}
 
-        @ConditionalOnBean(name = "client")
+        @Conditional(OnClientName.class)
         interface ByName {}
+    }
+
+    static final class OnClientName implements Condition {
+        @Override
+        public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+            var beans = Objects.requireNonNull(context.getBeanFactory());
+            return List.of(beans.getBeanNamesForType(HoldfastClient.class, true, false))
+                    .contains("client");
+        }
     }
 
     @Configuration(proxyBeanMethods = false)

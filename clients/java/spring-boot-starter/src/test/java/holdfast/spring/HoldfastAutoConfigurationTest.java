@@ -168,6 +168,7 @@ class HoldfastAutoConfigurationTest {
     @Test
     void twoClientsGetIntegrationsOnlyIfOneIsUnambiguous() {
         faked.withBean("west", HoldfastClient.class, () -> cluster.client("west"))
+                .withBean("client", Object.class)
                 .run(context -> assertThat(context).hasNotFailed().doesNotHaveBean(HoldfastLockProvider.class));
         faked.withBean("west", HoldfastClient.class, () -> cluster.client("west"), bean -> bean.setPrimary(true))
                 .run(context -> assertThat(context).hasSingleBean(HoldfastLockProvider.class));
@@ -196,5 +197,14 @@ class HoldfastAutoConfigurationTest {
                             LockOptions.defaults(),
                             lock -> assertThat(lock.isHeld()).isTrue());
         });
+    }
+
+    @Test
+    void clientThatOutlivesItsContextCanStillLead() throws InterruptedException {
+        var shared = cluster.client("shared");
+        runner.withBean(HoldfastClient.class, () -> shared, bean -> bean.setDestroyMethodName(""))
+                .run(context -> assertThat(context).hasNotFailed());
+        shared.lead(
+                "x", LockOptions.defaults(), lock -> assertThat(lock.isHeld()).isTrue());
     }
 }

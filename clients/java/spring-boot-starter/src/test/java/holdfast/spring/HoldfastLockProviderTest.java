@@ -11,6 +11,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.HoldfastClient;
 import holdfast.LockLostException;
+import holdfast.LockOptions;
 import holdfast.RejectedException;
 import holdfast.testing.FakeCluster;
 import java.time.Duration;
@@ -150,11 +151,12 @@ class HoldfastLockProviderTest {
     }
 
     @Test
-    void lockThatIsAbandonedAfterAFailedExtensionEndsAtLockAtMostFor() throws InterruptedException {
+    void jobThatContinuesAfterAFailedExtensionKeepsItsLock() throws InterruptedException {
         var lock = lenient.lock(job("x", Duration.ofMillis(1), ZERO)).orElseThrow();
         client.close();
         assertThat(lock.extend(ofHours(2), ZERO)).isEmpty();
-        cluster.client("rival").acquire("x").close();
+        var wait = LockOptions.builder().maxWait(ofSeconds(1)).build();
+        assertThat(cluster.client("rival").tryAcquire("x", wait)).isEmpty();
         lock.unlock();
     }
 
