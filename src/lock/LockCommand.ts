@@ -262,7 +262,7 @@ export const ttlsOf = (command: LockCommand): ReadonlyArray<number> => {
     case "OpenSession":
       return ttlsIn([command])
     case "RenewSession":
-      return command.leaves === true ? [] : ttlsIn([command])
+      return command.leaves === true || isProbe(command) ? [] : ttlsIn([command])
     case "Acquire":
       return ttlsIn([command.implicitSession ?? {}])
     case "Transact":
@@ -273,6 +273,9 @@ export const ttlsOf = (command: LockCommand): ReadonlyArray<number> => {
       return []
   }
 }
+
+/** Before their work, clients validate a minimum hold with a renewal that is marked as done, and so changes no TTL. */
+const isProbe = ({ seq, seqDone = -1 }: RenewSession): boolean => seq !== undefined && seq <= seqDone
 
 const ttlsIn = (parts: ReadonlyArray<{ readonly _tag?: string; readonly ttlMs?: number }>): ReadonlyArray<number> =>
   parts.flatMap(({ ttlMs }) => ttlMs ?? [])

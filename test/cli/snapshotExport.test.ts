@@ -71,12 +71,16 @@ describe("holdfast snapshot save --data-dir", () => {
     }))
 
   it.live.each(
-    [["a minimum hold does not delay", true, 900_000], ["an extended TTL delays", false, 1_800_000]] as const
+    [["a minimum hold does not delay", { leaves: true }, 900_000], [
+      "a client's validation of a minimum hold does not delay",
+      { seq: 1, seqDone: 1 },
+      900_000
+    ], ["an extended TTL delays", { seq: 2, seqDone: 1 }, 1_800_000]] as const
   )(
     "%s the grants after a restore",
-    ([, leaves, longestTtlMs]) =>
+    ([, fields, longestTtlMs]) =>
       Effect.gen(function*() {
-        const renewal: LockCommand = { _tag: "RenewSession", request, session: short, ttlMs: 1_800_000, leaves }
+        const renewal: LockCommand = { _tag: "RenewSession", request, session: short, ttlMs: 1_800_000, ...fields }
         const { file, save } = yield* stopped([], 0, [...batches, [renewal]])
         yield* save()
         const { stdout } = yield* holdfast("snapshot", "inspect", file, "--json")
