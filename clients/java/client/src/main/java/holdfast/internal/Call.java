@@ -28,6 +28,8 @@ final class Call {
     private static final long PROBE_AFTER = 500;
     private static final long WARN_AFTER = 3_000;
     private static final long MIN_WARNING_INTERVAL = 30_000;
+    /** Each request of a burst may need a TLS handshake, and all of those compete for the processors. */
+    private static final long TIMEOUT_PER_CONCURRENT_CALL = 100;
 
     private final Cluster cluster;
     private final Scheduler scheduler;
@@ -160,8 +162,7 @@ final class Call {
         var attempt = new Attempt(++attempts, node, request, now, cluster.transport.send(node, request));
         inFlight.add(attempt);
         scheduler.whenOnLoop(attempt.response, (response, error) -> onResult(attempt, response, error));
-        nextAttempt = scheduler.schedule(
-                Math.min(request.blocks() + attemptTimeout(now), deadline - now), () -> onSilence(attempt));
+        nextAttempt = scheduler.schedule(silentAt(attempt) - now, () -> onSilence(attempt));
         isLongPoll = request.blocks() > 0;
         if (isLongPoll) {
             long responses = cluster.responses;
@@ -176,10 +177,13 @@ final class Call {
     }
 
     /** The timeout grows while responses are slow. A retry before the hedge would also defeat the hedge delay. */
-    private long attemptTimeout(long now) {
-        long afterHedge = attempts < nodes.all().size() ? cluster.hedger.delay(now) + Hedger.MIN_DELAY : 0;
-        long wanted = Math.max(afterHedge, cluster.hedger.normalSilence());
-        return Math.max(timeout, Math.min(wanted, Math.min(maxSilence, (deadline - now) / 3)));
+    private long silentAt(Attempt attempt) {
+        long afterHedge = attempts < nodes.all().size() ? cluster.hedger.delay(scheduler.now()) + Hedger.MIN_DELAY : 0;
+        long forBurst = isUrgent ? 0 : TIMEOUT_PER_CONCURRENT_CALL * Math.min(cluster.load(), Limiter.MAX_CALLS);
+        long wanted = Math.max(Math.max(afterHedge, forBurst), cluster.hedger.normalSilence());
+        long allowed = Math.min(maxSilence, (deadline - attempt.sentAt) / 3);
+        long silence = Math.max(timeout, Math.min(wanted, allowed));
+        return Math.min(attempt.sentAt + attempt.request.blocks() + silence, deadline);
     }
 
     private void retryInTurn() {
@@ -255,6 +259,11 @@ final class Call {
     }
 
     private void onSilence(Attempt latest) {
+        long left = silentAt(latest) - scheduler.now();
+        if (left > 0) {
+            nextAttempt = scheduler.schedule(left, () -> onSilence(latest));
+            return;
+        }
         for (Attempt attempt : inFlight) {
             recordFailure(attempt.node, "no response", null);
             cluster.transport.discardConnections(attempt.node, latest.sentAt);

@@ -27,6 +27,8 @@ final class Cluster {
     final Limiter renewals = new Limiter();
     final Limiter releases = new Limiter();
     final Limiter withdrawals = new Limiter();
+    /** Surplus sessions are a sign of overload, so few are ended at once. */
+    final Limiter surplusEnds = new Limiter(4);
 
     /** The number of calls that have received a definite response. */
     long responses;
@@ -54,6 +56,11 @@ final class Cluster {
         return new Call(this, () -> request, timeout, deadline);
     }
 
+    /** Returns the number of the application's requests in progress that do not wait for a lock. */
+    int load() {
+        return opens.running() + reads.running() + releases.running() + withdrawals.running();
+    }
+
     void add(Call call) {
         calls.add(call);
     }
@@ -64,7 +71,7 @@ final class Cluster {
     }
 
     void failCalls(RuntimeException error) {
-        List.of(opens, reads, renewals, releases, withdrawals).forEach(Limiter::clear);
+        List.of(opens, reads, renewals, releases, withdrawals, surplusEnds).forEach(Limiter::clear);
         List.copyOf(calls).forEach(call -> call.abort(error));
     }
 

@@ -10,6 +10,19 @@ final class Limiter {
 
     private final Set<Runnable> running = new HashSet<>();
     private final Set<Runnable> queued = new LinkedHashSet<>();
+    private final int limit;
+
+    Limiter() {
+        this(MAX_CALLS);
+    }
+
+    Limiter(int limit) {
+        this.limit = limit;
+    }
+
+    int running() {
+        return running.size();
+    }
 
     /** Starts a call now or later. The result frees the call's place, and can be run repeatedly. */
     Runnable enter(Runnable start) {
@@ -28,7 +41,7 @@ final class Limiter {
     }
 
     private void admit() {
-        if (running.size() < MAX_CALLS && !queued.isEmpty()) {
+        if (running.size() < limit && !queued.isEmpty()) {
             Runnable next = queued.iterator().next();
             queued.remove(next);
             running.add(next);

@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 final class SurplusSessions {
     private static final int MAX_AWAITED = 2 * Limiter.MAX_CALLS;
     private static final long MAX_WAIT_IF_CLOSED = 1_000;
+    private static final long END_TIMEOUT = 60_000;
 
     private final Cluster cluster;
     private final Scheduler scheduler;
@@ -44,8 +45,7 @@ final class SurplusSessions {
     }
 
     private void end(String session) {
-        long now = scheduler.now();
-        var call = cluster.call(Request.end(session), Hedger.MAX_ATTEMPT_TIMEOUT, now + Acquisition.REQUEST_TIMEOUT);
-        cluster.cleanups.add(call.start(cluster.withdrawals), MAX_WAIT_IF_CLOSED);
+        var call = cluster.call(Request.end(session), Hedger.MAX_ATTEMPT_TIMEOUT, scheduler.now() + END_TIMEOUT);
+        cluster.cleanups.add(call.start(cluster.surplusEnds), MAX_WAIT_IF_CLOSED);
     }
 }

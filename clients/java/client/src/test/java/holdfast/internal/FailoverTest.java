@@ -260,4 +260,13 @@ class FailoverTest {
         }
         assertThat(sim.discarded).hasSizeLessThan(5);
     }
+
+    @Test
+    void burstThatSlowsItsOwnRequestsIsNotDuplicated() {
+        var single = sim.client("a");
+        sim.faults.put("a", sim.slow(3_000));
+        IntStream.range(0, 40).forEach(i -> single.acquireAsync("x"));
+        sim.advance(3_000);
+        assertThat(sim.sent(Request.OPEN)).hasSize(40);
+    }
 }
