@@ -1,6 +1,7 @@
 /**
  * `npm test` runs the projects `unit`, `heap` and `smoke`. `npm run test:integration` runs `real-time`, the slow tests
- * with sockets, disks or third-party servers, and then `e2e`, which starts `holdfast` processes.
+ * with sockets, disks or third-party servers, and then `e2e`, which starts `holdfast` processes. The project `system`
+ * has the long suites, which `npm run check -- NAME` runs one at a time.
  */
 import { availableParallelism } from "node:os"
 import { join } from "node:path"
@@ -107,6 +108,9 @@ const firstGroup = { maxWorkers: availableParallelism() + 1, sequence: { groupOr
 // Clusters mostly wait, so four files, with one test at a time each, keep two cores busy.
 const secondGroup = { maxWorkers: 4, sequence: { groupOrder: 1 } }
 
+// System tests hold short leases, so they run one at a time. Their programs and polls have shorter timeouts.
+const systemGroup = { maxWorkers: 1, sequence: { groupOrder: 2 }, testTimeout: 1_800_000, hookTimeout: 1_800_000 }
+
 const inProcess = (name: string, include: Array<string>, exclude: Array<string>) => ({
   resolve: {
     alias: [
@@ -119,7 +123,7 @@ const inProcess = (name: string, include: Array<string>, exclude: Array<string>)
   test: {
     name,
     include,
-    exclude: [...exclude, ...withProcesses, ...withOwnHeap, "test/deploy/containers/**"],
+    exclude: [...exclude, ...withProcesses, ...withOwnHeap, "test/system/**"],
     ...timeouts,
     setupFiles,
     // Each log on disk starts a thread, which would otherwise compile the source again.
@@ -156,7 +160,8 @@ export default defineConfig({
       { test: { name: "heap", include: withOwnHeap, ...timeouts, setupFiles, ...firstGroup } },
       // The smoke test mostly waits, so it shares the cores with the unit tests.
       withCluster("smoke", smoke, [], firstGroup),
-      withCluster("e2e", withProcesses, smoke, secondGroup)
+      withCluster("e2e", withProcesses, smoke, secondGroup),
+      withCluster("system", ["test/system/**/*.test.ts"], [], systemGroup)
     ]
   }
 })

@@ -7,12 +7,9 @@ import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect } from "effect"
 import { Command } from "effect/cli"
 import { all, report } from "./all/Command.ts"
-import { budgets } from "./budgets/Command.ts"
-import { chaos } from "./chaos/Command.ts"
 import { cost } from "./cost/Command.ts"
 import { encrypted } from "./encrypted/Command.ts"
 import { failover } from "./failover/Command.ts"
-import { full } from "./full/Command.ts"
 import { gray, stability } from "./gray/Command.ts"
 import { http } from "./http/Command.ts"
 import { peers } from "./peers/Command.ts"
@@ -24,7 +21,7 @@ throughput.pipe(
   Command.withSubcommands([
     { group: "Compare", commands: [cost, encrypted, http, peers] },
     { group: "Analyze", commands: [scale, stability, sweep] },
-    { group: "Inject faults", commands: [budgets, chaos, failover, full, gray] },
+    { group: "Inject faults", commands: [failover, gray] },
     { group: "Write docs/performance/report.md", commands: [all, report] }
   ]),
   Command.run({ version: "1" }),

@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { join } from "node:path"
 import { build } from "rolldown"
 import { writeBundles } from "../../scripts/build/bundles.ts"
-import { tempDir } from "../../test/support/TestCluster.ts"
+import { tempDir } from "../../test/support/TempDir.ts"
 
 /** The paths of the bundles, which exist until the scope closes. */
 export interface Build {

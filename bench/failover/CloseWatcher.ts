@@ -4,8 +4,8 @@
  */
 import { Effect } from "effect"
 import { connect } from "node:net"
+import { nowMillis } from "../../test/support/Now.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
-import { nowMillis } from "../lib/Now.ts"
 
 export interface CloseWatcher {
   /** The time at which the connection closed, or null while it is open. */

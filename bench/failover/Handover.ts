@@ -5,11 +5,11 @@
  */
 import { Effect } from "effect"
 import * as Cluster from "../../test/support/Cluster.ts"
+import { type Distribution, distribution, formatMillis, histogram } from "../../test/support/Distribution.ts"
+import { nowMillis } from "../../test/support/Now.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import { until } from "../../test/support/Until.ts"
-import { type Distribution, distribution, formatMillis, histogram } from "../lib/Distribution.ts"
 import * as Machine from "../lib/Machine.ts"
-import { nowMillis } from "../lib/Now.ts"
 import * as Writers from "./Writers.ts"
 
 export interface Handover {

@@ -1,7 +1,7 @@
 /**
  * Formats the failover trials: the setup, the distribution, the stages of the election, and whether the bound was met.
  */
-import { type Distribution, distribution, formatMillis, histogram } from "../lib/Distribution.ts"
+import { type Distribution, distribution, formatMillis, histogram } from "../../test/support/Distribution.ts"
 import type { Machine } from "../lib/Machine.ts"
 import type { LeaderFault } from "./LeaderFault.ts"
 import type { Trial } from "./Trial.ts"

@@ -4,14 +4,14 @@
  */
 import { Effect, Random } from "effect"
 import { caughtUp } from "../../test/support/Cluster.ts"
+import { type Stages, stagesSince } from "../../test/support/FailoverStages.ts"
+import { nowMillis } from "../../test/support/Now.ts"
 import { type Roles, settled } from "../../test/support/TestCluster.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import { until } from "../../test/support/Until.ts"
 import * as Machine from "../lib/Machine.ts"
-import { nowMillis } from "../lib/Now.ts"
 import * as CloseWatcher from "./CloseWatcher.ts"
 import type { LeaderFault } from "./LeaderFault.ts"
-import { type Stages, stagesSince } from "./Stages.ts"
 import * as Writers from "./Writers.ts"
 
 export interface Trial {

@@ -4,10 +4,10 @@
  */
 import { Effect } from "effect"
 import type { Reply } from "../../test/support/Http.ts"
+import * as KeepAlive from "../../test/support/KeepAlive.ts"
 import { openSession } from "../../test/support/Locks.ts"
+import { nowMillis } from "../../test/support/Now.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
-import * as KeepAlive from "../lib/KeepAlive.ts"
-import { nowMillis } from "../lib/Now.ts"
 
 /** One write request. Its times are milliseconds on the monotonic clock. */
 export interface Write {

@@ -5,10 +5,10 @@
  */
 import { Effect } from "effect"
 import { join } from "node:path"
+import { cpuMicrosOf } from "../../test/support/CpuTime.ts"
 import { freePorts } from "../../test/support/FreePorts.ts"
-import { tempDir } from "../../test/support/TestCluster.ts"
+import { tempDir } from "../../test/support/TempDir.ts"
 import * as Child from "../lib/Child.ts"
-import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import type { Measured } from "../lib/Measured.ts"
 
 /** The request that starts a run in the floor's leader process. */

@@ -2,7 +2,7 @@
  * Runs each fault on each system. Every case has a new cluster, so that no backoff or leader placement carries over.
  */
 import { Console, Effect, Schema } from "effect"
-import { nowMillis } from "../lib/Now.ts"
+import { nowMillis } from "../../test/support/Now.ts"
 import { lineServer } from "../peers/System.ts"
 import { type Fault, type FaultKey, faultKeys, faults } from "./Faults.ts"
 import { type Load, Report, settings } from "./Load.ts"

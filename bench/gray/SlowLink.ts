@@ -7,7 +7,7 @@ import { spawn } from "node:child_process"
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import * as Namespaces from "../../test/support/Namespaces.ts"
-import { tempDir } from "../../test/support/TestCluster.ts"
+import { tempDir } from "../../test/support/TempDir.ts"
 import { until } from "../../test/support/Until.ts"
 import { missing } from "../peers/System.ts"
 

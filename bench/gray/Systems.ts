@@ -4,8 +4,8 @@
 import { Effect, type Scope } from "effect"
 import { fileURLToPath } from "node:url"
 import * as Cluster from "../../test/support/Cluster.ts"
+import { statusOf } from "../../test/support/NodeStatus.ts"
 import { startEtcdCluster } from "../../test/support/servers/EtcdServer.ts"
-import { statusOf } from "../nemesis/NodeStatus.ts"
 import * as Etcd from "../peers/etcd/Etcd.ts"
 import { missing, output } from "../peers/System.ts"
 

@@ -1,7 +1,7 @@
 /**
  * Computes the figures of one case from its acquires, and compares them with the targets for a slow node.
  */
-import { distribution } from "../lib/Distribution.ts"
+import { distribution } from "../../test/support/Distribution.ts"
 import { type Acquire, type Report, settings } from "./Load.ts"
 
 export interface Figures {

@@ -4,9 +4,9 @@
  */
 import { Console, Effect } from "effect"
 import * as Cluster from "../../test/support/Cluster.ts"
+import { cpuMicrosOf } from "../../test/support/CpuTime.ts"
 import { freePorts } from "../../test/support/FreePorts.ts"
 import * as Child from "../lib/Child.ts"
-import { cpuMicrosOf } from "../lib/CpuTime.ts"
 import { type Measured, ratio } from "../lib/Measured.ts"
 import { evaluate, type Verdict } from "../lib/Verdict.ts"
 

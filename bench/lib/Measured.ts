@@ -1,7 +1,7 @@
 /**
  * The result of one run, and the summary of several runs: the median, minimum and maximum of each figure.
  */
-import { distribution } from "./Distribution.ts"
+import { distribution } from "../../test/support/Distribution.ts"
 
 export interface Measured {
   readonly perSecond: number

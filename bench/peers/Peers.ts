@@ -3,7 +3,7 @@
  * speed affect all of them.
  */
 import { Console, Effect } from "effect"
-import { cpuMicrosOf } from "../lib/CpuTime.ts"
+import { cpuMicrosOf } from "../../test/support/CpuTime.ts"
 import { Etcd } from "./etcd/Etcd.ts"
 import { Holdfast } from "./holdfast/Holdfast.ts"
 import * as Network from "./Network.ts"

@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import * as Cluster from "../../test/support/Cluster.ts"
-import type { RedisConnection, RedisReply } from "../lib/RedisConnection.ts"
+import type { RedisConnection, RedisReply } from "../../test/support/RedisConnection.ts"
 import { connect } from "./redlock/Redlock.ts"
 
 export const acquireCount = 1_000

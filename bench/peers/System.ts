@@ -7,8 +7,8 @@ import { spawn } from "node:child_process"
 import { existsSync } from "node:fs"
 import { isAbsolute } from "node:path"
 import { createInterface } from "node:readline"
+import { distribution } from "../../test/support/Distribution.ts"
 import { find, outputOf } from "../../test/support/Process.ts"
-import { distribution } from "../lib/Distribution.ts"
 import type { Network } from "./Network.ts"
 
 /** The result of one run: cycles per second and acquire latency. */

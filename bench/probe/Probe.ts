@@ -7,7 +7,7 @@ import { rmSync, writeFileSync } from "node:fs"
 import { connect } from "node:net"
 import { join } from "node:path"
 import { loopback, type Site } from "../../test/support/Cluster.ts"
-import { tempDir } from "../../test/support/TestCluster.ts"
+import { tempDir } from "../../test/support/TempDir.ts"
 
 export type ProbeRequest =
   | { readonly ask: "pauses" }

@@ -5,14 +5,14 @@
 import { Console, Effect } from "effect"
 import { join } from "node:path"
 import * as Cluster from "../../test/support/Cluster.ts"
-import { tempDir } from "../../test/support/TestCluster.ts"
+import * as NodeProbe from "../../test/support/NodeProbe.ts"
+import { tempDir } from "../../test/support/TempDir.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import { ratio, type Spread } from "../lib/Measured.ts"
 import * as Probe from "../probe/Probe.ts"
 import { read, type Summary } from "../profile/ProfileSummary.ts"
 import * as Workload from "../workload/Workload.ts"
 import * as BatchClient from "./BatchClient.ts"
-import * as NodeProbe from "./NodeProbe.ts"
 import * as Sessions from "./Sessions.ts"
 
 export interface Options {

@@ -14,11 +14,11 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import * as LogStoreSqlite from "../../src/storage/log/LogStoreSqlite.ts"
 import { LogStore } from "../../src/storage/LogStore.ts"
 import * as Cluster from "../../test/support/Cluster.ts"
-import { tempDir } from "../../test/support/TestCluster.ts"
+import * as NodeProbe from "../../test/support/NodeProbe.ts"
+import { tempDir } from "../../test/support/TempDir.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import * as Probe from "../probe/Probe.ts"
 import { read, type Summary } from "../profile/ProfileSummary.ts"
-import * as NodeProbe from "./NodeProbe.ts"
 
 export interface Results {
   readonly entries: number

@@ -8,11 +8,11 @@ import { join } from "node:path"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKeyFile.ts"
 import * as Cluster from "../../test/support/Cluster.ts"
+import { cpuMicrosOf } from "../../test/support/CpuTime.ts"
 import { runToEnd } from "../../test/support/Holdfast.ts"
-import { tempDir } from "../../test/support/TestCluster.ts"
+import { tempDir } from "../../test/support/TempDir.ts"
 import type { TestNode } from "../../test/support/TestNode.ts"
 import * as Child from "../lib/Child.ts"
-import { cpuMicrosOf } from "../lib/CpuTime.ts"
 
 export interface RunRequest {
   readonly clients: number

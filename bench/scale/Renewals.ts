@@ -5,8 +5,8 @@
 import { Console, Effect } from "effect"
 import type { SessionId } from "../../src/api/FieldSchemas.ts"
 import * as Cluster from "../../test/support/Cluster.ts"
+import * as NodeProbe from "../../test/support/NodeProbe.ts"
 import * as BatchClient from "./BatchClient.ts"
-import * as NodeProbe from "./NodeProbe.ts"
 import * as Sessions from "./Sessions.ts"
 
 export interface Options {

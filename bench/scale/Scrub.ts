@@ -7,10 +7,10 @@ import { statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { settings } from "../../src/config/Settings.ts"
 import * as Cluster from "../../test/support/Cluster.ts"
-import { cpuMicrosOf } from "../lib/CpuTime.ts"
+import { cpuMicrosOf } from "../../test/support/CpuTime.ts"
+import * as NodeProbe from "../../test/support/NodeProbe.ts"
 import * as Probe from "../probe/Probe.ts"
 import * as BatchClient from "./BatchClient.ts"
-import * as NodeProbe from "./NodeProbe.ts"
 import * as Sessions from "./Sessions.ts"
 
 export interface Results {

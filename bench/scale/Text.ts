@@ -1,11 +1,11 @@
 /**
  * Formats the results of the scale benchmark as tables.
  */
+import type { Start } from "../../test/support/NodeProbe.ts"
 import { type Spread, spread } from "../lib/Measured.ts"
 import * as Table from "../lib/Table.ts"
 import type { Summary } from "../profile/ProfileSummary.ts"
 import * as Comparison from "./Comparison.ts"
-import type { Start } from "./NodeProbe.ts"
 import type { Results } from "./Scale.ts"
 import * as Scrub from "./Scrub.ts"
 

@@ -4,12 +4,12 @@
  */
 import { Console, Effect } from "effect"
 import * as Cluster from "../../test/support/Cluster.ts"
+import * as NodeProbe from "../../test/support/NodeProbe.ts"
 import { until } from "../../test/support/Until.ts"
 import * as Flags from "../lib/Flags.ts"
 import { spread } from "../lib/Measured.ts"
 import * as Workload from "../workload/Workload.ts"
 import * as BatchClient from "./BatchClient.ts"
-import * as NodeProbe from "./NodeProbe.ts"
 import { WaitQueues } from "./WaitQueues.ts"
 
 export interface Options {

@@ -4,8 +4,8 @@
  */
 import { Effect } from "effect"
 import { availableParallelism } from "node:os"
+import { busyMicros, cpuMicrosOf } from "../../test/support/CpuTime.ts"
 import * as Child from "../lib/Child.ts"
-import { busyMicros, cpuMicrosOf } from "../lib/CpuTime.ts"
 import type { Measured } from "../lib/Measured.ts"
 
 /** A closed-loop load: each worker starts its next cycle when the previous cycle ends. */

@@ -15,20 +15,25 @@ const quick: Readonly<Record<string, string>> = {
   tidy: "node scripts/tidy/main.ts"
 }
 
+const system = (suite: string) => `node test/system/main.ts ${suite}`
+
 const long: Readonly<Record<string, string>> = {
+  budgets: system("budgets"),
+  chaos: system("chaos"),
   clients: "node scripts/clients/main.ts",
-  deploy: "vitest run --config test/deploy/containers/vitest.config.ts",
+  deploy: system("deploy"),
   effect: "npx --yes --package @effect/tsgo@0.45.0 effect-tsgo diagnostics --project tsconfig.json --strict " +
     "--severity error,warning --format text",
-  etcd: "node scripts/etcd/main.ts",
-  history: "node scripts/history/main.ts",
-  identity: "node scripts/identity/main.ts",
+  etcd: system("etcd"),
+  history: "node test/spec/history/main.ts",
+  identity: system("identity"),
   java: "node scripts/clients/java/main.ts",
   kubernetes: "node scripts/kubernetes/main.ts",
-  package: "node scripts/package/main.ts",
-  redis: "node scripts/redis/main.ts",
-  security: "node scripts/security/main.ts",
-  systemd: "scripts/systemd/check.sh",
+  package: system("package"),
+  quota: system("quota"),
+  redis: system("redis"),
+  security: system("security"),
+  systemd: system("systemd"),
   upgrade: "node scripts/upgrade/main.ts"
 }
 

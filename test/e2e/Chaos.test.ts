@@ -4,8 +4,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { cause } from "../../bench/chaos/Chaos.ts"
-import { format } from "../../bench/chaos/Report.ts"
+import { cause } from "../chaos/Chaos.ts"
+import { format } from "../chaos/Report.ts"
 
 const seconds = 12
 /** A busy machine is slow to restart nodes. */

@@ -4,7 +4,7 @@
  */
 import { assert, layer } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
-import { stagesSince } from "../../bench/failover/Stages.ts"
+import { stagesSince } from "../support/FailoverStages.ts"
 import type { Reply } from "../support/Http.ts"
 import { acquire, openSession, renew, show, tokensOf } from "../support/Locks.ts"
 import { TestCluster } from "../support/TestCluster.ts"

@@ -7,9 +7,9 @@ import { Context, Effect, Layer } from "effect"
 import { execFile } from "node:child_process"
 import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { importAll } from "../../scripts/package/programs.ts"
 import { version } from "../../src/config/ReleaseVersion.ts"
 import { tempDir } from "../support/TestCluster.ts"
+import { importAll } from "../system/package/programs.ts"
 import { followTutorial } from "./Tutorial.ts"
 
 const root = join(import.meta.dirname, "../..")

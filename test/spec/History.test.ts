@@ -112,7 +112,7 @@ describe("parseHistory", () => {
 })
 
 describe("npm run check -- history", () => {
-  const main = join(root, "scripts/history/main.ts")
+  const main = join(root, "test/spec/history/main.ts")
   it("the command explains a violation and exits with 1", () => {
     const file = join(folder, "bad/lost-wakeup.jsonl")
     const { status, stdout } = spawnSync(process.execPath, [main, file], { encoding: "utf8" })

@@ -6,7 +6,10 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { freePorts } from "./FreePorts.ts"
 import { type Holdfast, isAlive, type Options, run, untilPrints } from "./Holdfast.ts"
-import { tempDir } from "./TestCluster.ts"
+import { request } from "./Http.ts"
+import { keepOnFailure } from "./Logs.ts"
+import { tempDir } from "./TempDir.ts"
+import { until } from "./Until.ts"
 
 const Address = Schema.String.check(Schema.isPattern(/^127\.0\.0\.1:\d+$/))
 
@@ -51,11 +54,25 @@ export const makePlace = Effect.fnUntraced(function*(nodes: number) {
 /** Starts the cluster and waits until all nodes are serving. */
 export const startDev = Effect.fnUntraced(function*(setup: DevSetup, options?: Options) {
   const dev = yield* run(setup.args, options)
+  yield* keepOnFailure("dev", () => dev.stdout() + dev.stderr())
   yield* untilPrints(dev, /HTTP/)
   const { nodes } = yield* readDevJson(setup)
   // No node is left running, even if the test fails.
   yield* Effect.addFinalizer(() => Effect.sync(() => nodes.forEach(({ pid }) => pid !== null && end(pid))))
   return dev
+})
+
+/** Starts three nodes with the Redis and etcd ports, and returns them when all are ready. */
+export const startWithAllPorts = Effect.fnUntraced(function*(options?: Options) {
+  const place = yield* makePlace(3)
+  const [redis, , , etcd] = yield* freePorts(6)
+  yield* startDev({ ...place, args: [...place.args, `--redis-port=${redis}`, `--etcd-port=${etcd}`] }, options)
+  const { nodes } = yield* readDevJson(place)
+  for (const { http, nodeId } of nodes) {
+    const isReady = Effect.map(request("GET", `http://${http}/readyz`), ({ status }) => status === 200 || null)
+    yield* until(`${nodeId} is ready`, isReady)
+  }
+  return nodes
 })
 
 const end = (pid: number): void => {

@@ -7,7 +7,7 @@ import { join } from "node:path"
 import { canRunPart } from "./Prerequisite.ts"
 import { type Command, outputOf, start } from "./Process.ts"
 import { makeRelay } from "./Relay.ts"
-import { tempDir } from "./TestCluster.ts"
+import { tempDir } from "./TempDir.ts"
 import { until } from "./Until.ts"
 
 const examples = join(import.meta.dirname, "../../examples/other-languages")

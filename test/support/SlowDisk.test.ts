@@ -6,7 +6,7 @@ import { Effect } from "effect"
 import { join } from "node:path"
 import { run, untilPrints } from "./Holdfast.ts"
 import * as SlowDisk from "./SlowDisk.ts"
-import { tempDir } from "./TestCluster.ts"
+import { tempDir } from "./TempDir.ts"
 import { until } from "./Until.ts"
 
 const script = `

@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { tempDir } from "./TestCluster.ts"
+import { tempDir } from "./TempDir.ts"
 
 /** In the order of `enum kind` in `slow-disk.c`. */
 const kinds = ["sync", "write", "read"] as const

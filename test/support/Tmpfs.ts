@@ -5,7 +5,7 @@ import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
 import { rmSync, statfsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { tempDir } from "./TestCluster.ts"
+import { tempDir } from "./TempDir.ts"
 
 export const canMount = process.platform === "linux" && process.getuid?.() === 0
 

@@ -6,7 +6,7 @@
  */
 import { closeSync, fdatasyncSync, openSync, writeSync } from "node:fs"
 import * as Net from "node:net"
-import { distribution } from "../../lib/Distribution.ts"
+import { distribution } from "../../../test/support/Distribution.ts"
 import type { Figures, RunRequest } from "../Floor.ts"
 
 const [, , role, path = "", ...ports] = process.argv

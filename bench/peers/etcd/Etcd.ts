@@ -7,7 +7,7 @@ import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { loopback } from "../../../test/support/Cluster.ts"
 import { startEtcdCluster } from "../../../test/support/servers/EtcdServer.ts"
-import { tempDir } from "../../../test/support/TestCluster.ts"
+import { tempDir } from "../../../test/support/TempDir.ts"
 import { leaderFirst, output, type Peer, type System, versionOf } from "../System.ts"
 
 const Report = Schema.fromJsonString(
@@ -64,6 +64,6 @@ export const clientNeeds = ["go"]
 
 export const Etcd: Peer = {
   needs: ["etcd", ...clientNeeds],
-  hint: "install Go, and run: go build -C scripts/etcd/server -o DIRECTORY_ON_PATH/etcd go.etcd.io/etcd/server/v3",
+  hint: "install Go, and run: go build -C test/system/etcd/server -o DIRECTORY_ON_PATH/etcd go.etcd.io/etcd/server/v3",
   make
 }

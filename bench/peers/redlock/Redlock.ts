@@ -5,8 +5,8 @@
 import { Effect } from "effect"
 import * as Net from "node:net"
 import type { PortAddress } from "../../../test/support/Cluster.ts"
+import { RedisConnection } from "../../../test/support/RedisConnection.ts"
 import { redisPrograms, startRedis } from "../../../test/support/servers/RedisServer.ts"
-import { RedisConnection } from "../../lib/RedisConnection.ts"
 import { type Figures, figuresOf, type Peer, type RunRequest, type System, versionOf, warmUpMillis } from "../System.ts"
 
 const releaseScript = "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end"

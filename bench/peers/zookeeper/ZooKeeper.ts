@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { freePorts } from "../../../test/support/FreePorts.ts"
 import { start } from "../../../test/support/Process.ts"
-import { tempDir } from "../../../test/support/TestCluster.ts"
+import { tempDir } from "../../../test/support/TempDir.ts"
 import { bindHost } from "../Network.ts"
 import { lineServer, output, type Peer, type System } from "../System.ts"
 

@@ -5,7 +5,7 @@
  */
 import { Effect } from "effect"
 import type { Client } from "../../../src/client/engine/Client.ts"
-import { nowMillis } from "../../lib/Now.ts"
+import { nowMillis } from "../../../test/support/Now.ts"
 import { type Open, warmUpMillis } from "../Workload.ts"
 import * as Cycle from "./Cycle.ts"
 import { CycleStats } from "./CycleStats.ts"

@@ -12,7 +12,7 @@ import { redisPrograms, RedisServer } from "../../support/servers/RedisServer.ts
 /** Debian's package is installed only for Debian's Python. */
 const python = "/usr/bin/python3"
 
-const story = join(import.meta.dirname, "../../../scripts/redis/story.py")
+const story = join(import.meta.dirname, "../../system/redis/story.py")
 
 describe.runIf(has(...redisPrograms, succeeds(python, "-c", "import redis")))(
   "redis-py (needs redis-server and python3-redis)",

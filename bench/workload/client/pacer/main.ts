@@ -2,7 +2,7 @@
  * The pacer thread: sleeps until the next arrivals are due, and notifies the main thread.
  */
 import { parentPort, workerData } from "node:worker_threads"
-import { nowMillis } from "../../../lib/Now.ts"
+import { nowMillis } from "../../../../test/support/Now.ts"
 import { arrivals } from "../Arrivals.ts"
 import type { Due, Schedule } from "../Pacer.ts"
 

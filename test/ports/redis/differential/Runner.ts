@@ -26,8 +26,6 @@ export interface Servers {
   readonly holdfast: ReadonlyArray<number>
   /** A node of an earlier release: what it answered correctly must not be rejected now. */
   readonly released?: number
-  /** A member still runs that release: newer commands may be rejected, and `WATCH` may notice only a new holder. */
-  readonly isMixed?: boolean
 }
 
 export interface Report {
@@ -110,10 +108,8 @@ class Worker {
   readonly #redis: ReadonlyArray<Link>
   readonly #released: ReadonlyArray<Link> | null
   readonly #observer: Link
-  readonly #isMixed: boolean
 
-  constructor({ holdfast, isMixed = false, redis, released }: Servers) {
-    this.#isMixed = isMixed
+  constructor({ holdfast, redis, released }: Servers) {
     const links = (portAt: (at: number) => number) =>
       Array.from({ length: connectionCount }, (_, at) => new Link(portAt(at)))
     this.#holdfast = links((at) => holdfast[at % holdfast.length]!)
@@ -163,15 +159,14 @@ class Worker {
         const [our, their] = [ours[at]![index]!, theirs[at]![index]!]
         const where = `step ${at}, command ${index}: Holdfast ${JSON.stringify(our)}`
         if (isRejection(our)) {
-          const isAllowed = sequence.mayBeRejected || this.#isMixed || replacesHolder.test(our)
+          const isAllowed = sequence.mayBeRejected || replacesHolder.test(our)
           if (!isAllowed || at >= sequence.steps.length) return { failure: `${where} must be accepted` }
           if (notes.length === 0 && await this.#wasAccepted(sequence.steps, at, index)) {
             return { failure: `${where}, but the earlier release answered it correctly` }
           }
           notes.push(`rejected: ${our.replace(/"[^"]*"/, "NAME").slice(1, 72)}`)
-        } else if (their === "*-1" && Array.isArray(our) && (unchangedAt.has(at) || this.#isMixed)) {
-          const ignored = unchangedAt.has(at) ? "writes that change nothing" : "some writes during an upgrade"
-          return { notes: [...notes, `listed difference: WATCH ignores ${ignored}`] }
+        } else if (their === "*-1" && Array.isArray(our) && unchangedAt.has(at)) {
+          return { notes: [...notes, "listed difference: WATCH ignores writes that change nothing"] }
         } else if (!isEqual(our, their, isLua(words))) return { failure: `${where}, Redis ${JSON.stringify(their)}` }
       }
     }

@@ -1,0 +1,43 @@
+/** The options of the system tests. `main.ts` parses them, and a plain `vitest` run uses the defaults. */
+import type { ParseArgsOptionsConfig } from "node:util"
+
+const [text, toggle] = [{ type: "string" }, { type: "boolean" }] as const
+
+/** The options of each suite, besides `--only`. */
+export const suites = {
+  budgets: { inputs: text, "pause-max": text },
+  chaos: { minutes: text, seed: text, nodes: text, gauges: toggle, history: text },
+  deploy: {},
+  etcd: { sequences: text, seed: text },
+  identity: {},
+  package: { node: text },
+  quota: { minutes: text, heap: text },
+  redis: { sequences: text, seed: text, newest: toggle },
+  security: {},
+  systemd: {}
+} satisfies Readonly<Record<string, ParseArgsOptionsConfig>>
+
+export type Suite = keyof typeof suites
+
+type Name = { [S in Suite]: keyof typeof suites[S] }[Suite]
+
+/** The variable that passes the options to Vitest's workers, as JSON. */
+export const optionsVariable = "TEST_OPTIONS"
+
+const values: { readonly [N in Name]?: string | true } = JSON.parse(process.env[optionsVariable] ?? "{}")
+
+export const isSet = (name: Name): boolean => name in values
+
+export const string = (name: Name, fallback = ""): string => String(values[name] ?? fallback)
+
+export const number = (name: Name, fallback: number, min = 0, max = Number.MAX_SAFE_INTEGER): number => {
+  const value = Number(values[name] ?? fallback)
+  if (!(value >= min && value <= max)) throw new Error(`--${name} must be a number from ${min} to ${max}`)
+  return value
+}
+
+export const integer = (name: Name, fallback: number, min = 1, max?: number): number => {
+  const value = number(name, fallback, min, max)
+  if (!Number.isInteger(value)) throw new Error(`--${name} must be an integer`)
+  return value
+}

@@ -1,0 +1,31 @@
+/**
+ * `npm run chaos -- --minutes 10` runs many clients against a cluster of real processes that are killed, frozen,
+ * replaced and, on Linux, given slow disks and partitioned. The history of the clients must be linearizable.
+ */
+import { assert, it } from "@effect/vitest"
+import { Console, Effect } from "effect"
+import { cause } from "../../chaos/Chaos.ts"
+import { externalClients } from "../../chaos/ExternalClients.ts"
+import { writeHistory } from "../../chaos/load/Verdict.ts"
+import { format } from "../../chaos/Report.ts"
+import { canRunPart } from "../../support/Prerequisite.ts"
+import * as Options from "../Options.ts"
+
+const minutes = Options.number("minutes", 10, 0.01)
+const nodes = Options.integer("nodes", 3, 3, 7)
+const seed = Options.string("seed", String(Date.now() % 1_000_000))
+
+it.live(
+  `The history of all clients is linearizable under faults (--minutes ${minutes} --seed ${seed})`,
+  () =>
+    Effect.gen(function*() {
+      const external = externalClients.filter(({ kind, missing }) =>
+        canRunPart(`the ${kind} workers`, ...missing().map((need) => () => `they need ${need}`))
+      )
+      const run = yield* cause({ external, gauges: Options.isSet("gauges"), minutes, nodes, seed })
+      if (Options.isSet("history")) yield* writeHistory(Options.string("history"), run.recorder.operations)
+      yield* Console.log(format(run))
+      assert.strictEqual(run.findings.length, 0, "the report lists the findings")
+    }),
+  (minutes + 30) * 60_000
+)

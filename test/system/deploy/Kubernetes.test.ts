@@ -1,0 +1,169 @@
+/**
+ * How the Kubernetes manifests behave as pods are added and removed. The test acts as the kubelet: it runs the
+ * StatefulSet's commands, hooks and probes, gives each pod a new address, and updates DNS after the pod has started.
+ */
+import { afterAll, assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { execFileSync } from "node:child_process"
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { parse } from "yaml"
+import { podman } from "../../support/Podman.ts"
+import { has } from "../../support/Prerequisite.ts"
+import { tempDir } from "../../support/TempDir.ts"
+import { until } from "../../support/Until.ts"
+import { type Container, holdfast, makeHost, settled } from "./Host.ts"
+import { prerequisites } from "./Image.ts"
+
+const directory = join(import.meta.dirname, "../../../deploy/kubernetes")
+
+const { spec: { template: { spec: pod } } } = parse(readFileSync(join(directory, "statefulset.yaml"), "utf8"))
+const { command, lifecycle, readinessProbe }: {
+  readonly command: ReadonlyArray<string>
+  readonly lifecycle: { readonly preStop: { readonly exec: { readonly command: ReadonlyArray<string> } } }
+  readonly readinessProbe: { readonly httpGet: { readonly path: string } }
+} = pod.containers[0]
+
+const nameOf = (number: number) => `holdfast-${number}`
+
+/** The script with the host names of the first releases, which do not resolve from other namespaces. */
+const makeOldScript = Effect.map(tempDir, (place) => {
+  const file = join(place, "node.sh")
+  writeFileSync(file, readFileSync(script, "utf8").replace(/^domain=.*$/m, "domain=$service"))
+  return file
+})
+
+const outside = mkdtempSync(join(tmpdir(), "holdfast-outside-"))
+chmodSync(outside, 0o777)
+
+afterAll(() => rmSync(outside, { recursive: true }))
+
+/** The mount of the pods' Secret. It is empty until the test creates the cluster key. */
+const secret = join(outside, "secret")
+mkdirSync(secret)
+
+const makeClusterKey = Effect.sync(() => {
+  const file = join(secret, "cluster.pem")
+  execFileSync(process.execPath, [join(directory, "../../bin/holdfast.js"), "cluster-key", "new", file])
+  chmodSync(file, 0o444)
+})
+
+const script = join(directory, "node.sh")
+
+const podOf = (number: number, node = script): Container => ({
+  name: nameOf(number),
+  names: ["holdfast", "holdfast.locks.svc"].flatMap((service) => [`${nameOf(number)}.${service}`, service]),
+  flags: [
+    "--env=POD_NAMESPACE=locks",
+    `--volume=${node}:/etc/holdfast/node.sh:ro`,
+    `--volume=${secret}:/etc/holdfast-key:ro`,
+    `--volume=${outside}:/outside`,
+    `--entrypoint=${command[0]}`
+  ],
+  args: command.slice(1)
+})
+
+const isReady = (name: string) => {
+  const ask = `fetch("http://127.0.0.1:8081${readinessProbe.httpGet.path}").then(({ ok }) => process.exit(ok ? 0 : 1))`
+  return Effect.as(podman("exec", name, "node", "-e", ask), true)
+}
+
+const untilReady = (number: number) => until(`${nameOf(number)} is ready`, isReady(nameOf(number)), 120_000)
+
+/** If the node exits by itself, the hook may be terminated with it. */
+const stop = (number: number) =>
+  Effect.andThen(
+    Effect.ignore(podman("exec", nameOf(number), ...lifecycle.preStop.exec.command)),
+    podman("stop", "--time", `${pod.terminationGracePeriodSeconds}`, nameOf(number))
+  )
+
+/** The Raft addresses in the membership. */
+const addresses = Effect.map(holdfast(nameOf(0), "members", "list", "--json"), (text) => {
+  const { members }: { readonly members: ReadonlyArray<{ readonly raft: string }> } = JSON.parse(text)
+  return members.map(({ raft }) => raft).toSorted()
+})
+
+/** As `kubectl exec --stdin` does it. */
+const restore = Effect.suspend(() => {
+  const [shell = "", file = ""] = command
+  return podman("exec", nameOf(0), shell, "-c", `${shell} ${file} restore --grant-now </outside/backup`)
+})
+
+/** Follows the manual steps of 0.3.0: deletes all volumes, and restores the backup in the first pod. */
+const beginAnew = Effect.fnUntraced(function*({ loseVolume, remove, restart, start }: Effect.Success<typeof makeHost>) {
+  yield* holdfast(nameOf(0), "snapshot", "save", "/outside/backup")
+  assert.match((yield* Effect.flip(restore)).message, /has to run alone, with an empty disk/)
+  yield* Effect.forEach([0, 1, 2], (number) => remove(nameOf(number)), together)
+  yield* Effect.forEach([0, 1, 2], (number) => loseVolume(nameOf(number)))
+  yield* start(podOf(0))
+  assert.match(yield* until("the first pod takes the backup", restore, 120_000), /the only member of the new cluster/)
+  const state = podman("inspect", "--format", "{{.State.Status}} {{.State.ExitCode}}", nameOf(0))
+  yield* until("its node has ended", Effect.map(state, (text) => text === "exited 0" || null), 120_000)
+  yield* restart(podOf(0))
+  // The other pods would exit and restart until this one responds.
+  const key = "--env=HOLDFAST_CLUSTER_KEY_FILE=/etc/holdfast-key/cluster.pem"
+  yield* until("the first pod is back", podman("exec", key, nameOf(0), "holdfast", "status"), 120_000)
+  yield* Effect.forEach([1, 2], (number) => start(podOf(number)), together)
+  yield* settled(nameOf(0), 3)
+  const token = yield* holdfast(nameOf(0), "run", "new", "--", "sh", "-c", "echo $HOLDFAST_TOKEN")
+  assert.isAbove(Number(token), 2 ** 40)
+})
+
+const together = { concurrency: "unbounded", discard: true } as const
+
+it.live.runIf(has(...prerequisites))(
+  "A lock stays held while pods are replaced and scaled, and a backup bootstraps a new cluster",
+  () =>
+    Effect.gen(function*() {
+      const host = yield* makeHost
+      const { loseVolume, remove, restart, start } = host
+      const update = (number: number) =>
+        Effect.andThen(Effect.andThen(stop(number), restart(podOf(number))), untilReady(number))
+      const oldScript = yield* makeOldScript
+      yield* Effect.forEach([0, 1, 2], (number) => start(podOf(number, oldScript)), together)
+      yield* settled(nameOf(0), 3)
+      assert.deepStrictEqual(yield* addresses, [0, 1, 2].map((number) => `holdfast-${number}.holdfast:9081`))
+      yield* start({
+        name: "holder",
+        names: ["holder"],
+        flags: ["--env", "HOLDFAST_NODES=holdfast:7081"],
+        args: ["run", "kept", "--ttl", "2m", "--", "sleep", "3600"]
+      })
+      const locks = Effect.map(holdfast(nameOf(0), "locks", "--json"), (text) => JSON.parse(text).locks)
+      const token = Effect.map(locks, ([lock]) => lock?.holders[0]?.token ?? null)
+      const held = yield* until("the lock is held", token, 120_000)
+
+      // A volume is lost.
+      yield* remove(nameOf(1))
+      yield* loseVolume(nameOf(1))
+      yield* start(podOf(1, oldScript))
+      yield* settled(nameOf(0), 3)
+
+      // A rolling update that also introduces the cluster key, and names that resolve in all namespaces.
+      yield* makeClusterKey
+      yield* Effect.forEach([2, 1, 0], update, { discard: true })
+      yield* settled(nameOf(0), 3)
+      assert.deepStrictEqual(yield* addresses, [0, 1, 2].map((number) => `holdfast-${number}.holdfast.locks.svc:9081`))
+      const environment = `fs.readFileSync("/proc/1/environ", "latin1")`
+      assert.include(yield* podman("exec", nameOf(0), "node", "-p", environment), "HOLDFAST_CLUSTER_KEY_FILE=/etc/")
+
+      // Scale from three to five pods, and update one of them.
+      yield* Effect.forEach([3, 4], (number) => start(podOf(number)), together)
+      yield* settled(nameOf(0), 5)
+      yield* update(4)
+      yield* settled(nameOf(0), 5)
+
+      // Scale back to three, and delete the volumes.
+      yield* Effect.forEach([4, 3], (number) => Effect.andThen(stop(number), remove(nameOf(number))), together)
+      yield* Effect.forEach([4, 3], (number) => loseVolume(nameOf(number)))
+      yield* settled(nameOf(0), 3)
+      assert.deepStrictEqual(
+        (yield* locks).map(({ holders }: { holders: ReadonlyArray<{ token: number }> }) =>
+          holders.map(({ token }) => token)
+        ),
+        [[held]]
+      )
+      yield* beginAnew(host)
+    }).pipe(Effect.scoped)
+)

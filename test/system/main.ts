@@ -1,0 +1,30 @@
+/**
+ * `main.ts SUITE [TEXT…] [OPTION…]` runs one folder of system tests with Vitest, which accepts no custom options.
+ * `TEXT` or `--only TEXT` selects the tests whose titles contain the text. The exit code is 77 if no test ran.
+ */
+import { RegExp } from "effect"
+import type { ParseArgsOptionsConfig } from "node:util"
+import { startVitest } from "vitest/node"
+import { optionsOf, usageError } from "../../scripts/CommandLine.ts"
+import { optionsVariable, type Suite, suites } from "./Options.ts"
+
+const [suite = "", ...args] = process.argv.slice(2)
+if (!Object.hasOwn(suites, suite)) usageError(`node test/system/main.ts ${Object.keys(suites).join("|")} …`)
+
+const options: ParseArgsOptionsConfig = suites[suite as Suite]
+const flags = Object.entries(options).map(([name, { type }]) => `[--${name}${type === "string" ? " VALUE" : ""}]`)
+const { positionals, values } = optionsOf([`npm run check -- ${suite} [--only TEXT]`, ...flags].join(" "), {
+  args,
+  allowPositionals: true,
+  options: { ...options, only: { type: "string", multiple: true } }
+})
+process.env[optionsVariable] = JSON.stringify(values)
+
+const testNamePattern = [...positionals, ...values.only ?? []].map(RegExp.escape).join("|")
+const vitest = await startVitest([`test/system/${suite}/`], { run: true, project: "system", testNamePattern })
+const passed = vitest.state.getTestModules().flatMap(({ children }) => Array.from(children.allTests("passed")))
+if (!process.exitCode && passed.length === 0) {
+  console.error("No test ran: a prerequisite is missing, or no title matches.")
+  process.exitCode = 77
+}
+await vitest.exit()
