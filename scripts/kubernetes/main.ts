@@ -30,7 +30,7 @@ const skip = (reason: string): never => {
 const fromConda = ["helm", "kubectl", "kube-apiserver", "kube-controller-manager", "bwrap"]
 const fromDebian = ["ip", "nsenter", "curl", "go", "etcd", "etcdctl", "redis-cli", "prometheus", "chromium"]
 const missing = missingPrograms([...fromConda, ...fromDebian])
-if (missing.length > 0) skip(`${missing.join(", ")} not found. .ci/run shows how to install them`)
+if (missing.length > 0) skip(`${missing.join(", ")} not found. .ci/install installs them`)
 await run("/usr/bin/python3", ["-c", "import h11"]).catch(() => skip("/usr/bin/python3 with h11 not found"))
 
 const namespaces = ["--unshare-user", "--unshare-net", "--unshare-pid", "--die-with-parent"]
