@@ -29,10 +29,12 @@ const long: Readonly<Record<string, string>> = {
   identity: system("identity"),
   java: "node scripts/clients/java/main.ts",
   kubernetes: "node scripts/kubernetes/main.ts",
+  mutants: system("mutants"),
   package: system("package"),
   quota: system("quota"),
   redis: system("redis"),
   security: system("security"),
+  sim: system("sim"),
   systemd: system("systemd"),
   upgrade: "node scripts/upgrade/main.ts"
 }

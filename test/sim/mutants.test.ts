@@ -2,9 +2,9 @@
  * Tests the simulator itself by checking that it detects two injected bugs. `npm run test:mutants` injects all of them.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { mutants } from "../../scripts/mutants/catalogue/all.ts"
-import { mutatedFile } from "../../scripts/mutants/Mutant.ts"
-import { runMutant } from "../../scripts/mutants/runner.ts"
+import { mutants } from "./mutants/catalogue/all.ts"
+import { mutatedFile } from "./mutants/Mutant.ts"
+import { runMutant } from "./mutants/runner.ts"
 
 const some = [
   "a vote is not persisted",

@@ -10,10 +10,12 @@ export const suites = {
   deploy: {},
   etcd: { sequences: text, seed: text },
   identity: {},
+  mutants: {},
   package: { node: text },
   quota: { minutes: text, heap: text },
   redis: { sequences: text, seed: text, newest: toggle },
   security: {},
+  sim: { seeds: text, from: text, harness: text },
   systemd: {}
 } satisfies Readonly<Record<string, ParseArgsOptionsConfig>>
 

@@ -1,5 +1,5 @@
 /**
- * Tries to detect mutants, several at a time, each in its own process.
+ * Tries to detect a mutant, in its own process.
  */
 import { execFile } from "node:child_process"
 import { cp, mkdtemp, rm, symlink, writeFile } from "node:fs/promises"
@@ -30,7 +30,7 @@ export const runMutant = async (mutant: Mutant, millisMax: number): Promise<Muta
   return { mutant, ...JSON.parse(stdout) }
 }
 
-const root = join(import.meta.dirname, "..", "..")
+const root = join(import.meta.dirname, "../../..")
 const copied = ["src", "test", "scripts", "package.json", "tsconfig.json", "vitest.config.ts"]
 
 /** Runs a mutant's test file in a copy of the project, because Vitest bypasses the module load hook. */
@@ -55,19 +55,4 @@ const runWithTest = async (mutant: Mutant, test: string): Promise<MutantResult> 
   } finally {
     await rm(copy, { recursive: true })
   }
-}
-
-/** Runs all mutants, `width` at a time, and reports each result as it arrives. */
-export const runMutants = async (
-  mutants: ReadonlyArray<Mutant>,
-  options: { readonly millisMax: number; readonly width: number; readonly ended: (result: MutantResult) => void }
-): Promise<void> => {
-  const left = [...mutants]
-  const work = async (): Promise<void> => {
-    for (let mutant = left.shift(); mutant !== undefined; mutant = left.shift()) {
-      // oxlint-disable-next-line no-await-in-loop -- each worker runs its mutants sequentially
-      options.ended(await runMutant(mutant, options.millisMax))
-    }
-  }
-  await Promise.all(Array.from({ length: options.width }, work))
 }

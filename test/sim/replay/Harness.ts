@@ -6,11 +6,11 @@ import { simulate } from "../../../src/sim/core/Simulation.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import { Violation } from "../../../src/sim/Violation.ts"
-import { simulateCorruption } from "../../../test/sim/corruption/CorruptionSimulation.ts"
-import { simulateDivergence } from "../../../test/sim/divergence/DivergenceSimulation.ts"
-import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
-import { simulateSlowNode } from "../../../test/sim/slow/SlowNodeSimulation.ts"
 import type { Harness } from "../Chunk.ts"
+import { simulateCorruption } from "../corruption/CorruptionSimulation.ts"
+import { simulateDivergence } from "../divergence/DivergenceSimulation.ts"
+import { simulateNodes } from "../nodes/NodeSimulation.ts"
+import { simulateSlowNode } from "../slow/SlowNodeSimulation.ts"
 
 type Note = (atMillis: number, ...event: Parameters<SimRecorder["note"]>) => void
 

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import type { Harness } from "../sim/Chunk.ts"
+import type { Harness } from "../Chunk.ts"
 
 export interface Mutant {
   /** A description of the bug. */
@@ -28,7 +28,7 @@ export interface Mutant {
   readonly test?: string
 }
 
-export const sources = join(import.meta.dirname, "..", "..", "src")
+export const sources = join(import.meta.dirname, "../../../src")
 
 /** The current source of the mutant's file, with the bug injected. */
 export const mutatedFile = ({ file, from, name, to }: Mutant): string => {

@@ -6,11 +6,11 @@ import { Effect } from "effect"
 import { parentPort } from "node:worker_threads"
 import { simulate } from "../../../src/sim/core/Simulation.ts"
 import { draw, type Scenario } from "../../../src/sim/Scenario.ts"
-import { simulateCorruption } from "../../../test/sim/corruption/CorruptionSimulation.ts"
-import { simulateDivergence } from "../../../test/sim/divergence/DivergenceSimulation.ts"
-import { simulateNodes } from "../../../test/sim/nodes/NodeSimulation.ts"
-import { simulateSlowNode } from "../../../test/sim/slow/SlowNodeSimulation.ts"
 import type { Chunk, Report } from "../Chunk.ts"
+import { simulateCorruption } from "../corruption/CorruptionSimulation.ts"
+import { simulateDivergence } from "../divergence/DivergenceSimulation.ts"
+import { simulateNodes } from "../nodes/NodeSimulation.ts"
+import { simulateSlowNode } from "../slow/SlowNodeSimulation.ts"
 
 parentPort?.on("message", (chunk: Chunk) => {
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- the rule applies to browser windows

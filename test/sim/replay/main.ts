@@ -7,11 +7,11 @@ import { Effect } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { styleText } from "node:util"
+import { optionsOf, usageError } from "../../../scripts/CommandLine.ts"
 import type { Scenario } from "../../../src/sim/Scenario.ts"
-import { optionsOf, usageError } from "../../CommandLine.ts"
-import { mutants } from "../../mutants/catalogue/all.ts"
-import { inject } from "../../mutants/inject.ts"
 import { isHarness } from "../Chunk.ts"
+import { mutants } from "../mutants/catalogue/all.ts"
+import { inject } from "../mutants/inject.ts"
 
 const usage = "npm run sim:replay -- --seed N [--harness core|node|slow-node|divergence|corruption] " +
   "[--shrink] [--keep NAME] [--mutant WORD]"
@@ -43,7 +43,7 @@ if (values.mutant !== undefined) {
 // These modules are imported after the bug is injected, so that they load the mutated source.
 const { run } = await import("./Harness.ts")
 const { draw } = await import("../../../src/sim/Scenario.ts")
-const { shrink } = await import("../../../test/sim/Shrink.ts")
+const { shrink } = await import("../Shrink.ts")
 const { Timeline } = await import("../../../src/sim/TimelinePrinter.ts")
 
 /** The limit of shrink attempts. A run of the node harness takes about a second. */
@@ -73,7 +73,7 @@ else {
 }
 
 if (values.keep !== undefined) {
-  const file = join(import.meta.dirname, "../../../test/sim/regressions", harness, `${values.keep}.json`)
+  const file = join(import.meta.dirname, "../regressions", harness, `${values.keep}.json`)
   writeFileSync(file, `${JSON.stringify(scenario, null, 2)}\n`)
   console.log(`saved as ${file}`)
 }

@@ -1,0 +1,76 @@
+/**
+ * `npm run sim -- --seeds N [--from S] [--harness NAME]` runs N seeds on all CPU cores. It prints the combined
+ * statistics and every seed that violated an invariant, and fails if there is one.
+ */
+import { assert, it } from "@effect/vitest"
+import { availableParallelism } from "node:os"
+import { Worker } from "node:worker_threads"
+import { type Chunk, harnesses, isHarness, type Report } from "../../sim/Chunk.ts"
+import * as Options from "../Options.ts"
+
+const harness = Options.string("harness", "core")
+if (!isHarness(harness)) throw new Error(`--harness must be one of ${harnesses.join(", ")}`)
+const from = Options.integer("from", 1, 0)
+const to = from + Options.integer("seeds", 500) - 1
+
+const chunkSeeds = harness === "core" ? 50 : 4
+let next = from
+const take = (): Chunk | undefined => {
+  if (next > to) return undefined
+  const chunk: Chunk = { harness, from: next, to: Math.min(to, next + chunkSeeds - 1) }
+  next = chunk.to + 1
+  return chunk
+}
+
+const counts: Record<string, number> = {}
+const failures: Array<string> = []
+let simulatedMillis = 0
+
+const addReport = (report: Report): void => {
+  for (const [name, count] of Object.entries(report.counts)) counts[name] = (counts[name] ?? 0) + count
+  simulatedMillis += report.simulatedMillis
+  for (const { message, seed } of report.failures) {
+    failures.push(`${message}\nTo replay: npm run sim:replay -- --harness ${harness} --seed ${seed}`)
+    // A long run may be interrupted before it ends.
+    console.log(failures.at(-1))
+  }
+}
+
+const work = (): Promise<void> =>
+  new Promise((resolve, reject) => {
+    // Nearly all allocations of a run are short-lived.
+    const resourceLimits = { maxYoungGenerationSizeMb: 64 }
+    const worker = new Worker(new URL("../../sim/worker/main.ts", import.meta.url), { resourceLimits })
+    const end = (): void => {
+      worker.removeAllListeners("exit")
+      void worker.terminate().then(() => resolve())
+    }
+    const go = (): void => {
+      const chunk = take()
+      if (chunk === undefined) end()
+      // The lint rule applies to browser windows.
+      // oxlint-disable-next-line unicorn/require-post-message-target-origin
+      else worker.postMessage(chunk)
+    }
+    worker.on("message", (report: Report) => {
+      addReport(report)
+      go()
+    })
+    worker.on("error", reject)
+    worker.on("exit", () => reject(new Error("a run is deadlocked: no fiber can make progress")))
+    go()
+  })
+
+const timeoutMillis = 24 * 3_600_000
+
+it(`Seeds ${from} to ${to} violate no invariant in the ${harness} harness`, async () => {
+  const width = Math.min(availableParallelism(), Math.ceil((to - from + 1) / chunkSeeds))
+  await Promise.all(Array.from({ length: width }, work))
+  const { system, user } = process.cpuUsage()
+  const simulated = Math.round(simulatedMillis / 1000)
+  console.log([
+    ...Object.entries(counts).map(([name, count]) => `${String(count).padStart(12)} ${name}`),
+    `${simulated} simulated seconds on ${width} cores, ${Math.round(1e6 * simulated / (user + system))} per CPU second`
+  ].join("\n"))
+  assert(failures.length === 0, failures.join("\n\n"))
+}, timeoutMillis)
