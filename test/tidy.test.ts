@@ -100,6 +100,10 @@ const linted: ReadonlyArray<readonly [path: string, rule: string | null, texts: 
   ]],
   ["test", null, [lines(600, "f()"), `function f() ${body(60)}`]],
   ["test", "no-warning-comments", ["// TODO: later", "/* a FIXME */", "const x = 1 // XXX", "// HACK"]],
+  ["bench/a", "no-restricted-imports", [`import "../../test/sim/A.ts"`, `import "../../scripts/clients/A.ts"`]],
+  ["bench/a", null, [`import "../../test/support/servers/A.ts"`, `import "../../scripts/build/A.ts"`]],
+  ["test", "no-restricted-imports", [`import "../bench/A.ts"`]],
+  ["scripts", "no-restricted-imports", [`import "../bench/A.ts"`, `import "../test/support/A.ts"`]],
   ["src/node", "no-restricted-globals", [
     "const now = Date.now()",
     "const now = new Date()",
