@@ -1,7 +1,7 @@
 /**
  * `npm test` runs the projects `unit`, `heap` and `smoke`. `npm run test:integration` runs `real-time`, the slow tests
- * with sockets, disks or third-party servers, and then `e2e`, which starts `holdfast` processes. The project `system`
- * has the long suites, which `npm run check -- NAME` runs one at a time.
+ * with sockets, disks or third-party servers, and then `e2e`, which starts `holdfast` processes. The projects
+ * `system` and `simulation` have the long suites, which `npm run check -- NAME` runs one at a time.
  */
 import { availableParallelism } from "node:os"
 import { join } from "node:path"
@@ -22,6 +22,9 @@ const withProcesses = [
 
 /** One test of a real cluster, so that `npm test` shows that the product starts. */
 const smoke = ["test/e2e/Cluster.test.ts"]
+
+/** The long suites that need no `holdfast` command. */
+const simulations = ["test/system/{mutants,sim}/*.test.ts"]
 
 /** Slow tests that need the real clock. */
 const withRealTime = [
@@ -161,7 +164,8 @@ export default defineConfig({
       // The smoke test mostly waits, so it shares the cores with the unit tests.
       withCluster("smoke", smoke, [], firstGroup),
       withCluster("e2e", withProcesses, smoke, secondGroup),
-      withCluster("system", ["test/system/**/*.test.ts"], [], systemGroup)
+      withCluster("system", ["test/system/**/*.test.ts"], simulations, systemGroup),
+      { test: { name: "simulation", include: simulations, ...systemGroup } }
     ]
   }
 })
