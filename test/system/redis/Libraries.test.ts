@@ -9,6 +9,7 @@ import { finish, runIn, start, untilPrints } from "../../support/Process.ts"
 import { redisPrograms, startRedis } from "../../support/servers/RedisServer.ts"
 import { secureNode, threeNodes } from "../Clusters.ts"
 import { toolchains } from "../Toolchains.ts"
+import { assertBatched, record } from "./Batching.ts"
 import { Libraries } from "./Libraries.ts"
 import { send } from "./send.ts"
 
@@ -44,10 +45,11 @@ assert sentinel.master_for("mymaster").lock("jobs/sentinel", timeout=60).acquire
 
 describe.runIf(has(...redisPrograms, ...toolchains, "python3"))("Redis libraries", () => {
   layer(Libraries.layer, { excludeTestServices: true })((it) => {
-    it.effect("clients: each library gets the same results as from Redis", () =>
+    it.effect("clients: each library gets the same results as from Redis, and its commands share commits", () =>
       Effect.gen(function*() {
         const { directory, stories } = yield* Libraries
         const [redis, { redisPorts }] = [yield* startRedis(), yield* threeNodes("current")]
+        const recorded = yield* record(redis.port)
         for (const [language, command] of Object.entries(stories)) {
           const resultsAt = (port: number) =>
             Effect.map(runIn(directory)(...command, `${port}`), (text) => JSON.parse(text))
@@ -55,6 +57,7 @@ describe.runIf(has(...redisPrograms, ...toolchains, "python3"))("Redis libraries
           assert.isNotEmpty(expected, language)
           assert.deepStrictEqual(yield* resultsAt(redisPorts[1]!), expected, language)
         }
+        assert.isAbove(yield* assertBatched(yield* recorded), 80)
       }))
 
     it.effect("failover: sentinel and cluster modes keep their locks when their node is partitioned", () =>
