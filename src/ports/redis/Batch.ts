@@ -13,6 +13,7 @@ import {
   execute,
   type Execution,
   type Executor,
+  lockSteps,
   nothingKnown,
   type Program,
   replyAfter,
@@ -55,7 +56,7 @@ export const transactBatch = Effect.fnUntraced(function*(
   }
   const surveyed = yield* survey(context, programs)
   if (surveyed.filter(accessesLocks).length < 2) return repliesBefore(surveyed, accessesLocks)
-  const states = yield* orRejection(read(backend, surveyed))
+  const states = yield* orRejection(read(context, surveyed))
   if (states instanceof Rejection) return afterFailure(surveyed, accessesLocks, states)
   const planned = yield* plan(backend, surveyed, new Map(states))
   const steps = planned.flatMap(({ step }) => step ?? [])
@@ -94,16 +95,13 @@ const survey = Effect.fnUntraced(function*({ pacer }: BatchContext, programs: Re
  * Reads the locks that the commands may access. In the survey, a script that extends several locks returns at the first
  * one, so its declared keys are read too. Those need not be valid names, or readable by this client.
  */
-const read = (backend: Backend, surveyed: ReadonlyArray<Planned>): Effect.Effect<KeyStates, Rejection> => {
+const read = ({ backend, pacer }: BatchContext, surveyed: ReadonlyArray<Planned>): Effect.Effect<KeyStates, Rejection> => {
   const views = surveyed.flatMap(({ ifUnavailable, run }) => ifUnavailable ? [] : run.view)
   const accessed = new Set(views.flatMap(({ names }) => names))
   if (accessed.size === 0) return Effect.succeed(nothingKnown)
-  const likely = new Set(views.flatMap(({ likelyNames }) => likelyNames))
-  return Effect.catchIf(
-    backend.readBatch([...likely]),
-    ({ reason }) => likely.size > accessed.size && (reason === "name" || reason === "Forbidden"),
-    () => backend.readBatch([...accessed])
-  )
+  const declared = [...new Set(views.flatMap(({ likelyNames }) => likelyNames))].filter((name) => !accessed.has(name))
+  pacer.charge(declared.length * lockSteps)
+  return backend.readBatch([...accessed, ...declared.filter((name) => backend.mayUse(name))])
 }
 
 /** Plans the commands in order, up to the first one that needs a state that is not in `states`. */
@@ -193,6 +191,7 @@ const repliesAfterCommit = Effect.fnUntraced(
       if (tokens === null) replies.push(replyOf(ifUnavailable!))
       else if (tokens === undefined || run.rejection !== null) replies.push(replyOf(run))
       else replies.push(yield* orRejection(replyAfter(executor, run, latestTokens)))
+      for (const { _tag, name } of run.plan.changes) if (_tag === "Release") latestTokens.delete(name)
     }
     return replies
   }

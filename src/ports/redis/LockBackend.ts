@@ -105,6 +105,10 @@ class ClusterBackend implements Backend {
     )
   }
 
+  mayUse(name: string): boolean {
+    return checkLimits(this.#deps, { name }) === null && this.#deps.mayAcquire(this.#client, name)
+  }
+
   readBatch(names: ReadonlyArray<string>): Effect.Effect<KeyStates, Rejection> {
     return this.#asClient(names.map((name) => ({ name })), () => this.#readAtomically(names))
   }

@@ -54,6 +54,8 @@ export interface Backend {
   readonly commit: (plan: Plan) => Effect.Effect<Tokens | null, Rejection>
   /** Waits briefly in the lock's queue, stopping early if `until` completes. Leaves the queue before returning. */
   readonly wait: (take: Take, until: Effect.Effect<void>) => Effect.Effect<Tokens | null, Rejection>
+  /** Whether the name is valid and the client may acquire the lock. Logs no denial. */
+  readonly mayUse: (name: string) => boolean
   /** Like `read`, but fails if the leader cannot read all locks atomically. */
   readonly readBatch: (names: ReadonlyArray<string>) => Effect.Effect<KeyStates, Rejection>
   /** Denies an acquire of a lock that a read has found held. Returns false if the acquire may get an error instead. */
@@ -113,7 +115,7 @@ export const transact = Effect.fnUntraced(function*(context: Context) {
 export const nothingKnown: KeyStates = new Map()
 
 /** The cost of the read or commit of one lock, which follows an execution. */
-const lockSteps = 100
+export const lockSteps = 100
 
 export const execute = ({ pacer, program }: Executor, known: KeyStates, tokens?: Tokens): Effect.Effect<Execution> =>
   Effect.map(pacer.admit, () => {

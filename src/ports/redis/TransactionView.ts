@@ -114,9 +114,10 @@ export class TransactionView {
   /** The accessed locks, and those that the command's scripts declare and may access in another state. */
   get likelyNames(): ReadonlyArray<string> {
     const names = new Set(this.#accesses.keys())
+    let scanned = 0
     for (const { database, keys } of this.#scripts) {
-      for (const key of keys.slice(0, locksMax)) {
-        if (names.size === locksMax) break
+      for (const key of keys) {
+        if (names.size === locksMax || scanned++ === locksMax) return [...names]
         names.add(databasePrefix(database) + Buffer.from(key.replace(tokenMarker, ""), "latin1").toString())
       }
     }

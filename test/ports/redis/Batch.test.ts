@@ -110,6 +110,15 @@ describe("A batch", () => {
       assert.deepStrictEqual(yield* pipeline("SETNX a v", ["EVAL", script, 0], "GET a"), [1, 1, null])
     }).pipe(Effect.provide(cluster)))
 
+  it.effect("a script that sets and deletes a lock does not read the token of an earlier grant in its batch", () =>
+    Effect.gen(function*() {
+      const { ask, pipeline } = yield* connect()
+      const script = `redis.call('setnx', 'a', 'w') local token = redis.call('get', 'holdfast:token:a')
+        redis.call('del', 'a') return token`
+      const alone = yield* ask(["EVAL", script, 0])
+      assert.deepStrictEqual(yield* pipeline("SETNX a v", "DEL a", ["EVAL", script, 0]), [1, 1, alone])
+    }).pipe(Effect.provide(cluster)))
+
   it.effect("300 attempts on a held lock, each with its release, take no commit", () =>
     Effect.gen(function*() {
       const [client, holder] = [yield* connect(), yield* connect()]
