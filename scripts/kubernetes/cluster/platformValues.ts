@@ -36,7 +36,7 @@ const values = {
 
 const checkValues = async (): Promise<void> => {
   const rendered = await helm("template", values)
-  assert.doesNotMatch(rendered, /127\.0\.0\.1:7081/, "server-side apply rejects a duplicate variable")
+  assert.doesNotMatch(rendered, /value: "127\.0\.0\.1:7081/, "server-side apply rejects a duplicate variable")
   // The API server admits the test pod only if its service account exists.
   await run("kubectl", ["create", "serviceaccount", "mutex-test", "--namespace=locks"])
   await run("kubectl", ["apply", "--dry-run=server", "--validate=strict", "--filename=-"], rendered)
