@@ -95,7 +95,10 @@ const survey = Effect.fnUntraced(function*({ pacer }: BatchContext, programs: Re
  * Reads the locks that the commands may access. In the survey, a script that extends several locks returns at the first
  * one, so its declared keys are read too. Those need not be valid names, or readable by this client.
  */
-const read = ({ backend, pacer }: BatchContext, surveyed: ReadonlyArray<Planned>): Effect.Effect<KeyStates, Rejection> => {
+const read = (
+  { backend, pacer }: BatchContext,
+  surveyed: ReadonlyArray<Planned>
+): Effect.Effect<KeyStates, Rejection> => {
   const views = surveyed.flatMap(({ ifUnavailable, run }) => ifUnavailable ? [] : run.view)
   const accessed = new Set(views.flatMap(({ names }) => names))
   if (accessed.size === 0) return Effect.succeed(nothingKnown)

@@ -16,6 +16,7 @@ const quotaOf = Effect.fnUntraced(function*(caller: Caller) {
         quotas.push(audience?.quota)
         return Stream.empty
       }),
+    isStale: () => false,
     drain: Effect.void
   })
   yield* as(caller)(events.watch({ prefix: "jobs/" }))
