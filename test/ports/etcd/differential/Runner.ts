@@ -16,12 +16,12 @@ import { Rng } from "../../../../src/sim/Rng.ts"
 import { repeatFailures } from "../../Repeats.ts"
 import type { GrpcClient, Result } from "../support/GrpcClient.ts"
 import { Server, Unavailable } from "./Server.ts"
-import { type Fields, generate, prefixRange, type Step, unknownLease } from "./Steps.ts"
+import { type Fields, generate, prefixRange, type Revision, type Step, unknownLease } from "./Steps.ts"
 
 export interface Servers {
   readonly holdfast: ReadonlyArray<GrpcClient>
   readonly etcd: ReadonlyArray<GrpcClient>
-  /** Release 5a4fc2e. What it answered correctly must not be rejected. */
+  /** The previous release. What it answered correctly must not be rejected. */
   readonly released?: ReadonlyArray<GrpcClient>
 }
 
@@ -259,6 +259,16 @@ const mayWrite = ({ call }: Step): boolean =>
   !/Range$|Leader|KeepAlive|TimeToLive/.test(call) || call.includes("Delete")
 
 /**
+ * A predecessor read fails unless a key was created right after its bound. If the bound is not derived from a key of
+ * the sequence, the outcome depends on the revisions that concurrent sequences have used, so a replay can differ.
+ */
+const isUnknownWaiter = ({ ours, step }: Exchange, server: Server): boolean => {
+  if (!isPredecessorRead(step) || !ours.message.endsWith("lease not found")) return false
+  const bound = step.request["maxCreateRevision"] as Revision
+  return !("of" in bound && server.created.has((server.resolve({ key: bound.of })["key"] as Buffer).toString("hex")))
+}
+
+/**
  * Replays the writes before the first rejection, and the rejected step, on the released version. Undefined if that
  * version cannot reach the same state, and else whether it answers the step as etcd does, ignoring revisions.
  */
@@ -276,6 +286,7 @@ const workedBefore = async ({ etcd, released }: Servers, exchanges: ReadonlyArra
       if (!pair.exchanges.every(isAlike)) return undefined
     }
     await pair.run(exchanges[at]!.step)
+    if (isUnknownWaiter(exchanges[at]!, pair.ours)) return undefined
     const last = pair.exchanges.at(-1)
     return last?.step === exchanges[at]!.step && last.ours.status === 0 && isAlike(last) ? last.step : false
   } finally {
