@@ -294,6 +294,19 @@ const workedBefore = async ({ etcd, released }: Servers, exchanges: ReadonlyArra
   }
 }
 
+const replaysMax = 20
+
+/**
+ * Keys contain random lease IDs, so a range can cover other keys in a replay, and a transaction can take its other
+ * branch. A rejection is a regression only if the current version does not accept the same replay either.
+ */
+const isAlwaysRejected = async (servers: Servers, exchanges: ReadonlyArray<Exchange>): Promise<boolean> => {
+  for (let replays = 0; replays < replaysMax; replays++) {
+    if (await workedBefore({ ...servers, released: servers.holdfast }, exchanges)) return false
+  }
+  return true
+}
+
 /** Removes steps as long as a difference remains. */
 const shrink = async (servers: Servers, steps: ReadonlyArray<Step>, found: unknown): Promise<string> => {
   let [smallest, difference] = [steps, found]
@@ -348,7 +361,7 @@ export const compareServers = async (
     }
     const regression = await workedBefore(servers, pair.exchanges)
     if (regression !== undefined) report.replayed++
-    if (regression && failed++ < failuresMax) {
+    if (regression && await isAlwaysRejected(servers, pair.exchanges) && failed++ < failuresMax) {
       report.failures.push(`seed ${seed}: the released version answered this correctly: ${JSON.stringify(regression)}`)
     }
   }
