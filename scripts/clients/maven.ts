@@ -51,6 +51,12 @@ export const copyJavaSources = (directory: string): string => {
   return join(directory, javaPackage)
 }
 
+/** A project from `copyJavaSources` that is deleted when the scope closes. */
+export const temporaryProject = Effect.acquireRelease(
+  Effect.sync(() => mkdtempSync(join(tmpdir(), "holdfast-java-"))),
+  (path) => Effect.sync(() => rmSync(path, { recursive: true }))
+).pipe(Effect.map(copyJavaSources))
+
 /** Builds the client in a project from `copyJavaSources`, and returns the path of its jar. */
 export const buildClientJar = Effect.fnUntraced(function*(project: string) {
   yield* maven(project, "--projects", "client", "-Dmaven.test.skip", "package")
@@ -59,11 +65,7 @@ export const buildClientJar = Effect.fnUntraced(function*(project: string) {
 
 /** Writes the jars, with sources and Javadoc, and the POMs of a release to the directory. */
 export const buildJavaRelease = Effect.fnUntraced(function*(target: string, version: string) {
-  const directory = yield* Effect.acquireRelease(
-    Effect.sync(() => mkdtempSync(join(tmpdir(), "holdfast-java-"))),
-    (path) => Effect.sync(() => rmSync(path, { recursive: true }))
-  )
-  const project = copyJavaSources(directory)
+  const project = yield* temporaryProject
   yield* maven(project, "--activate-profiles", "release", "-Dmaven.test.skip", "package")
   for (const jar of globSync(join(project, "*/target/holdfast-*.jar"))) copyFileSync(jar, join(target, basename(jar)))
   copyFileSync(join(project, "pom.xml"), join(target, `holdfast-parent-${version}.pom`))

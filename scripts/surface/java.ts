@@ -6,8 +6,7 @@ import { Effect } from "effect"
 import assert from "node:assert/strict"
 import { globSync, readFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { tempDir } from "../../test/support/TestCluster.ts"
-import { classPathOf, copyJavaSources, javaPrograms, jvmOptions, maven, writeClassPath } from "../clients/maven.ts"
+import { classPathOf, javaPrograms, jvmOptions, maven, temporaryProject, writeClassPath } from "../clients/maven.ts"
 import { exec, root } from "../clients/tools.ts"
 import { difference, readSnapshot, snapshotDirectory, type Surface } from "./Snapshot.ts"
 
@@ -41,7 +40,7 @@ const surfaceOf = (project: string): Effect.Effect<Surface> =>
 
 /** Builds the current sources, and lists their surface. */
 export const javaSurface = Effect.scoped(Effect.gen(function*() {
-  const project = copyJavaSources(yield* tempDir)
+  const project = yield* temporaryProject
   yield* maven(project, "-Dmaven.test.skip", "package", ...writeClassPath)
   return yield* surfaceOf(project)
 }))
