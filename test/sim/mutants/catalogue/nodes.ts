@@ -43,8 +43,15 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
   {
     name: "any node serves a linearizable read from its local state",
     file: "node/RaftNode.ts",
-    from: "read<LockQueryResult>(query)",
-    to: "queryStale(query)"
+    from: "submitter.run<LockQueryResult>(request, { query }, 0)",
+    to: "Effect.sync(() => lockStore.answer(query, applier.time))"
+  },
+  {
+    name: "a node that has stopped applying entries keeps its waiters",
+    file: "node/requests/Router.ts",
+    from: "freshness.staleness !== null &&",
+    to: "false &&",
+    test: "test/cluster/StaleState.test.ts"
   },
   {
     name: "an installed snapshot leaves the old state in place",
