@@ -39,12 +39,7 @@ const faults: ReadonlyArray<readonly [what: string, where: string, Fault]> = [
   })],
   ["shifts the time of an entry", "response to Lock a", (store) => ({
     apply: (entry) => store.apply({ ...entry, time: entry.time + 1 })
-  })],
-  [
-    "writes an empty snapshot",
-    "state, as the earlier release reads it",
-    () => ({ snapshot: () => makeLockTable().snapshot() })
-  ]
+  })]
 ]
 
 describe("differenceIn", () => {
@@ -61,6 +56,14 @@ describe("differenceIn", () => {
     ([, where, fault]) =>
       Effect.gen(function*() {
         assert.include([...yield* differences(fault)], where)
+      })
+  )
+
+  it.effect.each([["earlier", "bytes of the state"], ["current", "state, as the earlier release reads it"]] as const)(
+    "differenceIn finds an empty snapshot, whichever release writes the log: %j",
+    ([leader, where]) =>
+      Effect.gen(function*() {
+        assert.include([...yield* differences(() => ({ snapshot: () => makeLockTable().snapshot() }), leader)], where)
       })
   )
 })
