@@ -24,7 +24,7 @@ export type FreshnessView = Pick<Freshness, "currentSince" | "staleness" | "unti
 
 export const currentAgeMillisMax = 500
 
-/** How long a committed entry may remain unapplied. */
+/** How long a committed entry may remain unapplied while a leader is in contact. */
 export const lagMillisMax = 1_000
 
 /** How long an election may take, unless `leaderWaitMillis` is longer. */
@@ -45,10 +45,13 @@ interface Dependencies {
 export class Freshness {
   readonly #deps: Dependencies
   /** The announcements that this node has not applied, oldest first. */
-  readonly #unapplied: Array<{ index: number; readonly atMillis: number }> = []
+  readonly #unapplied: Array<{ index: number; readonly atMillis: number; readonly contactMillis: number }> = []
   /** The highest commit index of any term. A new leader may start with a lower one. */
   #commitIndex = 0
   #announcedTerm = 0
+  #announcedAtMillis = -Infinity
+  /** The total time in contact with a leader. It omits elections and pauses, during which no node could catch up. */
+  #contactMillis = 0
   #hasCaughtUp = false
   /** When the latest applied announcement arrived. */
   #asOfMillis: number
@@ -102,10 +105,12 @@ export class Freshness {
     this.#silentMillis = 0
     const index = this.#commitIndex = Math.max(this.#commitIndex, commitIndex)
     const atMillis = this.#deps.env.now()
+    const contactMillis = this.#contactMillis += Math.min(checkMillis, atMillis - this.#announcedAtMillis)
+    this.#announcedAtMillis = atMillis
     const last = this.#unapplied.at(-1)
     const isFull = this.#unapplied.length === announcementsMax
     if (last !== undefined && (isFull || atMillis - last.atMillis < resolutionMillis)) last.index = index
-    else this.#unapplied.push({ index, atMillis })
+    else this.#unapplied.push({ index, atMillis, contactMillis })
   }
 
   /** Records the last applied index at the end of a turn. */
@@ -127,7 +132,7 @@ export class Freshness {
   }
 
   #isBehind(): boolean {
-    return this.#unapplied.length > 0 && this.#deps.env.now() - this.#unapplied[0]!.atMillis >= lagMillisMax
+    return this.#unapplied.length > 0 && this.#contactMillis - this.#unapplied[0]!.contactMillis >= lagMillisMax
   }
 
   #diagnose(): Staleness | null {

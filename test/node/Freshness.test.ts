@@ -44,14 +44,18 @@ describe("Freshness", () => {
       const view = () => [freshness.ageMillis, freshness.isCaughtUp, freshness.staleness, events.isSuspended]
       heartbeat(10, 10)
       heartbeat(11, 10)
-      yield* TestClock.adjust(499)
-      assert.deepStrictEqual(view(), [0, true, null, false])
-      yield* TestClock.adjust(1)
-      assert.deepStrictEqual(view(), [500, true, null, false])
-      yield* TestClock.adjust(499)
-      assert.deepStrictEqual(view(), [999, true, null, false])
-      yield* TestClock.adjust(1)
-      assert.deepStrictEqual(view(), [1_000, false, "behind", true])
+      const after = Effect.fnUntraced(function*(...intervals: Array<number>) {
+        for (const millis of intervals) {
+          yield* TestClock.adjust(millis)
+          heartbeat(11, 10)
+        }
+        return view()
+      })
+      assert.deepStrictEqual(yield* after(250, 249), [0, true, null, false])
+      assert.deepStrictEqual(yield* after(1), [500, true, null, false])
+      assert.deepStrictEqual(yield* after(250, 249), [999, true, null, false])
+      assert.deepStrictEqual(yield* after(1), [1_000, false, null, false])
+      assert.deepStrictEqual(yield* after(250), [1_250, false, "behind", true])
       heartbeat(12, 12)
       assert.deepStrictEqual(view(), [0, true, null, false])
     }))
@@ -96,6 +100,17 @@ describe("Freshness", () => {
       assert.isTrue(freshness.isCaughtUp)
       state.term = Term.make(4)
       assert.isFalse(freshness.isCaughtUp)
+    }))
+
+  it.effect("a follower that lags when its leader fails is not stale during the election, or right after it", () =>
+    Effect.gen(function*() {
+      const { freshness, heartbeat } = yield* follower
+      heartbeat(10, 9)
+      yield* TestClock.adjust(2_000)
+      assert.isNull(freshness.staleness)
+      heartbeat(10, 9, 4)
+      yield* TestClock.adjust(250)
+      assert.isNull(freshness.staleness)
     }))
 
   it.effect("a follower without heartbeats is stale only after the time for an election", () =>
