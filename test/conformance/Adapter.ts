@@ -155,9 +155,10 @@ export interface Client {
 }
 
 export interface Adapter {
-  readonly open: (nodes: ReadonlyArray<string>) => Effect.Effect<Client>
+  /** The client closes with the scope. Otherwise, its retries through a stopped proxy would load later scenarios. */
+  readonly open: (nodes: ReadonlyArray<string>) => Effect.Effect<Client, never, Scope.Scope>
   /** Returns null if the library rejects the configuration. */
-  readonly tryOpen: (nodes: ReadonlyArray<string>) => Effect.Effect<Client | null>
+  readonly tryOpen: (nodes: ReadonlyArray<string>) => Effect.Effect<Client | null, never, Scope.Scope>
   readonly signal: (signal: NodeJS.Signals) => Effect.Effect<void>
   /** Receives the warnings of all clients. */
   readonly events: Inbox
@@ -212,6 +213,8 @@ const open = Effect.fnUntraced(function*(channel: Channel, nodes: ReadonlyArray<
   const { events, id } = channel.register()
   yield* channel.send({ op: "open", id, nodes })
   if ((yield* events.next("opened", "failed")).event === "failed") return null
+  const close = yield* Effect.cached(channel.send({ op: "close", id }))
+  yield* Effect.addFinalizer(() => close)
   const query = <K extends Kind>(command: Command, kind: K) =>
     Effect.andThen(channel.send(command), events.next<Kind>(kind, "failed")).pipe(
       Effect.repeat({ while: ({ event }) => event === "failed", times: 5 }),
@@ -232,7 +235,7 @@ const open = Effect.fnUntraced(function*(channel: Channel, nodes: ReadonlyArray<
     memory: Effect.map(query({ op: "memory", id }, "memory"), ({ bytes }) => bytes),
     observe: (name) => stream((streamId) => ({ op: "observe", id: streamId, client: id, name })),
     watch: (prefix) => stream((streamId) => ({ op: "watch", id: streamId, client: id, prefix })),
-    close: channel.send({ op: "close", id })
+    close
   }
   return client
 })

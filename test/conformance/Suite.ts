@@ -31,7 +31,9 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
     Locking.contention,
     Locking.modes,
     Locking.endedWaits,
-    Locking.interruptedAcquires,
+    Locking.interruptedAcquires
+  ],
+  [
     Locking.atLeast,
     Locking.shutdown,
     Faults.lostResponse,
@@ -49,7 +51,8 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
     Features.watch,
     Features.check
   ],
-  [Load.manyLocks, Load.flatMemory],
+  [Load.manyLocks],
+  [Load.flatMemory],
   [
     Faults.blockedLog,
     Failover.slowNode,
