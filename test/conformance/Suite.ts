@@ -73,7 +73,10 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
   [Failover.deadConnection, Failover.deadConnections, Failover.deadPlaintextConnections, Failover.deadWait],
   [Ownership.rejectedRetry, Ownership.rejectedCleanup, Ownership.boundedRetries, Ownership.forbiddenCandidate],
   [Ownership.rejectedGroup, Ownership.surplusSessions, Ownership.closedConnections, Ownership.falseRenewal],
-  [Ownership.rejectedRenewal, Ownership.blockedBatch, Ownership.releaseAfterOutage, Failover.staleConnections],
+  [Ownership.rejectedRenewal, Ownership.releaseAfterOutage],
+  // All proxies share this process, so the handshakes of one of these scenarios would delay the renewals of another.
+  [Ownership.blockedBatch],
+  [Failover.staleConnections],
   [Faults.pausedClient],
   [Faults.revokedKey],
   [Faults.frozenNode],
