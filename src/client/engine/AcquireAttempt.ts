@@ -145,9 +145,7 @@ export class AcquireAttempt implements Waiter {
       deadline: this.#phase === "confirming" ? Math.max(deadline, dispatcher.now) + graceMillis : deadline,
       isBlocking,
       hedge: "renew instead",
-      ...(isBlocking && first?.request.heldLocks?.().length
-        ? { updateAt: first.startedAt + deadlockCheckMillis }
-        : undefined),
+      updateAt: isBlocking && first?.request.heldLocks?.().length ? first.startedAt + deadlockCheckMillis : undefined,
       canSend: () => session.isReady && this.#isCurrent,
       hasLocalDeadline: () => this.#waitsUntil > deadline || !this.#isCurrent,
       settle: (result) => this.#settle(result)

@@ -286,7 +286,9 @@ export class ClientSession implements CallSession {
     settle: (result: CallResult) => void,
     onRejected: () => void = ignore
   ): void {
-    this.dispatcher.submit({ ...this.#releaseRequest(grant, seq), deadline, onRejected, settle })
+    // Every lock takes this path, and V8 builds a literal much faster than a spread.
+    const { hedge, isBlocking, isCleanup, operation, retryOn, session } = this.#releaseRequest(grant, seq)
+    this.dispatcher.submit({ session, operation, deadline, isBlocking, hedge, retryOn, isCleanup, onRejected, settle })
   }
 
   /** Releases a lock whose work has outlasted the client. The caller waits only if the lease has not expired yet. */

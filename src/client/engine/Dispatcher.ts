@@ -130,8 +130,21 @@ export class Dispatcher {
 
   /** Queues a call for sending. If the dispatcher is closed, the call is dropped and never completes. */
   submit(options: CallOptions): Call {
+    // V8 builds a literal much faster than a spread, and all calls then have the same shape.
     const call = {
-      ...options,
+      session: options.session,
+      operation: options.operation,
+      settle: options.settle,
+      deadline: options.deadline,
+      isBlocking: options.isBlocking,
+      hedge: options.hedge,
+      canSend: options.canSend,
+      opensSession: options.opensSession,
+      hasLocalDeadline: options.hasLocalDeadline,
+      updateAt: options.updateAt,
+      retryOn: options.retryOn,
+      onRejected: options.onRejected,
+      isCleanup: options.isCleanup,
       id: -1,
       sentAt: -1,
       waitedMillis: 0,
@@ -142,7 +155,7 @@ export class Dispatcher {
       isUpdated: false,
       problem: null,
       authFailure: null
-    }
+    } satisfies Required<Call>
     if (!this.#isClosed) this.#enqueue(call)
     return call
   }
@@ -423,11 +436,15 @@ const packBatches = (calls: ReadonlyArray<Call>, now: number): ReadonlyArray<Bat
   return batches
 }
 
-const batchOf = (bySession: ReadonlyMap<CallSession | null, ReadonlyArray<Operation>>): Batch =>
-  Array.from(bySession, ([session, operations]) =>
-    session === null || session.id === null
-      ? { operations }
-      : { session: session.id, seqDone: session.seqDone, operations })
+const batchOf = (bySession: ReadonlyMap<CallSession | null, ReadonlyArray<Operation>>): Batch => {
+  // A loop, because `Array.from` with a callback is slow for a map.
+  const batch: Array<Batch[number]> = []
+  for (const [session, operations] of bySession) {
+    const id = session?.id ?? null
+    batch.push(id === null ? { operations } : { session: id, seqDone: session!.seqDone, operations })
+  }
+  return batch
+}
 
 const operationOverheadBytes = 96
 

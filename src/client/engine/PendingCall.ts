@@ -47,18 +47,18 @@ export interface CallOptions {
    */
   readonly hedge?: "copy" | "renewal" | "renew instead" | undefined
   /** The call is not sent while this function returns false. Call `Dispatcher.resend` when it becomes true. */
-  readonly canSend?: () => boolean
-  readonly opensSession?: boolean
+  readonly canSend?: (() => boolean) | undefined
+  readonly opensSession?: boolean | undefined
   /** Returns true if the node will not report a timeout. The client then enforces the deadline without extra time. */
-  readonly hasLocalDeadline?: () => boolean
+  readonly hasLocalDeadline?: (() => boolean) | undefined
   /** The time at which the call is resent once, to give the node updated information for deadlock detection. */
-  readonly updateAt?: number
+  readonly updateAt?: number | undefined
   /** Selects the errors for which the call is retried instead of failed. */
-  readonly retryOn?: (problem: Problem) => boolean
+  readonly retryOn?: ((problem: Problem) => boolean) | undefined
   /** Called when the call continues despite such an error or an expired lease, so that the caller can stop waiting. */
-  readonly onRejected?: (problem: Problem) => void
+  readonly onRejected?: ((problem: Problem) => void) | undefined
   /** Whether the call releases a grant or removes a waiter. Such calls outlast the lease of an abandoned session. */
-  readonly isCleanup?: boolean
+  readonly isCleanup?: boolean | undefined
 }
 
 export interface Call extends CallOptions {
