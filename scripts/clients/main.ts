@@ -32,7 +32,7 @@ import {
 
 const { only } = optionsOf("npm run check -- clients [--only TEXT]", { options: { only: { type: "string" } } }).values
 
-const modules = ["h11", "pytest", "ruff", "mypy", "flit_core", "pip"]
+const modules = ["h11", "wsproto", "pytest", "ruff", "mypy", "flit_core", "pip"]
 const missing = [...missingPython(...modules), ...missingGo(), ...missingJava()]
 if (missing.length > 0) {
   console.log(`This check needs ${missing.join(", and ")}. PYTHON selects the interpreter.`)

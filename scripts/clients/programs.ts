@@ -32,7 +32,7 @@ export const pythonAdapter = Effect.fnUntraced(function*(style: "threads" | "tas
   cpSync(join(pythonPackage, "src"), directory, { recursive: true })
   cpSync(join(adapters, "python"), directory, { recursive: true })
   if (bug !== undefined) inject(join(directory, "holdfast", bug.file), join(directory, "holdfast", bug.file), bug)
-  const program: Program = { command: findPython("h11")!, args: [join(directory, `${style}.py`)] }
+  const program: Program = { command: findPython("wsproto")!, args: [join(directory, `${style}.py`)] }
   return program
 })
 

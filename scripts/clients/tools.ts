@@ -24,7 +24,9 @@ export const findPython = (...modules: ReadonlyArray<string>): string | undefine
 
 /** Debian's Python, if it is the oldest version that the package supports and can run its unit tests. */
 export const oldestPython = (): string | undefined =>
-  ["/usr/bin/python3"].find((path) => succeeds(path, "-c", "import h11, pytest, sys; assert sys.version_info[1] == 11"))
+  ["/usr/bin/python3"].find((path) =>
+    succeeds(path, "-c", "import wsproto, pytest, sys; assert sys.version_info[1] == 11")
+  )
 
 export const missingPython = (...modules: ReadonlyArray<string>): ReadonlyArray<string> =>
   findPython(...modules) === undefined ? [`Python 3.11 or later with ${modules.join(", ")}`] : []

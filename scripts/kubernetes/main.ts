@@ -31,7 +31,7 @@ const fromConda = ["helm", "kubectl", "kube-apiserver", "kube-controller-manager
 const fromDebian = ["ip", "nsenter", "curl", "go", "etcd", "etcdctl", "redis-cli", "prometheus", "chromium"]
 const missing = missingPrograms([...fromConda, ...fromDebian])
 if (missing.length > 0) skip(`${missing.join(", ")} not found. .ci/install installs them`)
-await run("/usr/bin/python3", ["-c", "import h11"]).catch(() => skip("/usr/bin/python3 with h11 not found"))
+await run("/usr/bin/python3", ["-c", "import wsproto"]).catch(() => skip("/usr/bin/python3 lacks wsproto"))
 
 const namespaces = ["--unshare-user", "--unshare-net", "--unshare-pid", "--die-with-parent"]
 const sandbox = [...namespaces, "--uid", "0", "--cap-add", "ALL", "--dev-bind", "/", "/"]

@@ -13,7 +13,7 @@ import { missingGo, missingPython } from "../../scripts/clients/tools.ts"
 import { ownerOf, sessionOf } from "../../src/ports/etcd/LeaseIds.ts"
 import type { ExternalClient } from "./ExternalWorkers.ts"
 
-const python = { protocol: "http", missing: () => missingPython("h11") } as const
+const python = { protocol: "http", missing: () => missingPython("wsproto") } as const
 
 const etcd = {
   protocol: "etcd",
