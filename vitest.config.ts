@@ -26,6 +26,9 @@ const smoke = ["test/e2e/Cluster.test.ts"]
 /** The long suites that need no `holdfast` command. */
 const simulations = ["test/system/{mutants,sim}/*.test.ts"]
 
+/** The conformance suite mostly waits, so the checks of the client packages run at the same time. */
+const clients = ["test/system/conformance/*.test.ts", "test/system/clients/Packages.test.ts"]
+
 /** Slow tests that need the real clock. */
 const withRealTime = [
   "test/{ci,launcher}.test.ts",
@@ -112,7 +115,9 @@ const firstGroup = { maxWorkers: availableParallelism() + 1, sequence: { groupOr
 const secondGroup = { maxWorkers: 4, sequence: { groupOrder: 1 } }
 
 // System tests hold short leases, so they run one at a time. Their programs and polls have shorter timeouts.
-const systemGroup = { maxWorkers: 1, sequence: { groupOrder: 2 }, testTimeout: 1_800_000, hookTimeout: 1_800_000 }
+const systemGroup = { maxWorkers: 1, sequence: { groupOrder: 3 }, testTimeout: 1_800_000, hookTimeout: 1_800_000 }
+
+const clientsGroup = { ...systemGroup, maxWorkers: 2, maxConcurrency: 16, sequence: { groupOrder: 2 } }
 
 const inProcess = (name: string, include: Array<string>, exclude: Array<string>) => ({
   resolve: {
@@ -164,7 +169,8 @@ export default defineConfig({
       // The smoke test mostly waits, so it shares the cores with the unit tests.
       withCluster("smoke", smoke, [], firstGroup),
       withCluster("e2e", withProcesses, smoke, secondGroup),
-      withCluster("system", ["test/system/**/*.test.ts"], simulations, systemGroup),
+      withCluster("clients", clients, [], clientsGroup),
+      withCluster("system", ["test/system/**/*.test.ts"], [...simulations, ...clients], systemGroup),
       { test: { name: "simulation", include: simulations, ...systemGroup } }
     ]
   }

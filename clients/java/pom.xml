@@ -121,7 +121,7 @@
     <profile>
       <id>lint</id>
       <modules>
-        <module>../../scripts/clients/java</module>
+        <module>../../test/system/java</module>
       </modules>
       <properties>
         <maven.compiler.failOnWarning>true</maven.compiler.failOnWarning>

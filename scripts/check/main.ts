@@ -20,14 +20,15 @@ const system = (suite: string) => `node test/system/main.ts ${suite}`
 const long: Readonly<Record<string, string>> = {
   budgets: system("budgets"),
   chaos: system("chaos"),
-  clients: "node scripts/clients/main.ts",
+  clients: system("clients"),
+  conformance: system("conformance"),
   deploy: system("deploy"),
   effect: "npx --yes --package @effect/tsgo@0.45.0 effect-tsgo diagnostics --project tsconfig.json --strict " +
     "--severity error,warning --format text",
   etcd: system("etcd"),
   history: "node test/spec/history/main.ts",
   identity: system("identity"),
-  java: "node scripts/clients/java/main.ts",
+  java: system("java"),
   kubernetes: "node scripts/kubernetes/main.ts",
   mutants: system("mutants"),
   package: system("package"),

@@ -7,10 +7,10 @@ import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { buildJavaRelease, missingJava, outdatedJavaFiles } from "../clients/maven.ts"
-import { missingPython } from "../clients/tools.ts"
-import { buildWheel } from "../clients/wheel.ts"
 import { optionsOf } from "../CommandLine.ts"
+import { buildJavaRelease, missingJava, outdatedJavaFiles } from "../packages/maven.ts"
+import { missingPython } from "../packages/tools.ts"
+import { buildWheel } from "../packages/wheel.ts"
 import { notesOf } from "./notes.ts"
 
 const { checked } = optionsOf("npm run release [-- --checked]", { options: { checked: { type: "boolean" } } }).values

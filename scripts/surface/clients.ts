@@ -5,7 +5,7 @@
 import { Effect, Record } from "effect"
 import assert from "node:assert/strict"
 import { join } from "node:path"
-import { exec, goPackage, kubernetesModule, pythonPackage, withGoModules } from "../clients/tools.ts"
+import { exec, goPackage, kubernetesModule, pythonPackage } from "../packages/tools.ts"
 import { difference, readSnapshot, snapshotDirectory, type Surface } from "./Snapshot.ts"
 
 export const clientsDirectory = join(snapshotDirectory, "../clients")
@@ -16,7 +16,7 @@ export const apiListers = join(import.meta.dirname, "clients")
 const linesOf = (output: string): ReadonlyArray<string> => output.trimEnd().split("\n")
 
 const goApi = (module: string): Effect.Effect<ReadonlyArray<string>> =>
-  Effect.map(exec(module, ["nice", "go", "run", join(apiListers, "go_api.go")], withGoModules), linesOf)
+  Effect.map(exec(module, ["nice", "go", "run", join(apiListers, "go_api.go")]), linesOf)
 
 export const clientsSurface = (python: string): Effect.Effect<Surface> =>
   Effect.all({

@@ -6,8 +6,8 @@ import { Effect } from "effect"
 import assert from "node:assert/strict"
 import { globSync, readFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { classPathOf, javaPrograms, jvmOptions, maven, temporaryProject, writeClassPath } from "../clients/maven.ts"
-import { exec, root } from "../clients/tools.ts"
+import { classPathOf, javaPrograms, jvmOptions, maven, temporaryProject, writeClassPath } from "../packages/maven.ts"
+import { exec, root } from "../packages/tools.ts"
 import { difference, readSnapshot, snapshotDirectory, type Surface } from "./Snapshot.ts"
 
 export const javaDirectory = join(snapshotDirectory, "../java")
@@ -45,7 +45,7 @@ export const javaSurface = Effect.scoped(Effect.gen(function*() {
   return yield* surfaceOf(project)
 }))
 
-export const checkJavaSurface = (project: string): Effect.Effect<void> =>
+export const assertJavaSurface = (project: string): Effect.Effect<void> =>
   Effect.map(surfaceOf(project), (current) => {
     const recorded = readSnapshot(javaDirectory)
     const [lost, added] = [difference(recorded, current), difference(current, recorded)]

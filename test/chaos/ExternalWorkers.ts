@@ -7,6 +7,7 @@
  */
 import { Effect, Random, type Scope } from "effect"
 import type { Client, Program, Run } from "../conformance/Adapter.ts"
+import type { Prerequisite } from "../support/Prerequisite.ts"
 import type { ChaosContext } from "./load/HttpClient.ts"
 import type { Recorder } from "./load/Recorder.ts"
 import { contended, oneOf, within } from "./load/Workers.ts"
@@ -23,8 +24,7 @@ export interface ExternalClient {
   /** The name of its workers in the history. It must not end in a digit. */
   readonly kind: string
   readonly protocol: keyof Endpoints
-  /** The tools that it needs and this machine lacks. */
-  readonly missing: () => ReadonlyArray<string>
+  readonly needs: ReadonlyArray<Prerequisite>
   /** Builds the adapter. */
   readonly program: Effect.Effect<Program, never, Scope.Scope>
   /**

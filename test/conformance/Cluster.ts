@@ -2,14 +2,18 @@
  * The cluster of the conformance suite: three real nodes that require TLS and an access key or identity token. The
  * suite inspects and changes the cluster as an operator, independently of the clients under test.
  */
-import { Effect, Schedule } from "effect"
+import { Context, Effect, Layer, Schedule } from "effect"
+import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../src/net/ClusterKeyFile.ts"
 import * as MockIssuer from "../server/identity/MockIssuer.ts"
+import { loopback, make as makeNodes, settled } from "../support/Cluster.ts"
 import { request } from "../support/Http.ts"
-import { longTimeouts, makeNodes, settled, tempDir } from "../support/TestCluster.ts"
+import type { Release } from "../support/Release.ts"
+import { tempDir } from "../support/TempDir.ts"
+import { longTimeouts } from "../support/TestCluster.ts"
 import type { TestNode } from "../support/TestNode.ts"
 import { until } from "../support/Until.ts"
 
@@ -25,13 +29,13 @@ interface LockState {
   readonly queueLength: number
 }
 
-export type Cluster = Effect.Success<typeof make>
+export type Cluster = Effect.Success<ReturnType<typeof make>>
 
 export const urlOf = (port: number): string => `https://127.0.0.1:${port}`
 
 const may = ["acquire:app/*", "acquire:invoices", "acquire:elections/*"]
 
-const startNodes = Effect.gen(function*() {
+const startNodes = Effect.fnUntraced(function*(release: Release) {
   const directory = yield* tempDir
   const issuer = yield* MockIssuer.start
   const [keyFile, caFile] = [join(directory, "cluster.pem"), join(directory, "ca.pem")]
@@ -41,13 +45,13 @@ const startNodes = Effect.gen(function*() {
   writeFileSync(caFile, proxyKey.certificate)
   writeFileSync(certificateFile, clusterKey.certificate)
   const oidc = [`--oidc-issuers=${issuer.url}`, `--oidc-ca-file=${issuer.caFile}`]
-  const nodes = yield* makeNodes(3, [...longTimeouts, `--cluster-key-file=${keyFile}`, ...oidc])
-  yield* Effect.forEach(nodes, ({ start }) => start, { concurrency: "unbounded", discard: true })
+  const site = { ...loopback, release }
+  const nodes = yield* makeNodes([site, site, site], [...longTimeouts, `--cluster-key-file=${keyFile}`, ...oidc])
   return { directory, issuer, nodes, clusterKey, certificateFile, proxy: { key: proxyKey, caFile } }
 })
 
-export const make = Effect.gen(function*() {
-  const { certificateFile, clusterKey, directory, issuer, nodes, proxy } = yield* startNodes
+export const make = Effect.fnUntraced(function*(release: Release) {
+  const { certificateFile, clusterKey, directory, issuer, nodes, proxy } = yield* startNodes(release)
   let roles = yield* settled(nodes)
   /** Returns the nodes with the leader first, as of the last `refreshRoles`. */
   const byRole = (): ReadonlyArray<TestNode> => [roles.leader, ...roles.followers]
@@ -59,8 +63,7 @@ export const make = Effect.gen(function*() {
     ).pipe(
       Effect.filterOrFail(({ status }) => status < 500),
       Effect.retry({ schedule: Schedule.spaced(200), times: 50 }),
-      Effect.filterOrFail(({ status }) => status < 300, ({ body }) => new Error(`${path}: ${JSON.stringify(body)}`)),
-      Effect.map(({ body }) => body as A),
+      Effect.map(({ body, status }) => status < 300 ? body as A : assert.fail(`${path}: ${JSON.stringify(body)}`)),
       Effect.orDie
     )
   const inspect = (name: string) => send<LockState>("GET", `/v1/lock?name=${encodeURIComponent(name)}`)
@@ -103,6 +106,17 @@ export const make = Effect.gen(function*() {
       })
   }
 })
+
+/** One cluster for all tests of a file. */
+export class SharedCluster extends Context.Service<SharedCluster, Cluster>()("test/conformance/SharedCluster") {
+  static readonly layer = Layer.effect(SharedCluster, make("current"))
+
+  /** Restarts the nodes that an earlier test has killed. */
+  static readonly healed = Effect.tap(
+    SharedCluster,
+    ({ refreshRoles, restart }) => Effect.andThen(restart, refreshRoles)
+  )
+}
 
 /** Returns a predicate that is true when the holder's remaining TTL has increased since the previous call. */
 const renewalDetector = (): (state: LockState) => boolean => {

@@ -3,9 +3,9 @@
  */
 import { Effect } from "effect"
 import assert from "node:assert/strict"
-import { spawnSync } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { succeeds } from "../support/Prerequisite.ts"
 import type { Client } from "./Adapter.ts"
 import * as Proxy from "./Proxy.ts"
 import {
@@ -57,10 +57,7 @@ const withHosts = (
 
 export const oneName: Scenario = {
   title: "DNS: if one address of a name freezes, the holder keeps its lock",
-  obstacle: () => {
-    const [command = "", ...args] = withHosts("/etc/hosts")
-    return spawnSync(command, [...args, "true"]).status === 0 ? null : "This scenario needs mount namespaces."
-  },
+  needs: [succeeds(...withHosts("/etc/hosts"), "true")],
   run: Effect.fnUntraced(function*({ account, cluster, name, spawn }) {
     const hosts = join(cluster.directory, `${account.name}.hosts`)
     writeFileSync(hosts, addresses.map((address) => `${address} locks.test\n`).join(""))

@@ -7,6 +7,7 @@
 import { Effect, type Scope } from "effect"
 import assert from "node:assert/strict"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
+import type { Prerequisite } from "../support/Prerequisite.ts"
 import { until } from "../support/Until.ts"
 import type { Adapter, Client, Run, RunOptions } from "./Adapter.ts"
 import type { Cluster } from "./Cluster.ts"
@@ -33,8 +34,7 @@ export type Step<A = unknown> = Effect.Effect<A, never, Scope.Scope>
 export type Scenario =
   & {
     readonly title: string
-    /** Returns why the scenario cannot run on this machine, or null if it can. */
-    readonly obstacle?: () => string | null
+    readonly needs?: ReadonlyArray<Prerequisite>
   }
   & (
     | { readonly run: (context: Context) => Step }

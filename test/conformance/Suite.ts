@@ -1,10 +1,11 @@
 /**
- * The conformance suite: runs every scenario against every client library, on one real cluster. It needs Python and
- * Go, so it is part of `npm run check -- clients` and not of `npm test`.
+ * The order of the conformance scenarios, and how a scenario runs against all client libraries at once.
  */
-import { Cause, Console, Duration, Effect, Exit } from "effect"
+import { Cause, Effect, Exit } from "effect"
+import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import type { Prerequisite } from "../support/Prerequisite.ts"
 import * as Adapter from "./Adapter.ts"
 import type { Cluster } from "./Cluster.ts"
 import * as Errors from "./ErrorScenarios.ts"
@@ -20,13 +21,16 @@ import * as Workload from "./Workload.ts"
 
 export interface Subject {
   readonly name: string
+  /** The value of `--client` that selects this subject. */
+  readonly library: string
+  readonly needs: ReadonlyArray<Prerequisite>
   readonly program: Step<Adapter.Program>
   /** For a client with an injected bug: the only scenario that it runs, and the assertion that has to fail. */
   readonly mustFail?: { readonly scenario: Scenario; readonly message: RegExp }
 }
 
 /** The scenarios of a stage run concurrently. A scenario that affects a whole process or node runs alone. */
-const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
+export const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
   [
     Locking.contention,
     Locking.modes,
@@ -83,24 +87,11 @@ const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
   [Faults.killedLeader]
 ]
 
-type Running = Subject & Pick<Context, "account" | "adapter" | "client" | "spawn" | "workload">
+export type Running = Subject & Pick<Context, "account" | "adapter" | "client" | "spawn" | "workload">
 
 const concurrently = { concurrency: "unbounded" } as const
 
-/** Runs the scenarios whose titles contain `filter`, and returns whether all passed. The last stage kills a node. */
-export const run = Effect.fnUntraced(function*(cluster: Cluster, subjects: ReadonlyArray<Subject>, filter: string) {
-  const running = yield* Effect.forEach(subjects, (subject, index) => start(cluster, subject, index), {
-    concurrency: 2
-  })
-  const results: Array<boolean> = []
-  for (const stage of stages.map((all) => all.filter(({ title }) => title.includes(filter)))) {
-    yield* cluster.refreshRoles
-    results.push(...yield* Effect.forEach(stage, (scenario) => play(cluster, scenario, running), concurrently))
-  }
-  return results.length > 0 && results.every(Boolean)
-}, (effect) => Effect.scoped(effect))
-
-const start = Effect.fnUntraced(function*(cluster: Cluster, subject: Subject, index: number) {
+export const start = Effect.fnUntraced(function*(cluster: Cluster, subject: Subject, index: number) {
   const name = `subject${index}`
   const { id: keyId, key } = yield* cluster.createKey(name)
   const keyFile = join(cluster.directory, `${name}.key`)
@@ -119,34 +110,23 @@ const start = Effect.fnUntraced(function*(cluster: Cluster, subject: Subject, in
   return running
 })
 
-const play = Effect.fnUntraced(function*(cluster: Cluster, scenario: Scenario, all: ReadonlyArray<Running>) {
-  const obstacle = scenario.obstacle?.() ?? null
-  if (obstacle !== null) return yield* Effect.as(Console.log(`skip   ${scenario.title}\n       ${obstacle}`), true)
-  const subjects = all.filter(({ mustFail }) => mustFail === undefined || mustFail.scenario === scenario)
-  const prepare = Effect.fnUntraced(function*({ account, adapter, client, spawn, workload }: Running) {
-    // The name has spaces, slashes and characters that need escaping.
-    const name = `app/${account.name}/é+&%/${scenario.title}`
-    const context: Context = { account, adapter, client, cluster, name, spawn, workload }
-    return "run" in scenario ? scenario.run(context) : yield* scenario.prepare(context)
-  })
-  const prepared = yield* Effect.forEach(subjects, (subject) => Effect.exit(prepare(subject)), concurrently)
-  if ("fault" in scenario) yield* scenario.fault(cluster)
-  const results = yield* Effect.forEach(
-    prepared,
-    (step) => Effect.timed(Effect.exit(Effect.flatten(step))),
-    concurrently
-  )
-  const problems = subjects.flatMap((subject, index) => problemsOf(subject, results[index]![1]))
-  const summary = subjects.map(({ mustFail, name }, index) =>
-    `${mustFail === undefined ? "" : "caught: "}${name} ${Duration.toSeconds(results[index]![0]).toFixed(1)} s`
-  )
-  yield* Console.log(
-    problems.length === 0
-      ? `ok     ${scenario.title}\n       ${summary.join(", ")}`
-      : `FAILED ${scenario.title}\n${problems.join("\n").replaceAll(/^/gm, "       ")}`
-  )
-  return problems.length === 0
-}, (effect) => Effect.scoped(effect))
+export const assertConforms = Effect.fnUntraced(
+  function*(cluster: Cluster, scenario: Scenario, all: ReadonlyArray<Running>) {
+    yield* cluster.refreshRoles
+    const subjects = all.filter(({ mustFail }) => mustFail === undefined || mustFail.scenario === scenario)
+    const prepare = Effect.fnUntraced(function*({ account, adapter, client, spawn, workload }: Running) {
+      // The name has spaces, slashes and characters that need escaping.
+      const name = `app/${account.name}/é+&%/${scenario.title}`
+      const context: Context = { account, adapter, client, cluster, name, spawn, workload }
+      return "run" in scenario ? scenario.run(context) : yield* scenario.prepare(context)
+    })
+    const prepared = yield* Effect.forEach(subjects, (subject) => Effect.exit(prepare(subject)), concurrently)
+    if ("fault" in scenario) yield* scenario.fault(cluster)
+    const results = yield* Effect.forEach(prepared, (step) => Effect.exit(Effect.flatten(step)), concurrently)
+    const problems = subjects.flatMap((subject, index) => problemsOf(subject, results[index]!))
+    if (problems.length > 0) assert.fail(problems.join("\n"))
+  }
+)
 
 const problemsOf = ({ mustFail, name }: Subject, exit: Exit.Exit<unknown>): ReadonlyArray<string> => {
   if (Exit.isSuccess(exit)) return mustFail === undefined ? [] : [`${name}: the injected bug was not detected`]

@@ -6,10 +6,13 @@ const [text, toggle] = [{ type: "string" }, { type: "boolean" }] as const
 /** The options of each suite, besides `--only`. */
 export const suites = {
   budgets: { inputs: text, "pause-max": text },
-  chaos: { minutes: text, seed: text, nodes: text, gauges: toggle, history: text },
+  chaos: { minutes: text, seed: text, nodes: text, gauges: toggle, history: text, release: text },
+  clients: {},
+  conformance: { client: text, transport: text, release: text, waiters: text },
   deploy: {},
   etcd: { sequences: text, seed: text },
   identity: {},
+  java: {},
   mutants: {},
   package: { node: text },
   quota: { minutes: text, heap: text },

@@ -21,8 +21,13 @@ const { positionals, values } = optionsOf([`npm run check -- ${suite} [--only TE
 process.env[optionsVariable] = JSON.stringify(values)
 
 const testNamePattern = [...positionals, ...values.only ?? []].map(RegExp.escape).join("|")
-const project = ["system", "simulation"]
-const vitest = await startVitest([`test/system/${suite}/`], { run: true, project, testNamePattern })
+const project = ["system", "simulation", "clients"]
+const folders = suite === "clients" ? [suite, "conformance"] : [suite]
+const vitest = await startVitest(folders.map((folder) => `test/system/${folder}/`), {
+  run: true,
+  project,
+  testNamePattern
+})
 const passed = vitest.state.getTestModules().flatMap(({ children }) => Array.from(children.allTests("passed")))
 if (!process.exitCode && passed.length === 0) {
   console.error("No test ran: a prerequisite is missing, or no title matches.")

@@ -16,11 +16,20 @@ export interface Options {
   readonly location?: string
   /** More directives for that location. */
   readonly more?: string
+  /** Forwards WebSocket upgrades, which nginx removes by default. */
+  readonly upgrades?: boolean
   /** Uses TLS with clients, presenting this certificate, and with nodes. */
   readonly tls?: { readonly certificate: string; readonly privateKey: string }
 }
 
-const configuration = (directory: string, port: number, { location = "/", more = "", tls, upstreams }: Options) =>
+const upgradeDirectives =
+  "proxy_http_version 1.1; proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection $connection_upgrade;"
+
+const configuration = (
+  directory: string,
+  port: number,
+  { location = "/", more = "", tls, upgrades, upstreams }: Options
+) =>
   `daemon off;
 pid ${directory}/pid;
 error_log stderr;
@@ -38,11 +47,16 @@ http {
   fastcgi_temp_path ${directory}/fastcgi;
   uwsgi_temp_path ${directory}/uwsgi;
   scgi_temp_path ${directory}/scgi;
+  map $http_upgrade $connection_upgrade { default upgrade; "" close; }
   upstream nodes { ${upstreams.map((upstream) => `server ${upstream};`).join(" ")} }
   server {
     listen 127.0.0.1:${port}${tls ? " ssl" : ""};
     ${tls ? `ssl_certificate ${directory}/tls.pem; ssl_certificate_key ${directory}/tls.pem;` : ""}
-    location ${location} { proxy_pass ${tls ? "https" : "http"}://nodes${location === "/" ? "" : "/"}; ${more} }
+    location ${location} {
+      proxy_pass ${tls ? "https" : "http"}://nodes${location === "/" ? "" : "/"};
+      ${upgrades ? upgradeDirectives : ""}
+      ${more}
+    }
   }
 }
 `

@@ -19,9 +19,7 @@ it.live(
   `The history of all clients is linearizable under faults (--minutes ${minutes} --seed ${seed})`,
   () =>
     Effect.gen(function*() {
-      const external = externalClients.filter(({ kind, missing }) =>
-        canRunPart(`the ${kind} workers`, ...missing().map((need) => () => `they need ${need}`))
-      )
+      const external = externalClients.filter(({ kind, needs }) => canRunPart(`the ${kind} workers`, ...needs))
       const run = yield* cause({ external, gauges: Options.isSet("gauges"), minutes, nodes, seed })
       if (Options.isSet("history")) yield* writeHistory(Options.string("history"), run.recorder.operations)
       yield* Console.log(format(run))

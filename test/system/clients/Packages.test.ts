@@ -1,0 +1,70 @@
+/**
+ * The linters, unit tests and recorded APIs of the Python and Go packages. They run concurrently with the conformance
+ * suite, at a low priority so that they do not delay its renewals.
+ */
+import { assert, describe } from "@effect/vitest"
+import { Effect } from "effect"
+import { join } from "node:path"
+import { findPython, goPackage, kubernetesModule, pythonPackage, root } from "../../../scripts/packages/tools.ts"
+import { apiListers, checkSurface, clientsSurface, kubernetesSurface } from "../../../scripts/surface/clients.ts"
+import { adapters } from "../../conformance/Programs.ts"
+import { go, goFrom, pythonDependencies, pythonWith } from "../../conformance/Toolchains.ts"
+import { has, succeeds } from "../../support/Prerequisite.ts"
+import { type Command, runIn } from "../../support/Process.ts"
+import { previousRelease } from "../../support/Release.ts"
+import { itSucceeds } from "../Succeeds.ts"
+import { applicationSupport } from "./applications.ts"
+import { controllerModule } from "./controllers.ts"
+import { pytest } from "./pytest.ts"
+import { checkReleasedGoTests, checkReleasedPythonTests } from "./releasedTests.ts"
+import { assertSamplesFailOver } from "./samples.ts"
+
+const modules = [...pythonDependencies, "pytest", "ruff", "mypy"]
+const python = findPython(...modules) ?? "python3"
+const debianPython = "/usr/bin/python3"
+const benchmark = join(root, "bench/clients")
+
+const inPython = (...args: Command) => runIn(pythonPackage)("nice", python, "-m", ...args)
+const inGo = (module: string, ...args: Command) => runIn(module, { GOFLAGS: "-buildvcs=false" })("nice", "go", ...args)
+const vet = (...folders: ReadonlyArray<string>) => Effect.forEach(folders, (folder) => inGo(folder, "vet", "./..."))
+
+describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
+  const sources = ["src", "tests", join(adapters, "python"), benchmark, apiListers]
+  const ruff = ["--config", "pyproject.toml", ...sources, applicationSupport]
+  itSucceeds(
+    "passes ruff",
+    Effect.andThen(inPython("ruff", "check", ...ruff), inPython("ruff", "format", "--check", ...ruff))
+  )
+  itSucceeds("passes mypy --strict", inPython("mypy", ...sources))
+  itSucceeds("passes pytest", pytest(python, pythonPackage))
+  itSucceeds(
+    "passes pytest on Python 3.11",
+    pytest(debianPython, pythonPackage, { coveredElsewhere: /could not import '(gevent|eventlet|freezegun)'/ }),
+    succeeds(debianPython, "-c", `import ${pythonDependencies.join()}, pytest, sys; assert sys.version_info[1] == 11`)
+  )
+  itSucceeds("passes the tests of each release", checkReleasedPythonTests(python), previousRelease)
+})
+
+describe.runIf(has(go))("The Go package", () => {
+  const unformatted = runIn(goPackage)("gofmt", "-l", ".", adapters, controllerModule, benchmark, apiListers)
+  itSucceeds("passes gofmt", Effect.map(unformatted, (files) => assert.strictEqual(files, "")))
+  itSucceeds(
+    "passes go vet",
+    Effect.andThen(vet(goPackage, join(adapters, "go")), inGo(goPackage, "vet", join(benchmark, "go/main.go")))
+  )
+  // Most of the time goes into compiling the standard library for the race detector, so skip what tests do not need.
+  itSucceeds("passes go test -race", inGo(goPackage, "test", "-race", "-vet=off", "-gcflags=all=-dwarf=false", "./..."))
+  itSucceeds("passes the tests of each release", checkReleasedGoTests("."), previousRelease)
+})
+
+describe.runIf(has(go, pythonWith(...modules)))("Python and Go", () => {
+  itSucceeds("the APIs equal their snapshot", checkSurface(clientsSurface(python)))
+  itSucceeds("the sample files wait for an unresponsive node only once", assertSamplesFailOver(python))
+})
+
+describe.runIf(has(goFrom(26)))("The Kubernetes adapter", () => {
+  itSucceeds("passes go test", inGo(kubernetesModule, "test", "-vet=off", "."))
+  itSucceeds("passes the tests of each release", checkReleasedGoTests("kubernetes"), previousRelease)
+  itSucceeds("has the API of its snapshot", checkSurface(kubernetesSurface))
+  itSucceeds("passes go vet", vet(kubernetesModule, controllerModule))
+})

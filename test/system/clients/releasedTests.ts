@@ -1,0 +1,83 @@
+/**
+ * Runs the Python and Go tests of each release against the current packages. The API snapshot detects a changed name
+ * or signature, and these tests detect changed behavior.
+ */
+import { Effect } from "effect"
+import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { basename, join } from "node:path"
+import { goPackage, pythonPackage, root } from "../../../scripts/packages/tools.ts"
+import { type Released, released } from "../../../scripts/upgrade/release.ts"
+import { runIn } from "../../support/Process.ts"
+import { tempDir } from "../../support/TempDir.ts"
+import { pytest } from "./pytest.ts"
+
+/** Release 0.1.0 has no packages. */
+const releases = Object.values(released).filter(({ version }) => !version.startsWith("0.1."))
+
+/** The files that test private code, which may change. The conformance suite covers the behavior of that code. */
+const privateTests = new Set([
+  "test_failover.py",
+  "test_lease.py",
+  "test_ownership.py",
+  "test_transport.py",
+  "credentials_test.go",
+  "failover_test.go",
+  "nodes_test.go",
+  "renewer_test.go",
+  "transport_test.go"
+])
+
+/** The Python tests that expect a wrong result, or a limit that a later release has raised. */
+const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
+  // An identity token may now have more than 4,000 bytes.
+  "0.2.0": ["tests/test_config.py::test_malformed_identity_token_is_rejected_without_being_quoted[too long]"],
+  // Rejecting a result dropped the minimum hold, so the job ran again on another host.
+  "0.3.0": ["tests/test_blocks.py::test_job_and_lead_reject_a_result_that_would_run_later"]
+}
+
+/** The Go tests that depend on private timing, although their files test public behavior. */
+const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string, test: string]>>> = {
+  // The retry of a rejected renewal now follows the private clock, which this test freezes.
+  "0.2.0": [["session_test.go", "TestInconclusiveResponseNeitherRenewsNorEndsTheLease"]]
+}
+
+/** Unpacks the test files of one package of a release, without the private tests, into a temporary directory. */
+const unpackTests = Effect.fnUntraced(function*({ commit }: Released, language: string, pathspec: string) {
+  const directory = yield* tempDir
+  const archive = join(directory, "tests.tar")
+  yield* runIn(root)("git", "archive", "--output", archive, `${commit}:clients/${language}`, pathspec)
+  yield* runIn(directory)("tar", "-xf", archive)
+  for (const file of globSync("**", { cwd: directory })) {
+    if (privateTests.has(basename(file))) rmSync(join(directory, file))
+  }
+  return directory
+})
+
+export const checkReleasedPythonTests = Effect.fnUntraced(function*(python: string) {
+  for (const release of releases) {
+    const directory = yield* unpackTests(release, "python", "tests")
+    // conftest.py imports the simulation, which depends on private code.
+    for (const path of ["src", "pyproject.toml", "tests/simulation.py"]) {
+      cpSync(join(pythonPackage, path), join(directory, path), { recursive: true })
+    }
+    const skipped = (outdatedInPython[release.version] ?? []).map((test) => `--deselect=${test}`)
+    yield* pytest(python, directory, { args: skipped }).pipe(
+      Effect.withSpan(`the tests of ${release.version}`)
+    )
+  }
+})
+
+export const checkReleasedGoTests = Effect.fnUntraced(function*(module: "." | "kubernetes") {
+  for (const release of releases) {
+    const directory = yield* unpackTests(release, "go", "*_test.go")
+    for (const [file, test] of outdatedInGo[release.version] ?? []) {
+      // Go 1.19 has no -skip flag.
+      const path = join(directory, file)
+      writeFileSync(path, readFileSync(path, "utf8").replace(`func ${test}(`, "func _("))
+    }
+    cpSync(goPackage, directory, { recursive: true, filter: (path) => !path.endsWith("_test.go") })
+    yield* runIn(join(directory, module))("nice", "go", "test", "-vet=off", "./...").pipe(
+      Effect.withSpan(`the tests of ${release.version}`)
+    )
+  }
+})

@@ -1,0 +1,39 @@
+/**
+ * Checks the failover of the Python and Go sample files: with the first node unresponsive, only the first request may
+ * wait for it. The nodes are stubs, because the samples' other tests use a real cluster.
+ */
+import { Effect } from "effect"
+import assert from "node:assert/strict"
+import { createServer } from "node:http"
+import { join } from "node:path"
+import { root } from "../../../scripts/packages/tools.ts"
+import { listen } from "../../conformance/Proxy.ts"
+import { runIn } from "../../support/Process.ts"
+import { tempDir } from "../../support/TempDir.ts"
+
+const samples = join(root, "examples/other-languages")
+
+const threeLocks = `import os, holdfast
+for _ in range(3):
+    with holdfast.Lock(os.environ["HOLDFAST_HTTP"].split(","), "report"): pass`
+
+/** Runs a program, and returns how many requests it sent to the unresponsive node. */
+const countIgnored = Effect.fnUntraced(function*(command: ReadonlyArray<string>) {
+  let ignored = 0
+  const server = createServer(({ url = "" }, response) => {
+    if (url.startsWith("/frozen")) ignored += 1
+    else response.writeHead(url.endsWith("/sessions") ? 201 : 200).end(JSON.stringify({ session: "s", token: 1 }))
+  })
+  const base = `http://127.0.0.1:${(yield* listen(server)).port}`
+  yield* runIn(samples, { HOLDFAST_HTTP: `${base}/frozen,${base}/healthy`, PYTHONDONTWRITEBYTECODE: "1" })(...command)
+  return ignored
+})
+
+export const assertSamplesFailOver = Effect.fnUntraced(function*(python: string) {
+  const program = join(yield* tempDir, "holdfast")
+  yield* runIn(samples)("go", "build", "-buildvcs=false", "-o", program, "holdfast.go")
+  for (const command of [[python, "-c", threeLocks], [program, "report", "15", "0"]]) {
+    // A stalled machine can cause a second attempt. A sample that forgets the working node makes three.
+    assert.ok((yield* countIgnored(command)) < 3, `${command[0]} kept trying the unresponsive node`)
+  }
+})

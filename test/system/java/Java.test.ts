@@ -1,0 +1,81 @@
+/**
+ * The Java packages. The setup runs the formatter, the linter and the unit tests, builds the jars of a release, and
+ * installs them in the local Maven repository, from which the Spring Boot applications get them.
+ */
+import { assert, describe, layer } from "@effect/vitest"
+import { Context, Effect, Layer } from "effect"
+import { globSync } from "node:fs"
+import { javaWithVirtualThreads, maven, temporaryProject, writeClassPath } from "../../../scripts/packages/maven.ts"
+import { assertJavaSurface } from "../../../scripts/surface/java.ts"
+import { SharedCluster } from "../../conformance/Cluster.ts"
+import { java } from "../../conformance/Toolchains.ts"
+import { has } from "../../support/Prerequisite.ts"
+import { previousRelease } from "../../support/Release.ts"
+import { assertJobRunsOnce } from "./application.ts"
+import { versionOf } from "./boot.ts"
+import { assertSameAsJdbc } from "./comparison.ts"
+import { assertKotlinRuns } from "./kotlin.ts"
+import { assertReleasedTestsPass } from "./releasedTests.ts"
+import { assertIntegrationsWork, build } from "./spring.ts"
+
+/** The root of a built copy of the Maven project. */
+class Project extends Context.Service<Project, string>()("test/system/java/Project") {}
+
+/** The directory of an application on Spring Boot 3.5. */
+class Boot3 extends Context.Service<Boot3, string>()("test/system/java/Boot3") {}
+
+const install = (project: string) => maven(project, "--activate-profiles", "lint,release", "install", ...writeClassPath)
+
+const newerJava = javaWithVirtualThreads()
+
+describe.runIf(has(java))("Java", () => {
+  layer(Layer.effect(Project, Effect.tap(temporaryProject, install)), { excludeTestServices: true })(
+    "packages",
+    (it) => {
+      it.effect("Spotless, Error Prone, NullAway, the unit tests and Javadoc pass", () =>
+        Effect.map(Project, (cwd) => assert.lengthOf(globSync("*/target/*-javadoc.jar", { cwd }), 2)))
+
+      it.effect.runIf(has(() => newerJava === undefined ? "/usr/lib/jvm has no Java 21 or later" : null))(
+        "the client's unit tests pass with virtual threads",
+        () =>
+          Effect.gen(function*() {
+            const output = yield* maven(yield* Project, "--projects", "client", `-Djvm=${newerJava}`, "surefire:test")
+            assert.match(output, /Tests run: [1-9]\d*, Failures: 0, Errors: 0, Skipped: 0$/m)
+          })
+      )
+
+      it.effect("the public APIs and the Spring properties are as recorded", () =>
+        Effect.flatMap(Project, assertJavaSurface))
+
+      it.effect.runIf(has(previousRelease))(
+        "the tests of each release pass with the current packages",
+        () => Effect.flatMap(Project, assertReleasedTestsPass)
+      )
+
+      it.effect("a Kotlin program compiles and runs", () => Effect.flatMap(Project, assertKotlinRuns))
+
+      it.layer(Layer.merge(SharedCluster.layer, Layer.effect(Boot3, build(versionOf("spring-boot3")))))(
+        "Spring",
+        (it) => {
+          it.effect("the starter's README and integrations work on Spring Boot 3.5", () =>
+            Effect.gen(function*() {
+              yield* assertIntegrationsWork(yield* Boot3, yield* SharedCluster.healed)
+            }))
+
+          it.effect("the starter's README and integrations work on Spring Boot 4", () =>
+            Effect.gen(function*() {
+              yield* assertIntegrationsWork(yield* build(versionOf("spring-boot")), yield* SharedCluster.healed)
+            }))
+
+          it.effect("three Spring Boot instances run a job once per period, and exclude holdfast run", () =>
+            Effect.gen(function*() {
+              yield* assertJobRunsOnce(yield* SharedCluster.healed, yield* Project)
+            }))
+
+          it.effect("jobs run as with ShedLock's JDBC provider, except as documented", () =>
+            Effect.flatMap(Boot3, assertSameAsJdbc))
+        }
+      )
+    }
+  )
+})

@@ -1,0 +1,33 @@
+/**
+ * Compiles each release's own tests of public behavior against the current Java packages, and runs them. They detect
+ * changes of behavior and of overload resolution, which the list of signatures cannot.
+ */
+import { Effect } from "effect"
+import assert from "node:assert/strict"
+import { rmSync } from "node:fs"
+import { join } from "node:path"
+import { maven } from "../../../scripts/packages/maven.ts"
+import { root } from "../../../scripts/packages/tools.ts"
+import { released } from "../../../scripts/upgrade/release.ts"
+import { runIn } from "../../support/Process.ts"
+
+const modules = ["client", "spring-boot-starter"]
+
+/** Replaces the tests of a project from `copyJavaSources` that was built. */
+export const assertReleasedTestsPass = Effect.fnUntraced(function*(project: string) {
+  const releases = yield* Effect.filter(
+    Object.values(released),
+    ({ commit }) => Effect.map(runIn(root)("git", "ls-tree", commit, "clients/java"), (entry) => entry !== "")
+  )
+  assert.ok(releases.length > 0, "no release has Java packages")
+  for (const { commit } of releases) {
+    const tests = modules.map((module) => `${module}/src/test`)
+    for (const path of [...tests, ...modules.map((module) => `${module}/target/test-classes`)]) {
+      rmSync(join(project, path), { recursive: true, force: true })
+    }
+    const archive = join(project, "tests.tar")
+    yield* runIn(root)("git", "archive", "--output", archive, `${commit}:clients/java`, ...tests)
+    yield* runIn(project)("tar", "--extract", "--exclude", "internal", "--file", archive)
+    yield* maven(project, "-DfailIfNoTests", "-Dmaven.main.skip", "test")
+  }
+})
