@@ -48,8 +48,10 @@ const acquireFields = (fields: Fields) => ({
 })
 
 // Shared holders do not exclude each other, so a number of permits would be meaningless.
-const sharedHasOnePermit = Schema.makeFilter(
-  ({ mode, permits, take = 1 }: { readonly mode: LockMode; readonly permits: number; readonly take?: number }) => {
+export const hasValidPermits = Schema.makeFilter(
+  (
+    { mode, permits = 1, take = 1 }: { readonly mode?: LockMode; readonly permits?: number; readonly take?: number }
+  ) => {
     if (mode === "shared" && permits > 1) return { path: ["permits"], issue: "must be 1 for a shared lock" }
     return take > permits ? { path: ["take"], issue: "must be at most `permits`" } : undefined
   }
@@ -75,12 +77,12 @@ const implicitSessionFields = (fields: Fields) => ({
 
 const makeAcquireInSession = (fields: Fields) =>
   Schema.Struct(inSessionFields(fields))
-    .check(sharedHasOnePermit, fields.waitIsWithinLimit)
+    .check(hasValidPermits, fields.waitIsWithinLimit)
     .annotate({ identifier: "AcquireInSession" })
 
 const makeAcquireAlone = (fields: Fields) =>
   Schema.Struct(implicitSessionFields(fields))
-    .check(sharedHasOnePermit, fields.waitIsWithinLimit)
+    .check(hasValidPermits, fields.waitIsWithinLimit)
     .annotate({ identifier: "AcquireAlone" })
 
 const makeAcquire = (fields: Fields) => Schema.Union([makeAcquireInSession(fields), makeAcquireAlone(fields)])
@@ -92,10 +94,10 @@ const makeAcquireNamed = (fields: Fields) => {
   const { name } = fields
   return Schema.Union([
     Schema.Struct({ name, ...inSessionFields(fields) })
-      .check(sharedHasOnePermit, fields.waitIsWithinLimit)
+      .check(hasValidPermits, fields.waitIsWithinLimit)
       .annotate({ identifier: "AcquireNamedInSession" }),
     Schema.Struct({ name, ...implicitSessionFields(fields) })
-      .check(sharedHasOnePermit, fields.waitIsWithinLimit)
+      .check(hasValidPermits, fields.waitIsWithinLimit)
       .annotate({ identifier: "AcquireNamedAlone" })
   ])
 }
@@ -110,9 +112,12 @@ const releaseFields = (fields: Fields) => ({
 const makeRelease = (fields: Fields) => Schema.Struct(releaseFields(fields)).annotate({ identifier: "Release" })
 export type Release = ReturnType<typeof makeRelease>["Type"]
 
+/** The default grace period of a force-release. */
+export const defaultWithinMillis = 30_000
+
 const freeFields = (fields: Fields) => ({
   token: Schema.optionalKey(fields.token),
-  withinMs: orElse(fields.withinMs, 30_000),
+  withinMs: orElse(fields.withinMs, defaultWithinMillis),
   reason: Schema.optionalKey(fields.reason),
   label: orElse(fields.label, ""),
   scope: orElse(fields.scope, "lock"),

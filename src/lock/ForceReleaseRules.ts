@@ -179,6 +179,7 @@ const revokeSession = (state: LockState, { lock, session }: Claim, options: Forc
   if (options.withinMs === 0) {
     state.changing(session).revocation = { ...noticeOf(options), until: -Infinity }
     state.endSession(session, "expired")
+    state.sessionsToNotify.add(session.hash)
     return { endsInMs: 0, alsoEnds }
   }
   const until = state.time + (session.isEndless ? 0 : options.withinMs)

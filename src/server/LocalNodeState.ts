@@ -1,8 +1,9 @@
 /**
- * Read-only access to the local node's state for the Redis and etcd ports. This service does not check permissions, so
- * a port must call `Guard` before it returns any of this state to a client.
+ * Read-only access to the local node's state for the ports. This service does not check permissions, so a port must
+ * call `Guard` before it returns any of this state to a client.
  */
 import { Context, Effect, Layer } from "effect"
+import { anonymous } from "../access/AccessState.ts"
 import type { Unreadable } from "../api/Problems.ts"
 import { RaftNode } from "../node/RaftNode.ts"
 import { accountOf, type Caller } from "./access/Caller.ts"
@@ -19,6 +20,8 @@ export class LocalNode extends Context.Service<
     readonly accountOf: (caller: Caller) => string | null
     /** Returns the account to record in a new session of this caller, if any. */
     readonly sessionAccount: (caller: Caller) => { readonly account: string } | undefined
+    /** The maximum number of sessions of the caller's account; null if it has no limit. */
+    readonly sessionLimit: (caller: Caller) => number | null
     /** Succeeds after a linearizable round trip to the leader. */
     readonly confirmLeader: Effect.Effect<void, Unreadable>
   }
@@ -37,5 +40,7 @@ export const localNodeOf = (node: RaftNode["Service"]): LocalNode["Service"] => 
   queryStale: node.queryStale,
   accountOf: (caller) => accountOf(node.access(), caller),
   sessionAccount: (caller) => sessionAccountOf(node, caller),
+  sessionLimit: (caller) =>
+    node.access().account(accountOf(node.access(), caller) ?? anonymous)?.limits?.sessions ?? null,
   confirmLeader: Effect.asVoid(orUnreadable(node.syncAccess))
 })

@@ -15,10 +15,11 @@ import { SessionPool } from "../../src/client/engine/SessionPool.ts"
 import { LockName, RequestId } from "../../src/lock/Identifiers.ts"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
 import type { RaftNode } from "../../src/node/RaftNode.ts"
-import { outcomeOf } from "../../src/ports/rpc/ClientStream.ts"
+import { outcomeOf } from "../../src/ports/rpc/Outcomes.ts"
 import { Draining } from "../../src/server/locks/Drain.ts"
 import { hashOf } from "../../src/server/locks/SessionIds.ts"
 import { makePerform } from "../../src/server/locks/SessionOperations.ts"
+import type { StreamResult } from "../../src/server/streams/ClientStream.ts"
 
 /** An operation that the client has sent. */
 export interface Sent {
@@ -84,7 +85,7 @@ const makeNode = (now: () => number, respond: (outcome: Outcome) => void) => {
           perform(
             operation,
             { session: hashOf(session!, null), seqDone },
-            (response) => respond(outcomeOf(operation, response))
+            (response) => respond(outcomeOf(operation, response as StreamResult))
           )
           return undefined
       }

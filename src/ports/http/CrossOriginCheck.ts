@@ -22,7 +22,7 @@ export const isCrossOriginWrite = (
   certificate: (() => Certificate) | null = null
 ): boolean => {
   const { host = "" } = request.headers
-  if (isSafe(request.method) || own.has(origin)) return false
+  if (isSafe(request) || own.has(origin)) return false
   const { isEncrypted } = identityOf((request.source as IncomingMessage).socket)
   if (origin !== `${isEncrypted ? "https" : "http"}://${host}`) return true
   return !isAddress.test(host) && !(isEncrypted && certificate?.().isFor(nameIn(host)) === true)
@@ -30,6 +30,8 @@ export const isCrossOriginWrite = (
 
 const nameIn = (host: string): string => host.replace(/:\d+$/, "")
 
-const isSafe = (method: string) => method === "GET" || method === "HEAD"
+/** A WebSocket starts with a GET, but the same-origin policy does not keep a page from using the connection. */
+const isSafe = ({ headers, method }: HttpServerRequest.HttpServerRequest) =>
+  (method === "GET" || method === "HEAD") && headers["upgrade"]?.toLowerCase() !== "websocket"
 
 const isAddress = /^(localhost|\d+\.\d+\.\d+\.\d+|\[[\da-f:.]+\])(:\d+)?$/

@@ -23,6 +23,8 @@ import { HttpConnections } from "./HttpServerLayer.ts"
 import * as ProblemPages from "./ProblemPages.ts"
 import * as RootMiddleware from "./RootMiddleware.ts"
 import * as StaticAsset from "./StaticAsset.ts"
+import { StreamingApi } from "./streaming/StreamingApi.ts"
+import * as WebSocketRoute from "./streaming/WebSocketRoute.ts"
 import * as TutorialRoute from "./TutorialRoute.ts"
 
 const openApi = { method: "GET", path: "/openapi.json" } as const
@@ -39,6 +41,7 @@ const routes = Layer.unwrap(Effect.gen(function*() {
   const paths = makePaths([
     ...endpointsOf(api),
     openApi,
+    WebSocketRoute.route,
     ...devRoutes,
     TutorialRoute.route,
     ...Dashboard.routes,
@@ -47,6 +50,7 @@ const routes = Layer.unwrap(Effect.gen(function*() {
   return Layer.mergeAll(
     endpoints,
     HttpRouter.add(openApi.method, openApi.path, StaticAsset.respond(description)),
+    WebSocketRoute.layer,
     DevRoutes.layer,
     Dashboard.layer,
     TutorialRoute.layer,
@@ -62,12 +66,13 @@ const gracefulShutdown = Layer.effectDiscard(Effect.gen(function*() {
   const locks = yield* Locks
   const events = yield* Events
   const connections = yield* HttpConnections
-  const drain = Effect.andThen(locks.drain, events.drain)
+  const streams = yield* StreamingApi
+  const drain = Effect.all([locks.drain, streams.end, events.drain])
   yield* Effect.addFinalizer(() => Effect.andThen(drain, connections.drainConnections))
 }))
 
 export const layer = gracefulShutdown.pipe(
   Layer.provideMerge(HttpRouter.serve(routes, { routerConfig, disableLogger: true, disableListenLog: true })),
   Layer.provide(Layer.succeed(HttpMiddleware.TracerDisabledWhen, () => true)),
-  Layer.provide(Logins.layer)
+  Layer.provide([Logins.layer, StreamingApi.layer])
 )

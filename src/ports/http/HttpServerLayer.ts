@@ -17,6 +17,7 @@ import { cannotListen } from "../ListenError.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
 import { apiVersion } from "./ApiVersion.ts"
 import { Pipelining } from "./PipeliningThrottle.ts"
+import { UpgradableRequest, webSocketOptions } from "./streaming/WebSocketRoute.ts"
 
 export interface Options {
   readonly host: string
@@ -47,7 +48,8 @@ export const layer = (options: Options) =>
     yield* acceptConnections(server, limiter, served)
     // By the end of a shutdown, every response that will ever be sent has been sent.
     yield* Effect.addFinalizer(() => Effect.sync(() => server.closeAllConnections()))
-    const http = yield* NodeHttpServer.make(() => server, { host: options.host, port: options.port }).pipe(
+    const { host, port } = options
+    const http = yield* NodeHttpServer.make(() => server, { host, port, websocket: webSocketOptions }).pipe(
       Effect.mapError(({ cause }) => cannotListen("HTTP", options, cause))
     )
     const isDone = () => {
@@ -59,25 +61,14 @@ export const layer = (options: Options) =>
       Effect.sync(() => server.close()),
       limiter.drain(isDone, options.drainMillisMax ?? 2000)
     )
-    return Context.make(HttpServer.HttpServer, withoutUpgrades(http, server)).pipe(
+    return Context.make(HttpServer.HttpServer, http).pipe(
       Context.add(HttpConnections, { drainConnections })
     )
   })).pipe(Layer.merge(NodeHttpServer.layerHttpServices))
 
-// A server may ignore an upgrade request (RFC 9110 §7.8), and Node does so if there is no listener. With a listener,
-// the connection would become a raw socket, on which a disconnect goes unnoticed until the response.
-const withoutUpgrades = ({ address, serve }: HttpServer.HttpServer["Service"], server: Server) =>
-  HttpServer.make({
-    address,
-    serve: (app, middleware) =>
-      Effect.tap(
-        middleware === undefined ? serve(app) : serve(app, middleware),
-        () => Effect.sync(() => server.removeAllListeners("upgrade"))
-      )
-  })
-
 const makeServer = (keepAliveMillis: number): Server => {
   const server = createServer({
+    IncomingMessage: UpgradableRequest,
     // The default of Node.js, plus an identity token.
     maxHeaderSize: 16_384 + tokenBytesMax,
     headersTimeout: 10_000,

@@ -19,6 +19,8 @@ export class Pipelining {
 
   constructor(server: Server, takeTurn: TakeTurn) {
     this.#takeTurn = takeTurn
+    // An upgraded connection no longer has an HTTP parser.
+    server.on("upgrade", ({ socket }: IncomingMessage) => this.#pipelines.get(socket)?.detach())
     for (const event of ["request", "checkContinue"]) {
       server.on(event, ({ socket }: IncomingMessage, response: ServerResponse) => {
         // Node assigns the socket only to the response at the head of the queue.
@@ -43,13 +45,14 @@ class Pipeline {
   readonly #responses = new Set<ServerResponse>()
   /** Whether reading is paused until the scheduler resumes this connection or its response queue shrinks. */
   #isHeld = false
+  #isDetached = false
 
   constructor(socket: Socket, parse: (bytes: Buffer) => void, takeTurn: TakeTurn) {
     this.#socket = socket
     this.#parse = parse
     this.#takeTurn = takeTurn
     socket.removeListener("data", parse)
-    socket.on("data", (bytes: Buffer) => this.#onData(bytes))
+    socket.on("data", this.#onData)
     // Node 22 reports a lost connection only to the response that has the socket; Node 24 reports it to all. Without
     // this, a pipelined acquire would keep waiting after its client is gone.
     socket.once("close", () => this.#responses.forEach(abort))
@@ -63,12 +66,17 @@ class Pipeline {
     })
   }
 
-  #onData(bytes: Buffer): void {
+  detach(): void {
+    this.#isDetached = true
+    this.#socket.removeListener("data", this.#onData)
+  }
+
+  readonly #onData = (bytes: Buffer): void => {
     // Reading a request body also resumes the socket.
     if (this.#isHeld) return this.#putBack(bytes)
     const length = firstRequestLength(bytes)
     this.#parse(bytes.subarray(0, length))
-    if (this.#socket.destroyed) return
+    if (this.#socket.destroyed || this.#isDetached) return
     const isFull = this.#responses.size >= queuedMax
     if (length === bytes.length && !isFull) return
     // If Node has paused the socket, Node resumes it once the client has read its responses.

@@ -8,14 +8,15 @@
 import { Effect, Result, Schema, SchemaGetter, SchemaIssue, SchemaParser, Struct } from "effect"
 import { describeConstraints, type Field, makeFields } from "../../api/FieldSchemas.ts"
 import type { Limits } from "../../api/Limits.ts"
+import { hasValidPermits } from "../../api/LockEndpoints.ts"
 import { InvalidRequest } from "../../api/Problems.ts"
 import { parseBatch } from "../../api/rpc/BatchCodec.ts"
-import { type Acquire, type EncodedGroup, Group, newerParamNames, Operation } from "../../api/rpc/StreamProtocol.ts"
+import { type EncodedGroup, Group, newerParamNames, Operation } from "../../api/rpc/StreamProtocol.ts"
 import { compiled, orInvalid } from "../../net/SchemaValidatedCodec.ts"
 
 const Rejected = Schema.TaggedStruct("Rejected", { id: Schema.Natural, problem: InvalidRequest })
 
-export type CheckedOperation = Operation | typeof Rejected.Type
+type CheckedOperation = Operation | typeof Rejected.Type
 
 /** Never log a group: its session ID is a plain string, because `Redacted` would cost 3% of a request. */
 export interface CheckedGroup extends Omit<EncodedGroup, "operations"> {
@@ -66,11 +67,6 @@ const withinLimits = (limits: Limits): Schema.Codec<Operation> => {
     Ping
   ]))
 }
-
-const hasValidPermits = Schema.makeFilter(({ mode, permits = 1, take = 1 }: Acquire) => {
-  if (mode === "shared" && permits > 1) return { path: ["permits"], issue: "must be 1 for a shared lock" }
-  return take > permits ? { path: ["take"], issue: "exceeds permits" } : undefined
-})
 
 /** Creates a validator that returns an error for the first field that exceeds a limit, or null for valid input. */
 export const make = (limits: Limits): (operation: Operation) => InvalidRequest | null => {

@@ -1,24 +1,19 @@
 /**
  * The service that runs the stream protocol for all clients of a node, over TCP or in memory. When the leader changes,
  * the service sends the new leader's address to every client.
- *
- * Responses are batched. The outcomes of one batch of operations, or of one iteration of the node's main loop, are sent
- * to a client in a single frame.
  */
-import { Context, Effect, FiberSet, Layer, Schema, type Scope } from "effect"
+import { Context, Effect, Layer, Schema, type Scope } from "effect"
 import { Limits } from "../../api/Limits.ts"
 import * as BatchCodec from "../../api/rpc/BatchCodec.ts"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { StreamVersion } from "../../api/rpc/Wire.ts"
-import type { SessionHash } from "../../lock/Identifiers.ts"
-import { Tracing } from "../../node/tracing/Tracing.ts"
 import { type Caller, CurrentCaller, internalCaller, noCredentials } from "../../server/access/Caller.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
-import { Locks } from "../../server/locks/Locks.ts"
-import { aroundPerform } from "../../server/ServerSpans.ts"
+import type { ClientStream } from "../../server/streams/ClientStream.ts"
+import * as StreamSet from "../../server/streams/StreamSet.ts"
 import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 import { batchDecoder, type CheckedGroup, type DecodeBatch } from "./BatchSchema.ts"
-import { ClientStream } from "./ClientStream.ts"
+import { encodings } from "./Outcomes.ts"
 
 /** The connection that carries a stream. */
 export interface StreamConnection {
@@ -48,31 +43,25 @@ export class ClientStreams extends Context.Service<ClientStreams, {
 }
 
 const make = Effect.gen(function*() {
-  const locks = traced(yield* Locks, yield* Tracing)
   const limits = yield* Limits
   const decode = batchDecoder(limits)
   const decodeSync = (bytes: Uint8Array) =>
     Effect.runSync(Effect.mapErrorEager(decode(bytes), (issue) => new Schema.SchemaError(issue)))
-  const streams = new Map<ClientStream, StreamConnection>()
-  const fork = yield* FiberSet.makeRuntime()
-  const { flush, scheduleFlush } = yield* makeFlusher(streams, locks)
-  const onNotice = (session: SessionHash) => streams.forEach((_, stream) => stream.requestRenewal(session))
-  yield* Effect.acquireRelease(Effect.sync(() => locks.onNotice(onNotice)), (unsubscribe) => Effect.sync(unsubscribe))
+  const { add, end, flush } = yield* StreamSet.make<Outcome>(limits.waitMillisMax)
   const { status } = yield* ClusterStatus
-  const leaderSubscribers = new Set<ClientStream>()
+  const leaderSubscribers = new Set<ClientStream<Outcome>>()
   const leaderAddress = yield* watchLeader(status, leaderSubscribers)
 
   const open = Effect.fnUntraced(function*(connection: StreamConnection, version: StreamVersion = 2) {
-    const { caller = noCredentials } = connection
-    const { waitMillisMax } = limits
-    const onOutcomes = () => scheduleFlush(stream)
-    const stream: ClientStream = new ClientStream({ version, caller, locks, waitMillisMax, fork, onOutcomes })
-    streams.set(stream, connection)
+    const { caller = noCredentials, ended } = connection
+    const send = (outcomes: ReadonlyArray<Outcome>) => {
+      for (const batch of splitOutcomes(outcomes)) connection.send(BatchCodec.outcomes.encode(batch))
+    }
+    const stream = yield* add({ caller, encoding: encodings[version], send, ended })
     yield* Effect.addFinalizer(() =>
       Effect.sync(() => {
-        streams.delete(stream)
         leaderSubscribers.delete(stream)
-        stream.close()
+        stream.cancel("detached")
       })
     )
     // A caller that may not read the cluster status does not get the leader's address either.
@@ -80,46 +69,16 @@ const make = Effect.gen(function*() {
     stream.send({ _tag: "Leader", address: leaderSubscribers.has(stream) ? leaderAddress() : null })
     flush()
     const start: StartBatch = (batch) => {
-      stream.start(batch instanceof Uint8Array ? decodeSync(batch) : batch)
+      for (const { operations, seqDone, session } of batch instanceof Uint8Array ? decodeSync(batch) : batch) {
+        for (const operation of operations) stream.start(operation, session, seqDone)
+      }
       // Operations that need no consensus have completed already.
       flush()
     }
     return start
   })
 
-  const end = Effect.sync(() => {
-    flush()
-    for (const { ended } of streams.values()) ended()
-    streams.clear()
-  })
   return ClientStreams.of({ decode, open, end })
-})
-
-const traced = (locks: Locks["Service"], tracing: Tracing | null): Locks["Service"] =>
-  tracing === null ? locks : { ...locks, perform: aroundPerform(tracing, locks.perform) }
-
-/**
- * Creates the functions that flush buffered outcomes. A scheduled flush runs at the end of the current iteration of the
- * node's main loop or in the next microtask, whichever comes first.
- */
-const makeFlusher = Effect.fnUntraced(function*(
-  streams: ReadonlyMap<ClientStream, StreamConnection>,
-  locks: Pick<Locks["Service"], "onSettled">
-) {
-  const pending: Array<ClientStream> = []
-  const flush = () => {
-    if (pending.length === 0) return
-    for (const stream of pending.splice(0)) {
-      const connection = streams.get(stream)
-      for (const batch of splitOutcomes(stream.takeOutcomes())) connection?.send(BatchCodec.outcomes.encode(batch))
-    }
-  }
-  const scheduleFlush = (stream: ClientStream) => {
-    // An application's tests may have replaced `queueMicrotask` with a fake.
-    if (pending.push(stream) === 1) void Promise.resolve().then(flush)
-  }
-  yield* Effect.acquireRelease(Effect.sync(() => locks.onSettled(flush)), (unsubscribe) => Effect.sync(unsubscribe))
-  return { flush, scheduleFlush }
 })
 
 /**
@@ -160,7 +119,7 @@ const pollMillis = 250
 /** Starts one fiber that polls the leader's address for all streams. Returns a getter for the latest address. */
 const watchLeader = Effect.fnUntraced(function*(
   status: ClusterStatus["Service"]["status"],
-  subscribers: ReadonlySet<ClientStream>
+  subscribers: ReadonlySet<ClientStream<Outcome>>
 ) {
   const readAddress = Effect.map(
     Effect.provideService(status, CurrentCaller, internalCaller),

@@ -37,6 +37,7 @@ type Unguarded =
   | "onNotice"
   | "onSettled"
   | "openSession"
+  | "hasSession"
   | "unready"
 
 type Services = (Locks | Events | ClusterAdmin | ClusterStatus | DashboardOverview | Metrics | AccessAdmin)["Service"]

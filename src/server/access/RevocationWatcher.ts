@@ -6,15 +6,16 @@ import { Clock, Effect, FiberSet } from "effect"
 import type { AccessTable } from "../../access/AccessTable.ts"
 import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
-import type { PresentedToken } from "../identity/PresentedToken.ts"
-import type { Caller } from "./Caller.ts"
+import type { Caller, Credential } from "./Caller.ts"
 import type { Operation } from "./RequiredPermissions.ts"
 
 interface Watch {
   readonly check: () => NotAllowed | null
   readonly onDenied: (denial: NotAllowed) => void
-  readonly endsAt: number
-  readonly token: PresentedToken | undefined
+  readonly caller: Caller
+  /** The credential at the last check, and its expiry. A stream can replace the credential of its caller. */
+  credential: Credential | undefined
+  endsAt: number
   /** The access table's change count at the last check. */
   checkedAt: number
 }
@@ -39,8 +40,12 @@ export const makeRevocationWatcher = Effect.fnUntraced(function*(
     const now = clock.currentTimeMillisUnsafe()
     // A cluster without keys denies nothing. There may be very many waiters, and permissions rarely change.
     for (const watch of changes === 0 ? [] : watches.keys()) {
-      if (watch.checkedAt === changes && now < watch.endsAt && watch.token?.isSigningKeyWithdrawn !== true) continue
+      const { key, token } = watch.caller
+      const isUnchanged = watch.checkedAt === changes && watch.credential === (key ?? token)
+      if (isUnchanged && now < watch.endsAt && token?.isSigningKeyWithdrawn !== true) continue
       watch.checkedAt = changes
+      watch.credential = key ?? token
+      watch.endsAt = (key === null ? token?.expiresAt : access().holderOf(key)?.key.endsAt) ?? Infinity
       const denial = watch.check()
       if (denial !== null) watch.onDenied(denial)
     }
@@ -59,8 +64,9 @@ export const makeRevocationWatcher = Effect.fnUntraced(function*(
       onDenied: (denial) => {
         if (watches.delete(watch)) onDenied(denial)
       },
-      endsAt: (caller.key === null ? caller.token?.expiresAt : access().holderOf(caller.key)?.key.endsAt) ?? Infinity,
-      token: caller.token,
+      caller,
+      credential: undefined,
+      endsAt: Infinity,
       checkedAt: -1
     }
     watches.set(watch, true)

@@ -35,6 +35,7 @@ export const layer = Layer.effect(
       free: makeFree(node, draining),
       onSettled: node.onSettled,
       onNotice: node.onNotice,
+      hasSession: node.hasSession,
       ...reads,
       isWaiting: (name, session, owner) =>
         Effect.suspend(() =>

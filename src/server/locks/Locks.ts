@@ -47,6 +47,8 @@ export interface LockPrimitives extends AcquirePrimitives {
    * immediately, because the renewal's reply carries the notices. Returns a function that removes the listener.
    */
   readonly onNotice: (listener: (session: SessionHash) => void) => () => void
+  /** Whether the session exists in this node's state, which may be stale. */
+  readonly hasSession: (session: SessionHash) => boolean
   /** Force-releases a lock. */
   readonly free: (
     name: string,

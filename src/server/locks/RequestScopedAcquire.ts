@@ -31,8 +31,8 @@ import type { Perform, SessionContext, SessionOperation } from "./SessionOperati
 
 export interface AcquirePrimitives {
   /**
-   * Starts a session operation and reports its reply to a callback. Only client RPC calls this function directly, to
-   * avoid a fiber per operation. All other ports use `execute`.
+   * Starts a session operation and reports its reply to a callback. Only client streams call this function directly,
+   * to avoid a fiber per operation. All other ports use `execute`.
    */
   readonly perform: Perform
   /** Generates a session ID for the caller, without opening the session. */

@@ -173,10 +173,19 @@ class StartedOperation {
     if (operation._tag !== "Acquire" || command?._tag !== "Acquire") return
     const { draining, withdraw } = this.#dependencies
     const facts = { ...acquireFactsOf(operation, this.#inSession), isDraining: draining.isDone }
+    const action = cancelActionFor(reason, facts)
+    if (action === "end-wait" && command.waitMs > 0) return this.#endWait(command)
     // The other actions depend on permissions, so `GuardedLocks.ts` performs them.
-    if (cancelActionFor(reason, facts) !== "withdraw") return
+    if (action !== "withdraw") return
     this.#command = undefined
     withdraw(command)
+  }
+
+  /** A non-blocking retry leaves the queue, and never ends a grant. If the retry fails, the session's TTL cleans up. */
+  #endWait(acquire: Acquire): void {
+    // The retry must not undo a later change of the number of permits.
+    const params = acquireParamsOf({ ...acquire.params, resize: false })
+    this.#dependencies.node.propose((request) => ({ ...acquire, request, params, waitMs: 0 }), 0, () => {})
   }
 
   #propose(session: SessionHash, fallback: SessionHash | undefined): void {

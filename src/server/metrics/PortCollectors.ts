@@ -37,6 +37,8 @@ export const collectTraffic = (to: Exposition, traffic: Traffic): void => {
   }
   to.gauge("rpc_connections", "Open client RPC connections.", traffic.rpcConnections)
   to.counter("rpc_requests_total", "RPC requests; each may carry many operations.", traffic.rpcRequests)
+  to.gauge("stream_connections", "Open connections of the streaming API.", traffic.streamConnections)
+  to.counter("stream_requests_total", "Requests received over the streaming API.", traffic.streamRequests)
   collectRedis(to, traffic)
   collectEtcd(to, traffic)
 }

@@ -26,6 +26,8 @@ interface DenialCount {
 export interface Traffic {
   rpcConnections: number
   rpcRequests: number
+  streamConnections: number
+  streamRequests: number
   redisConnections: number
   redisCommands: number
   /** Rejected Redis commands, by name. */
@@ -46,6 +48,8 @@ export interface Traffic {
 export const makeTraffic = (): Traffic => ({
   rpcConnections: 0,
   rpcRequests: 0,
+  streamConnections: 0,
+  streamRequests: 0,
   redisConnections: 0,
   redisCommands: 0,
   redisRefusals: new Map(),

@@ -18,6 +18,7 @@ import { ClusterAdmin } from "../../../src/server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
 import { DashboardOverview } from "../../../src/server/cluster/DashboardOverview.ts"
 import { Events, makeEvents } from "../../../src/server/events/Events.ts"
+import { LocalNode } from "../../../src/server/LocalNodeState.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { Metrics } from "../../../src/server/metrics/Metrics.ts"
 import type { Traffic } from "../../../src/server/metrics/TrafficCounters.ts"
@@ -117,7 +118,7 @@ export const layer = (
       overviewPast: Effect.succeed({ nodes: [past] })
     })),
     Layer.provide(Layer.succeed(Metrics, { scrape: Effect.succeed("holdfast_raft_term 3\n") })),
-    Layer.provide(AccessAdmin.layer),
+    Layer.provide([AccessAdmin.layer, LocalNode.layer]),
     Layer.provide(guard),
     Layer.provide([node, SecureRandom.layerWebCrypto, serverDefaults]),
     Layer.provide(Layer.sync(ClusterAdmin, () => makeAdmin(adminRecorder))),

@@ -90,7 +90,7 @@ const assertResponse = ([, request, expected]: Row) =>
     assert.strictEqual(response.headers["x-content-type-options"], "nosniff")
     const isPage = request.target === "/"
     assert.strictEqual(response.headers["cache-control"], isPage ? "no-cache" : "no-store")
-    assert.strictEqual(response.headers["holdfast-api"], "4")
+    assert.strictEqual(response.headers["holdfast-api"], "5")
     if (request.method === "HEAD") assert.strictEqual(response.body, "")
   })
 
@@ -198,7 +198,7 @@ layer(server, live)("The server", (it) => {
         assert.strictEqual(response.status, 400)
         assert.strictEqual(response.headers["content-length"], String(response.body.length))
         assert.include(json(response), { type: "/problems/invalid-request", field: "request" })
-        assert.strictEqual(response.headers["holdfast-api"], "4")
+        assert.strictEqual(response.headers["holdfast-api"], "5")
       }
       const endless = yield* exchange(port, Buffer.from(`GET /${"x".repeat(40_000)} HTTP/1.1\r\n`))
       assert.strictEqual(parse(endless).status, 431)

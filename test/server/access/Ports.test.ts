@@ -13,12 +13,14 @@ import { overHttp } from "./OverHttp.ts"
 import { overRedis } from "./OverRedis.ts"
 import { old, overRpc } from "./OverRpc.ts"
 import { overConversations } from "./OverStreams.ts"
+import { overWebSocket } from "./OverWebSocket.ts"
 import { ClosedNode, kinds, type Probe, type Result } from "./SecuredNode.ts"
 
 const ports = {
   "HTTP": overHttp,
   "client RPC": overRpc,
   "conversations": overConversations,
+  "the streaming API": overWebSocket,
   "Redis": overRedis,
   "etcd": overEtcd
 }

@@ -3,9 +3,10 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
-import { ClientStream } from "../../../src/ports/rpc/ClientStream.ts"
+import { encodings } from "../../../src/ports/rpc/Outcomes.ts"
 import { noCredentials } from "../../../src/server/access/Caller.ts"
 import type { Locks } from "../../../src/server/locks/Locks.ts"
+import { ClientStream } from "../../../src/server/streams/ClientStream.ts"
 
 const session = "s".repeat(22)
 
@@ -31,18 +32,18 @@ const makeStream = () => {
     }
   } as unknown as Locks["Service"]
   const stream = new ClientStream({
-    version: 2,
+    encoding: encodings[2],
     caller: noCredentials,
     locks,
     waitMillisMax: 3_600_000,
     fork: () => {},
-    onOutcomes: () => {}
+    onItems: () => {}
   })
   return {
     started,
     operate: (operations: ReadonlyArray<Operation>): ReadonlyArray<Outcome> => {
-      stream.start([{ session, operations }])
-      return stream.takeOutcomes()
+      for (const operation of operations) stream.start(operation, session)
+      return stream.takeItems()
     }
   }
 }

@@ -1,0 +1,68 @@
+/**
+ * Encodes the responses and events of the streaming API as JSON, and joins them into messages.
+ */
+import { Redacted, Schema } from "effect"
+import { LockView } from "../../../api/LockEndpoints.ts"
+import { Problem } from "../../../api/rpc/StreamProtocol.ts"
+import type { Encoding, StreamResult } from "../../../server/streams/ClientStream.ts"
+
+const encodeProblem = Schema.encodeSync(Problem)
+const encodeLock = Schema.encodeSync(LockView)
+
+const responseOf = (id: number, result: StreamResult): object => {
+  switch (result._tag) {
+    case "Granted":
+      return {
+        id,
+        status: 200,
+        token: result.token,
+        expiresInMs: result.expiresInMs,
+        holdEndsInMs: result.holdEndsInMs
+      }
+    case "Released":
+      return { id, status: 200, released: true }
+    case "SessionRenewed":
+      return { id, status: 200, ttlMs: result.ttlMs, expiresInMs: result.expiresInMs, notices: result.notices }
+    case "SessionOpened": {
+      const { expiresInMs, session, ttlMs } = result
+      return { id, status: 201, session: Redacted.value(session), ttlMs, expiresInMs }
+    }
+    case "SessionEnded":
+    case "Pong":
+      return { id, status: 204 }
+    case "Seen":
+      return { id, status: 200, ...encodeLock(result.lock) }
+    case "Checked":
+      return { id, status: 200, valid: result.valid }
+    case "Freed":
+      return { id, status: 200, freed: true, endsInMs: result.endsInMs, alsoEnds: result.alsoEnds }
+    default:
+      return { id, ...encodeProblem(result) }
+  }
+}
+
+export const encodeResponse = (id: number, result: StreamResult): string => JSON.stringify(responseOf(id, result))
+
+export const encoding: Encoding<string> = {
+  response: ({ id }, result) => encodeResponse(id, result),
+  notice: (session) => JSON.stringify({ event: "notice", session })
+}
+
+export const closingEvent = (problem: Problem): string =>
+  JSON.stringify({ event: "closing", ...encodeProblem(problem) })
+
+/** Only a message with a single item is longer. */
+const messageLengthMax = 256 * 1024
+
+export const joinMessages = (items: ReadonlyArray<string>, send: (message: string) => void): void => {
+  let joined = ""
+  for (const item of items) {
+    if (joined === "") joined = item
+    else if (joined.length + item.length < messageLengthMax) joined += `,${item}`
+    else {
+      send(`[${joined}]`)
+      joined = item
+    }
+  }
+  if (joined !== "") send(`[${joined}]`)
+}

@@ -1,0 +1,221 @@
+/**
+ * Serves the streaming API (`docs/reference/streaming.md`) on any connection that carries messages: Stream → Schema →
+ * client stream. `WebSocketRoute.ts` supplies the connections of the HTTP port.
+ */
+import { Context, Data, Deferred, Effect, FiberSet, Layer, Stream } from "effect"
+import { Limits } from "../../../api/Limits.ts"
+import { InvalidRequest, Overloaded } from "../../../api/Problems.ts"
+import { Forbidden, Unauthenticated } from "../../../api/ProblemsAfterFirstRelease.ts"
+import type { Problem } from "../../../api/rpc/StreamProtocol.ts"
+import * as FairScheduler from "../../../net/FairScheduler.ts"
+import { failWhenDenied, Guard } from "../../../server/access/AuthorizationGuard.ts"
+import { type Caller, credentialIn, withCredential } from "../../../server/access/Caller.ts"
+import { LocalNode } from "../../../server/LocalNodeState.ts"
+import { stopped } from "../../../server/locks/Drain.ts"
+import { Traffic } from "../../../server/metrics/TrafficCounters.ts"
+import { type ClientStream, waitingMax } from "../../../server/streams/ClientStream.ts"
+import * as StreamSet from "../../../server/streams/StreamSet.ts"
+import * as NodeEvents from "./NodeEvents.ts"
+import { type Authenticate, messageBytesMax, messageDecoder, messageRequestsMax, type Request } from "./Requests.ts"
+import { closingEvent, encodeResponse, encoding, joinMessages } from "./Responses.ts"
+
+export interface Connection {
+  /** The authenticated caller. */
+  readonly caller: Caller
+  /** The client's messages. The stream ends when the client disconnects. */
+  readonly messages: Stream.Stream<string | Uint8Array>
+  readonly send: (message: string) => void
+}
+
+export class StreamingApi extends Context.Service<StreamingApi, {
+  /** Serves a connection until either side ends it, and returns the WebSocket close code. */
+  readonly serve: (connection: Connection) => Effect.Effect<number>
+  /** Sends the buffered responses and ends all connections. */
+  readonly end: Effect.Effect<void>
+}>()("server/http/StreamingApi") {
+  static readonly layer = Layer.effect(StreamingApi, Effect.suspend(() => make))
+}
+
+export const idleMillisMax = 30_000
+export const graceMillis = 2_000
+
+/** The `waitMs` setting limits HTTP requests, which can wait longer by polling. A stream needs no polling. */
+const waitMillisMin = 3_600_000
+
+/** The number of requests that a connection may start before it yields to the others. */
+const requestsPerTurn = 256
+
+const closeCodes = { normal: 1000, goingAway: 1001, policyViolation: 1008 }
+
+/** The node closes a connection through no fault of the client. */
+class GoingAway extends Data.TaggedError("GoingAway")<{ readonly problem: Problem }> {}
+
+const makeShared = Effect.gen(function*() {
+  const limits = yield* Limits
+  const waitMs = Math.max(waitMillisMin, limits.waitMillisMax)
+  return {
+    guard: yield* Guard,
+    node: yield* LocalNode,
+    traffic: yield* Traffic,
+    streams: yield* StreamSet.make<string>(waitMs),
+    subscribe: yield* NodeEvents.make({
+      messageBytes: messageBytesMax,
+      messageRequests: messageRequestsMax,
+      waits: waitingMax,
+      waitMs,
+      idleMs: idleMillisMax,
+      graceMs: graceMillis
+    }),
+    // Built on first use, so that a node without streaming clients does not keep the Schemas.
+    decoder: yield* Effect.cached(Effect.sync(() => messageDecoder(limits))),
+    turn: FairScheduler.turn(yield* FairScheduler.make),
+    fork: yield* FiberSet.makeRuntime()
+  }
+})
+type Shared = Effect.Success<typeof makeShared>
+
+const make = Effect.map(
+  makeShared,
+  (shared) => StreamingApi.of({ serve: (connection) => serve(shared, connection), end: shared.streams.end })
+)
+
+const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...connection }: Connection) {
+  const { fork, guard, streams, traffic } = shared
+  // A copy, because `authenticate` changes it.
+  const caller = { ...connection.caller }
+  const shutdown = yield* Deferred.make<never, GoingAway>()
+  const stream = yield* streams.add({
+    caller,
+    encoding,
+    send: (items) => joinMessages(items, send),
+    ended: () => Deferred.doneUnsafe(shutdown, Effect.fail(new GoingAway({ problem: stopped() })))
+  })
+  traffic.streamConnections += 1
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => {
+      traffic.streamConnections -= 1
+      fork(dequeueAfterGrace(shared, stream))
+    })
+  )
+  yield* shared.subscribe(caller, (event) => stream.send(event))
+  streams.flush()
+  const decode = yield* shared.decoder
+  const handler = new RequestHandler(shared, stream, caller)
+  const close = (code: number, problem: Problem) => {
+    streams.flush()
+    send(`[${closingEvent(problem)}]`)
+    return code
+  }
+  return yield* Effect.raceAllFirst([
+    Stream.runForEach(
+      messages,
+      (message) => Effect.flatMapEager(decode(message), (requests) => handler.start(requests))
+    ),
+    handler.failWhenIdle,
+    guard.isExempt(caller) ? Effect.never : failWhenDenied(guard, caller, "whoAmI"),
+    Deferred.await(shutdown)
+  ]).pipe(Effect.match({
+    onSuccess: () => closeCodes.normal,
+    onFailure: (error) =>
+      error._tag === "GoingAway" ? close(closeCodes.goingAway, error.problem) : close(closeCodes.policyViolation, error)
+  }))
+}, Effect.scoped)
+
+/** Starts the requests of one connection, in order. */
+class RequestHandler {
+  readonly #shared: Shared
+  readonly #stream: ClientStream<string>
+  readonly #caller: Caller
+  #startedInTurn = 0
+  /** Whether a message has arrived since the last idle check. */
+  #isActive = true
+
+  constructor(shared: Shared, stream: ClientStream<string>, caller: Caller) {
+    this.#shared = shared
+    this.#stream = stream
+    this.#caller = caller
+  }
+
+  readonly failWhenIdle: Effect.Effect<never, GoingAway> = Effect.gen({ self: this }, function*() {
+    while (this.#isActive) {
+      this.#isActive = false
+      yield* Effect.sleep(idleMillisMax)
+    }
+    const detail = `The connection sent no message for ${idleMillisMax / 1000} seconds. Send \`ping\` to keep it open.`
+    return yield* new GoingAway({ problem: new InvalidRequest({ field: "message", detail }) })
+  })
+
+  start(requests: ReadonlyArray<Request>, from = 0): Effect.Effect<void, InvalidRequest> {
+    const { streams, traffic, turn } = this.#shared
+    this.#isActive = true
+    for (let at = from;; at++) {
+      // The end of a message counts too, so that empty messages cannot occupy the node.
+      if (this.#startedInTurn++ === requestsPerTurn) {
+        this.#startedInTurn = 0
+        return Effect.flatMap(turn, () => this.start(requests, at))
+      }
+      const request = requests[at]
+      if (request === undefined) break
+      if (this.#stream.isInFlight(request.id)) return Effect.fail(duplicateId(request.id))
+      traffic.streamRequests += 1
+      if (request._tag === "Authenticate") {
+        return Effect.flatMap(this.#authenticate(request), () => this.start(requests, at + 1))
+      }
+      this.#stream.start(request, request.session, request.seqDone)
+    }
+    // Requests that need no consensus have completed already.
+    streams.flush()
+    return Effect.void
+  }
+
+  #authenticate({ id, key }: Authenticate): Effect.Effect<void> {
+    return Effect.match(replaceCredential(this.#shared, this.#caller, key), {
+      onFailure: (problem) => this.#stream.send(encodeResponse(id, problem)),
+      onSuccess: () => this.#stream.send(JSON.stringify({ id, status: 204 }))
+    })
+  }
+}
+
+const duplicateId = (id: number) =>
+  new InvalidRequest({ field: "id", detail: `The \`id\` ${id} belongs to a request that has no response yet.` })
+
+/** Later requests wait for the verification, and they may be renewals. */
+const verificationMillisMax = 500
+
+/** Changes the caller in place, so that the permission checks of its waiters use the new credential. */
+const replaceCredential = Effect.fnUntraced(function*({ guard, node }: Shared, caller: Caller, key: string) {
+  const credential = credentialIn(key)
+  if (credential === null) {
+    return yield* new Unauthenticated({ detail: "This is not an access key or an identity token." })
+  }
+  const next = withCredential(caller, credential)
+  yield* Effect.timeoutOrElse(guard.catchUpFor(next), {
+    duration: verificationMillisMax,
+    orElse: () => Effect.fail(new Overloaded({ detail: "This node could not verify the credential in time." }))
+  })
+  const denial = guard.authorize(next, "whoAmI")
+  if (denial !== null) return yield* denial
+  if (node.accountOf(next) !== node.accountOf(caller)) {
+    return yield* new Forbidden({
+      detail: "This credential belongs to another account. Open a new connection with it."
+    })
+  }
+  return Object.assign(caller, next)
+})
+
+const graceStepMillis = 250
+const dequeueStepMillis = 25
+
+/**
+ * Removes the waiters of a closed connection from their queues. A wait that has resumed on any node is no longer in
+ * flight, because the retry has superseded it. Only a node with a current state can know that.
+ */
+const dequeueAfterGrace = Effect.fnUntraced(function*({ node }: Shared, stream: ClientStream<string>) {
+  let leftMillis = graceMillis + stream.inFlightCount
+  while (stream.inFlightCount > 0) {
+    yield* Effect.sleep(leftMillis > 0 ? graceStepMillis : dequeueStepMillis)
+    if (node.freshness.currentSince === null) continue
+    leftMillis -= graceStepMillis
+    if (leftMillis <= 0) stream.cancel("not-resumed", requestsPerTurn)
+  }
+})

@@ -1,0 +1,101 @@
+/**
+ * `GET /v1/stream`: upgrades a request to a WebSocket, and passes the connection to the streaming API. The handshake
+ * goes through the same origin check and authentication as every other request.
+ */
+import { type ServerOptions, WebSocket } from "@effect/platform-node/NodeWS"
+import { Cause, Deferred, Effect, FiberSet, Layer, Stream } from "effect"
+import { HttpRouter, HttpServerRequest, HttpServerRespondable, HttpServerResponse } from "effect/http"
+import { Socket } from "effect/socket"
+import { IncomingMessage } from "node:http"
+import type { Socket as NetSocket } from "node:net"
+import { InvalidRequest } from "../../../api/Problems.ts"
+import { allowed, Guard } from "../../../server/access/AuthorizationGuard.ts"
+import { type Caller, CurrentCaller } from "../../../server/access/Caller.ts"
+import { Authenticate } from "../AuthMiddleware.ts"
+import { messageBytesMax } from "./Requests.ts"
+import { StreamingApi } from "./StreamingApi.ts"
+
+export const route = { method: "GET", path: "/v1/stream" } as const
+
+/** The node stops reading from a client that has this many unread bytes, and disconnects the client at the maximum. */
+const unreadBytesToPause = 1024 * 1024
+const unreadBytesMax = 64 * 1024 * 1024
+
+/**
+ * A request that Node.js upgrades only on this route. Other upgrades, such as `h2c`, are ignored (RFC 9110 §7.8): on a
+ * raw socket, a disconnect would go unnoticed. Node.js 22.19 has no `shouldUpgradeCallback` option for this purpose.
+ */
+export class UpgradableRequest extends IncomingMessage {
+  /** Not a private field, because the constructor of the base class already assigns `upgrade`. */
+  declare private requestsUpgrade: boolean
+
+  get upgrade(): boolean {
+    if (!this.requestsUpgrade || this.method === "CONNECT") return this.requestsUpgrade
+    return this.method === route.method && this.url?.split("?")[0] === route.path &&
+      this.headers.upgrade?.toLowerCase() === "websocket"
+  }
+
+  set upgrade(isRequested: boolean) {
+    this.requestsUpgrade = isRequested
+  }
+}
+
+/** Omits pongs that would accumulate in memory because the client is not reading. */
+class BoundedWebSocket extends WebSocket {
+  override pong(...frame: Parameters<WebSocket["pong"]>): void {
+    if (this.bufferedAmount < 16_384) super.pong(...frame)
+  }
+}
+
+export const webSocketOptions: ServerOptions & { readonly closeTimeout: number } = {
+  WebSocket: BoundedWebSocket as typeof WebSocket,
+  maxPayload: messageBytesMax,
+  // A client that never confirms the close must not delay a shutdown.
+  closeTimeout: 1_000,
+  handleProtocols: () => false
+}
+
+const notUpgraded = new InvalidRequest({
+  field: "Upgrade",
+  detail: "This path serves only WebSocket connections. A proxy must forward the `Upgrade` and `Connection` headers."
+})
+
+export const layer = Layer.unwrap(Effect.gen(function*() {
+  const api = yield* StreamingApi
+  const identify = (yield* Authenticate)(allowed(yield* Guard, "whoAmI", undefined, CurrentCaller))
+  const fork = yield* FiberSet.makeRuntime()
+  const upgrade = Effect.gen(function*() {
+    const request = yield* HttpServerRequest.HttpServerRequest
+    const caller = yield* identify
+    const socket = yield* Effect.mapError(request.upgrade, () => notUpgraded)
+    const isOpen = yield* Deferred.make<boolean>()
+    // The connection outlives its request, whose metrics and span thus cover only the handshake.
+    const served = serve(api, caller, socket, (request.source as IncomingMessage).socket, isOpen)
+    fork(Effect.onError(served, () => Deferred.succeed(isOpen, false)))
+    return HttpServerResponse.empty({ status: (yield* Deferred.await(isOpen)) ? 101 : 400 })
+  })
+  return HttpRouter.add(route.method, route.path, upgrade.pipe(Effect.catch(HttpServerRespondable.toResponse)))
+})).pipe(Layer.provide(Authenticate.layer))
+
+const serve = Effect.fnUntraced(function*(
+  api: StreamingApi["Service"],
+  caller: Caller,
+  socket: Socket.Socket,
+  net: NetSocket,
+  isOpen: Deferred.Deferred<boolean>
+) {
+  const { pull } = yield* socket.reader
+  const { write } = yield* socket.writer
+  yield* Deferred.succeed(isOpen, true)
+  const run = Effect.runForkWith(yield* Effect.context())
+  const send = (message: string) => {
+    // A write to an open WebSocket is synchronous, so this fiber ends immediately.
+    run(write(message))
+    if (net.writableLength > unreadBytesMax) net.destroy()
+  }
+  const next: typeof pull = Effect.suspend(() =>
+    net.writable && net.writableLength > unreadBytesToPause ? Effect.delay(next, "50 millis") : pull
+  )
+  const messages = Stream.fromPull(Effect.succeed(next.pipe(Effect.catch(() => Cause.done()))))
+  yield* write(new Socket.CloseEvent(yield* api.serve({ caller, messages, send })))
+}, Effect.scoped)

@@ -1,0 +1,203 @@
+/**
+ * The server side of one client's stream, on the RPC port or over a WebSocket. Operations start as they arrive, and
+ * their responses are buffered until the next flush.
+ *
+ * Operations in flight continue after the stream ends. A waiter keeps its position in the lock's queue, so a retry in
+ * the same session resumes the wait.
+ */
+import { Effect, Iterable } from "effect"
+import type { Freed, LockView } from "../../api/LockEndpoints.ts"
+import { InvalidRequest, Overloaded } from "../../api/Problems.ts"
+import type { Operation, Problem, Release } from "../../api/rpc/StreamProtocol.ts"
+import type { SessionOpened } from "../../api/SessionEndpoints.ts"
+import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
+import type { SessionHash } from "../../lock/Identifiers.ts"
+import { type Caller, CurrentCaller } from "../access/Caller.ts"
+import type { Cancel } from "../locks/Cancellation.ts"
+import type { Locks } from "../locks/Locks.ts"
+import type { ReplyTo } from "../locks/Propose.ts"
+import { StreamSessions } from "./StreamSessions.ts"
+
+/**
+ * The maximum number of waiting acquires per stream. Other operations have twice this limit, so that a client at the
+ * limit can still release locks and cancel waits.
+ */
+export const waitingMax = 131_072
+const inFlightMax = 2 * waitingMax
+
+/** An operation within the node's limits, or the reason why a request is not one. */
+export type StreamOperation =
+  | Exclude<Operation, Release>
+  | Omit<Release, "owner"> & { readonly owner?: string }
+  | { readonly _tag: "Rejected"; readonly id: number; readonly problem: InvalidRequest }
+
+type Tagged<Tag> = Extract<StreamOperation, { readonly _tag: Tag }>
+type SessionTag = "Acquire" | "Release" | "RenewSession" | "EndSession"
+type SessionlessOperation = Tagged<"OpenSession" | "Look" | "Check" | "Free">
+
+export type StreamResult =
+  | Problem
+  | ReplyTo<SessionTag>
+  | { readonly _tag: "Pong" }
+  | { readonly _tag: "SessionOpened" } & SessionOpened
+  | { readonly _tag: "Seen"; readonly lock: LockView }
+  | { readonly _tag: "Checked"; readonly valid: boolean }
+  | { readonly _tag: "Freed" } & Omit<Freed, "freed">
+
+/** Builds the items that a protocol sends. */
+export interface Encoding<Item> {
+  readonly response: (operation: StreamOperation, result: StreamResult) => Item
+  /** Announces a revocation notice for a session. Returns null if the protocol has no such item. */
+  readonly notice: (session: string) => Item | null
+}
+
+export interface ClientStreamOptions<Item> {
+  readonly encoding: Encoding<Item>
+  readonly caller: Caller
+  readonly locks: Locks["Service"]
+  /** The maximum wait of one acquire. Longer waits are shortened, and the client retries to keep waiting. */
+  readonly waitMillisMax: number
+  /** Forks an effect in the node's scope, so that the effect outlives the stream. */
+  readonly fork: (effect: Effect.Effect<void>) => void
+  /** Called when an item is added to an empty buffer. */
+  readonly onItems: () => void
+}
+
+export class ClientStream<Item> {
+  readonly #items: Array<Item> = []
+  readonly #options: ClientStreamOptions<Item>
+  readonly #sessions: StreamSessions
+  /** For each operation in flight, the handle that cancels it. */
+  readonly #inFlight = new ShortLivedMap<number, Cancel>()
+
+  constructor(options: ClientStreamOptions<Item>) {
+    this.#options = options
+    this.#sessions = new StreamSessions(options.locks, options.caller)
+  }
+
+  get inFlightCount(): number {
+    return this.#inFlight.size
+  }
+
+  isInFlight(id: number): boolean {
+    return this.#inFlight.has(id)
+  }
+
+  start(requested: StreamOperation, session?: string, seqDone?: number): void {
+    const operation = clampWait(requested, this.#options.waitMillisMax)
+    if (operation._tag === "Rejected") return this.#respond(operation, operation.problem)
+    const waits = operation._tag === "Acquire" && operation.waitMs > 0
+    if (this.#inFlight.size >= (waits ? waitingMax : inFlightMax)) return this.#respond(operation, tooManyOperations())
+    switch (operation._tag) {
+      case "Ping":
+        return this.#respond(operation, { _tag: "Pong" })
+      case "OpenSession":
+      case "Look":
+      case "Check":
+      case "Free":
+        return this.#startSessionless(operation)
+      default:
+        return session === undefined
+          ? this.#respond(operation, noSession)
+          : this.#startInSession(operation, session, seqDone)
+    }
+  }
+
+  send(item: Item): void {
+    if (this.#items.push(item) === 1) this.#options.onItems()
+  }
+
+  /** Removes and returns the buffered items. */
+  takeItems(): ReadonlyArray<Item> {
+    return this.#items.splice(0)
+  }
+
+  /** Announces a revocation notice, if this stream has used the given session. */
+  notify(session: SessionHash): void {
+    const id = this.#sessions.idOf(session)
+    const notice = id === undefined ? null : this.#options.encoding.notice(id)
+    if (notice !== null) this.send(notice)
+  }
+
+  /** Cancels the oldest operations in flight, or all of them. */
+  cancel(reason: "detached" | "not-resumed", countMax = inFlightMax): void {
+    for (const [id, cancel] of Iterable.take(this.#inFlight, countMax)) {
+      cancel(reason)
+      this.#inFlight.delete(id)
+    }
+  }
+
+  #respond(operation: StreamOperation, result: StreamResult): void {
+    this.send(this.#options.encoding.response(operation, result))
+  }
+
+  // These operations are rare, so each can have a fiber.
+  #startSessionless(operation: SessionlessOperation): void {
+    const { caller, fork, locks } = this.#options
+    const settle = (result: StreamResult) => {
+      this.#inFlight.delete(operation.id)
+      this.#respond(operation, result)
+    }
+    // The fiber finishes quickly, so it is not interrupted when the client disconnects.
+    this.#inFlight.set(operation.id, () => {})
+    fork(
+      execute(locks, operation).pipe(
+        Effect.provideService(CurrentCaller, caller),
+        Effect.match({ onFailure: settle, onSuccess: settle })
+      )
+    )
+  }
+
+  #startInSession(operation: Tagged<SessionTag>, session: string, seqDone: number | undefined): void {
+    let isSettled = false
+    const { fallback, adoptingAccount, session: hash } = this.#sessions.hashesOf(session)
+    const inSession = { session: hash, fallback, adoptingAccount, seqDone, caller: this.#options.caller }
+    const cancel = this.#options.locks.perform(operation, inSession, (reply) => {
+      isSettled = true
+      this.#inFlight.delete(operation.id)
+      this.#respond(operation, reply as StreamResult)
+    })
+    if (!isSettled) this.#inFlight.set(operation.id, cancel)
+  }
+}
+
+const clampWait = (operation: StreamOperation, waitMillisMax: number): StreamOperation =>
+  operation._tag === "Acquire" && operation.waitMs > waitMillisMax
+    ? { ...operation, waitMs: waitMillisMax }
+    : operation
+
+const execute = (locks: Locks["Service"], operation: SessionlessOperation): Effect.Effect<StreamResult, Problem> => {
+  switch (operation._tag) {
+    case "OpenSession": {
+      const { label, notices = false, ttlMs } = operation
+      const opened = locks.openSession(notices ? { label, ttlMs, notices } : { label, ttlMs })
+      return Effect.map(opened, (lease) => ({ _tag: "SessionOpened", ...lease }))
+    }
+    case "Look":
+      return Effect.flatMap(
+        locks.get(operation.lock, "linearizable"),
+        (lock) => exceedsFrame(lock) ? Effect.fail(responseTooLarge()) : Effect.succeed({ _tag: "Seen", lock })
+      )
+    case "Check":
+      return Effect.map(locks.check(operation.lock, operation.token), (valid) => ({ _tag: "Checked", valid }))
+    case "Free": {
+      const { lock, _tag, id: _, ...options } = operation
+      return Effect.map(locks.free(lock, options), ({ alsoEnds, endsInMs }) => ({ _tag: "Freed", endsInMs, alsoEnds }))
+    }
+  }
+}
+
+// A client accepts frames of up to 16 MiB, and a UTF-16 code unit needs at most three bytes of UTF-8.
+const exceedsFrame = ({ holders }: LockView): boolean => {
+  let length = 0
+  for (const { label, owner, value = "" } of holders) length += 64 + label.length + owner.length + value.length
+  return length > 4 * 1024 * 1024
+}
+
+const responseTooLarge = () =>
+  new Overloaded({ detail: "The lock has too many holders with long values to fit into one response." })
+
+const tooManyOperations = () =>
+  new Overloaded({ detail: "This connection has too many operations in flight. Nothing was done." })
+
+const noSession = new InvalidRequest({ field: "session", detail: "`session` is missing, and must be a session id." })

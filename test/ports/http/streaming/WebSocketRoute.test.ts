@@ -1,0 +1,128 @@
+/** The streaming API of a real node: the handshake, the wire format and invalid input. */
+import { assert, it, layer } from "@effect/vitest"
+import { Effect, Exit, Scope } from "effect"
+import { readFileSync } from "node:fs"
+import * as RealNode from "../../../cli/support/RealNode.ts"
+import { tempDir } from "../../../support/TempDir.ts"
+import { encode, exchange, json, parse } from "../RawHttp.ts"
+import { connect, type Item } from "./RawWebSocket.ts"
+
+const address = Effect.map(RealNode.RealNode, ({ http }) => http)
+const port = Effect.map(address, (http) => Number(http.split(":")[1]))
+const connected = Effect.flatMap(address, (http) => connect(http))
+
+const page = readFileSync(new URL("../../../../docs/reference/streaming.md", import.meta.url), "utf8")
+
+layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("GET /v1/stream", (it) => {
+  it.effect("the example of the reference page gets the documented responses", () =>
+    Effect.gen(function*() {
+      const [hello, ...exchanges] = [...page.matchAll(/^[<>] (.*)$/gm)].map(([, text]): Item => JSON.parse(text!)[0])
+      const { call, first } = yield* connected
+      assert.deepStrictEqual(first, { ...hello, nodeId: "solo", leaderId: "solo" })
+      assert.lengthOf(exchanges, 6)
+      let session: unknown
+      for (let at = 0; at < exchanges.length; at += 2) {
+        const response = yield* call({ ...exchanges[at], session })
+        session ??= response["session"]
+        const varying = { session, expiresInMs: 0 }
+        assert.hasAllKeys(response, exchanges[at + 1]!)
+        assert.deepStrictEqual({ ...response, ...varying }, { ...exchanges[at + 1], ...varying })
+      }
+    }))
+
+  it.effect.each(
+    [
+      [{ op: "lock" }, "op"],
+      [{ op: "constructor" }, "op"],
+      [{ op: "open" }, "ttlMs"],
+      [{ op: "open", ttlMs: 1 }, "ttlMs"],
+      [{ op: "get", name: "" }, "name"],
+      [{ op: "acquire", session: "s", name: "a" }, "seq"],
+      [{ op: "acquire", session: "s", name: "a", seq: 1, pollMs: 1_000 }, "pollMs"],
+      [{ op: "acquire", session: "s", name: "a", seq: 1, implicitSession: {} }, "implicitSession"],
+      [{ op: "acquire", session: "s", name: "a", seq: 1, take: 2 }, "take"],
+      [{ op: "free", name: "a", token: null }, "token"]
+    ] as const
+  )(
+    "an invalid request gets a 400 that names the field, and the connection stays open: %j",
+    ([request, field]) =>
+      Effect.gen(function*() {
+        const { call } = yield* connected
+        assert.include(yield* call(request), { id: 1, status: 400, type: "/problems/invalid-request", field })
+        assert.deepStrictEqual(yield* call({ op: "ping" }), { id: 1, status: 204 })
+      })
+  )
+
+  it.effect("null and zero in optional fields mean unset, as over HTTP", () =>
+    Effect.gen(function*() {
+      const { call } = yield* connected
+      const { session } = yield* call({ op: "open", ttlMs: 60_000, label: null })
+      const unset = { mode: "", permits: 0, maxHoldMs: 0, holding: null }
+      assert.include(yield* call({ op: "acquire", session, name: "unset", seq: 1, ...unset }), { status: 200 })
+    }))
+
+  const get = { id: 1, op: "get", name: "a" }
+  it.effect.each([
+    { message: "[{", detail: "is not JSON" },
+    { message: "{}", detail: "is not an array" },
+    { message: "[null]", detail: "without a valid `id`" },
+    { message: `[{"id":-1,"op":"ping"}]`, detail: "without a valid `id`" },
+    { message: Buffer.from("[]"), detail: "is binary" },
+    { message: JSON.stringify([get, get]), detail: "has no response yet" },
+    { message: JSON.stringify(Array.from({ length: 1_025 }, () => get)), detail: "has 1025 requests" }
+  ])(
+    "a malformed message closes only its connection, with the reason $detail",
+    ({ detail, message }) =>
+      Effect.gen(function*() {
+        const [{ next, socket }, other] = [yield* connected, yield* connected]
+        socket.send(message)
+        const closing = yield* Effect.repeat(next, { until: (item) => !("id" in item) })
+        assert.include(closing, { event: "closing", status: 400 })
+        assert.include(closing["detail"], detail)
+        assert.deepStrictEqual(yield* next, { closed: 1008 })
+        assert.include(yield* other.call(get), { status: 200, queueLength: 0 })
+      })
+  )
+
+  it.effect("a message of 1 MiB is accepted, and a larger message closes the connection with 1009", () =>
+    Effect.gen(function*() {
+      const { next, socket } = yield* connected
+      socket.send(`[{"id":1,"op":"ping"}]`.padEnd(1024 * 1024))
+      assert.include(yield* next, { status: 204 })
+      socket.send("[]".padEnd(1024 * 1024 + 1))
+      assert.deepStrictEqual(yield* next, { closed: 1009 })
+    }))
+
+  it.effect("a page from another origin is rejected, and the node's own page is accepted", () =>
+    Effect.gen(function*() {
+      const http = yield* address
+      assert.include((yield* connect(http, { origin: "https://example.com" })).first, {
+        type: "/problems/forbidden-origin"
+      })
+      assert.include((yield* connect(http, { origin: `http://${http}` })).first, { event: "node" })
+    }))
+
+  it.effect.each([{}, { upgrade: "h2c", connection: "upgrade, close" }])(
+    "a request without a WebSocket upgrade gets a 400 that mentions proxies: %j",
+    (headers) =>
+      Effect.gen(function*() {
+        const request = encode({ target: "/v1/stream", headers: { connection: "close", ...headers } })
+        assert.include(json(parse(yield* exchange(yield* port, request)))["detail"], "A proxy must forward")
+      })
+  )
+})
+
+it.live("a node that shuts down answers its waiters, and closes with 1001", () =>
+  Effect.gen(function*() {
+    const dataDir = yield* tempDir
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    const { call, next, socket } = yield* connect((yield* Scope.provide(RealNode.start(dataDir), scope)).http)
+    const { session } = yield* call({ op: "open", ttlMs: 60_000 })
+    yield* call({ op: "acquire", session, name: "a", seq: 1 })
+    socket.send(JSON.stringify([{ id: 2, op: "acquire", session, name: "a", owner: "other", seq: 2, waitMs: 60_000 }]))
+    yield* call({ op: "ping" })
+    yield* Scope.close(scope, Exit.void)
+    assert.include(yield* next, { id: 2, status: 504 })
+    assert.include(yield* next, { event: "closing" })
+    assert.deepStrictEqual(yield* next, { closed: 1001 })
+  }))
