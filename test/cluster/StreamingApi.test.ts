@@ -113,7 +113,7 @@ describe("A closed connection", () => {
   clusterTest("a node that cannot apply the resumed acquire does not dequeue the waiter", function*() {
     const { acquire, cluster, followerId, holder, release } = yield* withClosedWaiter
     yield* elapse(graceMillis - 500)
-    cluster.disk(followerId).syncTakes(5_000)
+    cluster.disk(followerId).trouble("full")
     yield* elapse(300)
     const resumed = holder.send(acquire)
     yield* elapse(2 * graceMillis)
@@ -165,7 +165,7 @@ describe("Events", () => {
     const { cluster, follower, followerId } = yield* withHolder
     const { events, prepare, send } = yield* connect(follower)
     const { session } = yield* prepare()
-    cluster.disk(followerId).syncTakes(5_000)
+    cluster.disk(followerId).trouble("full")
     yield* elapse(2_000)
     assert.include(events.at(-1), { ready: false })
     assert.include(yield* send({ op: "renew", session }), { status: 200 })
