@@ -37,7 +37,7 @@ const long: Readonly<Record<string, string>> = {
   security: system("security"),
   sim: system("sim"),
   systemd: system("systemd"),
-  upgrade: "node scripts/upgrade/main.ts"
+  upgrade: system("upgrade")
 }
 
 /** The `sh` arguments that run a command, passing `args` to it without expansion. */

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
-import { pathsIn, samplesOf } from "../../scripts/golden/samples.ts"
+import { pathsIn, samplesOf } from "./generate/samples.ts"
 
 describe("samplesOf", () => {
   const Nested = Schema.Struct({ note: Schema.optionalKey(Schema.Literals(["a", "b", "c"])) })

@@ -4,10 +4,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Effect } from "effect"
 import { join } from "node:path"
-import { type Both, differenceIn } from "../../scripts/upgrade/logs/compare.ts"
-import { loadGenerators, randomLogs } from "../../scripts/upgrade/logs/randomLogs.ts"
-import { loadStateMachine, type Store } from "../../scripts/upgrade/logs/StateMachine.ts"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
+import { type Both, differenceIn } from "../system/upgrade/logs/compare.ts"
+import { loadGenerators, randomLogs } from "../system/upgrade/logs/randomLogs.ts"
+import { loadStateMachine, type Store } from "../system/upgrade/logs/StateMachine.ts"
 
 const root = join(import.meta.dirname, "../..")
 

@@ -2,7 +2,7 @@
  * Tests the invariants that the upgrade check verifies over the reports of its programs.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { type Fact, faultsIn } from "../../scripts/upgrade/Fact.ts"
+import { type Fact, faultsIn } from "../system/upgrade/Fact.ts"
 
 const fact = (at: number, program: string, did: Fact["did"], token: number, lock = "busy"): Fact => ({
   at,

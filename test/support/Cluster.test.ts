@@ -19,7 +19,9 @@ it.live.runIf(has(previousRelease))(
       assert.include(yield* metrics, `version="${previous}"`)
       yield* node!.restartWith("current")
       assert.include(yield* metrics, `version="${packageJson.version}"`)
-    })
+    }),
+  // The first use of a release on a machine builds it.
+  600_000
 )
 
 for (const front of ["haproxy", "nginx"] as const) {

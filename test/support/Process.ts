@@ -6,6 +6,7 @@ import { Data, Deferred, Effect } from "effect"
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process"
 import { accessSync, constants } from "node:fs"
 import { basename, delimiter, resolve } from "node:path"
+import { createInterface } from "node:readline"
 import { keepOnFailure } from "./Logs.ts"
 import { until } from "./Until.ts"
 
@@ -24,6 +25,8 @@ export interface Options {
   readonly stopSignal?: NodeJS.Signals
   /** Stops the process after this time. The default is ten minutes for a program that runs to completion. */
   readonly timeoutMillis?: number
+  /** Receives each line of the standard output, which is then not kept. */
+  readonly onLine?: (line: string) => void
 }
 
 export interface Ended {
@@ -57,11 +60,12 @@ const sendSignal = (child: ChildProcessWithoutNullStreams, { detached }: Options
 }
 
 const launch = ([program = "", ...args]: Command, options: Options) => {
-  const { stopSignal = "SIGKILL", timeoutMillis, ...spawnOptions } = options
+  const { onLine, stopSignal = "SIGKILL", timeoutMillis, ...spawnOptions } = options
   const child = spawn(program, args, spawnOptions)
   const ended = Deferred.makeUnsafe<Ended>()
   let [stdout, stderr] = ["", ""]
-  child.stdout.setEncoding("utf8").on("data", (text: string) => stdout += text)
+  if (onLine) createInterface({ input: child.stdout }).on("line", onLine)
+  else child.stdout.setEncoding("utf8").on("data", (text: string) => stdout += text)
   child.stderr.setEncoding("utf8").on("data", (text: string) => stderr += text)
   // A program may exit without reading its input.
   child.stdin.on("error", () => {})

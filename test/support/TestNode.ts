@@ -9,7 +9,7 @@ import { type ClusterKey, parse } from "../../src/net/ClusterKeyFile.ts"
 import { type Holdfast, isAlive, run, untilPrints } from "./Holdfast.ts"
 import { NoAnswer, type Reply, request } from "./Http.ts"
 import { keepOnFailure } from "./Logs.ts"
-import { launcherOf, type Release } from "./Release.ts"
+import { installationOf, type Release } from "./Release.ts"
 import { until } from "./Until.ts"
 
 /** The name of a node and its addresses. */
@@ -35,7 +35,7 @@ export interface TestNode extends Place {
   /** Starts the node with additional flags, for this start only. */
   readonly startWith: (flags: ReadonlyArray<string>) => Effect.Effect<Holdfast>
   /** Stops the node gracefully, starts it with this release from now on, and waits until it is ready. */
-  readonly restartWith: (release: Release) => Effect.Effect<void>
+  readonly restartWith: (release: Release, flags?: ReadonlyArray<string>) => Effect.Effect<void>
   /** Waits until the node can serve requests. */
   readonly ready: Effect.Effect<void>
   /** Whether the node is running. */
@@ -81,7 +81,8 @@ export const make = Effect.fnUntraced(function*(place: Place) {
   const call: TestNode["request"] = (method, path, body) =>
     request(method, `http://${place.host ?? "127.0.0.1"}:${place.httpPort}${path}`, body)
   const startWith = Effect.fnUntraced(function*(flags: ReadonlyArray<string>) {
-    const options = { within: place.within ?? [], program: [execPath, launcherOf(release)] as const }
+    const { launcher } = yield* installationOf(release)
+    const options = { within: place.within ?? [], program: [execPath, launcher] as const }
     const holdfast = yield* Scope.provide(run([...argsOf(place), ...flags], options), scope)
     started.push(holdfast)
     yield* Effect.orDie(untilPrints(holdfast, / listens: /))
@@ -92,10 +93,10 @@ export const make = Effect.fnUntraced(function*(place: Place) {
   return {
     ...place,
     ready,
-    restartWith: Effect.fnUntraced(function*(next: Release) {
+    restartWith: Effect.fnUntraced(function*(next: Release, flags: ReadonlyArray<string> = []) {
       yield* Effect.andThen(process().kill("SIGTERM"), process().ended)
       release = next
-      yield* Effect.andThen(startWith([]), ready)
+      yield* Effect.andThen(startWith(flags), ready)
     }),
     start: startWith([]),
     startWith,

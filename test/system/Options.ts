@@ -3,7 +3,7 @@ import type { ParseArgsOptionsConfig } from "node:util"
 
 const [text, toggle] = [{ type: "string" }, { type: "boolean" }] as const
 
-/** The options of each suite, besides `--only`. */
+/** The options of each suite, besides `--only` and `--short`. */
 export const suites = {
   budgets: { inputs: text, "pause-max": text },
   chaos: { minutes: text, seed: text, nodes: text, gauges: toggle, history: text, release: text },
@@ -19,12 +19,13 @@ export const suites = {
   redis: { sequences: text, seed: text, newest: toggle },
   security: {},
   sim: { seeds: text, from: text, harness: text },
-  systemd: {}
+  systemd: {},
+  upgrade: {}
 } satisfies Readonly<Record<string, ParseArgsOptionsConfig>>
 
 export type Suite = keyof typeof suites
 
-type Name = { [S in Suite]: keyof typeof suites[S] }[Suite]
+type Name = { [S in Suite]: keyof typeof suites[S] }[Suite] | "short"
 
 /** The variable that passes the options to Vitest's workers, as JSON. */
 export const optionsVariable = "TEST_OPTIONS"
@@ -32,6 +33,9 @@ export const optionsVariable = "TEST_OPTIONS"
 const values: { readonly [N in Name]?: string | true } = JSON.parse(process.env[optionsVariable] ?? "{}")
 
 export const isSet = (name: Name): boolean => name in values
+
+/** `.ci/run` passes `--short`, which omits the tests that run only in the nightly tier. */
+export const isShort = isSet("short")
 
 export const string = (name: Name, fallback = ""): string => String(values[name] ?? fallback)
 

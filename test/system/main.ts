@@ -11,7 +11,7 @@ import { optionsVariable, type Suite, suites } from "./Options.ts"
 const [suite = "", ...args] = process.argv.slice(2)
 if (!Object.hasOwn(suites, suite)) usageError(`node test/system/main.ts ${Object.keys(suites).join("|")} …`)
 
-const options: ParseArgsOptionsConfig = suites[suite as Suite]
+const options: ParseArgsOptionsConfig = { ...suites[suite as Suite], short: { type: "boolean" } }
 const flags = Object.entries(options).map(([name, { type }]) => `[--${name}${type === "string" ? " VALUE" : ""}]`)
 const { positionals, values } = optionsOf([`npm run check -- ${suite} [--only TEXT]`, ...flags].join(" "), {
   args,

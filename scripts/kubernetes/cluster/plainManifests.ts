@@ -1,7 +1,7 @@
 /** Applies the plain manifests over those of the last release. Their pods are tested by `npm run check -- deploy`. */
 import assert from "node:assert/strict"
 import { join } from "node:path"
-import { released } from "../../upgrade/release.ts"
+import { released } from "../../../test/support/Release.ts"
 import { root, run } from "../Commands.ts"
 import { type Cluster, kubectl } from "./Cluster.ts"
 import type { List } from "./Objects.ts"

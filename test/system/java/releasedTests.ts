@@ -8,8 +8,8 @@ import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { maven } from "../../../scripts/packages/maven.ts"
 import { root } from "../../../scripts/packages/tools.ts"
-import { released } from "../../../scripts/upgrade/release.ts"
 import { runIn } from "../../support/Process.ts"
+import { released } from "../../support/Release.ts"
 
 const modules = ["client", "spring-boot-starter"]
 

@@ -6,7 +6,7 @@
  */
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { type Released, released } from "../release.ts"
+import { type Released, released } from "../../../support/Release.ts"
 
 /** The first release has no deadlock detection, and therefore no such acquire. */
 const affected: ReadonlySet<Released> = new Set([released.second, released.third, released.fourth])

@@ -3,8 +3,8 @@
  * HTTP client does so all the time, and declares the locks that it holds.
  */
 import { Struct } from "effect"
-import { RequestId } from "../../../src/lock/Identifiers.ts"
-import type { Acquire } from "../../../src/lock/LockCommand.ts"
+import { RequestId } from "../../../../src/lock/Identifiers.ts"
+import type { Acquire } from "../../../../src/lock/LockCommand.ts"
 import type { Log } from "./randomLogs.ts"
 
 interface Grant {

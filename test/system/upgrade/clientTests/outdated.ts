@@ -2,7 +2,7 @@
  * The titles of released tests that a later release has outdated. Add a test only if it compares human-readable text,
  * or if the changelog describes its expected result as wrong.
  */
-import { type Released, released } from "../release.ts"
+import { type Released, released } from "../../../support/Release.ts"
 
 /** These compare the text of an error or a warning. The tests of 0.2.0 cover the same cases with the new text. */
 const reworded = [

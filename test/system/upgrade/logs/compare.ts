@@ -5,11 +5,11 @@
  * Messages between the two pass through their codecs, as they do between nodes.
  */
 import { isDeepStrictEqual } from "node:util"
-import type { LockName } from "../../../src/lock/Identifiers.ts"
-import type { LockQuery } from "../../../src/lock/LockQuery.ts"
-import type { LockReply, Settled } from "../../../src/lock/LockReply.ts"
-import type { Answer, Command, Query, Reply } from "../../../src/node/Command.ts"
-import { logIndex, Term } from "../../../src/raft/Entry.ts"
+import type { LockName } from "../../../../src/lock/Identifiers.ts"
+import type { LockQuery } from "../../../../src/lock/LockQuery.ts"
+import type { LockReply, Settled } from "../../../../src/lock/LockReply.ts"
+import type { Answer, Command, Query, Reply } from "../../../../src/node/Command.ts"
+import { logIndex, Term } from "../../../../src/raft/Entry.ts"
 import type { Log, LogEntry } from "./randomLogs.ts"
 import type { StateMachine, Store } from "./StateMachine.ts"
 

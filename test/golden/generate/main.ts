@@ -5,24 +5,17 @@
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
-import {
-  type Derivation,
-  derivedNames,
-  type Encoding,
-  fixtureFiles,
-  fixturePath,
-  readFixtures
-} from "../../test/golden/Fixture.ts"
-import { optionsOf } from "../CommandLine.ts"
-import { loadGenerators } from "../upgrade/logs/randomLogs.ts"
-import { released, unpackSource } from "../upgrade/release.ts"
+import { optionsOf } from "../../../scripts/CommandLine.ts"
+import { released, unpackSource } from "../../support/Release.ts"
+import { loadGenerators } from "../../system/upgrade/logs/randomLogs.ts"
+import { type Derivation, derivedNames, type Encoding, fixtureFiles, fixturePath, readFixtures } from "../Fixture.ts"
 import { messageFixtures } from "./messages.ts"
 import { nameFixtures } from "./names.ts"
 import { withOriginalNames } from "./renames.ts"
 import { snapshotFixtures } from "./snapshots.ts"
 import { loaderFor } from "./source.ts"
 
-optionsOf("node scripts/golden/main.ts", {})
+optionsOf("node test/golden/generate/main.ts", {})
 
 const identityOf = (subject: string, fixture: Encoding | Derivation): string =>
   JSON.stringify("bytes" in fixture ? [subject, fixture.call, fixture.bytes] : fixture)

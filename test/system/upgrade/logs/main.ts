@@ -18,7 +18,7 @@ const mustDiffer = expectation === "differs"
 const histories = await loadGenerators(sources)
 const machines = {
   earlier: await loadStateMachine(sources),
-  current: await loadStateMachine(join(import.meta.dirname, "../../.."))
+  current: await loadStateMachine(join(import.meta.dirname, "../../../.."))
 }
 
 const compareLogs = (leader: keyof Both<unknown>): Effect.Effect<Difference | null> => {

@@ -4,8 +4,8 @@
  */
 import { Redacted, Result } from "effect"
 import { RpcSchema } from "effect/rpc"
-import { toJson } from "../../test/golden/Fixture.ts"
-import { RpcCodec } from "../../test/golden/RpcCodec.ts"
+import { toJson } from "../Fixture.ts"
+import { RpcCodec } from "../RpcCodec.ts"
 import { pathsIn, samplesOf } from "./samples.ts"
 import { type Load, record, type SubjectEncoding, type Untyped } from "./source.ts"
 

@@ -5,9 +5,9 @@
 import { Effect } from "effect"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
-import type * as Tables from "../../../src/lock/LockTable.ts"
-import type * as Codecs from "../../../src/node/codec/Codec.ts"
-import type * as Stores from "../../../src/node/LockStore.ts"
+import type * as Tables from "../../../../src/lock/LockTable.ts"
+import type * as Codecs from "../../../../src/node/codec/Codec.ts"
+import type * as Stores from "../../../../src/node/LockStore.ts"
 
 export type Store = Stores.LockStore["Service"]
 

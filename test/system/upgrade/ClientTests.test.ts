@@ -5,40 +5,42 @@
  * In a release's source, the entry points of the package and the test node are replaced with the current ones. The
  * tests themselves are unchanged. Every test file of the library that imports an entry point is run.
  */
-import { spawn } from "node:child_process"
-import { once } from "node:events"
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
 import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { has } from "../../support/Prerequisite.ts"
+import { runProgram } from "../../support/Process.ts"
+import { commitOf, type Released, unpackSource } from "../../support/Release.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { outdatedTests } from "./clientTests/outdated.ts"
-import { current, type Released, released, unpackSource } from "./release.ts"
+import { earlierReleases } from "./Releases.ts"
+
+const root = join(import.meta.dirname, "../../..")
 
 const entryPoints = ["src/index.ts", "src/promise.ts", "src/promise/testing.ts", "src/testing.ts", "src/fencing.ts"]
 const replaced = [...entryPoints, "test/cli/support/RealNode.ts"]
 
-export const runClientTests = async (directory: string): Promise<void> => {
-  // oxlint-disable-next-line no-await-in-loop -- some tests use real time, so they should not compete for the CPU
-  for (const release of Object.values(released)) await runTestsOf(release, unpackSource(release, directory, ["test"]))
-}
-
 /** Each release has its own process, because the library emits some warnings only once per process. */
-const runTestsOf = async (release: Released, sources: string): Promise<void> => {
+const assertPassesTestsOf = Effect.fnUntraced(function*(release: Released) {
+  const sources = unpackSource(release, yield* tempDir, ["test"])
   const outdated = outdatedTests.get(release)
   const args = [
-    join(current.directory, "node_modules/vitest/vitest.mjs"),
+    join(root, "node_modules/vitest/vitest.mjs"),
     "run",
     `--config=${join(import.meta.dirname, "clientTests/vitest.config.ts")}`,
     `--dir=${join(sources, "test")}`,
     ...outdated === undefined ? [] : [`--testNamePattern=^(?!.*(${outdated.join("|")})$)`],
     ...prepare(release, sources)
   ]
-  const [code] = await once(spawn(process.execPath, args, { stdio: "inherit" }), "exit")
-  if (code !== 0) throw new Error(`the current library fails the tests of ${release.version}`)
-}
+  const { code, stderr, stdout } = yield* runProgram(process.execPath, args, "", { cwd: root })
+  assert.strictEqual(code, 0, stdout + stderr)
+})
 
 /** Connects a release's tests to the current library, and returns the files to run. */
 const prepare = (release: Released, sources: string): ReadonlyArray<string> => {
   for (const file of replaced.filter((path) => existsSync(join(sources, path)))) {
-    writeFileSync(join(sources, file), `export * from ${JSON.stringify(join(current.directory, file))}\n`)
+    writeFileSync(join(sources, file), `export * from ${JSON.stringify(join(root, file))}\n`)
   }
   const files = globSync(join(sources, "test/{client,fencing,testing}/*.test.ts")).filter(importsEntryPoint)
   if (files.length === 0) throw new Error(`found no tests of the library in ${release.version}`)
@@ -48,4 +50,11 @@ const prepare = (release: Released, sources: string): ReadonlyArray<string> => {
 const importsEntryPoint = (file: string): boolean => {
   const text = readFileSync(file, "utf8")
   return entryPoints.some((path) => text.includes(`/${path}"`))
+}
+
+for (const release of earlierReleases) {
+  it.live.runIf(has(commitOf(release)))(
+    `the current library passes the tests of ${release.version}`,
+    () => assertPassesTestsOf(release)
+  )
 }

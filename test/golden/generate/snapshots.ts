@@ -3,9 +3,9 @@
  * schema field that no earlier one had.
  */
 import { Arbitrary, Effect } from "effect"
-import { toJson } from "../../test/golden/Fixture.ts"
-import { snapshotCodec } from "../../test/golden/SnapshotCodec.ts"
-import { type Generators, randomLogs } from "../upgrade/logs/randomLogs.ts"
+import { type Generators, randomLogs } from "../../system/upgrade/logs/randomLogs.ts"
+import { toJson } from "../Fixture.ts"
+import { snapshotCodec } from "../SnapshotCodec.ts"
 import { pathsIn, samplesOf } from "./samples.ts"
 import { type Load, record, type SubjectEncoding, type Untyped } from "./source.ts"
 

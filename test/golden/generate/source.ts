@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
-import { type Encoding, toJson } from "../../test/golden/Fixture.ts"
+import { type Encoding, toJson } from "../Fixture.ts"
 
 // oxlint-disable-next-line typescript/no-explicit-any -- the compiler cannot see the source of a release
 export type Untyped = any

@@ -3,7 +3,7 @@
  * and etcd ports, access keys and preambles.
  */
 import { Redacted, Result } from "effect"
-import type { Derivation } from "../../test/golden/Fixture.ts"
+import type { Derivation } from "../Fixture.ts"
 import type { Load, Untyped } from "./source.ts"
 
 export const nameFixtures = async (load: Load): Promise<ReadonlyArray<Derivation>> =>

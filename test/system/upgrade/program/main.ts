@@ -15,7 +15,7 @@ import { enableCompileCache } from "node:module"
 import { createInterface } from "node:readline"
 import { setTimeout } from "node:timers/promises"
 import { pathToFileURL } from "node:url"
-import type * as Library from "../../../src/promise.ts"
+import type * as Library from "../../../../src/promise.ts"
 import type { Fact } from "../Fact.ts"
 
 enableCompileCache()

@@ -1,10 +1,10 @@
 /**
- * The Vitest configuration for the tests of an earlier release. `clientTests.ts` supplies the directory and the files.
+ * The Vitest configuration for the tests of an earlier release. The test supplies the directory and the files.
  */
 import { join } from "node:path"
 import { defineConfig } from "vitest/config"
 
-const root = join(import.meta.dirname, "../../..")
+const root = join(import.meta.dirname, "../../../..")
 
 export default defineConfig({
   root,
