@@ -10,6 +10,7 @@ import type { Distribution } from "../../test/support/Distribution.ts"
 import type { NoAnswer } from "../../test/support/Http.ts"
 import * as Failover from "../failover/Failover.ts"
 import * as Gray from "../gray/Gray.ts"
+import * as Packages from "../gray/Packages.ts"
 import * as Stability from "../gray/Stability.ts"
 import * as Http from "../http/Http.ts"
 import * as Flags from "../lib/Flags.ts"
@@ -59,7 +60,7 @@ const faultNames = { kill: "Leader killed with SIGKILL", freeze: "Leader frozen"
 const outage = (event: string, runs: number, { max, p50 }: Distribution): Figures.Outage => ({ event, runs, p50, max })
 
 /** The parts that ignore `--runs`. */
-const fixedParts: ReadonlySet<Figures.Part> = new Set(["pipeline", "failover", "gray", "stability"])
+const fixedParts: ReadonlySet<Figures.Part> = new Set(["pipeline", "failover", "gray", "routes", "stability"])
 
 const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
   throughput: {
@@ -121,6 +122,11 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
     command: "npm run bench -- gray",
     seconds: Gray.defaults.seconds,
     measure: () => Gray.measure(Gray.defaults)
+  },
+  routes: {
+    command: "npm run bench -- gray --packages --seconds 16",
+    seconds: 16,
+    measure: (_, seconds) => Packages.measure({ ...Gray.defaults, seconds })
   },
   stability: {
     command: "npm run bench -- stability",

@@ -3,6 +3,7 @@
  * before and after, and every run.
  */
 import { readFileSync, writeFileSync } from "node:fs"
+import type * as Packages from "../gray/Packages.ts"
 import type { Stability } from "../gray/Stability.ts"
 import type * as Gray from "../gray/Targets.ts"
 import type * as Http from "../http/Http.ts"
@@ -31,6 +32,7 @@ export interface Results {
   readonly scale: Scale.Results
   readonly sweep: ReadonlyArray<Point>
   readonly gray: ReadonlyArray<Gray.Row>
+  readonly routes: ReadonlyArray<Packages.Row>
   readonly stability: ReadonlyArray<Stability>
 }
 
@@ -44,6 +46,7 @@ export const parts = [
   "failover",
   "sweep",
   "gray",
+  "routes",
   "stability"
 ] as const
 export type Part = typeof parts[number]

@@ -7,7 +7,8 @@ import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { defaults, measure } from "./Gray.ts"
+import { defaults, measure, type Options } from "./Gray.ts"
+import * as Packages from "./Packages.ts"
 import * as Stability from "./Stability.ts"
 import { own } from "./Systems.ts"
 import { adaptMillis, cellsOf, head, missesTarget } from "./Targets.ts"
@@ -21,6 +22,10 @@ const selection = <const Key extends string>(name: string, all: ReadonlyArray<Ke
 
 const flags = {
   systems: selection("system", defaults.systems),
+  packages: Flag.Boolean("packages").pipe(
+    Flag.withDescription("Measure the package of each language instead of the systems, also behind load balancers"),
+    Flag.withDefault(false)
+  ),
   faults: selection("fault", defaults.faults),
   roles: selection("role", defaults.roles),
   seconds: Flags.seconds(defaults.seconds).pipe(
@@ -32,12 +37,26 @@ const flags = {
 const targets = "Targets: no lock is lost; at most 2 s without a grant; from 15 s on, at most twice the healthy " +
   "median latency; the status names the cause within 15 s."
 
-export const gray = Command.make("gray", flags, ({ json, ...options }) =>
+const compareSystems = (options: Options) =>
+  Effect.map(measure(options), (rows) => ({
+    rows,
+    text: `${Table.table([head, ...rows.map(cellsOf)])}\n\n${targets}`,
+    isMissed: rows.some((row) => row.system === own && missesTarget(row))
+  }))
+
+const comparePackages = (options: Options) =>
+  Effect.map(Packages.measure(options), (rows) => ({
+    rows,
+    text: `${Table.table([Packages.head, ...rows.map(Packages.cellsOf)])}\n\n${Packages.legend}`,
+    isMissed: rows.some(Packages.missesTarget)
+  }))
+
+export const gray = Command.make("gray", flags, ({ json, packages, ...options }) =>
   Effect.gen(function*() {
-    const rows = yield* measure(options)
+    const { isMissed, rows, text } = packages ? yield* comparePackages(options) : yield* compareSystems(options)
     if (rows.length === 0) return yield* Effect.fail(new Error("None of the selected cases can run on this machine."))
-    yield* printResults(json, `${Table.table([head, ...rows.map(cellsOf)])}\n\n${targets}`, { rows })
-    if (rows.some((row) => row.system === own && missesTarget(row))) process.exitCode = 1
+    yield* printResults(json, text, { rows })
+    if (isMissed) process.exitCode = 1
   })).pipe(Command.withDescription("Slow down one node's disk, process or network, in Holdfast and in etcd"))
 
 export const stability = Command.make(

@@ -1,5 +1,6 @@
 /**
- * The faults that make one node slow. They act on the process from the outside, so they are the same for every system.
+ * The faults that make one node slow or stop it. They act on the process from the outside, so they are the same for
+ * every system.
  */
 import { Effect, type Scope } from "effect"
 import { loopback, type Site } from "../../test/support/Cluster.ts"
@@ -9,8 +10,8 @@ import * as SlowLink from "./SlowLink.ts"
 
 export interface Fault {
   readonly name: string
-  /** The cause that the status must name. */
-  readonly cause: "disk" | "cpu" | "link"
+  /** The cause that the status must name. Null for an outage, under which only the client packages are measured. */
+  readonly cause: "disk" | "cpu" | "link" | null
   /** The reason why this machine cannot inject the fault, or null. */
   readonly obstacle: () => string | null
   readonly prepare: Effect.Effect<Prepared, never, Scope.Scope>
@@ -35,11 +36,12 @@ const slowSyncs = (name: string, millis: number): Fault => ({
   }))
 })
 
+const signal = (pid: number, name: NodeJS.Signals) => Effect.sync(() => process.kill(pid, name))
+
 /** The period is that of a container's CPU quota. Unlike a quota, this also stops a process that is mostly idle. */
 const starve = (pid: number) => {
-  const signal = (name: NodeJS.Signals) => Effect.sync(() => process.kill(pid, name))
-  const period = Effect.all([signal("SIGSTOP"), Effect.sleep(90), signal("SIGCONT"), Effect.sleep(10)])
-  return Effect.forkScoped(Effect.ensuring(Effect.forever(period), signal("SIGCONT")))
+  const period = Effect.all([signal(pid, "SIGSTOP"), Effect.sleep(90), signal(pid, "SIGCONT"), Effect.sleep(10)])
+  return Effect.forkScoped(Effect.ensuring(Effect.forever(period), signal(pid, "SIGCONT")))
 }
 
 const starved: Fault = {
@@ -47,6 +49,27 @@ const starved: Fault = {
   cause: "cpu",
   obstacle: () => null,
   prepare: Effect.succeed({ sites: Array.from({ length: nodeCount }, () => loopback), inject: (_, pid) => starve(pid) })
+}
+
+const frozen: Fault = {
+  ...starved,
+  name: "frozen",
+  cause: null,
+  prepare: Effect.succeed({
+    sites: Array.from({ length: nodeCount }, () => loopback),
+    inject: (_, pid) => Effect.acquireRelease(signal(pid, "SIGSTOP"), () => signal(pid, "SIGCONT"))
+  })
+}
+
+/** A full file system would still accept overwrites of the write-ahead log, so the injector fails every write. */
+const fullDisk: Fault = {
+  name: "disk is full",
+  cause: null,
+  obstacle: SlowDisk.obstacle,
+  prepare: Effect.map(Effect.replicateEffect(SlowDisk.make(), nodeCount), (disks) => ({
+    sites: disks.map(({ within }) => ({ ...loopback, within })),
+    inject: (at) => Effect.acquireRelease(disks[at]!.fill, () => disks[at]!.heal)
+  }))
 }
 
 /** Affects the node's peers and its clients. */
@@ -67,7 +90,9 @@ export const faults = {
   "sync-hung": slowSyncs("syncs hang", Infinity),
   starved,
   loss: slowLink("30% packet loss", { lossPercent: 30, delayMillis: 0 }),
-  delay: slowLink("300 ms round trip", { lossPercent: 0, delayMillis: 150 })
+  delay: slowLink("300 ms round trip", { lossPercent: 0, delayMillis: 150 }),
+  frozen,
+  "full-disk": fullDisk
 }
 
 export type FaultKey = keyof typeof faults

@@ -10,7 +10,7 @@ import { type System, type SystemKey, systemKeys, systems } from "./Systems.ts"
 import { cellsOf, figuresOf, type Row } from "./Targets.ts"
 
 const roles = ["leader", "follower"] as const
-type Role = typeof roles[number]
+export type Role = typeof roles[number]
 
 export interface Options {
   readonly systems: ReadonlyArray<SystemKey>
@@ -23,11 +23,12 @@ export interface Options {
 export const defaults: Options = { systems: systemKeys, faults: faultKeys, roles, seconds: 20 }
 
 /** Locks that are lost this soon after the fault ends count too: a node that recovers may expire sessions. */
-const recoveryMillis = 2_000
+export const recoveryMillis = 2_000
 
 const pollMillis = 250
 
 const runCase = Effect.fnUntraced(function*(system: System, fault: Fault, role: Role, faultMillis: number) {
+  const { cause } = fault
   const { inject, sites } = yield* fault.prepare
   const { addresses, isDiagnosed, leader, pids } = yield* system.start(sites)
   const [program, ...args] = system.generator
@@ -40,8 +41,8 @@ const runCase = Effect.fnUntraced(function*(system: System, fault: Fault, role: 
     const since = nowMillis()
     yield* inject(faulty, pids[faulty]!)
     yield* Effect.forkScoped(Effect.gen(function*() {
-      if (isDiagnosed === null) return
-      while (!(yield* isDiagnosed(faulty, fault.cause))) yield* Effect.sleep(pollMillis)
+      if (isDiagnosed === null || cause === null) return
+      while (!(yield* isDiagnosed(faulty, cause))) yield* Effect.sleep(pollMillis)
       diagnosedMillis = nowMillis() - since
     }))
     yield* Effect.sleep(faultMillis)
@@ -53,7 +54,7 @@ const runCase = Effect.fnUntraced(function*(system: System, fault: Fault, role: 
 }, Effect.scoped)
 
 /** Reports and omits the keys that this machine cannot run. */
-const available = <K extends string>(keys: ReadonlyArray<K>, all: Record<K, Pick<Fault, "obstacle">>) =>
+export const available = <K extends string>(keys: ReadonlyArray<K>, all: Record<K, Pick<Fault, "obstacle">>) =>
   Effect.filter(keys, (key) => {
     const obstacle = all[key].obstacle()
     return obstacle === null ? Effect.succeed(true) : Effect.as(Console.error(`SKIPPED ${key}: ${obstacle}`), false)
@@ -62,7 +63,7 @@ const available = <K extends string>(keys: ReadonlyArray<K>, all: Record<K, Pick
 export const measure = Effect.fnUntraced(function*(options: Options) {
   const installed = yield* Effect.forEach(yield* available(options.systems, systems), (key) => systems[key].make)
   const rows: Array<Row> = []
-  for (const key of yield* available(options.faults, faults)) {
+  for (const key of yield* available(options.faults.filter((one) => faults[one].cause !== null), faults)) {
     for (const role of options.roles) {
       for (const system of installed) {
         const row = yield* runCase(system, faults[key], role, options.seconds * 1_000)

@@ -2,6 +2,7 @@
  * Builds the tables of the performance pages. Each report section ends with its command and machine.
  */
 import type { Figures, Results, Taken } from "../all/Figures.ts"
+import * as Packages from "../gray/Packages.ts"
 import * as Stability from "../gray/Stability.ts"
 import * as Gray from "../gray/Targets.ts"
 import { loads as httpLoads } from "../http/Http.ts"
@@ -56,6 +57,11 @@ export const report = (figures: Figures): ReadonlyArray<readonly [name: string, 
   ...section("scale", figures.scale, scale),
   ...section("sweep", figures.sweep, sweep),
   ...section("gray", figures.gray, (rows) => table(Gray.head, rows.map(Gray.cellsOf))),
+  ...section(
+    "routes",
+    figures.routes,
+    (rows) => `${Packages.legend}\n\n${table(Packages.head, rows.map(Packages.cellsOf))}`
+  ),
   ...section("stability", figures.stability, (rows) => table(Stability.head, rows.map(Stability.cellsOf)))
 ]
 

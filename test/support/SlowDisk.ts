@@ -22,6 +22,8 @@ export interface SlowDisk {
   readonly within: ReadonlyArray<string>
   /** Replaces the delays, also for the calls that are waiting. The delays persist across restarts. */
   readonly delay: (delays: Delays) => Effect.Effect<void>
+  /** Fails every write with `ENOSPC`, until the next `delay` or `heal`. */
+  readonly fill: Effect.Effect<void>
   readonly heal: Effect.Effect<void>
   /** How many calls have been delayed so far, including those that are still waiting. */
   readonly delayedCalls: Effect.Effect<{ readonly [K in Kind]: number }>
@@ -32,7 +34,7 @@ export interface Options {
   readonly syncsOnly?: boolean
 }
 
-const controlBytes = 2 * kinds.length * Uint32Array.BYTES_PER_ELEMENT
+const controlBytes = (2 * kinds.length + 1) * Uint32Array.BYTES_PER_ELEMENT
 const delayMillisMax = 2 ** 32 - 1
 
 type Build = { readonly program: string; readonly obstacle: null } | { readonly obstacle: string }
@@ -66,20 +68,23 @@ export const make = Effect.fnUntraced(function*({ syncsOnly = false }: Options =
   if (built.obstacle !== null) return yield* Effect.die(new Error(built.obstacle))
   const control = join(yield* tempDir, "control")
   writeFileSync(control, new Uint8Array(controlBytes))
-  const delay = (delays: Delays) =>
+  const configure = (delays: Delays, isFull: boolean) =>
     Effect.sync(() => {
-      if (syncsOnly && (delays.write ?? delays.read) !== undefined) throw new Error("this disk intercepts only syncs")
-      const millis = Uint32Array.from(kinds, (kind) => Math.min(delays[kind] ?? 0, delayMillisMax))
+      if (syncsOnly && (isFull || (delays.write ?? delays.read) !== undefined)) {
+        throw new Error("this disk intercepts only syncs")
+      }
+      const millis = kinds.map((kind) => Math.min(delays[kind] ?? 0, delayMillisMax))
       // The injector has mapped the file, so it must not be truncated.
-      writeFileSync(control, millis, { flag: "r+" })
+      writeFileSync(control, Uint32Array.of(...millis, Number(isFull)), { flag: "r+" })
     })
   return {
     within: [built.program, control, syncsOnly ? "syncs" : "all"],
-    delay,
-    heal: delay({}),
+    delay: (delays) => configure(delays, false),
+    fill: configure({}, true),
+    heal: configure({}, false),
     delayedCalls: Effect.sync(() => {
       const words = new Uint32Array(Uint8Array.from(readFileSync(control)).buffer)
-      const [sync = 0, write = 0, read = 0] = words.subarray(kinds.length)
+      const [sync = 0, write = 0, read = 0] = words.subarray(kinds.length + 1)
       return { sync, write, read }
     })
   } satisfies SlowDisk as SlowDisk

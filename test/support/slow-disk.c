@@ -8,6 +8,7 @@
 // With `all`, the filter also suspends reads and writes. Sockets use the same calls, so each of their reads and writes
 // costs two context switches. Requires Linux 5.19.
 #define _GNU_SOURCE
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/filter.h>
@@ -34,6 +35,7 @@ enum kind { SYNC, WRITE, READ, KINDS };
 // The contents of CONTROL_FILE, which SlowDisk.ts shares. A changed delay also applies to the calls that are waiting.
 struct control {
   uint32_t delay_millis[KINDS];
+  uint32_t is_full;
   uint32_t delayed_calls[KINDS];
 };
 
@@ -111,6 +113,10 @@ static void receive_call(void) {
   struct seccomp_notif call = {0};
   if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call) < 0) return;
   enum kind kind = kind_of(&call);
+  if (kind == WRITE && control->is_full && is_in_directory(&call)) {
+    ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &(struct seccomp_notif_resp){.id = call.id, .error = -ENOSPC});
+    return;
+  }
   if (control->delay_millis[kind] == 0 || !is_in_directory(&call)) {
     resume(call.id);
     return;
