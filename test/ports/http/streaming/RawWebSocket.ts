@@ -20,7 +20,8 @@ export const connect = Effect.fnUntraced(function*(address: string, options: Cli
     (_, response) => void json(response).then((body) => Queue.offerUnsafe(items, body as Item))
   )
   const next = Queue.take(items)
+  const response = Effect.repeat(next, { while: ({ event }) => event === "node" })
   const call = (request: Item) =>
-    Effect.andThen(Effect.sync(() => socket.send(JSON.stringify([{ id: 1, ...request }]))), next)
+    Effect.andThen(Effect.sync(() => socket.send(JSON.stringify([{ id: 1, ...request }]))), response)
   return { socket, first: yield* next, next, call }
 })
