@@ -16,6 +16,12 @@ export interface Program {
   readonly env?: Readonly<Record<string, string>>
 }
 
+export type Transport = "stream" | "http"
+
+/** Returns the variables that select a transport. A client uses the stream by default. */
+export const variablesOf = (transport: Transport): Readonly<Record<string, string>> =>
+  transport === "http" ? { HOLDFAST_STREAMING: "false" } : {}
+
 export interface RunOptions {
   readonly name: string
   /** Further locks to hold at once. The `granted` event has the token of `name`. */
@@ -163,6 +169,12 @@ export interface Adapter {
   /** Receives the warnings of all clients. */
   readonly events: Inbox
 }
+
+/** Starts another process of a client library with these variables, optionally under a launcher. */
+export type Spawn = (
+  env: Readonly<Record<string, string>>,
+  launcher?: ReadonlyArray<string>
+) => Effect.Effect<Adapter, never, Scope.Scope>
 
 /** Starts an adapter, which is killed when the scope closes. Its standard error is passed through. */
 export const start = Effect.fnUntraced(function*({ args, command, env }: Program) {

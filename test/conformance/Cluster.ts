@@ -7,7 +7,7 @@ import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
-import { format } from "../../src/net/ClusterKeyFile.ts"
+import { type ClusterKey, format } from "../../src/net/ClusterKeyFile.ts"
 import * as MockIssuer from "../server/identity/MockIssuer.ts"
 import { loopback, make as makeNodes, settled } from "../support/Cluster.ts"
 import { request } from "../support/Http.ts"
@@ -86,6 +86,7 @@ export const make = Effect.fnUntraced(function*(release: Release) {
     /** Starts the nodes that were killed. */
     restart: Effect.suspend(() => Effect.forEach(nodes.filter((node) => !node.isRunning()), ({ start }) => start)),
     send,
+    metric: (name: string) => sumOfMetric(nodes, clusterKey, name),
     inspect,
     waitFor,
     waitForRenewal: (name: string) => waitFor(name, "the lease is renewed", renewalDetector()),
@@ -97,7 +98,7 @@ export const make = Effect.fnUntraced(function*(release: Release) {
       ),
     free: (name: string, withinMs: number) => send("POST", "/v1/locks/free", { name, withinMs }),
     /** Creates a key, and its account if necessary. */
-    createKey: (account: string, limits?: { readonly locks: number }) =>
+    createKey: (account: string, limits?: { readonly locks?: number; readonly sessions?: number }) =>
       send<{ id: string; key: string }>("POST", "/access/keys", { account, may, limits }),
     /** Maps identity tokens whose subject is the account's name to the account. */
     mapIdentity: (account: string) =>
@@ -105,6 +106,17 @@ export const make = Effect.fnUntraced(function*(release: Release) {
         accounts: [{ account, may, identities: [{ issuer: issuer.url, subject: account }] }]
       })
   }
+})
+
+/** A node that lacks the metric counts as 0. */
+const sumOfMetric = Effect.fnUntraced(function*(nodes: ReadonlyArray<TestNode>, key: ClusterKey, name: string) {
+  let sum = 0
+  for (const { httpPort } of nodes) {
+    const { body, status } = yield* Effect.orDie(request("GET", `http://127.0.0.1:${httpPort}/metrics`, undefined, key))
+    assert.equal(status, 200)
+    sum += Number(new RegExp(`^holdfast_${name} (\\S+)$`, "m").exec(String(body["text"]))?.[1] ?? 0)
+  }
+  return sum
 })
 
 /** One cluster for all tests of a file. */

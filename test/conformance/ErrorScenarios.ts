@@ -3,6 +3,7 @@
  */
 import { Duration, Effect } from "effect"
 import assert from "node:assert/strict"
+import * as Gateway from "./Gateway.ts"
 import * as Proxy from "./Proxy.ts"
 import { failure, finish, hold, type Scenario, unknownOutcomes } from "./Scenario.ts"
 
@@ -16,14 +17,14 @@ export const accountLimit: Scenario = {
   title: "errors: an account limit is not an outage, and the client honors Retry-After",
   run: Effect.fnUntraced(function*({ account, cluster, name, spawn }) {
     const { key } = yield* cluster.createKey(`${account.name}-limited`, { locks: 1 })
-    const proxy = yield* Proxy.terminating(cluster.proxy.key, cluster.nodes()[0]!.httpPort)
+    const gateway = yield* Gateway.make(cluster)
     const adapter = yield* spawn({ HOLDFAST_KEY: key, HOLDFAST_CA_FILE: cluster.proxy.caFile })
-    const client = yield* adapter.open([proxy.url])
+    const client = yield* adapter.open([gateway.url])
     const holder = yield* hold(client, { name })
-    const before = proxy.posts("/acquire")
+    const before = gateway.requests(/acquire/).length
     const [elapsed, error] = yield* Effect.timed(failure(client, { name: `${name}/second`, waitMs: 0 }))
     assert.equal(error, "overloaded")
-    assertAtMostOnePerSecond(proxy.posts("/acquire") - before, elapsed)
+    assertAtMostOnePerSecond(gateway.requests(/acquire/).length - before, elapsed)
     yield* finish(holder)
   })
 }
@@ -37,7 +38,7 @@ export const timeoutAfterFailover: Scenario = {
       const client = yield* adapter.open([proxy.url, cluster.urls()[1]!])
       const run = yield* client.run({ name, ttlMs: 60_000, waitMs: 4_000 })
       const queued = cluster.waitFor(name, "the waiter is queued", ({ queueLength }) => queueLength > 0)
-      yield* Effect.forkScoped(Effect.all([queued, proxy.refuse(true), proxy.dropResponses, proxy.reset]))
+      yield* Effect.forkScoped(Effect.all([queued, proxy.refuse(true), proxy.reset]))
       return (yield* run.events.next("done")).error
     })
     // A stall can make the outcome unknown, but not every time.
@@ -53,14 +54,14 @@ export const timeoutAfterFailover: Scenario = {
 export const ttlWithoutUnit: Scenario = {
   title: "errors: a TTL of 15 nanoseconds or milliseconds is rejected",
   run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
-    const proxy = yield* Proxy.terminating(cluster.proxy.key, cluster.nodes()[0]!.httpPort)
-    const client = yield* adapter.open([proxy.url])
+    const gateway = yield* Gateway.make(cluster)
+    const client = yield* adapter.open([gateway.url])
     for (const ttlMs of [0.000015, 15]) {
-      const before = proxy.posts()
+      const before = gateway.requests(/./).length
       const [elapsed, error] = yield* Effect.timed(failure(client, { name, ttlMs }))
       assert.equal(error, "invalid-request")
       // The shortest delay between attempts is 100 ms.
-      assertAtMostOnePerSecond((proxy.posts() - before) / 10, elapsed)
+      assertAtMostOnePerSecond((gateway.requests(/./).length - before) / 10, elapsed)
     }
   })
 }

@@ -7,6 +7,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { succeeds } from "../support/Prerequisite.ts"
 import type { Client } from "./Adapter.ts"
+import * as Gateway from "./Gateway.ts"
 import * as Proxy from "./Proxy.ts"
 import {
   avoidsNode,
@@ -17,26 +18,30 @@ import {
   hold,
   isRenewed,
   renewedTtlMs,
-  type Scenario
+  type Scenario,
+  warmUp
 } from "./Scenario.ts"
 
 export const slowNode: Scenario = {
   title: "slow node: a holder keeps its lock, and later acquires use another node",
-  run: Effect.fnUntraced(function*({ adapter, cluster, name }) {
-    const [first, ...others] = cluster.nodes()
-    const slow = yield* Proxy.terminating(cluster.proxy.key, first!.httpPort)
-    const healthy = yield* Effect.forEach(others, ({ httpPort }) => Proxy.faulty(httpPort))
+  run: Effect.fnUntraced(function*(context) {
+    const { adapter, cluster, name } = context
+    const slow = yield* Gateway.make(cluster)
+    const healthy = yield* Effect.forEach(cluster.nodes().slice(1), ({ httpPort }) => Proxy.faulty(httpPort))
     // The healthy nodes refuse connections at first, so that the clients select the node that will be slow.
     yield* Effect.forEach(healthy, ({ refuse }) => refuse(true))
     const open = adapter.open([slow, ...healthy].map(({ url }) => url))
     const [holding, acquiring] = [yield* open, yield* open]
-    yield* finish(yield* hold(acquiring, { name }))
+    yield* Effect.forEach([holding, acquiring], (client) => warmUp(context, client, slow))
     const holder = yield* hold(holding, { name, ttlMs: renewedTtlMs })
     yield* Effect.forEach(healthy, ({ refuse }) => refuse(false))
-    yield* slow.delayPosts(renewedTtlMs)
+    // Connections, pings and health checks stay fast, as on a node with a slow disk.
+    const writes = /open|renew|end|acquire|release/
+    yield* slow.use(({ op }, forward) => writes.test(op) ? Effect.delay(forward, renewedTtlMs) : forward)
     yield* isRenewed(cluster, name, holder)
     yield* finish(holder)
-    assert.ok(yield* avoidsNode(acquiring, name, slow.posts), "the client kept using the slow node")
+    const usage = () => slow.requests(writes).length
+    assert.ok(yield* avoidsNode(acquiring, name, usage), "the client kept using the slow node")
   })
 }
 
@@ -107,20 +112,30 @@ export const deadConnection: Scenario = {
 
 export const deadConnections: Scenario = {
   title: "dead connections: if all idle connections to the only URL go silent, the holder keeps its lock",
+  transport: "http",
   run: overTls(16)
 }
 
 export const staleConnections: Scenario = {
   title: "dead connections: if each idle connection closes at its next use, the holder keeps its lock",
+  transport: "http",
   run: overTls(32, "closeOnUse")
+}
+
+export const staleStream: Scenario = {
+  title: "dead connections: if the stream closes at its next use, the holder keeps its lock",
+  transport: "stream",
+  run: overTls(1, "closeOnUse")
 }
 
 export const deadPlaintextConnections: Scenario = {
   title: "dead connections: if all idle plaintext connections go silent, the holder keeps its lock",
+  transport: "http",
   run: Effect.fnUntraced(function*(context) {
     const { account, adapter, cluster } = context
-    const proxy = yield* Proxy.faulty(cluster.nodes()[0]!.httpPort)
-    const { url } = yield* Proxy.plaintext(proxy.port, (yield* cluster.createKey(account.name)).key)
+    const plain = yield* Gateway.make(cluster, { key: (yield* cluster.createKey(account.name)).key })
+    const proxy = yield* Proxy.faulty(plain.port)
+    const url = `http://127.0.0.1:${proxy.port}`
     yield* survivesDeadConnections(context, yield* adapter.open([url]), proxy.forget, 16)
   })
 }

@@ -4,6 +4,8 @@
 import { Effect } from "effect"
 import assert from "node:assert/strict"
 import { writeFileSync } from "node:fs"
+import type { Cluster } from "./Cluster.ts"
+import * as Gateway from "./Gateway.ts"
 import * as Proxy from "./Proxy.ts"
 import {
   attempt,
@@ -75,7 +77,7 @@ export const impostor: Scenario = {
   run: Effect.fnUntraced(function*(context) {
     const { adapter, cluster, name } = context
     yield* rejectsImpostor(context)
-    const trusted = yield* Proxy.terminating(cluster.proxy.key, cluster.nodes()[0]!.httpPort)
+    const trusted = yield* Gateway.make(cluster)
     yield* finish(yield* hold(yield* adapter.open([trusted.url]), { name }))
   })
 }
@@ -114,12 +116,14 @@ export const revokedKey: Scenario = {
   })
 }
 
+export const freezeFollower = (cluster: Cluster) => {
+  const node = cluster.nodes()[1]!
+  return Effect.acquireRelease(node.kill("SIGSTOP"), () => node.kill("SIGCONT"))
+}
+
 export const frozenNode: Scenario = {
   title: "frozen node: holders and waiters move to another node, and later locks avoid the frozen one",
-  fault: (cluster) => {
-    const node = cluster.nodes()[1]!
-    return Effect.acquireRelease(node.kill("SIGSTOP"), () => node.kill("SIGCONT"))
-  },
+  fault: freezeFollower,
   prepare: Effect.fnUntraced(function*(context) {
     const { adapter, cluster, name } = context
     const proxies = yield* Effect.forEach(cluster.nodes(), ({ httpPort }) => Proxy.faulty(httpPort))
@@ -131,11 +135,12 @@ export const frozenNode: Scenario = {
     const unaffected = yield* adapter.open(cluster.urls().toSpliced(1, 1))
     const holder = yield* hold(affected, { name })
     const waiters = [yield* enqueue(cluster, affected, { name }), yield* enqueue(cluster, unaffected, { name })]
-    return Effect.gen(function*() {
+    const verify = Effect.gen(function*() {
       yield* Effect.forEach(healthy, ({ refuse }) => refuse(false))
       assert.ok(yield* avoidsNode(affected, name, frozen.activeAt), "the client kept trying the frozen node")
       yield* handOver(context, holder, waiters)
     })
+    return { verify }
   })
 }
 
@@ -147,6 +152,6 @@ export const killedLeader: Scenario = {
     const client = yield* adapter.open(cluster.urls()) // The leader is first in this list.
     const holder = yield* hold(client, { name })
     const waiters = yield* Effect.replicateEffect(enqueue(cluster, client, { name }), 2)
-    return handOver(context, holder, waiters)
+    return { verify: handOver(context, holder, waiters) }
   })
 }

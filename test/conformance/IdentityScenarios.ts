@@ -3,8 +3,19 @@
  */
 import { Clock, Effect } from "effect"
 import assert from "node:assert/strict"
-import * as Proxy from "./Proxy.ts"
-import { attempt, enqueue, failure, finish, handOver, hold, rejectsImpostor, type Scenario } from "./Scenario.ts"
+import * as Gateway from "./Gateway.ts"
+import {
+  attempt,
+  endlessTtlMs,
+  enqueue,
+  failure,
+  finish,
+  handOver,
+  hold,
+  rejectsImpostor,
+  type Scenario,
+  warmUp
+} from "./Scenario.ts"
 
 export const authentication: Scenario = {
   title: "identity token: a valid token has the permissions of its account, and a rejected token is read again",
@@ -34,13 +45,17 @@ export const rotation: Scenario = {
     const ttlMs = 12_000
     const holder = yield* hold(client, { name, ttlMs })
     const first = yield* enqueue(cluster, client, { name, ttlMs })
+    // This client sends no renewal before the token expires, so it has to replace the token of its stream unprompted.
+    const idle = context.transport === "stream"
+      ? [yield* enqueue(cluster, yield* adapter.open(cluster.urls()), { name, ttlMs: endlessTtlMs })]
+      : []
     yield* replaceToken()
-    // This waiter has an access key, so it moves ahead if the first waiter has to join the queue again.
-    const second = yield* enqueue(cluster, withKey, { name })
+    // This waiter has an access key, so it moves ahead if another waiter has to join the queue again.
+    const last = yield* enqueue(cluster, withKey, { name })
     // Nodes end the waits of an expired token within a second.
     yield* Effect.sleep((exp + 2) * 1_000 - (yield* Clock.currentTimeMillis))
     yield* cluster.waitForRenewal(name)
-    yield* handOver(context, holder, [first, second])
+    yield* handOver(context, holder, [first, ...idle, last])
   })
 }
 
@@ -50,23 +65,24 @@ export const unverifiedNode: Scenario = {
     const { account, cluster, name } = context
     const { adapter } = context.workload
     yield* rejectsImpostor({ ...context, adapter })
-    const plain = yield* Proxy.plaintext(cluster.nodes()[0]!.httpPort, (yield* cluster.createKey(account.name)).key)
+    const plain = yield* Gateway.make(cluster, { key: (yield* cluster.createKey(account.name)).key })
     const client = yield* adapter.tryOpen([plain.url])
     if (client !== null) {
       const { outcome } = yield* attempt(client, { name, waitMs: 0 })
       assert.equal(outcome.event, "done", "the client accepted a lock from an unverified node")
     }
-    assert.doesNotMatch(plain.sent(), /eyJ[\w-]*\./, "the client sent the token in plaintext")
+    assert.doesNotMatch(plain.received(), /eyJ[\w-]*\./, "the client sent the token in plaintext")
   })
 }
 
 export const openCluster: Scenario = {
   title: "unverified node: a client with an access key can use an open cluster, and one with only a CA file warns",
-  run: Effect.fnUntraced(function*({ account, adapter, cluster, name, spawn }) {
-    const plain = yield* Proxy.plaintext(cluster.nodes()[0]!.httpPort, (yield* cluster.createKey(account.name)).key)
+  run: Effect.fnUntraced(function*(context) {
+    const { account, adapter, cluster, name, spawn } = context
+    const plain = yield* Gateway.make(cluster, { key: (yield* cluster.createKey(account.name)).key })
     // Programs get their keys before authentication is enabled on a running cluster.
-    yield* finish(yield* hold(yield* adapter.open([plain.url]), { name }))
-    assert.doesNotMatch(plain.sent(), /hfk_/, "the client sent the key in plaintext")
+    yield* warmUp(context, yield* adapter.open([plain.url]), plain)
+    assert.doesNotMatch(plain.received(), /hfk_/, "the client sent the key in plaintext")
     const keyless = yield* spawn({ HOLDFAST_CA_FILE: cluster.certificateFile })
     yield* finish(yield* hold(yield* keyless.open([plain.url]), { name }))
     yield* Effect.repeat(keyless.events.next("warning"), { until: ({ message }) => /verif/i.test(message) })

@@ -6,16 +6,19 @@
  */
 import { Duration, Effect, Fiber } from "effect"
 import assert from "node:assert/strict"
-import { until } from "../support/Until.ts"
 import * as Gateway from "./Gateway.ts"
+import { fieldsOf, forwardAll, ownResponse, type Rule } from "./GatewayRule.ts"
 import * as Proxy from "./Proxy.ts"
 import {
   attempt,
   becomesFree,
-  type Context,
+  behindGateway,
+  endlessTtlMs as ttlMs,
   enqueue,
+  eventually,
   failure,
   finish,
+  forVariants,
   granted,
   hold,
   isRenewed,
@@ -26,50 +29,30 @@ import {
   type Step
 } from "./Scenario.ts"
 
-const ttlMs = 600_000
-
 const concurrently = { concurrency: "unbounded" } as const
-
-const eventually = (what: string, condition: () => boolean) =>
-  Effect.orDie(until(what, Effect.sync(() => condition() || null)))
-
-/** Returns a context whose client reaches the cluster only through a gateway. */
-const behindGateway = Effect.fnUntraced(function*(context: Context) {
-  const gateway = yield* Gateway.make(context.cluster)
-  const client = yield* Effect.acquireRelease(context.adapter.open([gateway.url]), ({ close }) => close)
-  return { ...context, client, gateway }
-})
 
 type GatewayContext = Effect.Success<ReturnType<typeof behindGateway>>
 
 /** Runs a scenario once for each variant, each with its own gateway, client and lock name. */
-const forEach =
-  <A>(variants: ReadonlyArray<A>, run: (context: GatewayContext, variant: A) => Step) => (context: Context) =>
-    Effect.forEach(
-      variants,
-      (variant) =>
-        Effect.flatMap(behindGateway({ ...context, name: `${context.name}/${variant}` }), (own) => run(own, variant)),
-      concurrently
-    )
+const forEach = <A>(variants: ReadonlyArray<A>, run: (context: GatewayContext, variant: A) => Step) =>
+  forVariants(variants, (context, variant) => Effect.flatMap(behindGateway(context), (own) => run(own, variant)))
 
-/** Responds with this status to the next `count` requests whose path matches. */
-const intercept = (status: number, paths: RegExp, count: number): Gateway.Rule => {
+/** Responds with this status to the next `count` requests whose operation matches. */
+const intercept = (status: number, ops: RegExp, count: number): Rule => {
   let left = count
-  return ({ path }, forward) => paths.test(path) && left-- > 0 ? Gateway.ownResponse(status) : forward
+  return ({ op }, forward) => ops.test(op) && left-- > 0 ? ownResponse(status) : forward
 }
 
 /** The requests with which a client can withdraw an acquire or release a lock. */
-const cleanupPaths = /\/(acquire|release|end)$/
+const cleanupOps = /acquire|release|end/
 
 export const rejectedRetry: Scenario = {
   title: "ownership: if a grant is lost and a gateway responds to the retry, no lock is orphaned",
   run: forEach(
     [200, 401, 404],
     Effect.fnUntraced(function*({ client, cluster, gateway, name }, status) {
-      const loseResponse = Effect.andThen(gateway.use(intercept(status, cleanupPaths, 2)), Gateway.ownResponse(502))
-      yield* gateway.use(({ path }, forward) =>
-        path.endsWith("/acquire") ? Effect.andThen(forward, loseResponse) : forward
-      )
+      const loseResponse = Effect.andThen(gateway.use(intercept(status, cleanupOps, 2)), ownResponse(502))
+      yield* gateway.use(({ op }, forward) => op === "acquire" ? Effect.andThen(forward, loseResponse) : forward)
       const { outcome, run } = yield* attempt(client, { name, ttlMs })
       if (outcome.event === "granted") yield* finish(run)
       yield* becomesFree(cluster, name)
@@ -84,10 +67,10 @@ export const rejectedCleanup: Scenario = {
     Effect.fnUntraced(function*({ client, cluster, gateway, name }, status) {
       const holder = yield* hold(client, { name, ttlMs })
       const waiter = yield* enqueue(cluster, client, { name, ttlMs })
-      yield* gateway.use(intercept(status, cleanupPaths, 2))
+      yield* gateway.use(intercept(status, cleanupOps, 2))
       yield* waiter.cancel
       yield* cluster.waitFor(name, "the waiter is withdrawn", ({ queueLength }) => queueLength === 0)
-      yield* gateway.use(intercept(status, cleanupPaths, 2))
+      yield* gateway.use(intercept(status, cleanupOps, 2))
       yield* finish(holder)
       yield* becomesFree(cluster, name)
     })
@@ -100,7 +83,7 @@ export const rejectedRenewal: Scenario = {
     [401, 404],
     Effect.fnUntraced(function*({ client, cluster, gateway, name }, status) {
       const holder = yield* hold(client, { name, ttlMs: renewedTtlMs })
-      yield* gateway.use(intercept(status, /\/renew/, 1))
+      yield* gateway.use(intercept(status, /renew/, 1))
       yield* isRenewed(cluster, name, holder)
       yield* finish(holder)
     })
@@ -112,7 +95,7 @@ export const falseRenewal: Scenario = {
   run: Effect.fnUntraced(function*(context) {
     const { client, cluster, gateway, name } = yield* behindGateway(context)
     const holder = yield* hold(client, { name, ttlMs: shortTtlMs })
-    yield* gateway.use(intercept(200, /\/renew/, Infinity))
+    yield* gateway.use(intercept(200, /renew/, Infinity))
     yield* cluster.acquire(name)
     assert.ok(!(yield* holder.isHeld), "the lock is still held after another client got it")
     assert.equal(yield* holder.finish, "lock-lost")
@@ -121,11 +104,12 @@ export const falseRenewal: Scenario = {
 
 export const blockedBatch: Scenario = {
   title: "ownership: if a gateway does not forward renew-many, the locks are renewed singly",
+  transport: "http",
   run: forEach(
     [200, 302, 403, 503, "silent"] as const,
     Effect.fnUntraced(function*({ client, cluster, gateway, name }, status) {
-      const response = status === "silent" ? Effect.never : Gateway.ownResponse(status)
-      yield* gateway.use(({ path }, forward) => path.endsWith("/renew-many") ? response : forward)
+      const response = status === "silent" ? Effect.never : ownResponse(status)
+      yield* gateway.use(({ op }, forward) => op === "renew-many" ? response : forward)
       const names = [`${name}/a`, `${name}/b`, `${name}/c`]
       const holders = yield* Effect.forEach(names, (name) => hold(client, { name, ttlMs: renewedTtlMs }), concurrently)
       yield* Effect.sleep(renewedTtlMs)
@@ -145,16 +129,17 @@ export const releaseAfterOutage: Scenario = {
     const [other, leaseMs] = [`${name}/other`, 8_000]
     const released = yield* hold(client, { name, ttlMs: leaseMs })
     const working = yield* hold(client, { name: other, ttlMs: leaseMs })
-    yield* gateway.use(() => Gateway.ownResponse(503))
+    yield* gateway.use(() => ownResponse(503))
     // Sessions do not expire while a cluster is down. A longer TTL has the same effect.
-    yield* Effect.forEach(gateway.requests("/acquire"), (acquire) => {
-      const body = JSON.stringify({ session: JSON.parse(acquire.body).session, ttlMs })
-      return gateway.send({ ...acquire, path: "/v1/sessions/renew", body })
-    }, concurrently)
+    yield* Effect.forEach(
+      gateway.requests(/acquire/),
+      (acquire) => gateway.post("/v1/sessions/renew", { session: acquire.fields["session"], ttlMs }, acquire),
+      concurrently
+    )
     const releasing = yield* Effect.forkScoped(released.finish)
     assert.equal(yield* lossReason(working), "expired")
     yield* Effect.sleep(leaseMs + 1_000)
-    yield* gateway.use(Gateway.forwardAll)
+    yield* gateway.use(forwardAll)
     yield* Fiber.join(releasing)
     yield* becomesFree(cluster, name)
     assert.equal((yield* cluster.inspect(other)).holders.length, 1, "a lock was released while its work was running")
@@ -169,7 +154,7 @@ export const rejectedGroup: Scenario = {
     const { client, cluster, gateway, name } = yield* behindGateway(context)
     const [first, second] = [`${name}/a`, `${name}/b`]
     const rival = yield* cluster.acquire(second)
-    yield* gateway.use(({ path }, forward) => /\/(release|end)$/.test(path) ? Effect.delay(forward, 500) : forward)
+    yield* gateway.use(({ op }, forward) => /release|end/.test(op) ? Effect.delay(forward, 500) : forward)
     assert.equal(yield* failure(client, { name: first, also: [second], ttlMs, waitMs: 0 }), "lock-held")
     assert.deepEqual((yield* cluster.inspect(first)).holders, [])
     yield* rival.release
@@ -180,13 +165,13 @@ export const surplusSessions: Scenario = {
   title: "ownership: if a slow request to open a session is hedged, the surplus sessions are ended",
   run: Effect.fnUntraced(function*(context) {
     const { client, gateway, name } = yield* behindGateway(context)
-    const open = new Set<string>()
-    yield* gateway.use(Effect.fnUntraced(function*({ body, path }, forward) {
+    const open = new Set<unknown>()
+    yield* gateway.use(Effect.fnUntraced(function*({ fields, op }, forward) {
       const response = yield* forward
       if (response.status >= 300) return response
-      if (path === "/v1/sessions/end") open.delete(JSON.parse(body).session)
-      if (path !== "/v1/sessions") return response
-      open.add(JSON.parse(response.body).session)
+      if (op === "end") open.delete(fields["session"])
+      if (op !== "open") return response
+      open.add(fieldsOf(response.body)["session"])
       return yield* Effect.as(Effect.sleep(2_000), response)
     }))
     const holder = yield* hold(client, { name, ttlMs })
@@ -203,12 +188,12 @@ export const boundedRetries: Scenario = {
     const rival = yield* cluster.acquire(name)
     const waiters = yield* Effect.replicateEffect(client.run({ name, ttlMs, shared: true }), count)
     yield* cluster.waitFor(name, "the waiters are queued", ({ queueLength }) => queueLength === count)
-    const before = gateway.requests("/acquire").length
-    const outage = [gateway.use(intercept(502, /\/acquire$/, Infinity)), gateway.closeConnections, Effect.sleep(3_000)]
+    const before = gateway.requests(/acquire/).length
+    const outage = [gateway.use(intercept(502, /acquire/, Infinity)), gateway.closeConnections, Effect.sleep(3_000)]
     const seconds = Duration.toSeconds((yield* Effect.timed(Effect.all(outage)))[0])
-    const retries = (gateway.requests("/acquire").length - before) / count
+    const retries = (gateway.requests(/acquire/).length - before) / count
     assert.ok(retries <= 4 + 2 * seconds, `each waiter sent ${retries} requests in ${seconds} s`)
-    yield* gateway.use(Gateway.forwardAll)
+    yield* gateway.use(forwardAll)
     yield* rival.release
     yield* Effect.forEach(waiters, (waiter) => Effect.andThen(granted(waiter), finish(waiter)))
     yield* becomesFree(cluster, name)
@@ -233,9 +218,9 @@ export const closedConnections: Scenario = {
     yield* clients[1].run({ name, ttlMs })
     yield* eventually("a handshake has started", () => frozen.openConnections() > 0)
     for (const { close, events } of clients) yield* Effect.andThen(close, events.next("closed"))
-    const areClosed = Effect.sync(() => gateway.openConnections() + frozen.openConnections() === 0 || null)
+    const areClosed = () => gateway.openConnections() + frozen.openConnections() === 0
     // The limit is below the idle timeouts of the clients.
-    yield* Effect.orDie(until("all connections are closed", areClosed, 15_000))
+    yield* eventually("all connections are closed", areClosed, 15_000)
     yield* rival.release
     yield* becomesFree(cluster, name)
   })

@@ -6,11 +6,11 @@
  */
 import { Effect, type Scope } from "effect"
 import assert from "node:assert/strict"
-import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import type { Prerequisite } from "../support/Prerequisite.ts"
 import { until } from "../support/Until.ts"
-import type { Adapter, Client, Run, RunOptions } from "./Adapter.ts"
+import type { Adapter, Client, Run, RunOptions, Spawn, Transport } from "./Adapter.ts"
 import type { Cluster } from "./Cluster.ts"
+import * as Gateway from "./Gateway.ts"
 import * as Proxy from "./Proxy.ts"
 import type { Workload } from "./Workload.ts"
 
@@ -19,8 +19,9 @@ export interface Context {
   readonly adapter: Adapter
   /** A second process of the same client library and account, with an identity token instead of an access key. */
   readonly workload: Workload
-  /** Starts another process of the client library, with only these variables, and optionally under a launcher. */
-  readonly spawn: (env: Readonly<Record<string, string>>, launcher?: ReadonlyArray<string>) => Step<Adapter>
+  readonly spawn: Spawn
+  /** The transport that `adapter` must use. */
+  readonly transport: Transport
   /** A client that is connected to all nodes. The scenarios of one client library share it. */
   readonly client: Client
   /** A lock name that no other scenario or client library uses. */
@@ -35,13 +36,24 @@ export type Scenario =
   & {
     readonly title: string
     readonly needs?: ReadonlyArray<Prerequisite>
+    /** Set if the scenario applies to only one transport. With `http`, it must open its clients with `adapter`. */
+    readonly transport?: Transport
+    /** Runs for one client library at a time, because the scenario is heavy or measures the whole cluster. */
+    readonly isSerial?: true
+    /** A client library to which the scenario does not apply. */
+    readonly except?: string
   }
   & (
     | { readonly run: (context: Context) => Step }
-    /** `prepare` runs for every client library, then `fault` runs once, and then the steps that `prepare` returned. */
-    | { readonly prepare: (context: Context) => Step<Step>; readonly fault: (cluster: Cluster) => Step }
+    /** `prepare` runs for every client library, then `fault` runs once, and then each `verify`. */
+    | {
+      readonly prepare: (context: Context) => Step<{ readonly verify: Step }>
+      readonly fault: (cluster: Cluster) => Step
+    }
   )
 
+/** Neither a renewal nor an expiry occurs during a scenario. */
+export const endlessTtlMs = 600_000
 const longTtlMs = 120_000
 export const shortTtlMs = 5_000
 /** For a lock that must be renewed during a scenario: the renewal is due after 6 seconds, and may take 10. */
@@ -88,6 +100,40 @@ export const failure = Effect.fnUntraced(function*(client: Client, options: Opti
 
 export const finish = (run: Run) => Effect.map(run.finish, (error) => assert.equal(error, null))
 
+export const cycle = (client: Client, options: Options) => Effect.flatMap(hold(client, options), finish)
+
+export const eventually = (what: string, condition: () => boolean, millisMax?: number) =>
+  Effect.orDie(until(what, Effect.sync(() => condition() || null), millisMax))
+
+export const queueReaches = (cluster: Cluster, name: string, length: number) =>
+  cluster.waitFor(name, `the queue length is ${length}`, ({ queueLength }) => queueLength === length)
+
+/** A client may start on HTTP. This takes locks until the gateway receives an acquire on the expected transport. */
+export const warmUp = ({ name, transport }: Context, client: Client, gateway: Gateway.Gateway) => {
+  const isWarm = () => gateway.requests(/acquire/).at(-1)?.transport === transport || null
+  return Effect.orDie(
+    until(`the client uses ${transport}`, Effect.map(cycle(client, { name: `${name}/warm` }), isWarm))
+  )
+}
+
+/** Returns a context whose client reaches the cluster only through a gateway. */
+export const behindGateway = Effect.fnUntraced(function*(context: Context, options?: Gateway.Options) {
+  const gateway = yield* Gateway.make(context.cluster, options)
+  const client = yield* context.adapter.open([gateway.url])
+  yield* warmUp(context, client, gateway)
+  return { ...context, client, gateway }
+})
+
+/** Runs a scenario for all variants at once, each with its own lock name. */
+export const forVariants =
+  <A>(variants: ReadonlyArray<A>, run: (context: Context, variant: A) => Step) => (context: Context) =>
+    Effect.forEach(
+      variants,
+      (variant) =>
+        Effect.withSpan(run({ ...context, name: `${context.name}/${variant}` }, variant), `variant ${variant}`),
+      { concurrency: "unbounded" }
+    )
+
 const failIfGranted = (run: Run) =>
   Effect.map(run.events.next("granted"), () => assert.fail("a waiter lost its place in the queue"))
 
@@ -119,12 +165,11 @@ export const becomesFree = (cluster: Cluster, name: string) =>
   cluster.waitFor(name, "no holder or waiter is left", (state) => state.holders.length + state.queueLength === 0)
 
 /** Checks that a client sends no request to a server whose certificate is valid for the address but is not trusted. */
-export const rejectsImpostor = Effect.fnUntraced(function*({ adapter, cluster, name }: Context) {
-  const { seen, url } = yield* Proxy.terminating(newKey(["127.0.0.1"]), cluster.nodes()[0]!.httpPort)
+export const rejectsImpostor = Effect.fnUntraced(function*({ adapter, name }: Context) {
+  const { seen, url } = yield* Proxy.impostor
   const client = yield* adapter.open([url])
   const run = yield* client.run({ name: `${name}/impostor`, ttlMs: 60_000 })
-  const hasDecided = Effect.sync(() => seen.bytes > 0 || seen.closed >= 6 ? true : null)
-  yield* Effect.orDie(until("the client disconnects repeatedly", hasDecided))
+  yield* eventually("the client disconnects repeatedly", () => seen.bytes > 0 || seen.closed >= 6)
   assert.equal(seen.bytes, 0, "the client sent a request to the impostor")
   assert.equal(yield* run.cancel, "cancelled")
 })

@@ -16,7 +16,9 @@ import * as Identity from "./IdentityScenarios.ts"
 import * as Load from "./LoadScenarios.ts"
 import * as Locking from "./LockingScenarios.ts"
 import * as Ownership from "./OwnershipScenarios.ts"
-import { type Context, finish, hold, type Scenario, type Step } from "./Scenario.ts"
+import { type Context, cycle, type Scenario, type Step } from "./Scenario.ts"
+import * as Stream from "./StreamScenarios.ts"
+import * as Transports from "./TransportScenarios.ts"
 import * as Workload from "./Workload.ts"
 
 export interface Subject {
@@ -30,20 +32,10 @@ export interface Subject {
 }
 
 /** The scenarios of a stage run concurrently. A scenario that affects a whole process or node runs alone. */
-export const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
-  [
-    Locking.contention,
-    Locking.modes,
-    Locking.endedWaits,
-    Locking.interruptedAcquires
-  ],
-  [
-    Locking.atLeast,
-    Locking.shutdown,
-    Faults.lostResponse,
-    Identity.authentication,
-    Identity.unverifiedNode
-  ],
+export const stagesWith = (waiters: number): ReadonlyArray<ReadonlyArray<Scenario>> => [
+  [Stream.twoCommits],
+  [Locking.contention, Locking.modes, Locking.endedWaits, Locking.interruptedAcquires],
+  [Locking.atLeast, Locking.shutdown, Faults.lostResponse, Identity.authentication, Identity.unverifiedNode],
   [
     Identity.openCluster,
     Errors.accountLimit,
@@ -55,15 +47,12 @@ export const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
     Features.watch,
     Features.check
   ],
+  [Stream.pushedNotice, Stream.abandonedWaits, Stream.sessionLimit, Transports.noUpgrade],
+  [Stream.resumedWait, Stream.lateResume, Stream.reusedSession, Transports.movedWait],
+  [Load.manyWaiters(waiters)],
   [Load.manyLocks],
   [Load.flatMemory],
-  [
-    Faults.blockedLog,
-    Failover.slowNode,
-    Failover.oneName,
-    Features.maxHold,
-    Features.progress
-  ],
+  [Faults.blockedLog, Failover.slowNode, Failover.oneName, Features.maxHold, Features.progress],
   [
     Locking.renewal,
     Locking.election,
@@ -74,7 +63,13 @@ export const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
     Faults.impostor,
     Identity.rotation
   ],
-  [Failover.deadConnection, Failover.deadConnections, Failover.deadPlaintextConnections, Failover.deadWait],
+  [
+    Failover.deadConnection,
+    Failover.deadConnections,
+    Failover.deadPlaintextConnections,
+    Failover.deadWait,
+    Failover.staleStream
+  ],
   [Ownership.rejectedRetry, Ownership.rejectedCleanup, Ownership.boundedRetries, Ownership.forbiddenCandidate],
   [Ownership.rejectedGroup, Ownership.surplusSessions, Ownership.closedConnections, Ownership.falseRenewal],
   [Ownership.rejectedRenewal, Ownership.releaseAfterOutage],
@@ -83,46 +78,72 @@ export const stages: ReadonlyArray<ReadonlyArray<Scenario>> = [
   [Failover.staleConnections],
   [Faults.pausedClient],
   [Faults.revokedKey],
+  [Transports.expectedTransport],
   [Faults.frozenNode],
+  [Transports.frozenBehindFront],
   [Faults.killedLeader]
 ]
 
-export type Running = Subject & Pick<Context, "account" | "adapter" | "client" | "spawn" | "workload">
+export interface Mode {
+  /** The transport that the clients are configured to use. */
+  readonly configured: Adapter.Transport
+  /** The transport that they must use, which is HTTP if the nodes have no streaming API. */
+  readonly expected: Adapter.Transport
+}
+
+export interface Running extends Subject {
+  readonly context: Omit<Context, "name">
+  /** A process that uses HTTP, for the scenarios that apply only to HTTP. */
+  readonly overHttp: Adapter.Adapter
+}
 
 const concurrently = { concurrency: "unbounded" } as const
 
-export const start = Effect.fnUntraced(function*(cluster: Cluster, subject: Subject, index: number) {
+export const start = Effect.fnUntraced(function*(cluster: Cluster, mode: Mode, subject: Subject, index: number) {
   const name = `subject${index}`
   const { id: keyId, key } = yield* cluster.createKey(name)
   const keyFile = join(cluster.directory, `${name}.key`)
   writeFileSync(keyFile, `${key}\n`)
   const program = yield* subject.program
-  const workload = yield* Workload.start(cluster, program, name)
-  const spawn: Context["spawn"] = (env, launcher = []) => {
+  const spawn: Adapter.Spawn = (env, launcher = []) => {
     const [command = "", ...args] = [...launcher, program.command, ...program.args]
-    return Adapter.start({ command, args, env })
+    return Adapter.start({ command, args, env: { ...Adapter.variablesOf(mode.configured), ...env } })
   }
-  const adapter = yield* spawn({ HOLDFAST_KEY_FILE: keyFile, HOLDFAST_CA_FILE: cluster.proxy.caFile })
+  const workload = yield* Workload.start(cluster, spawn, name)
+  const env = { HOLDFAST_KEY_FILE: keyFile, HOLDFAST_CA_FILE: cluster.proxy.caFile }
+  const adapter = yield* spawn(env)
+  const overHttp = mode.expected === "http" ? adapter : yield* spawn({ ...env, ...Adapter.variablesOf("http") })
   const client = yield* adapter.open(cluster.urls())
   // The first lock loads code and opens connections. That delay must not affect the scenarios.
-  yield* finish(yield* hold(client, { name: `app/${name}` }))
-  const running: Running = { ...subject, adapter, client, spawn, workload, account: { name, keyId, keyFile } }
+  for (const each of [client, yield* overHttp.open(cluster.urls())]) yield* cycle(each, { name: `app/${name}` })
+  const account = { name, keyId, keyFile }
+  const context = { account, adapter, client, cluster, spawn, transport: mode.expected, workload }
+  const running: Running = { ...subject, context, overHttp }
   return running
 })
 
 export const assertConforms = Effect.fnUntraced(
   function*(cluster: Cluster, scenario: Scenario, all: ReadonlyArray<Running>) {
     yield* cluster.refreshRoles
-    const subjects = all.filter(({ mustFail }) => mustFail === undefined || mustFail.scenario === scenario)
-    const prepare = Effect.fnUntraced(function*({ account, adapter, client, spawn, workload }: Running) {
-      // The name has spaces, slashes and characters that need escaping.
-      const name = `app/${account.name}/é+&%/${scenario.title}`
-      const context: Context = { account, adapter, client, cluster, name, spawn, workload }
-      return "run" in scenario ? scenario.run(context) : yield* scenario.prepare(context)
-    })
+    const subjects = all.filter(({ library, mustFail }) =>
+      mustFail === undefined ? library !== scenario.except : mustFail.scenario === scenario
+    )
+    const prepare = ({ context: shared, overHttp }: Running) => {
+      const context: Context = {
+        ...shared,
+        ...scenario.transport === "http" && { adapter: overHttp, transport: "http" },
+        // The name has spaces, slashes and characters that need escaping.
+        name: `app/${shared.account.name}/é+&%/${scenario.title}`
+      }
+      return "run" in scenario ? Effect.succeed({ verify: scenario.run(context) }) : scenario.prepare(context)
+    }
     const prepared = yield* Effect.forEach(subjects, (subject) => Effect.exit(prepare(subject)), concurrently)
     if ("fault" in scenario) yield* scenario.fault(cluster)
-    const results = yield* Effect.forEach(prepared, (step) => Effect.exit(Effect.flatten(step)), concurrently)
+    const results = yield* Effect.forEach(
+      prepared,
+      (exit) => Effect.exit(Effect.flatMap(exit, ({ verify }) => verify)),
+      { concurrency: scenario.isSerial ? 1 : "unbounded" }
+    )
     const problems = subjects.flatMap((subject, index) => problemsOf(subject, results[index]!))
     if (problems.length > 0) assert.fail(problems.join("\n"))
   }

@@ -18,25 +18,35 @@ export interface Relay {
   /** Stops forwarding from the dialer (`onward`) or to it (`back`). */
   readonly hold: (direction: "onward" | "back") => void
   readonly heal: () => void
+  /** Applies a fault to the open connections. Their targets notice nothing, and new connections work. */
+  readonly breakOpen: (fault: ConnectionFault) => void
+  readonly connections: () => { readonly open: number; readonly accepted: number }
 }
+
+/** `close` closes the dialer's side at once, and `close on use` when the dialer next sends data. */
+type ConnectionFault = "drop responses" | "drop all" | "close" | "close on use"
 
 interface Pair {
   readonly dialer: Net.Socket
   readonly target: Net.Socket
+  fault?: ConnectionFault
 }
 
 interface State {
   readonly pairs: Set<Pair>
+  accepted: number
   isCut: boolean
   readonly held: Set<"onward" | "back">
 }
 
-export const makeRelay: Effect.Effect<Relay, never, Scope.Scope> = Effect.gen(function*() {
-  const state: State = { pairs: new Set(), isCut: false, held: new Set() }
-  const server = yield* listening((dialer) => accept(state, relay, dialer))
+const anyPort: Net.ListenOptions = { host: "127.0.0.1", port: 0 }
+
+export const relayTo = Effect.fnUntraced(function*(target: number | null, address = anyPort) {
+  const state: State = { pairs: new Set(), accepted: 0, isCut: false, held: new Set() }
+  const server = yield* listening((dialer) => accept(state, relay, dialer), address)
   const relay: Relay = {
     port: (server.address() as Net.AddressInfo).port,
-    target: null,
+    target,
     chunkBytes: Infinity,
     observe: () => {},
     cut: () => {
@@ -51,18 +61,30 @@ export const makeRelay: Effect.Effect<Relay, never, Scope.Scope> = Effect.gen(fu
       state.isCut = false
       state.held.clear()
       for (const pair of state.pairs) settle(state, pair)
-    }
+    },
+    breakOpen: (fault) => {
+      for (const pair of state.pairs) {
+        pair.fault = fault
+        if (fault === "close") pair.dialer.destroy()
+      }
+    },
+    connections: () => ({ open: state.pairs.size, accepted: state.accepted })
   }
   yield* Effect.addFinalizer(() => Effect.sync(() => relay.cut()))
   return relay
 })
 
-/** Listens on a free loopback port until the scope closes. */
-export const listening = (accept: (socket: Net.Socket) => void): Effect.Effect<Net.Server, never, Scope.Scope> =>
+export const makeRelay = relayTo(null)
+
+/** Listens, by default on a free loopback port, until the scope closes. */
+export const listening = (
+  accept: (socket: Net.Socket) => void,
+  address = anyPort
+): Effect.Effect<Net.Server, never, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.callback<Net.Server>((resume) => {
       const server = Net.createServer({ noDelay: true, pauseOnConnect: true }, accept)
-      server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
+      server.listen(address, () => resume(Effect.succeed(server)))
     }),
     (server) => Effect.sync(() => server.close())
   )
@@ -76,6 +98,7 @@ const accept = (state: State, relay: Relay, dialer: Net.Socket): void => {
   }
   const pair = { dialer, target: Net.connect({ port, host: "127.0.0.1", noDelay: true }) }
   state.pairs.add(pair)
+  state.accepted += 1
   forward(state, relay, pair, dialer, pair.target)
   forward(state, relay, pair, pair.target, dialer)
   settle(state, pair)
@@ -83,6 +106,9 @@ const accept = (state: State, relay: Relay, dialer: Net.Socket): void => {
 
 const forward = (state: State, { chunkBytes, observe }: Relay, pair: Pair, from: Net.Socket, to: Net.Socket): void => {
   from.on("data", (bytes: Buffer) => {
+    const isRequest = from === pair.dialer
+    if (pair.fault === "close on use" && isRequest) return void from.destroy()
+    if (pair.fault === "drop all" || (pair.fault === "drop responses" && !isRequest)) return
     for (let at = 0; at < bytes.length; at += chunkBytes) to.write(bytes.subarray(at, at + chunkBytes))
     observe(bytes)
     if (to.writableNeedDrain) from.pause()
@@ -96,7 +122,7 @@ const settle = (state: State, pair: Pair): void => {
   const { dialer, target } = pair
   // A close is delayed like any other data.
   const isOver = (dialer.destroyed && !state.held.has("onward")) || (target.destroyed && !state.held.has("back"))
-  if (isOver) return finish(state, pair)
+  if (isOver && pair.fault === undefined) return finish(state, pair)
   flow(dialer, !state.held.has("onward") && !target.writableNeedDrain)
   flow(target, !state.held.has("back") && !dialer.writableNeedDrain)
 }

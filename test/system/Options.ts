@@ -50,3 +50,10 @@ export const integer = (name: Name, fallback: number, min = 1, max?: number): nu
   if (!Number.isInteger(value)) throw new Error(`--${name} must be an integer`)
   return value
 }
+
+/** The first choice is the default. */
+export const oneOf = <const A extends string>(name: Name, choices: ReadonlyArray<A>): A => {
+  const value = choices.find((choice) => choice === string(name, choices[0]))
+  if (value === undefined) throw new Error(`--${name} must be ${choices.join(" or ")}`)
+  return value
+}

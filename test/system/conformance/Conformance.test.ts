@@ -1,19 +1,33 @@
-/** Runs every conformance scenario against every client library, on one real cluster. */
+/**
+ * Runs every conformance scenario against every client library, on one real cluster. `--transport http` disables the
+ * stream in the clients, and `--release previous` runs the nodes of the previous release.
+ */
 import { describe, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import * as Cluster from "../../conformance/Cluster.ts"
 import { subjects } from "../../conformance/Subjects.ts"
-import { assertConforms, stages, start } from "../../conformance/Suite.ts"
+import { assertConforms, type Mode, stagesWith, start } from "../../conformance/Suite.ts"
 import { canRunPart, has } from "../../support/Prerequisite.ts"
 import * as Options from "../Options.ts"
+
+const release = Options.oneOf("release", ["current", "previous"])
+const configured = Options.oneOf("transport", ["stream", "http"])
+// The previous release has no streaming API.
+const mode: Mode = { configured, expected: release === "previous" ? "http" : configured }
+
+const stages = stagesWith(Options.integer("waiters", 200))
+  .map((stage) => stage.filter(({ transport }) => transport !== "stream" || mode.expected === "stream"))
+  .filter((stage) => stage.length > 0)
 
 const selected = subjects
   .filter(({ library }) => Options.string("client", library).split(",").includes(library))
   .filter(({ name, needs }) => canRunPart(`the conformance of ${name}`, ...needs))
 
 const setUp = Effect.gen(function*() {
-  const cluster = yield* Cluster.make("current")
-  const running = yield* Effect.forEach(selected, (subject, at) => start(cluster, subject, at), { concurrency: 2 })
+  const cluster = yield* Cluster.make(release)
+  const running = yield* Effect.forEach(selected, (subject, at) => start(cluster, mode, subject, at), {
+    concurrency: 2
+  })
   return { cluster, running }
 })
 
