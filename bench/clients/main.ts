@@ -5,14 +5,12 @@
  *
  * Usage: main.ts [--client python|asyncio|go]... [--commit COMMIT] [--cycles N] [--locks N] [--seconds N]
  */
-import { Effect } from "effect"
+import { Effect, Queue } from "effect"
 import assert from "node:assert/strict"
-import { spawn } from "node:child_process"
 import { cpSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { createInterface } from "node:readline"
 import { parseArgs } from "node:util"
-import { runIn } from "../../test/support/Process.ts"
+import { runIn, start } from "../../test/support/Process.ts"
 import { tempDir, TestCluster } from "../../test/support/TestCluster.ts"
 
 const root = join(import.meta.dirname, "../..")
@@ -76,29 +74,27 @@ const connections = (pid: number): number => {
 const measure = Effect.fnUntraced(function*(client: string, source: string) {
   const { healed } = yield* TestCluster
   const { followers, leader } = yield* healed
-  const [command = "", ...args] = yield* workers.get(client)!(source)
+  const command = yield* workers.get(client)!(source)
   const env = {
     ...process.env,
     PYTHONPATH: join(source, "clients/python/src"),
     HOLDFAST_HTTP: [leader, ...followers].map(({ httpPort }) => `http://127.0.0.1:${httpPort}`).join()
   }
-  const worker = yield* Effect.acquireRelease(
-    Effect.sync(() => spawn(command, args, { env, stdio: ["pipe", "pipe", "inherit"] })),
-    (child) => Effect.sync(() => child.kill("SIGKILL"))
-  )
-  const replies = createInterface({ input: worker.stdout })[Symbol.asyncIterator]()
+  const replies = yield* Queue.unbounded<string>()
+  const worker = yield* start(command, { env, onLine: (line) => Queue.offerUnsafe(replies, line) })
+  const reply = Effect.raceFirst(Queue.take(replies), Effect.as(worker.ended, "exited"))
   /** Returns false if the worker has failed. */
   const succeeds = (line: string) =>
-    Effect.promise(async () => {
-      worker.stdin.write(`${line}\n`)
-      return (await replies.next()).value === "ok"
-    })
+    Effect.andThen(worker.write(`${line}\n`), Effect.map(reply, (text) => text === "ok"))
   const run = (line: string) =>
-    Effect.flatMap(succeeds(line), (ok) => ok ? Effect.void : Effect.die(new Error(`${client} failed at ${line}`)))
+    Effect.flatMap(
+      succeeds(line),
+      (ok) => ok ? Effect.void : Effect.die(new Error(`${client} failed at ${line}: ${worker.stderr()}`))
+    )
   const cpuDuring = Effect.fnUntraced(function*(work: Effect.Effect<unknown>) {
-    const before = cpuMillis(worker.pid!)
+    const before = cpuMillis(worker.pid)
     yield* work
-    return cpuMillis(worker.pid!) - before
+    return cpuMillis(worker.pid) - before
   })
 
   yield* run("cycles 100")
@@ -107,7 +103,7 @@ const measure = Effect.fnUntraced(function*(client: string, source: string) {
   yield* run(`hold ${locks}`)
   yield* Effect.sleep("10 seconds") // Two rounds of renewals, after which they have converged.
   const percent = (yield* cpuDuring(Effect.sleep(seconds * 1000))) / seconds / 10
-  const idle = `${percent.toFixed(1)}% of a core and ${connections(worker.pid!)} connections for ${locks} held locks`
+  const idle = `${percent.toFixed(1)}% of a core and ${connections(worker.pid)} connections for ${locks} held locks`
   console.log(`${client}: ${idle}${(yield* succeeds("check")) ? "" : ", but it LOST locks"}`)
 })
 

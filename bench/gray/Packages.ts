@@ -3,8 +3,8 @@
  * and routes share the cluster of a case.
  */
 import { Console, Effect, Fiber, type Scope } from "effect"
-import * as Adapter from "../../test/conformance/Adapter.ts"
-import { goAdapter, javaAdapter, pythonAdapter, typescriptAdapter } from "../../test/conformance/Programs.ts"
+import * as Adapter from "../../test/support/adapters/Adapter.ts"
+import { goAdapter, javaAdapter, pythonAdapter, typescriptAdapter } from "../../test/support/adapters/Programs.ts"
 import * as Cluster from "../../test/support/Cluster.ts"
 import { nowMillis } from "../../test/support/Now.ts"
 import * as HAProxy from "../../test/support/servers/HAProxy.ts"
@@ -106,8 +106,11 @@ const runCase = Effect.fnUntraced(function*(adapters: Adapters, fault: Fault, ro
   const loads = yield* Effect.forEach(
     routes,
     ([route, addresses]) =>
-      Effect.forEach(adapters, ([language, adapter]) =>
-        Effect.map(startLoad(adapter, addresses, `${language}/${route}`), (stop) => ({ language, route, stop }))),
+      Effect.forEach(
+        adapters,
+        ([language, adapter]) =>
+          Effect.map(startLoad(adapter, addresses, `${language}/${route}`), (stop) => ({ language, route, stop }))
+      ),
     { concurrency: "unbounded" }
   )
   yield* Effect.sleep(ttlMs / 2)

@@ -2,13 +2,15 @@
  * One chaos run. Clients contend for locks while faults are injected into the cluster. When the time is up, the faults
  * are healed, every lock is acquired once more, and the history is checked for linearizability.
  */
-import { Console, Effect, Fiber, Random } from "effect"
-import * as Adapter from "../conformance/Adapter.ts"
+import { Console, Effect, Fiber, Number, Random } from "effect"
+import * as Adapter from "../support/adapters/Adapter.ts"
 import * as Cluster from "../support/Cluster.ts"
 import * as KeepAlive from "../support/KeepAlive.ts"
 import * as Namespaces from "../support/Namespaces.ts"
+import { metric } from "../support/NodeProbe.ts"
 import { nowMillis } from "../support/Now.ts"
 import { canRunPart } from "../support/Prerequisite.ts"
+import type { Release } from "../support/Release.ts"
 import * as SlowDisk from "../support/SlowDisk.ts"
 import type { TestNode } from "../support/TestNode.ts"
 import { until } from "../support/Until.ts"
@@ -38,6 +40,8 @@ export interface Options {
   readonly gauges: boolean
   /** Client libraries that run in other processes. Default: none. */
   readonly external?: ReadonlyArray<ExternalClient>
+  /** The release of the nodes. Default: the current one. */
+  readonly release?: Release
 }
 
 /** Longer than a node needs to detect a lost leader and forward to the next one, and shorter than a lease. */
@@ -49,7 +53,6 @@ const libraryWorkers = 4
 const redisWorkers = 4
 const calmShare = 0.35
 const etcdWorkers = 4
-const workersPerExternalClient = 2
 
 const numbered = (name: string, count: number) => Array.from({ length: count }, (_, at) => `${name}${at + 1}`)
 
@@ -67,7 +70,24 @@ const builtInWorkers = (context: ChaosContext, nodes: ReadonlyArray<TestNode>, {
   ...numbered("etcd", etcdWorkers).map((name) => etcdWorker(context, name, etcd))
 ]
 
-/** Starts one adapter per library, and returns the work of all their workers. */
+/** Each library has two workers. Holdfast's own libraries have one for each transport. */
+const variantsOf = ({ kind, protocol }: ExternalClient) =>
+  protocol === "etcd"
+    ? numbered(kind, 2).map((name) => ({ name, env: {} }))
+    : (["stream", "http"] as const).map((transport) => ({
+      name: `${kind}-${transport}1`,
+      env: Adapter.variablesOf(transport)
+    }))
+
+/** Fails if the faults have left the libraries on HTTP. Only the current release has the streaming API. */
+const untilStreaming = (nodes: ReadonlyArray<TestNode>, { external = [], release = "current" }: Options) => {
+  const expected = external.filter(({ protocol }) => protocol === "http").length
+  const counts = Effect.forEach(nodes, (node) => metric(node, "stream_connections"))
+  const areOpen = Effect.map(counts, (each) => Number.sumAll(each) >= expected || null)
+  return release === "current" ? until(`${expected} streams are open`, areOpen, 90_000) : Effect.void
+}
+
+/** Starts one adapter per worker, and returns the work of all workers. */
 const externalWorkers = Effect.fnUntraced(function*(
   context: ChaosContext,
   external: ReadonlyArray<ExternalClient>,
@@ -80,8 +100,9 @@ const externalWorkers = Effect.fnUntraced(function*(
   }
   const work: Array<Effect.Effect<void>> = []
   for (const library of external) {
-    const adapter = yield* Effect.flatMap(library.program, Adapter.start)
-    for (const name of numbered(library.kind, workersPerExternalClient)) {
+    const program = yield* library.program
+    for (const { env, name } of variantsOf(library)) {
+      const adapter = yield* Adapter.start({ ...program, env })
       const client = yield* adapter.open(yield* Random.shuffle(endpoints[library.protocol]))
       work.push(externalWorker(context, name, client, library))
     }
@@ -90,7 +111,7 @@ const externalWorkers = Effect.fnUntraced(function*(
 })
 
 /** Starts the nodes, each in its own network namespace and on its own faulty disk if the machine allows it. */
-const cluster = Effect.fnUntraced(function*(count: number) {
+const cluster = Effect.fnUntraced(function*(count: number, release: Release) {
   const obstacle = Namespaces.obstacle()
   const cables = canRunPart("network faults", () => obstacle) ? yield* Namespaces.make(count) : []
   const { etcd, redis, sites } = yield* Cluster.withCompatPorts(
@@ -101,7 +122,7 @@ const cluster = Effect.fnUntraced(function*(count: number) {
     ? yield* Effect.replicateEffect(SlowDisk.make(), count)
     : []
   const nodes = yield* Cluster.make(
-    sites.map((site, at) => ({ ...site, within: [...site.within, ...disks[at]?.within ?? []] })),
+    sites.map((site, at) => ({ ...site, release, within: [...site.within, ...disks[at]?.within ?? []] })),
     [scrubFlag]
   )
   const hardwareFaults = [
@@ -117,11 +138,18 @@ const timesOf = (minutes: number, gauges: boolean) => {
   return { calmAt: gauges ? overAt - calmShare * minutes * 60_000 : overAt, overAt }
 }
 
+/** In a short run on a busy machine, some clients have had no grant yet. If they get none now, that is a finding. */
+const untilAllWereGranted = ({ operations: history }: Recorder, minutes: number) => {
+  const allWereGranted = Effect.sync(() => vacuousRunFaults(history, minutes).length === 0 || null)
+  return Effect.ignore(until("every kind of client was granted a lock", allWereGranted))
+}
+
 const startAll = (workers: ReadonlyArray<Effect.Effect<unknown>>) =>
   Effect.forkScoped(Effect.all(workers, { concurrency: "unbounded", discard: true }))
 
-export const cause = Effect.fnUntraced(function*({ external = [], gauges, minutes, nodes: count, seed }: Options) {
-  const { addresses, disks, hardwareFaults, nodes, obstacles } = yield* cluster(count)
+export const cause = Effect.fnUntraced(function*(options: Options) {
+  const { external = [], gauges, minutes, nodes: count, release = "current", seed } = options
+  const { addresses, disks, hardwareFaults, nodes, obstacles } = yield* cluster(count, release)
   const calls = yield* Effect.forEach(
     nodes,
     ({ host = "127.0.0.1", httpPort }) => KeepAlive.make(host, httpPort, responseMillisMax)
@@ -146,11 +174,8 @@ export const cause = Effect.fnUntraced(function*({ external = [], gauges, minute
     yield* Effect.raceFirst(trouble, Effect.andThen(Fiber.joinAll(working), Effect.never))
     yield* Console.error("All faults are healed")
     yield* Cluster.caughtUp(nodes)
-    // In a short run on a busy machine, some clients have had no grant yet. If they get none now, that is a finding.
-    const allWereGranted = Effect.sync(() =>
-      vacuousRunFaults(context.recorder.operations, minutes).length === 0 ? true : null
-    )
-    yield* Effect.ignore(until("every kind of client was granted a lock", allWereGranted))
+    yield* untilAllWereGranted(context.recorder, minutes)
+    yield* untilStreaming(nodes, options)
     // External workers are slow to take and pass on a grant. On a busy machine they could starve the last round.
     externalContext.isOver = true
     yield* Fiber.join(working[1])

@@ -1,9 +1,17 @@
 /**
- * The client libraries in other languages that take part in `npm run chaos`.
+ * The client libraries that take part in `npm run chaos` through an adapter.
  */
+import { Effect } from "effect"
 import { ownerOf, sessionOf } from "../../src/ports/etcd/LeaseIds.ts"
-import { etcdAdapter, etcdClient, goAdapter, javaAdapter, pythonAdapter } from "../conformance/Programs.ts"
-import * as Toolchains from "../conformance/Toolchains.ts"
+import {
+  etcdAdapter,
+  etcdClient,
+  goAdapter,
+  javaAdapter,
+  pythonAdapter,
+  typescriptAdapter
+} from "../support/adapters/Programs.ts"
+import * as Toolchains from "../support/adapters/Toolchains.ts"
 import type { ExternalClient } from "./ExternalWorkers.ts"
 
 const python = { protocol: "http", needs: [Toolchains.python] } as const
@@ -15,6 +23,7 @@ const etcd = {
 } as const
 
 export const externalClients: ReadonlyArray<ExternalClient> = [
+  { kind: "typescript", protocol: "http", needs: [], program: Effect.succeed(typescriptAdapter) },
   { kind: "python", ...python, program: pythonAdapter("threads") },
   { kind: "asyncio", ...python, program: pythonAdapter("tasks") },
   { kind: "go", protocol: "http", needs: [Toolchains.go], program: goAdapter(null) },

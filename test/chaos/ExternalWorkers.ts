@@ -1,12 +1,12 @@
 /**
- * Chaos workers whose client library runs in another process, behind an adapter (`test/conformance/Adapter.ts`).
+ * Chaos workers whose client library runs in another process, behind an adapter (`test/support/adapters/Adapter.ts`).
  *
  * The worker takes all timestamps itself, before it sends a command and after it reads the event, so the history needs
  * no clock of another process. It records the library's guarantee: while a lock is reported as held, no other client
  * has it.
  */
 import { Effect, Random, type Scope } from "effect"
-import type { Client, Program, Run } from "../conformance/Adapter.ts"
+import type { Client, Program, Run } from "../support/adapters/Adapter.ts"
 import type { Prerequisite } from "../support/Prerequisite.ts"
 import type { ChaosContext } from "./load/HttpClient.ts"
 import type { Recorder } from "./load/Recorder.ts"
@@ -28,8 +28,8 @@ export interface ExternalClient {
   /** Builds the adapter. */
   readonly program: Effect.Effect<Program, never, Scope.Scope>
   /**
-   * The lock owner that readers see, given the adapter's `session` event. Without this function the client must have
-   * no owner and must set the lock's value to the `value` of the run.
+   * The lock owner that readers see, given the adapter's `session` event. Without this function the client must use
+   * the `owner` of the run, or have no owner and set the lock's value to the `value` of the run.
    */
   readonly ownerOf?: (session: string) => string
 }
@@ -67,7 +67,8 @@ const holdOnce = Effect.fnUntraced(function*(
 ) {
   const waitMs = (yield* Random.nextBoolean) ? 0 : yield* Random.nextIntBetween(1, waitMillisMax)
   const start = recorder.now()
-  const run = yield* library.run({ name: requested.name, ttlMs: ttlMillis, waitMs, value: requested.owner })
+  const { name, owner } = requested
+  const run = yield* library.run({ name, ttlMs: ttlMillis, waitMs, owner, value: owner })
   const outcome = yield* run.events.next("granted", "done")
   const end = recorder.now()
   const session = run.events.poll("session")?.session

@@ -1,7 +1,7 @@
 /** Requests and responses in one form for both transports, so that a gateway applies the same rule to either. */
 import { Effect } from "effect"
 import type { IncomingHttpHeaders } from "node:http"
-import type { Transport } from "./Adapter.ts"
+import type { Transport } from "../support/adapters/Adapter.ts"
 
 export type Fields = Readonly<Record<string, unknown>>
 

@@ -3,8 +3,8 @@
  */
 import { Array, Effect } from "effect"
 import assert from "node:assert/strict"
+import type { Run } from "../support/adapters/Adapter.ts"
 import { relayTo } from "../support/Relay.ts"
-import type { Run } from "./Adapter.ts"
 import { urlOf } from "./Cluster.ts"
 import {
   becomesFree,

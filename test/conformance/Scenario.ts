@@ -6,9 +6,9 @@
  */
 import { Effect, type Scope } from "effect"
 import assert from "node:assert/strict"
+import type { Adapter, Client, Run, RunOptions, Spawn, Transport } from "../support/adapters/Adapter.ts"
 import type { Prerequisite } from "../support/Prerequisite.ts"
 import { until } from "../support/Until.ts"
-import type { Adapter, Client, Run, RunOptions, Spawn, Transport } from "./Adapter.ts"
 import type { Cluster } from "./Cluster.ts"
 import * as Gateway from "./Gateway.ts"
 import * as Proxy from "./Proxy.ts"

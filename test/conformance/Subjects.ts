@@ -3,11 +3,11 @@
  * injected bug, each of which must fail the scenario that covers the bug.
  */
 import { Effect } from "effect"
+import { goAdapter, javaAdapter, pythonAdapter, typescriptAdapter } from "../support/adapters/Programs.ts"
+import { go, java, python } from "../support/adapters/Toolchains.ts"
 import * as Faults from "./FaultScenarios.ts"
 import * as Locking from "./LockingScenarios.ts"
-import { goAdapter, javaAdapter, pythonAdapter, typescriptAdapter } from "./Programs.ts"
 import type { Subject } from "./Suite.ts"
-import { go, java, python } from "./Toolchains.ts"
 
 export const subjects: ReadonlyArray<Subject> = [
   { name: "TypeScript", library: "typescript", needs: [], program: Effect.succeed(typescriptAdapter) },

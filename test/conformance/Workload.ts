@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import { renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import type { Adapter, Spawn } from "./Adapter.ts"
+import type { Adapter, Spawn } from "../support/adapters/Adapter.ts"
 import type { Cluster } from "./Cluster.ts"
 
 export interface Workload {

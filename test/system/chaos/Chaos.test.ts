@@ -13,6 +13,7 @@ import * as Options from "../Options.ts"
 
 const minutes = Options.number("minutes", 10, 0.01)
 const nodes = Options.integer("nodes", 3, 3, 7)
+const release = Options.oneOf("release", ["current", "previous"])
 const seed = Options.string("seed", String(Date.now() % 1_000_000))
 
 it.live(
@@ -20,7 +21,7 @@ it.live(
   () =>
     Effect.gen(function*() {
       const external = externalClients.filter(({ kind, needs }) => canRunPart(`the ${kind} workers`, ...needs))
-      const run = yield* cause({ external, gauges: Options.isSet("gauges"), minutes, nodes, seed })
+      const run = yield* cause({ external, gauges: Options.isSet("gauges"), minutes, nodes, release, seed })
       if (Options.isSet("history")) yield* writeHistory(Options.string("history"), run.recorder.operations)
       yield* Console.log(format(run))
       assert.strictEqual(run.findings.length, 0, "the report lists the findings")

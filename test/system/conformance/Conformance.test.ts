@@ -21,6 +21,7 @@ const stages = stagesWith(Options.integer("waiters", 200))
 
 const selected = subjects
   .filter(({ library }) => Options.string("client", library).split(",").includes(library))
+  .filter(({ mustFail }) => mustFail === undefined || !Options.isShort)
   .filter(({ name, needs }) => canRunPart(`the conformance of ${name}`, ...needs))
 
 const setUp = Effect.gen(function*() {

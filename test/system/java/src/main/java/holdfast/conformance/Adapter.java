@@ -35,8 +35,8 @@ import java.util.logging.LogRecord;
 import java.util.logging.Logger;
 
 /**
- * The conformance adapter for the Java client. test/conformance/Adapter.ts defines the protocol. The adapter uses the
- * jar's copy of Gson, so that it needs no other library.
+ * The conformance adapter for the Java client. test/support/adapters/Adapter.ts defines the protocol. This program
+ * depends only on the client's jar, including its copy of Gson.
  */
 public final class Adapter {
     private static final Logger LOGGER = Logger.getLogger("holdfast");

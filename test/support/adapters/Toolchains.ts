@@ -1,8 +1,8 @@
 /** The prerequisites of the tests that build and run the Python, Go and Java clients. */
 import { spawnSync } from "node:child_process"
-import { missingJava } from "../../scripts/packages/maven.ts"
-import { missingPython } from "../../scripts/packages/tools.ts"
-import type { Prerequisite } from "../support/Prerequisite.ts"
+import { missingJava } from "../../../scripts/packages/maven.ts"
+import { missingPython } from "../../../scripts/packages/tools.ts"
+import type { Prerequisite } from "../Prerequisite.ts"
 
 const obstacleOf = (missing: ReadonlyArray<string>) => missing.length === 0 ? null : `install ${missing.join(" and ")}`
 

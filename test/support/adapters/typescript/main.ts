@@ -1,10 +1,10 @@
 /**
- * The conformance adapter for the TypeScript client. `test/conformance/Adapter.ts` defines the protocol.
+ * The conformance adapter for the TypeScript client. `test/support/adapters/Adapter.ts` defines the protocol.
  */
 import { AsyncResource } from "node:async_hooks"
 import { createInterface } from "node:readline"
 import { type Client, createClient, type Lock } from "../../../../src/promise.ts"
-import type { Command, Event } from "../../Adapter.ts"
+import type { Command, Event } from "../Adapter.ts"
 
 type CommandOf<Op extends Command["op"]> = Extract<Command, { readonly op: Op }>
 
@@ -61,7 +61,13 @@ const hold = async (command: CommandOf<"run">, run: Run): Promise<void> => {
       void run.finish.promise.then(resolve)
     })
   const base = { ttl: ttlMs, wait: waitMs, value, maxHold: maxHoldMs, progress: progressMs, signal: run.cancel.signal }
-  const options = { ...base, mode: shared ? "shared" : "exclusive", permits, atLeast: atLeastMs } as const
+  const options = {
+    ...base,
+    mode: shared ? "shared" : "exclusive",
+    permits,
+    atLeast: atLeastMs,
+    owner: command.owner
+  } as const
   if (lead) return client.elect(name, base).lead(work)
   if (also === undefined) return client.withLock(name, options, work)
   return client.withLocks(

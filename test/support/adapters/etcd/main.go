@@ -1,5 +1,5 @@
 // The chaos adapter for the Mutex and Election of etcd's own Go client. Its argument selects "mutex" or "election".
-// test/conformance/Adapter.ts defines the protocol; this adapter implements open, run, check and finish.
+// test/support/adapters/Adapter.ts defines the protocol; this adapter implements open, run, check and finish.
 //
 // It is built in GOPATH mode, against the sources of Debian's golang-etcd-server-dev.
 package main

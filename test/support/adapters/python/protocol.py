@@ -1,4 +1,4 @@
-"""Helpers for both Python adapters. test/conformance/Adapter.ts defines the protocol."""
+"""Helpers for both Python adapters. test/support/adapters/Adapter.ts defines the protocol."""
 
 import gc
 import json

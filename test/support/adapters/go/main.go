@@ -1,4 +1,4 @@
-// The conformance adapter for the Go client. test/conformance/Adapter.ts defines the protocol.
+// The conformance adapter for the Go client. test/support/adapters/Adapter.ts defines the protocol.
 package main
 
 import (

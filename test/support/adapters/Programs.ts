@@ -4,15 +4,15 @@
 import { Effect } from "effect"
 import { cpSync, readFileSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { buildClientJar, copyJavaSources, javaPrograms, jvmOptions } from "../../scripts/packages/maven.ts"
-import { findPython, goPackage, pythonPackage } from "../../scripts/packages/tools.ts"
-import { file as existingFile } from "../support/Prerequisite.ts"
-import { runIn } from "../support/Process.ts"
-import { tempDir } from "../support/TempDir.ts"
+import { buildClientJar, copyJavaSources, javaPrograms, jvmOptions } from "../../../scripts/packages/maven.ts"
+import { findPython, goPackage, pythonPackage } from "../../../scripts/packages/tools.ts"
+import { file as existingFile } from "../Prerequisite.ts"
+import { runIn } from "../Process.ts"
+import { tempDir } from "../TempDir.ts"
 import type { Program } from "./Adapter.ts"
 import { pythonDependencies } from "./Toolchains.ts"
 
-export const adapters = join(import.meta.dirname, "adapters")
+export const adapters = import.meta.dirname
 
 /** An injected bug: the text `from` in a source file is replaced with `to`. */
 export interface Bug {

@@ -6,9 +6,9 @@
  * If the variable `ADAPTER_BLOCK_LOGS` is set, the library's log handler blocks forever after reporting a `warning`,
  * unless the language has only one thread.
  */
-import { Effect, Latch, type Scope } from "effect"
-import { spawn } from "node:child_process"
-import { createInterface } from "node:readline"
+import { Effect, type Scope } from "effect"
+import { keepOnFailure } from "../Logs.ts"
+import * as Process from "../Process.ts"
 
 export interface Program {
   readonly command: string
@@ -35,6 +35,8 @@ export interface RunOptions {
   readonly maxHoldMs?: number
   readonly progressMs?: number
   readonly value?: string
+  /** Ignored by a library whose grants have no owner. */
+  readonly owner?: string
   /** Campaigns again after each loss. The work of such a run ends as soon as the lock is lost. */
   readonly lead?: boolean
 }
@@ -176,30 +178,24 @@ export type Spawn = (
   launcher?: ReadonlyArray<string>
 ) => Effect.Effect<Adapter, never, Scope.Scope>
 
-/** Starts an adapter, which is killed when the scope closes. Its standard error is passed through. */
+/** Starts an adapter, which is killed when the scope closes. A failure keeps its standard error. */
 export const start = Effect.fnUntraced(function*({ args, command, env }: Program) {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("HOLDFAST_"))
-  const child = yield* Effect.acquireRelease(
-    Effect.sync(() =>
-      spawn(command, args, { env: { ...Object.fromEntries(inherited), ...env }, stdio: ["pipe", "pipe", "inherit"] })
-    ),
-    (child) => Effect.sync(() => void child.kill("SIGKILL"))
-  )
-  const exited = Latch.makeUnsafe(false)
-  child.on("close", () => exited.openUnsafe())
-  child.stdin.on("error", () => {})
-  const events = new Inbox(exited.await)
-  const inboxes = new Map<number, Inbox>([[0, events]])
-  createInterface(child.stdout).on("line", (line) => {
+  const inboxes = new Map<number, Inbox>()
+  const onLine = (line: string) => {
     const { id, ...event }: Event & { readonly id: number } = JSON.parse(line)
     inboxes.get(id)?.add(event)
     if (event.event === "done") inboxes.delete(id)
-  })
+  }
+  const child = yield* Process.start([command, ...args], { env: { ...Object.fromEntries(inherited), ...env }, onLine })
+  yield* keepOnFailure("adapter", child.stderr)
+  const events = new Inbox(child.ended)
+  inboxes.set(0, events)
   let lastId = 0
   const channel: Channel = {
-    send: (command) => Effect.sync(() => void child.stdin.write(`${JSON.stringify(command)}\n`)),
+    send: (command) => child.write(`${JSON.stringify(command)}\n`),
     register: () => {
-      inboxes.set(++lastId, new Inbox(exited.await))
+      inboxes.set(++lastId, new Inbox(child.ended))
       return { id: lastId, events: inboxes.get(lastId)! }
     }
   }
@@ -211,7 +207,7 @@ export const start = Effect.fnUntraced(function*({ args, command, env }: Program
         (client) => client === null ? Effect.die(new Error(`cannot open ${nodes.join()}`)) : Effect.succeed(client)
       ),
     tryOpen: (nodes) => open(channel, nodes),
-    signal: (signal) => Effect.sync(() => void child.kill(signal))
+    signal: child.kill
   }
   return adapter
 })
