@@ -3,12 +3,11 @@
  * JDK and Maven, so they have their own snapshot, which `npm run check -- java` verifies.
  */
 import { Effect } from "effect"
-import assert from "node:assert/strict"
 import { globSync, readFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
 import { classPathOf, javaPrograms, jvmOptions, maven, temporaryProject, writeClassPath } from "../packages/maven.ts"
 import { exec, root } from "../packages/tools.ts"
-import { difference, readSnapshot, snapshotDirectory, type Surface } from "./Snapshot.ts"
+import { snapshotDirectory, type Surface } from "./Snapshot.ts"
 
 export const javaDirectory = join(snapshotDirectory, "../java")
 
@@ -31,7 +30,7 @@ const propertiesOf = (starter: string): ReadonlyArray<string> => {
 }
 
 /** Lists the surface of a project that was packaged with `writeClassPath`. */
-const surfaceOf = (project: string): Effect.Effect<Surface> =>
+export const surfaceOf = (project: string): Effect.Effect<Surface> =>
   Effect.all({
     client: apiOf(join(project, "client")),
     starter: apiOf(join(project, "spring-boot-starter")),
@@ -44,11 +43,3 @@ export const javaSurface = Effect.scoped(Effect.gen(function*() {
   yield* maven(project, "-Dmaven.test.skip", "package", ...writeClassPath)
   return yield* surfaceOf(project)
 }))
-
-export const assertJavaSurface = (project: string): Effect.Effect<void> =>
-  Effect.map(surfaceOf(project), (current) => {
-    const recorded = readSnapshot(javaDirectory)
-    const [lost, added] = [difference(recorded, current), difference(current, recorded)]
-    assert.ok(lost.length === 0, ["Released entries were removed or changed:", ...lost].join("\n  "))
-    assert.ok(added.length === 0, ["Run `npx node scripts/surface/main.ts --java` to record:", ...added].join("\n  "))
-  })

@@ -6,12 +6,13 @@ import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { findPython, goPackage, kubernetesModule, pythonPackage, root } from "../../../scripts/packages/tools.ts"
-import { apiListers, checkSurface, clientsSurface, kubernetesSurface } from "../../../scripts/surface/clients.ts"
+import { apiListers, clientsDirectory, clientsSurface, kubernetesSurface } from "../../../scripts/surface/clients.ts"
 import { adapters } from "../../support/adapters/Programs.ts"
 import { go, goFrom, pythonDependencies, pythonWith } from "../../support/adapters/Toolchains.ts"
 import { has, succeeds } from "../../support/Prerequisite.ts"
 import { type Command, runIn } from "../../support/Process.ts"
 import { previousRelease } from "../../support/Release.ts"
+import { assertRecordedIn } from "../RecordedApi.ts"
 import { itSucceeds } from "../Succeeds.ts"
 import { applicationSupport } from "./applications.ts"
 import { controllerModule } from "./controllers.ts"
@@ -24,6 +25,7 @@ const python = findPython(...modules) ?? "python3"
 const debianPython = "/usr/bin/python3"
 const benchmark = join(root, "bench/clients")
 
+const checkSurface = Effect.map(assertRecordedIn(clientsDirectory))
 const inPython = (...args: Command) => runIn(pythonPackage)("nice", python, "-m", ...args)
 const inGo = (module: string, ...args: Command) => runIn(module, { GOFLAGS: "-buildvcs=false" })("nice", "go", ...args)
 const vet = (...folders: ReadonlyArray<string>) => Effect.forEach(folders, (folder) => inGo(folder, "vet", "./..."))

@@ -7,12 +7,13 @@ import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
 import { goPackage, pythonPackage, root } from "../../../scripts/packages/tools.ts"
 import { runIn } from "../../support/Process.ts"
-import { type Released, released } from "../../support/Release.ts"
+import { previous, type Released, released } from "../../support/Release.ts"
 import { tempDir } from "../../support/TempDir.ts"
+import { isShort } from "../Options.ts"
 import { pytest } from "./pytest.ts"
 
 /** Release 0.1.0 has no packages. */
-const releases = Object.values(released).filter(({ version }) => !version.startsWith("0.1."))
+const releases = isShort ? [previous] : Object.values(released).filter(({ version }) => !version.startsWith("0.1."))
 
 /** The files that test private code, which may change. The conformance suite covers the behavior of that code. */
 const privateTests = new Set([
