@@ -325,6 +325,7 @@ public interface HoldfastClient extends AutoCloseable {
         private @Nullable Callable<String> key;
         private @Nullable Path keyFile;
         private @Nullable String caFile;
+        private @Nullable Boolean streaming;
 
         private Builder() {}
 
@@ -391,12 +392,22 @@ public interface HoldfastClient extends AutoCloseable {
         }
 
         /**
+         * Sets whether requests share one WebSocket where the nodes and proxies support that. If false, the client uses
+         * only HTTP requests. The default is true, unless {@code HOLDFAST_STREAMING} is {@code false}.
+         */
+        public Builder streaming(boolean streaming) {
+            this.streaming = streaming;
+            return this;
+        }
+
+        /**
          * Creates the client. It connects when it is first used.
          *
          * @throws IllegalArgumentException if a URL is invalid, or the key or CA file is unreadable or invalid
          */
         public HoldfastClient build() {
-            return DefaultClient.create(new Settings(nodes, ttl, label, key, keyFile, caFile, System::getenv));
+            return DefaultClient.create(
+                    new Settings(nodes, ttl, label, key, keyFile, caFile, streaming, System::getenv));
         }
     }
 }

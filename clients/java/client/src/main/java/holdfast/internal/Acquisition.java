@@ -4,12 +4,13 @@ import holdfast.LockLostException.Reason;
 import holdfast.UnavailableException;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One acquire: opens a session and waits for the lock. If the session is lost first, it starts again with a new one.
- * After any failure or cancellation it ends the session, which frees any grant or place in the queue.
+ * One acquire: opens or reuses a session, and waits for the lock. If the session or its place in the queue is lost
+ * first, it starts again with a new session. After any failure or cancellation it ends the session, which frees any
+ * grant or place in the queue.
  */
 final class Acquisition {
     /** How long to retry a request that does not wait for a lock. */
@@ -48,7 +49,16 @@ final class Acquisition {
                 abandonSession();
             }
         });
-        open();
+        IdleSessions.Entry idle = cluster.idleSessions.take(claim.ttl());
+        if (idle == null) {
+            open();
+        } else {
+            Session session = acquireIn(idle);
+            // The lock should start with almost its whole TTL. The renewal shares the acquire's message and commit.
+            if (scheduler.now() - idle.renewedAt() > claim.ttl() / 50) {
+                session.renew();
+            }
+        }
         return result;
     }
 
@@ -66,22 +76,31 @@ final class Acquisition {
         var body = new Json().with("ttlMs", claim.ttl()).with("label", label).with("notices", true);
         var request = Request.post(Request.OPEN, body, "session");
         var open = cluster.call(request, claim.attemptTimeout(), deadline).onSurplus(cluster.surplusSessions::adopt);
-        await(open.start(cluster.opens), opened -> {
-            var session = new Session(cluster, renewer, claim, opened);
-            current = session;
-            renewer.add(session);
-            if (claim.atLeast() > claim.ttl()) {
-                // Fail now, and not after the work, if the cluster would not keep the lock.
-                await(session.validateTtl(claim.atLeast(), deadline), valid -> poll(session, scheduler.now(), false));
-            } else {
-                poll(session, scheduler.now(), false);
-            }
-        });
+        await(
+                open.start(cluster.opens),
+                opened -> acquireIn(
+                        new IdleSessions.Entry(opened.body().string("session"), claim.ttl(), opened.sentAt(), 0, 0)));
     }
 
-    private void poll(Session session, long startedAt, boolean wasGranted) {
-        Supplier<Request> request =
-                () -> claim.request(session.id, scheduler.now() - startedAt, waitUntil - scheduler.now());
+    private Session acquireIn(IdleSessions.Entry idle) {
+        var session = new Session(cluster, renewer, claim, idle);
+        current = session;
+        renewer.add(session);
+        Runnable acquire = () -> poll(session, session.nextSeq(), scheduler.now(), false);
+        if (claim.atLeast() > claim.ttl()) {
+            // Fail now, and not after the work, if the cluster would not keep the lock.
+            await(session.validateTtl(claim.atLeast(), deadline), valid -> acquire.run());
+        } else {
+            acquire.run();
+        }
+        return session;
+    }
+
+    private void poll(Session session, long seq, long startedAt, boolean wasGranted) {
+        Function<Node, Request> request = node -> {
+            long now = scheduler.now();
+            return claim.request(session.id, seq, now - startedAt, waitUntil - now, cluster.transport.hasStream(node));
+        };
         var poll = new Call(cluster, request, claim.attemptTimeout(), deadline).probedBy(session::renewEarly);
         await(session.whileValid(poll.start()), response -> {
             boolean isGranted = response.status() != 202;
@@ -89,7 +108,7 @@ final class Acquisition {
             // The maximum hold counts from the request. After a long wait, repeating it gives a tighter bound.
             boolean isImprecise = hasMaxHold && scheduler.now() - response.sentAt() > claim.holdMargin() / 2;
             if (!isGranted || (isImprecise && !wasGranted)) {
-                poll(session, startedAt, isGranted);
+                poll(session, seq, startedAt, isGranted);
                 return;
             }
             if (hasMaxHold) {
@@ -113,7 +132,7 @@ final class Acquisition {
             if (result.isDone()) {
                 return;
             }
-            if (next.isCancelled() || (response != null && response.is("session-expired"))) {
+            if (next.isCancelled() || (response != null && needsRestart(response))) {
                 restart();
             } else if (error != null) {
                 result.completeExceptionally(error);
@@ -126,6 +145,14 @@ final class Acquisition {
                 onSuccess.accept(response);
             }
         });
+    }
+
+    /** A retry can find that its waiter was dequeued, or that the grant which it missed has already ended. */
+    private boolean needsRestart(Response response) {
+        Json body = response.body();
+        return response.is("session-expired")
+                || (response.is("lock-held") && claim.maxWait() > 0)
+                || (body.has("token") && body.has("expiresInMs") && body.number("expiresInMs") == 0);
     }
 
     private void restart() {

@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,7 +34,7 @@ final class Call {
     private final Cluster cluster;
     private final Scheduler scheduler;
     private final Nodes nodes;
-    private final Supplier<Request> requests;
+    private final Function<Node, Request> requests;
     private final long deadline;
     private final CompletableFuture<Response> result = new CompletableFuture<>();
     private final List<Attempt> inFlight = new ArrayList<>();
@@ -68,8 +68,8 @@ final class Call {
 
     private record Attempt(int number, Node node, Request request, long sentAt, CompletableFuture<Response> response) {}
 
-    /** The supplier is called for each attempt, and the timeout applies to each attempt. */
-    Call(Cluster cluster, Supplier<Request> requests, long timeout, long deadline) {
+    /** The function is called for each attempt, and the timeout applies to each attempt. */
+    Call(Cluster cluster, Function<Node, Request> requests, long timeout, long deadline) {
         this.cluster = cluster;
         this.scheduler = cluster.scheduler;
         this.nodes = cluster.nodes;
@@ -116,7 +116,7 @@ final class Call {
         nextAttempt = scheduler.schedule(
                 deadline - scheduler.now(),
                 () -> result.completeExceptionally(new UnavailableException(
-                        "no node is available: " + Limiter.MAX_CALLS + " earlier requests are still unanswered")));
+                        "no node is available: " + limiter.running() + " earlier requests are still unanswered")));
         leaveLimiter = limiter.enter(this::begin);
         return result;
     }
@@ -157,7 +157,7 @@ final class Call {
             onSurplus.accept(inFlight.remove(1).response);
         }
         target = node;
-        Request request = requests.get();
+        Request request = requests.apply(node);
         long now = scheduler.now();
         var attempt = new Attempt(++attempts, node, request, now, cluster.transport.send(node, request));
         inFlight.add(attempt);
@@ -187,7 +187,7 @@ final class Call {
     }
 
     private void retryInTurn() {
-        if (isLongPoll) {
+        if (needsPacing(nextNode())) {
             nextAttempt = scheduler.schedule(deadline - scheduler.now(), pacedRetry);
             cluster.pacer.add(pacedRetry);
         } else {
@@ -196,7 +196,17 @@ final class Call {
     }
 
     private void retryAtNextNode() {
-        retry(staleThrough == attempts ? origin : nodes.after(target));
+        retry(nextNode());
+    }
+
+    /** Waiters return to the preferred stream, so that they do not keep a connection to every node open. */
+    private Node nextNode() {
+        boolean returns = isLongPoll && !target.equals(origin) && cluster.transport.isStreaming();
+        return returns || staleThrough == attempts ? origin : nodes.after(target);
+    }
+
+    private boolean needsPacing(Node node) {
+        return isLongPoll && cluster.transport.isHttpOnly(node);
     }
 
     private void moveToPreferredNode() {
@@ -250,7 +260,7 @@ final class Call {
             staleThrough = attempts - 1;
         } else {
             staleThrough = attempts;
-            if (isLongPoll) {
+            if (needsPacing(origin)) {
                 cluster.pacer.add(pacedMove);
             } else {
                 retry(origin);
@@ -370,7 +380,7 @@ final class Call {
         return failure;
     }
 
-    private static String describe(Throwable error) {
+    static String describe(Throwable error) {
         Throwable cause = Futures.unwrap(error);
         return cause.getMessage() != null ? cause.getMessage() : cause.toString();
     }

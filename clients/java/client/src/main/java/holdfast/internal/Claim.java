@@ -18,6 +18,8 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Sess
     private static final long MIN_POLL = 1_000;
 
     private static final long MAX_POLL = 30_000;
+    /** A node may end a wait on a stream after an hour. */
+    private static final long MAX_STREAMED_POLL = 1_800_000;
 
     Claim {
         Request.requireUnicode("name", name);
@@ -39,10 +41,12 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Sess
     }
 
     /** Returns the next acquire request, given the time waited so far and the time left until the wait limit. */
-    Request request(String session, long waited, long left) {
+    Request request(String session, long seq, long waited, long left, boolean isStreamed) {
         var body = new Json()
                 .with("name", name)
                 .with("session", session)
+                .with("seq", seq)
+                .with("seqDone", seq - 1)
                 .with("value", options.value())
                 .with("permits", options.permits())
                 .with("lockDelayMs", Millis.of(options.lockDelay()));
@@ -54,8 +58,8 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Sess
         }
         options.maxHold().ifPresent(limit -> body.with("maxHoldMs", Millis.of(limit)));
 
-        // If the response with a grant is lost, the lock is idle until the next poll. A crash costs as much time.
-        long poll = Math.max(MIN_POLL, Math.min(ttl, MAX_POLL));
+        // If an HTTP response with a grant is lost, the lock is idle until the next poll. A crash costs as much time.
+        long poll = isStreamed ? MAX_STREAMED_POLL : Math.max(MIN_POLL, Math.min(ttl, MAX_POLL));
         List<Json> held = holding.stream()
                 .filter(other -> other.lease.isValid())
                 .limit(MAX_HOLDING)

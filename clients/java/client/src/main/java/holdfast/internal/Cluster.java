@@ -10,25 +10,27 @@ import java.util.concurrent.ConcurrentSkipListSet;
 /** The state that all calls of a client share. */
 final class Cluster {
     final Scheduler scheduler;
-    final Transport transport;
+    final StreamTransport transport;
     final Nodes nodes;
     final Hedger hedger = new Hedger();
     final AccessFailures accessFailures = new AccessFailures();
     final Pacer pacer;
     final Cleanups cleanups;
     final SurplusSessions surplusSessions;
+    final IdleSessions idleSessions;
 
     /** The application's calls in progress. Any thread may use this set, which has no lock. */
     final Set<Operation<?>> operations = new ConcurrentSkipListSet<>(Comparator.comparingLong(each -> each.number));
 
     // Each kind of request has its own limit, so that a burst of acquires delays no renewal and no release.
-    final Limiter opens = new Limiter();
-    final Limiter reads = new Limiter();
-    final Limiter renewals = new Limiter();
-    final Limiter releases = new Limiter();
-    final Limiter withdrawals = new Limiter();
+    final Limiter opens = new Limiter(this::maxCalls);
+    final Limiter reads = new Limiter(this::maxCalls);
+    final Limiter renewals = new Limiter(this::maxCalls);
+    final Limiter releases = new Limiter(this::maxCalls);
+    final Limiter withdrawals = new Limiter(this::maxCalls);
+    final Limiter idleEnds = new Limiter(this::maxCalls);
     /** Surplus sessions are a sign of overload, so few are ended at once. */
-    final Limiter surplusEnds = new Limiter(4);
+    final Limiter surplusEnds = new Limiter(() -> 4);
 
     /** The number of calls that have received a definite response. */
     long responses;
@@ -42,18 +44,23 @@ final class Cluster {
     private final Set<Call> calls = new LinkedHashSet<>();
     private boolean isClosed;
 
-    Cluster(List<URI> urls, Scheduler scheduler, Transport transport) {
+    Cluster(List<URI> urls, Scheduler scheduler, Transport http) {
         this.scheduler = scheduler;
-        this.transport = transport;
+        this.transport = new StreamTransport(this, scheduler, http);
         this.nodes = new Nodes(urls, scheduler, transport);
         pacer = new Pacer(scheduler);
         cleanups = new Cleanups(scheduler, this::disconnectIfDone);
         surplusSessions = new SurplusSessions(this);
+        idleSessions = new IdleSessions(this);
+    }
+
+    private int maxCalls() {
+        return transport.isStreaming() ? Limiter.MAX_STREAMED_CALLS : Limiter.MAX_CALLS;
     }
 
     /** Returns a call that uses the same request for every attempt. */
     Call call(Request request, long timeout, long deadline) {
-        return new Call(this, () -> request, timeout, deadline);
+        return new Call(this, node -> request, timeout, deadline);
     }
 
     /** Returns the number of the application's requests in progress that do not wait for a lock. */
@@ -71,7 +78,8 @@ final class Cluster {
     }
 
     void failCalls(RuntimeException error) {
-        List.of(opens, reads, renewals, releases, withdrawals, surplusEnds).forEach(Limiter::clear);
+        List.of(opens, reads, renewals, releases, withdrawals, idleEnds, surplusEnds)
+                .forEach(Limiter::clear);
         List.copyOf(calls).forEach(call -> call.abort(error));
     }
 
@@ -81,6 +89,7 @@ final class Cluster {
 
     void close() {
         isClosed = true;
+        idleSessions.endAll();
         cleanups.close();
         disconnectIfDone();
     }

@@ -35,6 +35,7 @@ final class Engine {
         this.cluster = new Cluster(urls, scheduler, transport);
         this.renewer = new Renewer(cluster);
         this.label = label;
+        cluster.transport.deliverNoticesTo(renewer);
         scheduler.recoverWith(this::recover);
     }
 
@@ -176,6 +177,8 @@ final class Engine {
      */
     private void recover(Throwable cause) {
         cluster.failCalls(internalError(cause));
+        cluster.transport.recover();
+        cluster.idleSessions.endAll();
         renewer.recover();
         cluster.operations.forEach(operation -> operation.fail(internalError(cause)));
     }

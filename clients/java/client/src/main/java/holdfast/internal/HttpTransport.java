@@ -26,20 +26,27 @@ import org.jspecify.annotations.Nullable;
 /** Sends requests with the JDK's HTTP client and the current credentials. It is thread-safe. */
 final class HttpTransport implements Transport {
     /** Allows for a semaphore with 10,000 holders that all have a value. */
-    private static final int MAX_RESPONSE_BYTES = 64 << 20;
+    static final int MAX_RESPONSE_BYTES = 64 << 20;
 
     private static final int MAX_RETRY_AFTER_SECONDS = 60;
     private static final String UNVERIFIED =
             "an http:// node cannot be verified, and the client has an identity token and a CA file";
 
+    private static final Credentials PLAINTEXT = new Credentials("", false, List.of(Connections.NO_TLS));
+
+    final CredentialCache credentials;
+
     private final Scheduler scheduler;
-    private final CredentialCache credentials;
+    private final boolean allowsStreaming;
     private final boolean expectsTls;
     private final AtomicBoolean hasWarned = new AtomicBoolean();
     private final Map<Node, Connections> connections = new ConcurrentHashMap<>();
+    /** Long polls have their own connections, so that they never take the idle connection of a renewal or release. */
+    private final Map<Node, Connections> pollConnections = new ConcurrentHashMap<>();
 
     HttpTransport(Settings settings, Scheduler scheduler) {
         this.scheduler = scheduler;
+        allowsStreaming = settings.streamingOrDefault(scheduler);
         expectsTls = !settings.caFileOrDefault().isEmpty();
         if (settings.urls().stream().anyMatch(url -> new Node(url, null).isEncrypted())) {
             try {
@@ -67,10 +74,18 @@ final class HttpTransport implements Transport {
 
     @Override
     public CompletableFuture<Response> send(Node node, Request request) {
+        var byNode = request.blocks() > 0 ? pollConnections : connections;
         var exchange =
-                new Exchange(node, request, connections.computeIfAbsent(node, key -> new Connections(key, scheduler)));
+                new Exchange(node, request, byNode.computeIfAbsent(node, key -> new Connections(key, scheduler)));
         exchange.step(exchange::start);
         return exchange.result;
+    }
+
+    @Override
+    public @Nullable Dialer dialer() {
+        return allowsStreaming
+                ? (node, onMessage, onClose) -> new JdkSocket(scheduler, this, node, onMessage).open(onClose)
+                : null;
     }
 
     @Override
@@ -80,21 +95,67 @@ final class HttpTransport implements Transport {
 
     @Override
     public void discardConnections(Node node, long sentAt) {
-        Connections current = connections.get(node);
-        if (current != null) {
-            current.discard(sentAt);
+        for (var byNode : List.of(connections, pollConnections)) {
+            Connections current = byNode.get(node);
+            if (current != null) {
+                current.discard(sentAt);
+            }
         }
     }
 
     @Override
     public void disconnect(Node node) {
-        Connections current = connections.remove(node);
-        if (current != null) {
-            current.close();
+        for (var byNode : List.of(connections, pollConnections)) {
+            Connections current = byNode.remove(node);
+            if (current != null) {
+                current.close();
+            }
         }
     }
 
-    private interface Step {
+    /** Returns the credentials that may be sent to a node. It blocks briefly. */
+    Credentials credentialsFor(Node node) throws IOException {
+        if (node.isEncrypted()) {
+            return credentials.get();
+        }
+        // With a token, the CA file identifies the cluster, and a lock from any other would exclude nobody.
+        if (expectsTls && credentials.get().isToken()) {
+            throw new IOException(UNVERIFIED);
+        }
+        if (expectsTls && !hasWarned.getAndSet(true)) {
+            scheduler.warn(node.url() + " is not verified: the CA file applies only to https:// URLs");
+        }
+        return PLAINTEXT;
+    }
+
+    /** Sets the URL and the headers that every request has. It may block for DNS. */
+    static HttpRequest.Builder newRequest(Node node, Trust trust, Credentials used, String path)
+            throws UnknownHostException, URISyntaxException {
+        URI url = node.url();
+        InetAddress address = node.address();
+        if (address == null && node.isEncrypted() && trust instanceof Trust.Pin) {
+            address = InetAddress.getByName(url.getHost()); // Otherwise the JDK sends the host as the server name.
+        }
+        var builder = HttpRequest.newBuilder().header("Cache-Control", "no-cache, no-store");
+        if (address == null) {
+            builder.uri(new URI(url + path));
+        } else {
+            URI origin = new URI(url.getScheme(), null, address.getHostAddress(), url.getPort(), null, null, null);
+            builder.uri(new URI(origin + url.getRawPath() + path));
+            setHostIfAllowed(builder, url.getRawAuthority());
+        }
+        if (!used.key().isEmpty()) {
+            builder.header("Authorization", "Bearer " + used.key());
+        }
+        return builder;
+    }
+
+    static boolean isTlsFailure(Throwable error) {
+        return error instanceof SSLException || error.getCause() instanceof SSLException;
+    }
+
+    /** An action that can block. */
+    interface Step {
         void run() throws IOException, GeneralSecurityException, URISyntaxException;
     }
 
@@ -128,19 +189,8 @@ final class HttpTransport implements Transport {
         }
 
         void start() throws IOException, GeneralSecurityException, URISyntaxException {
-            if (node.isEncrypted()) {
-                used = credentials.get();
-                transmit(pools.select(used.trusts()));
-                return;
-            }
-            // With a token, the CA file identifies the cluster, and a lock from any other would exclude nobody.
-            if (expectsTls && credentials.get().isToken()) {
-                throw new IOException(UNVERIFIED);
-            }
-            if (expectsTls && !hasWarned.getAndSet(true)) {
-                scheduler.warn(node.url() + " is not verified: the CA file applies only to https:// URLs");
-            }
-            transmit(List.of(Connections.NO_TLS));
+            used = credentialsFor(node);
+            transmit(pools.select(used.trusts()));
         }
 
         /**
@@ -175,7 +225,7 @@ final class HttpTransport implements Transport {
 
         private void onFailure(Throwable error, List<Trust> untried)
                 throws IOException, GeneralSecurityException, URISyntaxException {
-            if (!untried.isEmpty() && (error instanceof SSLException || error.getCause() instanceof SSLException)) {
+            if (!untried.isEmpty() && isTlsFailure(error)) {
                 transmit(untried);
                 return;
             }
@@ -186,22 +236,7 @@ final class HttpTransport implements Transport {
         }
 
         private HttpRequest encode(Trust trust) throws UnknownHostException, URISyntaxException {
-            URI url = node.url();
-            InetAddress address = node.address();
-            if (address == null && node.isEncrypted() && trust instanceof Trust.Pin) {
-                address = InetAddress.getByName(url.getHost()); // Otherwise the JDK sends the host as the server name.
-            }
-            var builder = HttpRequest.newBuilder().header("Cache-Control", "no-cache, no-store");
-            if (address == null) {
-                builder.uri(new URI(url + request.path()));
-            } else {
-                URI origin = new URI(url.getScheme(), null, address.getHostAddress(), url.getPort(), null, null, null);
-                builder.uri(new URI(origin + url.getRawPath() + request.path()));
-                setHostIfAllowed(builder, url.getRawAuthority());
-            }
-            if (!used.key().isEmpty()) {
-                builder.header("Authorization", "Bearer " + used.key());
-            }
+            var builder = newRequest(node, trust, used, request.path());
             Json body = request.body();
             if (body != null) {
                 builder.header("Content-Type", "application/json")

@@ -1,11 +1,13 @@
 package holdfast.internal;
 
 import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** A JSON object. Reading never fails: a field that is absent or has another type reads as empty or 0. */
 final class Json {
@@ -25,6 +27,15 @@ final class Json {
             return JsonParser.parseString(text) instanceof JsonObject object ? new Json(object) : new Json();
         } catch (JsonParseException e) {
             return new Json();
+        }
+    }
+
+    /** Returns an empty list if the text is anything but a JSON array. */
+    static List<Json> parseArray(String text) {
+        try {
+            return objectsOf(JsonParser.parseString(text));
+        } catch (JsonParseException e) {
+            return List.of();
         }
     }
 
@@ -70,13 +81,30 @@ final class Json {
         return fields.get(name) instanceof JsonPrimitive value && value.getAsBoolean();
     }
 
+    Json object(String name) {
+        return fields.get(name) instanceof JsonObject object ? new Json(object) : new Json();
+    }
+
     List<Json> objects(String name) {
-        if (!(fields.get(name) instanceof JsonArray array)) {
+        return objectsOf(fields.get(name));
+    }
+
+    private static List<Json> objectsOf(@Nullable JsonElement element) {
+        if (!(element instanceof JsonArray array)) {
             return List.of();
         }
         return array.asList().stream()
                 .map(item -> item instanceof JsonObject object ? new Json(object) : new Json())
                 .toList();
+    }
+
+    String toStringWithout(String name) {
+        if (!fields.has(name)) {
+            return toString();
+        }
+        JsonObject copy = fields.deepCopy();
+        copy.remove(name);
+        return copy.toString();
     }
 
     @Override

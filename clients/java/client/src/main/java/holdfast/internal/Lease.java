@@ -4,6 +4,7 @@ import holdfast.LockLostException.Reason;
 import holdfast.Notice;
 import holdfast.internal.Scheduler.Timer;
 import java.time.Instant;
+import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
@@ -105,9 +106,9 @@ final class Lease {
     }
 
     /** Applies the response to a renewal that was sent at this time. */
-    void extend(long sentAt, Json renewal) {
+    void extend(long sentAt, List<Json> notices) {
         // The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
-        for (Json notice : renewal.objects("notices")) {
+        for (Json notice : notices) {
             if (isValid()) {
                 long endsAt = sentAt + Millis.usable(notice.number("endsInMs"));
                 Instant deadline = Instant.now().plusMillis(Math.min(endsAt, state().endsAt) - scheduler.now());

@@ -31,6 +31,7 @@ final class Nodes {
     private List<Node> all;
     private Node preferred;
     private int preferredApi;
+    private boolean allowsSpare;
     private volatile long failovers;
 
     Nodes(List<URI> urls, Scheduler scheduler, Transport transport) {
@@ -73,6 +74,26 @@ final class Nodes {
     void failOver(Node from, Node to) {
         if (preferred.equals(from) && !from.equals(to) && all.contains(to)) {
             prefer(to);
+        }
+    }
+
+    /** Prefers another node, although the current one has not failed. */
+    void moveTo(Node node) {
+        preferred = node;
+        preferredApi = 0;
+        List.copyOf(listeners).forEach(Runnable::run);
+    }
+
+    /** Gives a single address a second route. That is useful only with streams, which identify their node. */
+    void allowSpare() {
+        allowsSpare = true;
+        collect();
+    }
+
+    private void collect() {
+        all = groups.stream().flatMap(each -> each.nodes.stream()).toList();
+        if (allowsSpare && all.size() == 1) {
+            all = List.of(all.get(0), new Node(all.get(0).url(), null, true));
         }
     }
 
@@ -124,7 +145,7 @@ final class Nodes {
             addresses.forEach(address -> group.nodes.add(new Node(group.byName.url(), address)));
         }
         var previous = all;
-        all = groups.stream().flatMap(each -> each.nodes.stream()).toList();
+        collect();
         previous.stream().filter(node -> !all.contains(node)).forEach(transport::disconnect);
         if (!all.contains(preferred)) {
             prefer(group.byName);
@@ -135,10 +156,8 @@ final class Nodes {
     private void prefer(Node node) {
         avoidedUntil.put(preferred, scheduler.now() + AVOID_FOR);
         avoidedUntil.keySet().retainAll(all);
-        preferred = node;
-        preferredApi = 0;
         failovers++;
-        List.copyOf(listeners).forEach(Runnable::run);
+        moveTo(node);
     }
 
     /** The nodes of one URL. */

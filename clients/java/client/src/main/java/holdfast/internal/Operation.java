@@ -24,7 +24,7 @@ final class Operation<T> {
     private static final AtomicLong CREATED = new AtomicLong();
 
     final long number = CREATED.incrementAndGet();
-    /** Completes on a worker, so that the application never runs on the loop. Completing it cancels the work. */
+    /** The callbacks of the application never run on the loop. Completing this future cancels the work. */
     final CompletableFuture<T> result = new CompletableFuture<>();
 
     private final Cluster cluster;
@@ -36,6 +36,8 @@ final class Operation<T> {
     private volatile Timer alarm = Timer.NONE;
     private volatile boolean isAbandoned;
     private volatile boolean outlastsClose;
+    /** The result of a blocking call only wakes its thread, so it needs no worker. */
+    private volatile boolean isBlocking;
 
     Operation(Cluster cluster, long timeout, Supplier<CompletableFuture<T>> startWork) {
         this(cluster, timeout, startWork, value -> {});
@@ -76,6 +78,7 @@ final class Operation<T> {
 
     /** Starts the operation and waits for its result. An interrupt cancels the operation. */
     T run() throws InterruptedException {
+        isBlocking = true;
         try {
             submit();
             try {
@@ -125,15 +128,16 @@ final class Operation<T> {
                 cluster.isClosed() && !outlastsClose ? CompletableFuture.failedFuture(closed()) : startWork.get();
         work = started;
         // The work's other callbacks, which update the statistics, must run before the caller continues.
-        scheduler.whenOnLoop(
-                started,
-                (value, error) -> scheduler.offload(() -> {
-                    if (error != null) {
-                        result.completeExceptionally(Futures.unwrap(error));
-                    } else {
-                        result.complete(value);
-                    }
-                }));
+        scheduler.whenOnLoop(started, (value, error) -> {
+            Runnable deliver = error == null
+                    ? () -> result.complete(value)
+                    : () -> result.completeExceptionally(Futures.unwrap(error));
+            if (isBlocking) {
+                deliver.run();
+            } else {
+                scheduler.offload(deliver);
+            }
+        });
     }
 
     private void expire() {

@@ -1,15 +1,19 @@
 package holdfast.internal;
 
 import java.io.IOException;
+import java.net.URI;
 import java.net.http.HttpClient;
+import java.net.http.HttpHeaders;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.net.http.WebSocket;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
@@ -41,14 +45,25 @@ final class Pool {
         selector = findSelector(client);
     }
 
+    CompletableFuture<HttpResponse<Void>> send(HttpRequest request, HttpResponse.BodyHandler<Void> handler) {
+        return start(() -> client.sendAsync(request, handler));
+    }
+
+    /** The JDK completes the handshake in the common pool. If the application starves that pool, the dial hangs. */
+    CompletableFuture<WebSocket> upgrade(URI url, HttpHeaders headers, WebSocket.Listener listener) {
+        WebSocket.Builder builder = client.newWebSocketBuilder();
+        headers.map().forEach((name, values) -> builder.header(name, values.get(0)));
+        return start(() -> builder.buildAsync(url, listener));
+    }
+
     /**
      * Starts to connect on this thread, and may block for DNS. Otherwise a cancellation could precede the connection,
      * which would then outlive the pool.
      */
-    CompletableFuture<HttpResponse<Void>> send(HttpRequest request, HttpResponse.BodyHandler<Void> handler) {
+    private static <T> T start(Supplier<T> request) {
         IS_SENDING.set(true);
         try {
-            return client.sendAsync(request, handler);
+            return request.get();
         } finally {
             IS_SENDING.set(false);
         }

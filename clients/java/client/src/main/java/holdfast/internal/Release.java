@@ -4,11 +4,12 @@ import holdfast.UnavailableException;
 import holdfast.internal.Scheduler.Timer;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Ends a session, now or after a minimum hold. The cluster keeps the lock for that hold, so no caller waits for it.
+ * Ends a session, now or after a minimum hold. The cluster keeps the lock for that hold, so no caller waits for it. After
+ * an ordinary release on a stream, the session is kept for reuse instead.
  *
  * <p>Sessions do not expire while the cluster is down, so the request is retried long after the end of the lease.
  */
@@ -33,6 +34,9 @@ final class Release {
     private final long expiresAt;
     private final long deadline;
     private long retryDelay = 500;
+    /** False once a request may have ended or left the session. */
+    private boolean mayReuse = true;
+
     private @Nullable CompletableFuture<Response> call;
     private Timer timeout = Timer.NONE;
     private Timer nextStep = Timer.NONE;
@@ -69,17 +73,45 @@ final class Release {
     private void leaveOrEnd() {
         if (keepUntil > scheduler.now()) {
             leave(MIN_TTL);
+        } else if (mayReuse && session.isReusable() && cluster.idleSessions.accepts(session.claim.ttl())) {
+            releaseForReuse();
         } else {
             end();
         }
     }
 
+    private void releaseForReuse() {
+        long seq = session.nextSeq();
+        var body = new Json()
+                .with("session", session.id)
+                .with("name", session.claim.name())
+                .with("token", session.token)
+                .with("seq", seq)
+                .with("seqDone", seq - 1);
+        Function<Node, Request> request = node -> {
+            mayReuse &= cluster.transport.hasStream(node);
+            return mayReuse ? Request.post(Request.RELEASE, body, "released") : Request.end(session.id);
+        };
+        send(new Call(cluster, request, session.claim.attemptTimeout(), Millis.FOREVER), response -> {
+            if (response.status() == 204) {
+                finish(response);
+            } else if (mayReuse && response.body().isTrue("released") && session.isReusable()) {
+                finish(response); // First, so that no recovery can end the session of a later lock.
+                cluster.idleSessions.add(session.toIdle());
+            } else {
+                end();
+            }
+        });
+    }
+
     private void end() {
+        mayReuse = false;
         send(cluster.call(Request.end(session.id), session.claim.attemptTimeout(), Millis.FOREVER), this::finish);
     }
 
     private void leave(long minTtl) {
-        Supplier<Request> request = () -> Request.renew(
+        mayReuse = false;
+        Function<Node, Request> request = node -> Request.renew(
                 session.id,
                 new Json()
                         .with("ttlMs", Math.max(keepUntil - scheduler.now(), minTtl))
@@ -90,7 +122,7 @@ final class Release {
                     long rest = keepUntil - scheduler.now();
                     if (response.is("invalid-request") && minTtl != session.claim.ttl()) {
                         leave(session.claim.ttl()); // The cluster may have other limits, but it has accepted this TTL.
-                    } else if (rest <= 0 || !response.body().objects("notices").isEmpty()) {
+                    } else if (rest <= 0 || !session.noticesOf(response.body()).isEmpty()) {
                         end(); // A lock that is being revoked is released instead of kept.
                     } else if (response.isRejection() || rest >= minTtl) {
                         finish(response);

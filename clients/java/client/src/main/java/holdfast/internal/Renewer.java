@@ -34,6 +34,19 @@ final class Renewer {
         return List.copyOf(sessions);
     }
 
+    boolean hasSessions() {
+        return !sessions.isEmpty();
+    }
+
+    void onNotices(Set<String> ids) {
+        sessions().stream().filter(session -> ids.contains(session.id)).forEach(Session::onNotice);
+    }
+
+    /** Subscribes a new stream to the notices of all held locks, and fetches the notices that were missed. */
+    void renewHolders() {
+        sessions.stream().filter(session -> session.token != 0).forEach(Session::renewOnNewStream);
+    }
+
     void add(Session session) {
         sessions.add(session);
         session.reschedule();
@@ -150,7 +163,7 @@ final class Renewer {
             long ttl = least(session -> session.claim.ttl());
             long left =
                     least(session -> session.lease.renewedAt() + Millis.usable(session.claim.ttl())) - scheduler.now();
-            call = new Call(cluster, () -> request(members), Hedger.attemptTimeout(ttl), Millis.FOREVER)
+            call = new Call(cluster, node -> request(members), Hedger.attemptTimeout(ttl), Millis.FOREVER)
                     .urgent(ttl)
                     .start();
             fallback = scheduler.schedule(left / 3, this::fallBack);

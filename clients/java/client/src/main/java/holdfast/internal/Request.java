@@ -2,6 +2,7 @@ package holdfast.internal;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +20,7 @@ record Request(String path, @Nullable Json body, Predicate<Response> isSuccess, 
     static final String RENEW_MANY = "/v1/sessions/renew-many";
     static final String END = "/v1/sessions/end";
     static final String ACQUIRE = "/v1/locks/acquire";
+    static final String RELEASE = "/v1/locks/release";
     static final String CHECK = "/v1/locks/check";
     static final String LOCK = "/v1/lock";
     static final String EVENTS = "/v1/events";
@@ -26,6 +28,8 @@ record Request(String path, @Nullable Json body, Predicate<Response> isSuccess, 
             new Request("/readyz", null, response -> response.body().has("ready"), 0);
     static final Request WHO_AM_I =
             new Request("/access/whoami", null, response -> response.body().has("may"), 0);
+
+    private static final String LOCK_BY_NAME = LOCK + "?name=";
 
     /** Returns a request whose successful response has the given field. */
     static Request post(String path, Json body, String field) {
@@ -43,10 +47,7 @@ record Request(String path, @Nullable Json body, Predicate<Response> isSuccess, 
 
     static Request holders(String name) {
         return new Request(
-                LOCK + "?name=" + encode(name),
-                null,
-                response -> response.body().has("holders"),
-                0);
+                LOCK_BY_NAME + encode(name), null, response -> response.body().has("holders"), 0);
     }
 
     static Request events(String prefix, String lastId) {
@@ -64,6 +65,26 @@ record Request(String path, @Nullable Json body, Predicate<Response> isSuccess, 
 
     private static String encode(String text) {
         return URLEncoder.encode(text, UTF_8).replace("+", "%20");
+    }
+
+    /** Returns the equivalent operation of the streaming API, or an empty string if there is none. */
+    String op() {
+        return switch (path) {
+            case OPEN -> "open";
+            case RENEW, RENEW_MANY -> "renew";
+            case END -> "end";
+            case ACQUIRE -> "acquire";
+            case RELEASE -> "release";
+            case CHECK -> "check";
+            default -> path.startsWith(LOCK_BY_NAME) ? "get" : "";
+        };
+    }
+
+    /** Returns the fields of {@link #op}. */
+    Json fields() {
+        return body != null
+                ? body
+                : new Json().with("name", URLDecoder.decode(path.substring(LOCK_BY_NAME.length()), UTF_8));
     }
 
     /** Returns whether a node has accepted or rejected the request. A page from a proxy counts as neither. */

@@ -22,6 +22,7 @@ record Response(
         Json body,
         @Nullable EventSource events) {
     static final int BATCH_API = 4;
+    static final int STREAM_API = 5;
 
     private static final String PROBLEMS = "/problems/";
 

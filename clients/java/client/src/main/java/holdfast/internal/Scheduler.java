@@ -49,6 +49,8 @@ interface Scheduler {
     /** Runs the action on the event loop after each report. If the action runs out of memory, it runs again. */
     void recoverWith(Consumer<Throwable> action);
 
+    void info(String message);
+
     void warn(String message, @Nullable Throwable cause);
 
     default void warn(String message) {

@@ -13,8 +13,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * The session in which one lock is requested and held.
  *
- * <p>One session per lock makes every request idempotent: a repeated acquire keeps its place in the queue or gets the
- * same grant, and a late duplicate finds that the session has ended.
+ * <p>Every request is idempotent: a repeated acquire keeps its place in the queue or gets the same grant, and a late
+ * duplicate finds that the session has ended or that its sequence number is done. A later lock can reuse the cluster's
+ * session, but gets a new instance of this class.
  */
 final class Session {
     /** For {@link #release}: keeps the lock for its minimum hold and its reservation. */
@@ -34,6 +35,7 @@ final class Session {
 
     private final Scheduler scheduler;
     private final Renewer renewer;
+    private final long previousToken;
     private final Set<CompletableFuture<Response>> calls = new HashSet<>();
     private final Set<CompletableFuture<Response>> renewals = new HashSet<>();
     /** The argument of the first release. */
@@ -44,6 +46,7 @@ final class Session {
 
     private long dueAt;
     private boolean isRenewing;
+    private boolean renewsAgain;
     private boolean hasWarned;
     private boolean isRevoked;
     private volatile boolean isResigning;
@@ -55,18 +58,43 @@ final class Session {
     private long reservedUntil;
     /** Whether the cluster may have a longer TTL than the claim's, because of a reservation. */
     private boolean hasLongTtl;
-    /** The sequence number of the last request with a TTL, which keeps a late duplicate from undoing a later one. */
+    /** Whether a notice or a change of the TTL, which may still be in flight, could affect a later lock. */
+    private boolean isTainted;
+    /** The last sequence number, which keeps a late duplicate from undoing a later request. */
     private long seq;
 
-    Session(Cluster cluster, Renewer renewer, Claim claim, Response opened) {
+    Session(Cluster cluster, Renewer renewer, Claim claim, IdleSessions.Entry idle) {
         this.cluster = cluster;
         this.scheduler = cluster.scheduler;
         this.renewer = renewer;
         this.claim = claim;
-        id = opened.body().string("session");
-        lease = new Lease(scheduler, claim.ttl(), opened.sentAt());
-        dueAt = opened.sentAt() + claim.ttl() / 3;
+        id = idle.id();
+        seq = idle.seq();
+        previousToken = idle.token();
+        lease = new Lease(scheduler, claim.ttl(), idle.renewedAt());
+        dueAt = idle.dueAt();
         lease.onStop(reason -> scheduler.execute(this::cancelObsoleteCalls));
+    }
+
+    long nextSeq() {
+        return ++seq;
+    }
+
+    /** Returns whether the lock has ended with an ordinary release. */
+    boolean isReusable() {
+        return token != 0 && lease.stopReason() == Reason.RELEASED && !isRevoked && !isTainted;
+    }
+
+    IdleSessions.Entry toIdle() {
+        return new IdleSessions.Entry(id, claim.ttl(), lease.renewedAt(), seq, token);
+    }
+
+    /** Fetches a notice that a stream has announced. A renewal in flight may have preceded the notice. */
+    void onNotice() {
+        isTainted = true;
+        if (needsRenewals()) {
+            renew();
+        }
     }
 
     void onGrant(long token, long maxHoldLeft) {
@@ -102,7 +130,7 @@ final class Session {
 
     /** Returns when the next renewal should start. */
     long dueAt() {
-        return isRenewing || lease.isStalled() ? Millis.FOREVER : dueAt;
+        return isRenewing || lease.isStalled() ? Millis.FOREVER : renewsAgain ? 0 : dueAt;
     }
 
     boolean canJoinBatch() {
@@ -111,6 +139,12 @@ final class Session {
 
     void renewEarly() {
         dueAt = scheduler.now();
+        reschedule();
+    }
+
+    /** A renewal in flight may be using another connection, so it does not count. */
+    void renewOnNewStream() {
+        renewsAgain = true;
         reschedule();
     }
 
@@ -142,6 +176,7 @@ final class Session {
 
     void beginRenewal() {
         isRenewing = true;
+        renewsAgain = false;
     }
 
     /** After a rejection the session may still exist, so the renewal is retried. */
@@ -181,13 +216,21 @@ final class Session {
     }
 
     void extend(long sentAt, Json renewal) {
-        for (Json notice : renewal.objects("notices")) {
+        List<Json> notices = noticesOf(renewal);
+        for (Json notice : notices) {
             isRevoked = true;
             grantEndsBy = Math.min(grantEndsBy, scheduler.now() + notice.number("endsInMs"));
         }
-        lease.extend(sentAt, renewal);
+        lease.extend(sentAt, notices);
         dueAt = (lease.isValid() ? lease.renewedAt() : sentAt) + claim.ttl() / 3;
         reschedule();
+    }
+
+    /** Omits the notices of the session's earlier grants. Tokens increase across all locks. */
+    List<Json> noticesOf(Json renewal) {
+        return renewal.objects("notices").stream()
+                .filter(notice -> !notice.has("token") || notice.number("token") > previousToken)
+                .toList();
     }
 
     void onExpired() {
@@ -209,6 +252,7 @@ final class Session {
             return CompletableFuture.completedFuture(lease.isValid());
         }
         hasLongTtl = true;
+        isTainted = true;
         CompletableFuture<Response> renewal = whileValid(renew());
         CompletableFuture<Boolean> confirmed = renewal.handle((response, error) -> {
             if (error == null && !response.isRejection()) {
@@ -291,7 +335,7 @@ final class Session {
     }
 
     private CompletableFuture<Response> sendRenewal(Supplier<Json> fields, long deadline) {
-        return new Call(cluster, () -> Request.renew(id, fields.get()), claim.attemptTimeout(), deadline)
+        return new Call(cluster, node -> Request.renew(id, fields.get()), claim.attemptTimeout(), deadline)
                 .urgent(claim.ttl())
                 .start(cluster.renewals);
     }

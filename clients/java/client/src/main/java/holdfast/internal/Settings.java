@@ -7,6 +7,7 @@ import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
@@ -21,6 +22,7 @@ public record Settings(
         @Nullable Callable<String> key,
         @Nullable Path keyFile,
         @Nullable String caFile,
+        @Nullable Boolean streaming,
         Function<String, @Nullable String> environment) {
     /** The value of {@link #caFile} that selects the JVM's trust store. */
     public static final String DEFAULT_CAS = "default";
@@ -33,6 +35,17 @@ public record Settings(
     /** Returns an empty string if no CA is configured. */
     String caFileOrDefault() {
         return caFile != null ? caFile : variable("HOLDFAST_CA_FILE");
+    }
+
+    boolean streamingOrDefault(Scheduler log) {
+        if (streaming != null) {
+            return streaming;
+        }
+        String value = variable("HOLDFAST_STREAMING").strip().toLowerCase(Locale.ROOT);
+        if (!List.of("", "true", "1", "false", "0").contains(value)) {
+            log.warn("ignoring HOLDFAST_STREAMING=" + value + ": the value must be true or false");
+        }
+        return !value.equals("false") && !value.equals("0");
     }
 
     List<URI> urls() {

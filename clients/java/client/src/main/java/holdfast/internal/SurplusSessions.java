@@ -38,14 +38,15 @@ final class SurplusSessions {
             timeout.cancel();
             awaited.remove(attempt);
             if (error == null && response.body().has("session")) {
-                end(response.body().string("session"));
+                end(response.body().string("session"), cluster.surplusEnds);
             }
             handled.complete(true);
         });
     }
 
-    private void end(String session) {
+    /** Ends a session that has no lock. */
+    void end(String session, Limiter limiter) {
         var call = cluster.call(Request.end(session), Hedger.MAX_ATTEMPT_TIMEOUT, scheduler.now() + END_TIMEOUT);
-        cluster.cleanups.add(call.start(cluster.surplusEnds), MAX_WAIT_IF_CLOSED);
+        cluster.cleanups.add(call.start(limiter), MAX_WAIT_IF_CLOSED);
     }
 }

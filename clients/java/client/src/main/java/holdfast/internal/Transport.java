@@ -4,11 +4,17 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 
 /** Sends one request to one node. */
 interface Transport {
     /** Does not block. The result completes on any thread, and canceling it closes the connection. */
     CompletableFuture<Response> send(Node node, Request request);
+
+    /** Returns null if the client must not use the streaming API. */
+    default @Nullable Dialer dialer() {
+        return null;
+    }
 
     /** Returns the addresses of a host name. It may block. */
     default List<InetAddress> resolve(String host) throws UnknownHostException {

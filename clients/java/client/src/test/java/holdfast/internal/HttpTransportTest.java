@@ -22,6 +22,7 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
+import java.security.MessageDigest;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -30,8 +31,10 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ForkJoinPool;
@@ -47,6 +50,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class HttpTransportTest {
@@ -64,6 +68,7 @@ class HttpTransportTest {
     private final List<HttpServer> servers = new ArrayList<>();
     private final Scheduler scheduler = new ThreadScheduler();
     private volatile String rejected = "";
+    private volatile int status = 200;
 
     @BeforeAll
     static void createCertificates() throws IOException, InterruptedException {
@@ -123,7 +128,7 @@ class HttpTransportTest {
                         .forEach(name -> serverNames.add(((SNIHostName) name).getAsciiName()));
             }
             exchange.getResponseHeaders().add("Retry-After", "2");
-            exchange.sendResponseHeaders(authorization.equals("Bearer " + rejected) ? 401 : 200, 0);
+            exchange.sendResponseHeaders(authorization.equals("Bearer " + rejected) ? 401 : status, 0);
             exchange.getResponseBody().write("{\"name\": \"é\"}".getBytes(UTF_8));
             exchange.close();
         });
@@ -151,7 +156,7 @@ class HttpTransportTest {
     }
 
     private Settings settings(String url, @Nullable Callable<String> key) {
-        return new Settings(List.of(url), ofSeconds(15), null, key, null, null, environment::get);
+        return new Settings(List.of(url), ofSeconds(15), null, key, null, null, null, environment::get);
     }
 
     private HttpTransport transport(Node node) {
@@ -343,9 +348,87 @@ class HttpTransportTest {
     }
 
     @Test
+    void longPollDoesNotTakeTheIdleConnectionOfOtherRequests() throws IOException {
+        Node node = plain();
+        var transport = transport(node);
+        transport.send(node, Request.READY).join();
+        transport
+                .send(node, new Request(Request.ACQUIRE, null, response -> true, 1_000))
+                .join();
+        assertThat(clientPorts).hasSize(2).doesNotHaveDuplicates();
+    }
+
+    private static Throwable dialFailure(HttpTransport transport, Node node) throws Exception {
+        var closed = new CompletableFuture<Throwable>();
+        Objects.requireNonNull(transport.dialer()).dial(node, message -> {}, closed::complete);
+        return closed.get();
+    }
+
+    @ParameterizedTest
+    @CsvSource({"200, true", "400, true", "404, true", "401, false", "429, false", "502, false"})
+    void onlyADefiniteResponseToTheHandshakeDisablesStreaming(int response, boolean disables) throws Exception {
+        Node node = plain();
+        status = response;
+        environment.put("HOLDFAST_KEY", TOKEN);
+        assertThat(dialFailure(transport(node), node) instanceof Dialer.UnsupportedException)
+                .isEqualTo(disables);
+        assertThat(authorizations).containsExactly("null");
+    }
+
+    @Test
+    void handshakeVerifiesThePinAndReloadsARejectedKey() throws Exception {
+        Node node = secure("named", "localhost");
+        rejected = accessKey(1, pin("named"));
+        environment.put("HOLDFAST_KEY", rejected);
+        var transport = transport(node);
+        assertThat(dialFailure(transport, secure("addressed", "localhost"))).hasMessageContaining("not the cluster's");
+        environment.put("HOLDFAST_KEY", accessKey(2, pin("named")));
+        assertThat(dialFailure(transport, node)).hasMessage("status 200");
+        assertThat(authorizations).containsExactly("Bearer " + rejected, "Bearer " + accessKey(2, pin("named")));
+    }
+
+    @Test
+    void webSocketKeepsThePathPrefixJoinsFragmentsAndClosesWithoutThePeer() throws Exception {
+        try (var server = new ServerSocket(0, 1, LOOPBACK)) {
+            var node = new Node(URI.create("http://localhost:" + server.getLocalPort() + "/locks"), null);
+            var message = new CompletableFuture<List<Json>>();
+            var webSocket = Objects.requireNonNull(transport(node).dialer())
+                    .dial(node, message::complete, message::completeExceptionally);
+            try (var socket = server.accept()) {
+                var input = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8));
+                List<String> head =
+                        input.lines().takeWhile(line -> !line.isEmpty()).toList();
+                assertThat(head).startsWith("GET /locks/v1/stream HTTP/1.1");
+                String key = String.join(" ", head).replaceFirst(".*Sec-WebSocket-Key: (\\S+).*", "$1");
+                byte[] accept = MessageDigest.getInstance("SHA-1")
+                        .digest((key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11").getBytes(UTF_8));
+                var output = socket.getOutputStream();
+                output.write("HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n".getBytes(UTF_8));
+                output.write(("Sec-WebSocket-Accept: " + Base64.getEncoder().encodeToString(accept) + "\r\n\r\n")
+                        .getBytes(UTF_8));
+                output.write(new byte[] {0x01, 2, '[', '{', (byte) 0x80, 2, '}', ']'});
+                assertThat(message.get()).hasToString("[{}]");
+                webSocket.close();
+                socket.setSoTimeout(20_000);
+                assertThat(socket.getInputStream().readAllBytes()).hasSizeLessThanOrEqualTo(8); // The close frame.
+            }
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"'', true, 0", "1, true, 0", "False, false, 0", "0, false, 0", "never, true, 1"})
+    void environmentCanDisableStreaming(String value, boolean isEnabled, int warnings) {
+        environment.put("HOLDFAST_STREAMING", value);
+        var sim = new Simulation();
+        assertThat(new HttpTransport(settings("http://a", null), sim).dialer() != null)
+                .isEqualTo(isEnabled);
+        assertThat(sim.warnings).hasSize(warnings);
+    }
+
+    @Test
     void nodesDefaultToTheEnvironment() {
         environment.put("HOLDFAST_HTTP", "http://a:1/, https://[::1]:2/locks");
-        assertThat(new Settings(List.of(), ofSeconds(1), null, null, null, null, environment::get).urls())
+        assertThat(new Settings(List.of(), ofSeconds(1), null, null, null, null, null, environment::get).urls())
                 .containsExactly(URI.create("http://a:1"), URI.create("https://[::1]:2/locks"));
     }
 }

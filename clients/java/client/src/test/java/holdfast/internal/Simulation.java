@@ -27,6 +27,7 @@ final class Simulation implements Scheduler {
 
     final MemoryServer server = new MemoryServer(this);
     final List<String> warnings = new ArrayList<>();
+    final List<String> infos = new ArrayList<>();
     /** The requests of all clients except {@link #rival}. */
     final List<Sent> sent = new ArrayList<>();
     /** The behavior of each node, by host name or address. The default is healthy. */
@@ -233,6 +234,11 @@ final class Simulation implements Scheduler {
         } else {
             execute(task);
         }
+    }
+
+    @Override
+    public void info(String message) {
+        infos.add(message);
     }
 
     @Override

@@ -23,7 +23,10 @@ final class ClientConfiguration {
     @Bean
     @ConditionalOnMissingBean
     HoldfastClient holdfastClient(HoldfastProperties properties, ObjectProvider<HoldfastClientCustomizer> customizers) {
-        var builder = HoldfastClient.builder().nodes(properties.urls()).ttl(properties.ttl());
+        var builder = HoldfastClient.builder()
+                .nodes(properties.urls())
+                .ttl(properties.ttl())
+                .streaming(properties.streaming());
         Optional.ofNullable(properties.label()).ifPresent(builder::label);
         ownValue(properties.keyFile(), "HOLDFAST_KEY_FILE").map(Path::of).ifPresent(builder::keyFile);
         ownValue(properties.key(), "HOLDFAST_KEY").ifPresent(builder::key);

@@ -17,6 +17,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param key Access key or identity token. Defaults to the variable HOLDFAST_KEY, unless the key file is set here.
  * @param keyFile File with the access key or identity token. It is read again, so the key can be rotated.
  * @param caFile PEM file with the CAs to trust or the cluster's certificate, or "default" for the JVM's trust store.
+ * @param streaming Whether requests share one WebSocket where possible. If false, the client uses only HTTP requests.
  * @param shedlock Settings of the ShedLock provider.
  * @param integration Settings of the Spring Integration lock registry.
  */
@@ -28,6 +29,7 @@ public record HoldfastProperties(
         @Nullable String key,
         @Nullable String keyFile,
         @Nullable String caFile,
+        @DefaultValue("true") boolean streaming,
         @DefaultValue Shedlock shedlock,
         @DefaultValue Integration integration) {
 

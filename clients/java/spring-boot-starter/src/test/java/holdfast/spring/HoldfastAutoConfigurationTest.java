@@ -57,6 +57,14 @@ class HoldfastAutoConfigurationTest {
     }
 
     @Test
+    void streamingPropertyReachesTheBuilder() {
+        HoldfastClientCustomizer check = builder -> assertThat(builder).hasFieldOrPropertyWithValue("streaming", false);
+        runner.withPropertyValues("holdfast.urls=http://127.0.0.1:8081", "holdfast.streaming=false")
+                .withBean(HoldfastClientCustomizer.class, () -> check)
+                .run(context -> assertThat(context).hasSingleBean(HoldfastClient.class));
+    }
+
+    @Test
     void integrationsAreAbsentWithoutTheirLibraries() {
         var loader = new FilteredClassLoader(
                 "net.javacrumbs",

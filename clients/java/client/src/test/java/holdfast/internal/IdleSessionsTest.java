@@ -1,0 +1,164 @@
+package holdfast.internal;
+
+import static holdfast.internal.ScriptedStreams.TTL;
+import static holdfast.internal.ScriptedStreams.problem;
+import static java.time.Duration.ofMillis;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.LockOptions;
+import holdfast.internal.ScriptedStreams.Received;
+import java.util.List;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+class IdleSessionsTest {
+    private final Simulation sim = new Simulation();
+    private final ScriptedStreams nodes = new ScriptedStreams(sim);
+    private final DefaultClient client = nodes.client("a", "b");
+
+    private void cycle() {
+        sim.result(sim.hold(client, "x").releaseAsync());
+    }
+
+    private void assertNotReused() {
+        sim.advance(0);
+        sim.hold(client, "next");
+        assertThat(nodes.last("acquire").session()).isEqualTo("s2");
+    }
+
+    @Test
+    void warmCycleTakesTwoRequestsThatAcknowledgeTheirPredecessors() {
+        cycle();
+        cycle();
+        assertThat(nodes.received)
+                .extracting(Received::fields)
+                .extracting(each -> each.string("op") + " " + each.number("seq") + "/" + each.number("seqDone"))
+                .containsExactly("open 0/0", "acquire 1/0", "release 2/1", "acquire 3/2", "release 4/3");
+    }
+
+    @Test
+    void leaseOfAReusedSessionMovesOnlyWithTheResponseToARenewal() {
+        cycle();
+        sim.advance(1_000);
+        nodes.withheld.add("renew");
+        var lock = sim.hold(client, "y");
+        assertThat(nodes.dials.get(0).messages).last().asString().contains("renew", "acquire");
+        assertThat(lock.remaining()).hasMillis(Millis.usable(TTL) - 1_000);
+        nodes.last("renew").reply(nodes.success("renew"));
+        sim.advance(0);
+        assertThat(lock.remaining()).hasMillis(Millis.usable(TTL));
+    }
+
+    @Test
+    void idleSessionEndsWhenItsRenewalWouldBeDue() {
+        cycle();
+        sim.advance(TTL / 3 - 1);
+        assertThat(nodes.received("end")).isEmpty();
+        sim.advance(1);
+        assertThat(nodes.received("end")).hasSize(1);
+        assertThat(nodes.received("renew")).isEmpty();
+    }
+
+    @Test
+    void poolIsBoundedAndCloseLeavesNothing() {
+        var locks = IntStream.range(0, IdleSessions.MAX_SIZE + 10)
+                .mapToObj(i -> sim.hold(client, "x" + i))
+                .toList();
+        locks.forEach(lock -> lock.releaseAsync());
+        sim.advance(0);
+        assertThat(nodes.received("end")).hasSize(10);
+        sim.result(client.stop());
+        assertThat(nodes.received("end")).hasSameSizeAs(locks);
+        assertThat(nodes.connectedNodes()).isEmpty();
+        assertThat(sim.hasTimers()).isFalse();
+    }
+
+    @Test
+    void earlierHandleAndItsNoticeDoNotAffectTheNextLock() {
+        var first = sim.hold(client, "x");
+        sim.result(first.releaseAsync());
+        var second = sim.hold(client, "x");
+        var notice = new Json().with("token", first.token()).with("endsInMs", 0);
+        nodes.nextReply.put("renew", nodes.success("renew").with("notices", List.of(notice)));
+        first.releaseAsync();
+        sim.advance(TTL);
+        assertThat(second.isHeld()).isTrue();
+        assertThat(nodes.received("release")).hasSize(1);
+        assertThat(nodes.received("end")).isEmpty();
+    }
+
+    @Test
+    void idleSessionThatHasExpiredIsReplaced() {
+        cycle();
+        nodes.nextReply.put("acquire", problem(404, "session-expired"));
+        assertNotReused();
+    }
+
+    @Test
+    void sessionWithAnotherTtlIsNotReused() {
+        sim.hold(client, "x", LockOptions.builder().ttl(ofMillis(TTL + 1))).releaseAsync();
+        assertNotReused();
+    }
+
+    @Test
+    void accountWithASessionLimitHasNoIdleSessions() {
+        nodes.sessionLimit = "100";
+        cycle();
+        assertThat(nodes.received("end")).hasSize(1);
+    }
+
+    @Test
+    void rejectedReleaseEndsTheSession() {
+        nodes.nextReply.put("release", problem(409, "not-holder"));
+        cycle();
+        assertThat(nodes.received("end")).hasSize(1);
+        assertNotReused();
+    }
+
+    @Test
+    void releaseThatWasHedgedWithAnEndPreventsReuse() {
+        var lock = sim.hold(client, "x");
+        nodes.withheld.addAll(List.of("release", "end"));
+        lock.releaseAsync();
+        sim.advance(Hedger.MIN_DELAY);
+        assertThat(nodes.last("end").nodeId()).isEqualTo("b");
+        nodes.last("release").reply(nodes.success("release"));
+        assertNotReused();
+    }
+
+    @Test
+    void noticePreventsReuse() {
+        var lock = sim.hold(client, "x");
+        nodes.dials.get(0).pushNotice("s1");
+        lock.releaseAsync();
+        assertNotReused();
+    }
+
+    @Test
+    void minimumHoldPreventsReuseAndItsProbeContinuesTheSequence() {
+        cycle();
+        sim.hold(client, "x", LockOptions.builder().atLeast(ofMillis(2 * TTL))).releaseAsync();
+        assertThat(nodes.last("renew").fields().number("seq")).isEqualTo(3);
+        assertThat(nodes.last("acquire").fields().number("seq")).isEqualTo(4);
+        assertNotReused();
+    }
+
+    @Test
+    void reservationThatHasChangedTheTtlPreventsReuse() {
+        var lock = (DefaultLock) sim.hold(client, "x");
+        sim.result(lock.reservation(ofMillis(10 * TTL)).start());
+        lock.release(true);
+        assertNotReused();
+    }
+
+    @Test
+    void sessionThatIsRenewedAfterALossIsEndedByItsRelease() {
+        var lock = sim.hold(client, "x", LockOptions.builder().renewUntilReleased());
+        sim.suspend(TTL);
+        sim.advance(TTL);
+        assertThat(nodes.received("renew")).isNotEmpty();
+        sim.result(lock.releaseAsync());
+        assertThat(nodes.received("release")).isEmpty();
+        assertNotReused();
+    }
+}

@@ -1,0 +1,294 @@
+package holdfast.internal;
+
+import static holdfast.internal.ScriptedStreams.TTL;
+import static holdfast.internal.ScriptedStreams.problem;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.time.Duration.ofMillis;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import holdfast.LockOptions;
+import holdfast.internal.ScriptedStreams.Received;
+import java.io.IOException;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class StreamTransportTest {
+    private final Simulation sim = new Simulation();
+    private final ScriptedStreams nodes = new ScriptedStreams(sim);
+    private final DefaultClient client = nodes.client("a", "b", "c");
+    private final DefaultClient oneAddress = nodes.client("a");
+
+    private void startWaiters(DefaultClient owner, int count) {
+        IntStream.range(0, count).forEach(i -> owner.acquireAsync("busy"));
+        sim.advance(0);
+    }
+
+    @Test
+    void burstSharesOneConnectionAndFewMessagesWithinTheLimits() {
+        var options = LockOptions.builder().value("€".repeat(300)).build();
+        var locks = IntStream.range(0, 1_500)
+                .mapToObj(i -> client.acquireAsync("x" + i, options))
+                .toList();
+        sim.advance(TTL);
+        assertThat(locks).allMatch(lock -> lock.isDone() && lock.join().isHeld());
+        assertThat(nodes.httpRequests).isEmpty();
+        assertThat(nodes.dials).hasSize(1);
+        assertThat(nodes.dials.get(0).messages)
+                .hasSizeLessThan(100)
+                .allMatch(message -> message.getBytes(UTF_8).length <= ScriptedStreams.MESSAGE_BYTES)
+                .allMatch(message -> Json.parseArray(message).size() <= ScriptedStreams.MESSAGE_REQUESTS);
+    }
+
+    @Test
+    void oversizedRequestUsesHttpAndKeepsTheStream() {
+        sim.hold(client, "x".repeat(ScriptedStreams.MESSAGE_BYTES));
+        sim.result(client.holdersAsync("a+b c/é"));
+        assertThat(nodes.httpRequests).extracting(Request::op).containsExactly("acquire");
+        assertThat(nodes.last("get").fields().string("name")).isEqualTo("a+b c/é");
+        assertThat(nodes.dials).hasSize(1);
+    }
+
+    @Test
+    void renewalOvertakesTheAcquiresThatTheNodeHasNotRead() {
+        sim.hold(client, "x");
+        nodes.withheld.add("ping");
+        startWaiters(client, 1_000);
+        nodes.dials.get(0).pushNotice("s1");
+        sim.advance(0);
+        assertThat(nodes.received("renew")).hasSize(1);
+        assertThat(nodes.received("acquire")).hasSizeLessThanOrEqualTo(ScriptedStreams.MESSAGE_REQUESTS);
+    }
+
+    @Test
+    void waitIsResumedBeforeTheNodeWouldEndIt() {
+        var waiter = client.acquireAsync("busy");
+        sim.advance(1_799_999);
+        assertThat(nodes.received("acquire")).hasSize(1);
+        sim.advance(1);
+        assertThat(nodes.received("acquire"))
+                .hasSize(2)
+                .allMatch(each ->
+                        each.fields().number("seq") == 1 && !each.fields().has("pollMs"));
+        nodes.last("acquire").reply(nodes.success("acquire"));
+        assertThat(sim.result(waiter).isHeld()).isTrue();
+    }
+
+    @Test
+    void waitersOfAClosedStreamResumeAtOnceAndNotOverHttp() {
+        startWaiters(oneAddress, 1_500);
+        nodes.received.clear();
+        nodes.dials.get(0).close();
+        sim.advance(0);
+        assertThat(nodes.received("acquire")).hasSize(1_500);
+        assertThat(nodes.httpRequests).isEmpty();
+    }
+
+    @Test
+    void supersededWaiterReturnsToThePreferredNodeIfTheNextOneHangs() {
+        startWaiters(client, 1);
+        nodes.frozen.add("b");
+        nodes.last("acquire").reply(problem(504, "outcome-unknown"));
+        sim.advance(500);
+        assertThat(nodes.received("acquire")).extracting(Received::nodeId).containsExactly("a", "a");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"{status: 409, type: '/problems/lock-held'}", "{status: 200, token: 7, expiresInMs: 0}"})
+    void waiterThatWasDequeuedOrHasMissedItsGrantQueuesAgain(String reply) {
+        var waiter = client.acquireAsync("busy");
+        sim.advance(0);
+        nodes.last("acquire").reply(Json.parse(reply));
+        sim.advance(0);
+        assertThat(waiter).isNotDone();
+        assertThat(nodes.received("acquire")).extracting(Received::session).containsExactly("s1", "s2");
+    }
+
+    @Test
+    void hedgeBehindOneAddressSkipsTheSlowNodeAndAHangingDial() {
+        nodes.balance("a", "a", "b", "c");
+        nodes.isHttpDown = true;
+        var lock = sim.hold(oneAddress, "x");
+        nodes.slow.add("a");
+        nodes.frozen.add("b");
+        sim.advance(TTL / 3 + 500);
+        assertThat(nodes.last("renew").nodeId()).isEqualTo("c");
+        sim.advance(10 * TTL);
+        assertThat(lock.isHeld()).isTrue();
+    }
+
+    @Test
+    void searchForAnotherNodeOfASingleNodeClusterBacksOff() {
+        var lock = sim.hold(oneAddress, "x");
+        nodes.slow.add("a");
+        lock.releaseAsync();
+        sim.advance(60_000);
+        assertThat(nodes.dials).hasSizeBetween(1 + Link.MAX_MISSES, 1 + 7 * Link.MAX_MISSES);
+        assertThat(nodes.connectedNodes()).hasSize(2);
+    }
+
+    @Test
+    void waiterWithALongTtlLeavesAFrozenNodeAfterAPing() {
+        nodes.balance("a", "b");
+        oneAddress.acquireAsync(
+                "busy", LockOptions.builder().ttl(ofMillis(600_000)).build());
+        sim.advance(500);
+        nodes.frozen.add("a");
+        sim.advance(1_249);
+        assertThat(nodes.dials).hasSize(1);
+        sim.advance(251);
+        assertThat(nodes.last("acquire").nodeId()).isEqualTo("b");
+    }
+
+    @Test
+    void clientLeavesANodeThatIsNotReadyAndRenewsBeforeItResumes() {
+        sim.hold(client, "x");
+        startWaiters(client, 1);
+        nodes.received.clear();
+        nodes.dials.get(0).pushState(false);
+        sim.advance(NodeStream.TICK);
+        assertThat(nodes.received)
+                .extracting(each -> each.fields().string("op") + " " + each.nodeId())
+                .containsExactly("renew b", "acquire b");
+    }
+
+    @Test
+    void clientPrefersTheLeaderExceptAfterLeavingIt() {
+        nodes.leader = "c";
+        sim.hold(client, "x");
+        sim.advance(5_000);
+        assertThat(nodes.connectedNodes()).containsExactly("c");
+        assertThat(client.statistics().failovers()).isZero();
+        nodes.slow.add("c");
+        client.holdersAsync("x");
+        sim.advance(Hedger.MIN_DELAY);
+        nodes.slow.clear();
+        sim.advance(9_999);
+        assertThat(nodes.last("renew").nodeId()).isEqualTo("a");
+        sim.advance(NodeStream.TICK);
+        assertThat(nodes.last("renew").nodeId()).isEqualTo("c");
+    }
+
+    @Test
+    void addressThatRejectsTheUpgradeUsesHttpAndIsProbedEveryMinute() {
+        nodes.dialError = new Dialer.UnsupportedException(404);
+        var lock = sim.hold(oneAddress, "x");
+        sim.advance(2 * Link.HTTP_ONLY_FOR - 1);
+        assertThat(nodes.dials).hasSize(2);
+        nodes.dialError = null;
+        sim.advance(1);
+        assertThat(nodes.received("renew")).isNotEmpty();
+        assertThat(lock.isHeld()).isTrue();
+        assertThat(sim.infos).singleElement().asString().contains("using HTTP", "404");
+        assertThat(sim.warnings).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void proxyThatHangsOrDropsUpgradesLeadsToHttp(boolean hangs) {
+        nodes.frozen.add("a");
+        nodes.dialError = hangs ? null : new IOException("reset");
+        var lock = oneAddress.acquireAsync("x");
+        sim.advance(1_000);
+        assertThat(lock).isCompleted();
+        startWaiters(oneAddress, 100);
+        sim.advance(11_000);
+        assertThat(lock.join().isHeld()).isTrue();
+        assertThat(nodes.httpRequests.stream()
+                        .filter(each -> each.blocks() > 0)
+                        .map(each -> each.fields().string("session"))
+                        .distinct())
+                .hasSize(101);
+        assertThat(sim.infos).hasSize(1);
+    }
+
+    @Test
+    void outageSendsNoWaiterOverHttpAndDoesNotDisableStreaming() {
+        startWaiters(oneAddress, 100);
+        nodes.dialError = new IOException("cannot connect");
+        nodes.isHttpDown = true;
+        nodes.dials.get(0).close();
+        sim.advance(3_000);
+        nodes.received.clear();
+        nodes.dialError = null;
+        sim.advance(1_500);
+        assertThat(nodes.received("acquire")).hasSizeGreaterThanOrEqualTo(100);
+        assertThat(nodes.httpRequests).extracting(Request::op).doesNotContain("acquire");
+        assertThat(sim.infos).isEmpty();
+    }
+
+    @Test
+    void noticeIsFetchedAtOnceAlthoughARenewalIsInFlight() {
+        var lock = sim.hold(client, "x");
+        nodes.withheld.add("renew");
+        sim.advance(TTL / 3);
+        nodes.withheld.clear();
+        nodes.nextReply.put("renew", problem(404, "session-expired"));
+        nodes.dials.get(0).pushNotice("s1");
+        sim.advance(0);
+        assertThat(lock.isHeld()).isFalse();
+    }
+
+    @Test
+    void newKeyIsSentOnTheStreamAndItsRejectionOpensANewOne() {
+        startWaiters(client, 1);
+        nodes.newKey = "second";
+        sim.advance(1_000);
+        assertThat(nodes.last("authenticate").fields().string("key")).isEqualTo("second");
+        assertThat(nodes.received("acquire")).hasSize(1);
+        nodes.newKey = "another account";
+        nodes.nextReply.put("authenticate", problem(403, "forbidden"));
+        sim.advance(1_000);
+        assertThat(nodes.last("acquire").connection()).isNotSameAs(nodes.dials.get(0));
+    }
+
+    @Test
+    void renewalWithRejectedCredentialsIsResentOverHttp() {
+        var lock = sim.hold(client, "x");
+        nodes.nextReply.put("renew", problem(401, "unauthenticated"));
+        sim.advance(TTL / 3);
+        assertThat(lock.isHeld()).isTrue();
+        assertThat(nodes.httpRequests).extracting(Request::op).containsExactly("renew");
+    }
+
+    @Test
+    void sessionThatOpensLongAfterItsCancellationIsEnded() {
+        nodes.withheld.add("open");
+        var lock = client.acquireAsync("x");
+        sim.advance(0);
+        lock.cancel(false);
+        sim.advance(2 * Acquisition.REQUEST_TIMEOUT);
+        nodes.last("open").reply(nodes.success("open"));
+        sim.advance(0);
+        assertThat(nodes.last("end").session()).isEqualTo("s1");
+    }
+
+    @Test
+    void streamStaysOpenForAHolderAndClosesWhenTheClientIsIdle() {
+        var lock = sim.hold(client, "x", LockOptions.builder().ttl(ofMillis(600_000)));
+        sim.advance(60_000);
+        assertThat(nodes.received("ping")).hasSize(6);
+        assertThat(nodes.dials).hasSize(1);
+        lock.releaseAsync();
+        sim.advance(StreamTransport.IDLE_TIMEOUT);
+        assertThat(nodes.connectedNodes()).isEmpty();
+        assertThat(sim.hasTimers()).isFalse();
+        sim.hold(client, "x");
+    }
+
+    @Test
+    void heldLockSurvivesRunningOutOfMemoryAtAnyStep() {
+        for (int step = 1; step < 400; step++) {
+            var run = new Simulation();
+            var owner = new ScriptedStreams(run).client("a");
+            var lock = run.hold(owner, "x");
+            run.hold(owner, "y").releaseAsync();
+            owner.acquireAsync("z");
+            run.stepsUntilOutOfMemory = step;
+            run.advance(3 * TTL);
+            assertThat(run.stepsUntilOutOfMemory).isZero();
+            assertThat(lock.isHeld()).as("step %d", step).isTrue();
+        }
+    }
+}
