@@ -10,6 +10,7 @@
 import { join } from "node:path"
 import { type OutputChunk, type Plugin, rolldown } from "rolldown"
 import { builtinHttp } from "./builtinHttp.ts"
+import { builtinsOfWs } from "./builtinsOfWs.ts"
 import { externalizeStable } from "./externalizeStable.ts"
 import { inlineAssets } from "./inlineAssets.ts"
 
@@ -59,7 +60,7 @@ const write = async (
     input,
     platform: "node",
     tsconfig: false,
-    plugins: [builtinHttp, plugin],
+    plugins: [builtinHttp, builtinsOfWs, plugin],
     // Only bundlers for browsers define this.
     transform: { define: { "import.meta.env": "undefined" } }
   })

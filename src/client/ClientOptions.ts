@@ -2,7 +2,7 @@
  * The options of the Effect client. They are validated before connecting, so a malformed address or duration fails
  * immediately.
  */
-import { Effect, Layer, Option } from "effect"
+import { Config, Effect, Layer, Option } from "effect"
 import { parseAddress } from "../api/Address.ts"
 import { InvalidRequest } from "../api/Problems.ts"
 import { processLabel } from "./DefaultLabel.ts"
@@ -42,8 +42,13 @@ export interface ClientOptions {
    * proxy: `https://user:password@host/holdfast`.
    */
   readonly nodes: ReadonlyArray<string>
-  /** Additional HTTP headers: an object, or a function that is called for each request. */
+  /** Additional HTTP headers: an object, or a function that is called for each HTTP request and WebSocket handshake. */
   readonly headers?: HttpHeaders | undefined
+  /**
+   * Whether a client with HTTP URLs uses the streaming API, a WebSocket, where it is available. With `false`, each
+   * operation is a separate HTTP request. Default: `HOLDFAST_STREAMING`, or true.
+   */
+  readonly streaming?: boolean | undefined
   /**
    * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
    * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of
@@ -65,7 +70,7 @@ export interface ClientOptions {
   readonly label?: string | undefined
 }
 
-export type EngineOptions = Omit<ClientOptions, "nodes" | "headers" | "key" | "ca">
+export type EngineOptions = Omit<ClientOptions, "nodes" | "headers" | "key" | "ca" | "streaming">
 
 /** Creates the client engine, with a transport that connects to the configured nodes. */
 export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidRequest> =>
@@ -73,7 +78,7 @@ export const engineOf = (options: ClientOptions): Layer.Layer<Client, InvalidReq
     Layer.provide([Layer.unwrap(transportTo(options)), LeaseClock.layer])
   )
 
-const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes }: ClientOptions) {
+const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes, streaming }: ClientOptions) {
   const isList: unknown = Array.isArray(nodes) && nodes.length > 0 && nodes.every((node) => typeof node === "string")
   if (isList !== true) return yield* invalidNodes("must be an array of at least one address")
   const given = nodes.map((node) => node.trim())
@@ -83,16 +88,31 @@ const transportTo = Effect.fnUntraced(function*({ ca, headers, key, nodes }: Cli
   }
   yield* checkHeaders(headers)
   yield* checkCa(ca)
+  if (streaming !== undefined && typeof streaming !== "boolean") return yield* invalidStreaming
   const credentials = key === undefined ? null : yield* credentialsOf(key, ca)
   const withAuth = (transport: Layer.Layer<ClientTransport>) =>
     credentials === null ? withEnvironmentKey(transport, ca) : withCredentials(transport, credentials)
   if (urls.length > 0) {
     if (key !== undefined && urls.some((url) => /^http:/i.test(url))) return yield* keyWithoutTls
-    return withAuth(HttpTransport.layer(yield* parseAll(urls, (url) => parseNode(url, headers))))
+    const parsed = yield* parseAll(urls, (url) => parseNode(url, headers))
+    return withAuth(HttpTransport.layer(parsed, { streaming: streaming ?? (yield* streamingFromEnv) }))
   }
   if (headers !== undefined) return yield* headersWithoutHttp
   return withAuth(RpcTransport.layer(yield* parseAll(given, parseAddress)))
 })
+
+const streamingFromEnv: Effect.Effect<boolean> = Effect.gen(function*() {
+  const value = (yield* Effect.orElseSucceed(Config.String("HOLDFAST_STREAMING"), () => "")).trim()
+  if (/^(false|0)$/i.test(value)) return false
+  if (!/^(true|1|)$/i.test(value)) {
+    yield* Effect.logWarning(`HOLDFAST_STREAMING is ignored: it must be true or false, not ${JSON.stringify(value)}`)
+  }
+  return true
+})
+
+const invalidStreaming = Effect.fail(
+  new InvalidRequest({ field: "streaming", detail: "`streaming` must be true or false." })
+)
 
 const keyWithoutTls = Effect.fail(
   new InvalidRequest({

@@ -128,7 +128,10 @@ export class LockClient extends Context.Service<LockClient, {
   static readonly layerRpc = (options: ClientOptions): Layer.Layer<LockClient, InvalidRequest> =>
     Layer.provide(fromEngine, engineOf(options))
 
-  /** A client that connects over HTTP. `nodes` are base URLs such as `http://host:port`. */
+  /**
+   * A client that connects to the HTTP port, and uses the streaming API where it is available. `nodes` are base URLs
+   * such as `http://host:port`.
+   */
   static readonly layerHttp = (options: ClientOptions): Layer.Layer<LockClient, InvalidRequest> =>
     Layer.provide(fromEngine, engineOf(options))
 

@@ -20,8 +20,9 @@ describe("The promise client", () => {
     assert.match(String(error), /no node responded in time at .* \(connection refused\)/)
   })
 
-  it("the promise client logs warnings as process warnings", async () => {
+  it("the promise client logs only warnings as process warnings", async () => {
     const warned = once(process, "warning")
+    await Effect.runPromiseWith(defaultEnvironment)(Effect.logInfo("the client uses plain HTTP"))
     await Effect.runPromiseWith(defaultEnvironment)(Effect.logWarning("no node is reachable"))
     const [{ message, name }] = await warned as [Error]
     assert.deepStrictEqual([name, message], ["HoldfastWarning", "no node is reachable"])

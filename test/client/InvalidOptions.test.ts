@@ -6,6 +6,7 @@ import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Client, createClient, InvalidRequest } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
+import { optionsFor, transports } from "./Transports.ts"
 
 /** Waits for the next renewal of the holder's session. */
 const untilRenewed = async (client: Client, name: string, leftBefore = Infinity): Promise<void> => {
@@ -18,12 +19,11 @@ const untilRenewed = async (client: Client, name: string, leftBefore = Infinity)
 const long = "x".repeat(2_000_000)
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A client", (it) => {
-  for (const transport of ["rpc", "http"] as const) {
+  for (const transport of transports) {
     it.effect(`a client rejects invalid options over ${transport}, and keeps its locks`, () =>
       Effect.flatMap(RealNode.RealNode, (node) =>
         Effect.promise(async () => {
-          const nodes = [transport === "rpc" ? node.rpc : `http://${node.http}`]
-          await using client = await createClient({ nodes, ttl: "4 seconds" })
+          await using client = await createClient({ ...optionsFor(transport, node), ttl: "4 seconds" })
           const name = `wrong/${transport}`
           await using lock = await client.acquire(name)
           const invalid: ReadonlyArray<readonly [field: string, call: Promise<unknown>]> = [

@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import { type AddressInfo, connect, createServer } from "node:net"
 import { createClient } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
+import { optionsFor, transports } from "./Transports.ts"
 
 /** A proxy that closes each connection after the node has sent a given number of bytes. */
 const proxyTo = (port: number, bytesOf: (connection: number) => number) =>
@@ -36,19 +37,20 @@ const proxyTo = (port: number, bytesOf: (connection: number) => number) =>
     ({ end }) => Effect.sync(end)
   )
 
+const limits = { rpc: [6, 16, 28, 40], streaming: [200, 360, 400, 460], http: [20, 200, 400, 600] }
+
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })(
   "An acquire whose response is truncated",
   (it) => {
-    for (const transport of ["rpc", "http"] as const) {
+    for (const transport of transports) {
       it.effect(`an acquire over ${transport} is retried and granted once if its response is truncated`, () =>
         Effect.gen(function*() {
           const node = yield* RealNode.RealNode
-          const limits = transport === "rpc" ? [6, 16, 28, 40] : [20, 200, 400, 600]
-          const port = Number(node[transport].split(":")[1])
-          const proxy = yield* proxyTo(port, (connection) => limits[connection] ?? Infinity)
+          const port = Number(node[transport === "rpc" ? "rpc" : "http"].split(":")[1])
+          const proxy = yield* proxyTo(port, (connection) => limits[transport][connection] ?? Infinity)
           const address = `127.0.0.1:${proxy.port}`
           yield* Effect.promise(async () => {
-            await using client = await createClient({ nodes: [transport === "rpc" ? address : `http://${address}`] })
+            await using client = await createClient(optionsFor(transport, { rpc: address, http: address }))
             const lock = await client.acquire(`cut/${transport}`)
             const { holders, lastToken } = await client.get(`cut/${transport}`)
             assert.deepStrictEqual([holders.length, lastToken], [1, lock.token])

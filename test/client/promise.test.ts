@@ -1,5 +1,5 @@
 /**
- * The promise client against a real in-process node, over RPC and HTTP: results, rejections and abort signals.
+ * The promise client against a real in-process node, over each transport: results, rejections and abort signals.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect } from "effect"
@@ -17,6 +17,7 @@ import {
 } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 import { freePorts } from "../support/FreePorts.ts"
+import { optionsFor, transports } from "./Transports.ts"
 
 const rejection = (promise: Promise<unknown>): Promise<unknown> =>
   promise.then(
@@ -42,16 +43,16 @@ const untilWaits = async (client: Client, name: string, count: number): Promise<
 const aborted = (signal: AbortSignal): Promise<void> =>
   new Promise((resolve) => signal.addEventListener("abort", () => resolve()))
 
-for (const transport of ["rpc", "http"] as const) {
+for (const transport of transports) {
   layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })(`A client over ${transport}`, (it) => {
     /** Defines a test with two clients and a unique lock name. */
     const test = (title: string, assertions: (one: Client, two: Client, name: string) => Promise<void>) =>
       it.effect(title, () =>
         Effect.flatMap(RealNode.RealNode, (node) =>
           Effect.promise(async () => {
-            const nodes = [transport === "rpc" ? node.rpc : `http://${node.http}`]
-            await using one = await createClient({ nodes, label: "one", ttl: "5 seconds" })
-            await using two = await createClient({ nodes, label: "two" })
+            const options = optionsFor(transport, node)
+            await using one = await createClient({ ...options, label: "one", ttl: "5 seconds" })
+            await using two = await createClient({ ...options, label: "two" })
             await assertions(one, two, `${title}/${transport}`)
           })))
 
@@ -63,7 +64,7 @@ for (const transport of ["rpc", "http"] as const) {
           ? [`127.0.0.1:${dead}`, http, raft, rpc]
           : [`http://127.0.0.1:${dead}`, `http://${rpc}`, `http://${http}`]
         yield* Effect.promise(async () => {
-          await using client = await createClient({ nodes })
+          await using client = await createClient({ nodes, streaming: transport === "streaming" })
           assert.isAbove(await client.withLock(`among/${transport}`, ({ token }) => token), 0)
         })
       }))
@@ -71,9 +72,9 @@ for (const transport of ["rpc", "http"] as const) {
     it.effect("the default label consists of the user, the host and the process ID", () =>
       Effect.flatMap(RealNode.RealNode, (node) =>
         Effect.promise(async () => {
-          const nodes = [transport === "rpc" ? node.rpc : `http://${node.http}`]
-          await using client = await createClient({ nodes })
-          await using silent = await createClient({ nodes, label: "" })
+          const options = optionsFor(transport, node)
+          await using client = await createClient(options)
+          await using silent = await createClient({ ...options, label: "" })
           await client.withLock(`whose/${transport}`, async () => {
             const [holder] = (await client.get(`whose/${transport}`)).holders
             assert.strictEqual(holder?.label, `${userInfo().username}@${hostname()} pid ${process.pid}`)
@@ -86,8 +87,8 @@ for (const transport of ["rpc", "http"] as const) {
     it.effect("the Unavailable error lists each unreachable address with the reason", () =>
       Effect.flatMap(RealNode.RealNode, (node) =>
         Effect.promise(async () => {
-          const nodes = [transport === "rpc" ? node.http : `http://${node.rpc}`]
-          await using client = await createClient({ nodes })
+          const options = optionsFor(transport, { rpc: node.http, http: node.rpc })
+          await using client = await createClient(options)
           const error = await rejection(client.acquire("report", { wait: 1000 }))
           assert.instanceOf(error, Unavailable)
           const why = transport === "rpc"
@@ -95,7 +96,7 @@ for (const transport of ["rpc", "http"] as const) {
             : "is not an HTTP port; the default HTTP port is 8081"
           assert.strictEqual(
             error.message,
-            `"report": no node responded in time at ${nodes[0]} (${why}); the request was canceled and ` +
+            `"report": no node responded in time at ${options.nodes[0]} (${why}); the request was canceled and ` +
               "holds no lock"
           )
         })))

@@ -45,8 +45,9 @@ layer(TestCluster.layerWith(3, []), { excludeTestServices: true, timeout: 90_000
       const { leader } = yield* cluster.healed
       const nodes = cluster.nodes.map(({ rpcPort }) => `127.0.0.1:${rpcPort}`)
       const urls = cluster.nodes.map(({ httpPort }) => `http://127.0.0.1:${httpPort}`)
+      const options = [{ nodes }, { nodes }, { nodes: urls }, { nodes: urls, streaming: false }]
       const clients = yield* Effect.promise(() =>
-        Promise.all([nodes, nodes, urls].map((some) => createClient({ nodes: some, ttl: "30 seconds" })))
+        Promise.all(options.map((some) => createClient({ ...some, ttl: "30 seconds" })))
       )
       const resource = new Resource()
       let isOver = false

@@ -63,6 +63,8 @@ export class Acquisition implements AttemptCaller {
 
   failed(problem: Problem, isFresh: boolean): void {
     if (this.#sessions.isClosed) return this.#reject(closedError())
+    // The node removed the waiter from the queue, because its stream closed and the client resumed the wait too late.
+    if (problem._tag === "LockHeld" && this.request.waitMillis !== null) return this.missed()
     const isRetryable = problem._tag === "SessionExpired" || problem._tag === "RequestStale" ||
       problem._tag === "WaitTimeout"
     if ((isRetryable || !isFresh) && !this.#isPastDeadline) return this.#start()

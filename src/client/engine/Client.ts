@@ -149,7 +149,7 @@ const start = Effect.fnUntraced(
       onBusy: () => busy.openUnsafe(),
       onNoLeader: () => connector.switchNode(),
       onLeader: (address) => connector.setLeader(address),
-      onRenewNow: () => sessions.renewNow(),
+      onRenewNow: (session) => sessions.renewNow(session),
       onKeyRejected: () => connector.keyRejected(),
       onSurplusSession: (session) => sessions.endSurplus(session),
       onRepeatedRejection: (problem) => {
@@ -172,6 +172,7 @@ const start = Effect.fnUntraced(
     const sessions: SessionPool = new SessionPool({ dispatcher, fork, label, sendAfterClose })
     const tick = busy.whenOpen(Effect.map(Effect.sleep(tickMillis), () => {
       if (dispatcher.tick()) connector.switchNode()
+      else connector.tick()
       if (dispatcher.isIdle) busy.closeUnsafe()
     }))
     fork(connector.run)
@@ -233,7 +234,7 @@ export const callWithoutSession = <Tag extends Outcome["_tag"]>(
     }
     const deadline = dispatcher.now + requestTimeoutMillis
     // If a copy of a force-release took effect first, the original would fail with `NotHolder`.
-    const hedge = tag === "Freed" ? undefined : "copy"
+    const hedge = tag === "Freed" ? "never" : "copy"
     const call = dispatcher.submit({ session: null, operation, deadline, isBlocking: false, hedge, settle })
     return Effect.sync(() => dispatcher.drop(call))
   })

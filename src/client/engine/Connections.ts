@@ -9,7 +9,7 @@
 import { Effect, Exit, Latch, Scope } from "effect"
 import type { Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { NoAnswer } from "../ClientErrors.ts"
-import type { ClientTransport, Link } from "../transport/ClientTransport.ts"
+import type { ClientTransport, Link, Preference } from "../transport/ClientTransport.ts"
 import { type Batch, type Dispatcher, responseMillisMax } from "./Dispatcher.ts"
 
 export interface Connection {
@@ -40,14 +40,20 @@ export class Connections {
   }
 
   /** Opens a connection that outlives the calling fiber. */
-  open(address: string, adopt: Adopt, mode: Mode = "deliver"): Effect.Effect<Connection, NoAnswer> {
+  open(
+    address: string,
+    preference: Preference,
+    adopt: Adopt,
+    mode: Mode = "deliver"
+  ): Effect.Effect<Connection, NoAnswer> {
     const dispatcher = this.#dispatcher
     return Effect.uninterruptibleMask((restore) =>
       Effect.gen({ self: this }, function*() {
         const scope = yield* Scope.fork(this.#scope)
         const close = Effect.uninterruptible(Scope.close(scope, Exit.void))
         const responses = new Responses(dispatcher, mode)
-        const link = yield* restore(this.#transport.connect(address, (outcomes) => responses.receive(outcomes))).pipe(
+        const connect = this.#transport.connect(address, (outcomes) => responses.receive(outcomes), preference)
+        const link = yield* restore(connect).pipe(
           Scope.provide(scope),
           Effect.tapError(({ address, why }) => Effect.sync(() => dispatcher.nodeErrors.set(address, why))),
           Effect.onError(() => close)

@@ -2,7 +2,7 @@
  * Keeps a client connected to the leader if possible, and otherwise to any node. Nodes are dialed concurrently with
  * staggered starts, and a new connection is opened before the current connection is closed. The client leaves a node
  * that is slower than another one, or rejects what another one accepts. It then avoids that node for a while, even if
- * it is the leader.
+ * it is the leader. Nodes are compared by ID if the transport identifies them, and otherwise by address.
  */
 import { Effect, Latch, Random, type Scope } from "effect"
 import type { NoAnswer } from "../ClientErrors.ts"
@@ -37,9 +37,11 @@ export class Connector {
   readonly #leaderReported = Latch.makeUnsafe(false)
   readonly #switchRequested = Latch.makeUnsafe(false)
   readonly #keyRejected = Latch.makeUnsafe(false)
+  readonly #ticked = Latch.makeUnsafe(false)
   /** The node addresses that were found most recently. */
   #nodes: ReadonlyArray<string> = []
-  #avoided = { address: "", until: -Infinity }
+  #left: Pick<Link, "address" | "nodeId"> | null = null
+  #avoidUntil = -Infinity
   /** When to warn that no node is reachable; `Infinity` once the current outage has been logged. */
   #warnAt = Infinity
 
@@ -65,6 +67,11 @@ export class Connector {
     this.#keyRejected.openUnsafe()
   }
 
+  /** Called on each tick of the dispatcher. */
+  tick(): void {
+    this.#ticked.openUnsafe()
+  }
+
   /** Keeps the client connected, reconnecting as needed, until interrupted. */
   readonly run: Effect.Effect<never> = Effect.gen({ self: this }, function*() {
     const dispatcher = this.#dispatcher
@@ -80,23 +87,29 @@ export class Connector {
         yield* backOff(failures)
         continue
       }
-      const { address } = next.link
+      const { link } = next
       const connectedAt = dispatcher.now
       next = yield* this.#use(next)
       this.#warnAt = dispatcher.now + warnAfterMillis
       if (next !== null) continue
-      this.#avoid(address)
+      this.#avoid(link)
       failures = dispatcher.now - connectedAt < linkMillisMin ? failures + 1 : 0
       if (failures > 0) yield* backOff(failures)
     }
   })
 
-  get #avoidedAddress(): string | null {
-    return this.#dispatcher.now < this.#avoided.until ? this.#avoided.address : null
+  /** The node that the client has left recently. */
+  get #avoided(): Pick<Link, "address" | "nodeId"> | null {
+    return this.#dispatcher.now < this.#avoidUntil ? this.#left : null
   }
 
-  #avoid(address: string): void {
-    this.#avoided = { address, until: this.#dispatcher.now + avoidMillis }
+  #avoid({ address, nodeId }: Link): void {
+    this.#left = nodeId === undefined ? { address } : { address, nodeId }
+    this.#avoidUntil = this.#dispatcher.now + avoidMillis
+  }
+
+  #open(address: string, adopt: Adopt): Effect.Effect<Connection, NoAnswer> {
+    return Effect.suspend(() => this.#connections.open(address, { avoid: this.#avoided?.nodeId }, adopt))
   }
 
   #warnIfUnreachable(): Effect.Effect<void> {
@@ -109,7 +122,7 @@ export class Connector {
   #candidates(): Effect.Effect<ReadonlyArray<string>> {
     const transport = this.#transport
     const leader = transport.followsLeader ? this.#leader : null
-    const avoided = this.#avoidedAddress
+    const avoided = this.#avoided?.address ?? null
     const shuffled = Effect.flatMap(transport.nodesNow ?? Effect.succeed(transport.nodes), Random.shuffle)
     return Effect.map(shuffled, (nodes) => {
       this.#nodes = nodes
@@ -127,7 +140,7 @@ export class Connector {
       return Effect.succeed(opened)
     }
     const staggerMillis = Math.min(staggerMillisMax, staggerMillisMin * 2 ** failures)
-    const attempts = addresses.map((address) => this.#connections.open(address, adopt))
+    const attempts = addresses.map((address) => this.#open(address, adopt))
     return Effect.orElseSucceed(staggered(attempts, staggerMillis), () => null)
   }
 
@@ -136,6 +149,8 @@ export class Connector {
     const dispatcher = this.#dispatcher
     this.#switchRequested.closeUnsafe()
     this.#connections.supersedeDraining()
+    // The streaming API sends a session's notices only on the connections that have used the session.
+    if (current.link.nodeId !== undefined) dispatcher.options.onRenewNow()
     dispatcher.connected(current.link.isPooled)
     dispatcher.nodeErrors.clear()
     dispatcher.nodeErrors.set(current.link.address, "connected, awaiting a response")
@@ -163,6 +178,7 @@ export class Connector {
       Effect.andThen(this.#switchRequested.await, record("unresponsive or without a leader")),
       sendCalls(this.#dispatcher, current),
       this.#transport.followsLeader ? this.#moveToLeader(link, adopt) : Effect.never,
+      this.#moveIfProposed(link, adopt),
       this.#leaveIfSlow(link, adopt),
       this.#rotateKey(link, adopt),
       this.#rotateToken(link, adopt)
@@ -177,9 +193,9 @@ export class Connector {
         this.#leaderReported.closeUnsafe()
         const leader = this.#leader
         const isElsewhere = leader !== null && leader !== link.address
-        if (isElsewhere && leader !== this.#avoidedAddress) {
-          const isOpen = yield* Effect.isSuccess(this.#connections.open(leader, adopt))
-          if (isOpen) return yield* awaitOpeningSessions(this.#dispatcher)
+        if (isElsewhere && leader !== this.#avoided?.address) {
+          const isOpen = yield* Effect.isSuccess(this.#open(leader, adopt))
+          if (isOpen) return yield* awaitUnrepeatableCalls(this.#dispatcher)
         }
         // While the leader is unreachable from here, or has stepped down, the current node forwards the requests.
         const retry = isElsewhere ? Effect.sleep(leaderRetryMillis) : Effect.never
@@ -188,34 +204,56 @@ export class Connector {
     })
   }
 
+  /** Tries the moves that the transport proposes, and succeeds once a better connection is open. */
+  #moveIfProposed(link: Link, adopt: Adopt): Effect.Effect<void> {
+    const { nextMove } = link
+    if (nextMove === undefined) return Effect.never
+    return Effect.gen({ self: this }, function*() {
+      while (true) {
+        this.#ticked.closeUnsafe()
+        yield* this.#ticked.await
+        const move = nextMove(this.#avoided?.nodeId)
+        if (move === null) continue
+        const isBetter = (opened: Connection) => move.accepts(opened.link)
+        const adoptBetter: Adopt = (opened) => isBetter(opened) ? adopt(opened) : Effect.as(opened.close, opened)
+        const open = (to: string) => Effect.filterOrFail(this.#connections.open(to, move, adoptBetter), isBetter)
+        if (yield* Effect.isFailure(staggered(move.addresses.map(open), staggerMillisMin))) continue
+        return move.avoid === undefined ? yield* awaitUnrepeatableCalls(this.#dispatcher) : this.#avoid(link)
+      }
+    })
+  }
+
   /** Hedges overdue calls, one at a time, and succeeds once a new connection has responded before the current one. */
-  #leaveIfSlow({ address, isPooled = false }: Link, adopt: Adopt): Effect.Effect<void> {
+  #leaveIfSlow(current: Link, adopt: Adopt): Effect.Effect<void> {
+    const { address, isPooled = false, nodeId } = current
+    const isIdentified = nodeId !== undefined
     const dispatcher = this.#dispatcher
     const hedgeNext = Effect.gen({ self: this }, function*() {
       const call = yield* dispatcher.overdue.next
       dispatcher.overdue.backOff(dispatcher.now)
       const others = (yield* this.#candidates()).filter((other) => other !== address)
-      // The request may be on a dead connection, while pings get through on others.
-      const targets = isPooled && dispatcher.isAwaiting(call) ? [...others, address] : others
+      // The same address may reach another node. In a pool, the request may also be on a dead connection.
+      const targets = isIdentified || (isPooled && dispatcher.isAwaiting(call)) ? [...others, address] : others
       // A node that has rejected the call in the meantime gets no copy, so that its `retryAfterMs` is honored.
-      const isWanted = ({ link }: Connection) => link.address !== address || dispatcher.isAwaiting(call)
+      const isWanted = ({ link }: Connection) =>
+        isIdentified ? link.nodeId !== nodeId : link.address !== address || dispatcher.isAwaiting(call)
       const unused = new Set<Connection>()
       yield* Effect.addFinalizer(() => Effect.forEach(unused, (loser) => this.#connections.discard(loser)))
       const track: Adopt = (opened) => Effect.sync(() => (unused.add(opened), opened))
-      const open = (target: string) => this.#connections.open(target, track, "buffer")
+      const open = (target: string) => this.#connections.open(target, { avoid: nodeId }, track, "buffer")
       const winner = yield* hedge(dispatcher, call, targets.map(open), isWanted)
       if (winner === null) return false
       yield* Effect.uninterruptible(Effect.map(adopt(winner), () => unused.delete(winner)))
-      this.#avoid(address)
+      this.#avoid(current)
       winner.responses.setMode("deliver")
       return true
     })
-    const hasTargets = () => isPooled || this.#nodes.some((other) => other !== address)
+    const hasTargets = () => isPooled || isIdentified || this.#nodes.some((other) => other !== address)
     return Effect.gen({ self: this }, function*() {
       // Connecting may have revealed that a host name has several addresses.
       if (!hasTargets()) yield* this.#candidates()
-      if (!hasTargets()) yield* Effect.never
-      yield* Effect.repeat(Effect.scoped(hedgeNext), { until: (hasLeft) => hasLeft })
+      if (!hasTargets()) return yield* Effect.never
+      return yield* Effect.repeat(Effect.scoped(hedgeNext), { until: (hasLeft) => hasLeft })
     })
   }
 
@@ -228,7 +266,7 @@ export class Connector {
       while (true) {
         yield* this.#keyRejected.await
         this.#keyRejected.closeUnsafe()
-        if (yield* hasOtherKey) return yield* Effect.ignore(this.#connections.open(address, adopt))
+        if (yield* hasOtherKey) return yield* Effect.ignore(this.#open(address, adopt))
         this.#dispatcher.failUnauthenticated()
       }
     })
@@ -236,8 +274,8 @@ export class Connector {
 
   /** Reconnects with a new identity token before the old one expires, so that waiters keep their queue positions. */
   #rotateToken({ address, tokenReplaced = Effect.never }: Link, adopt: Adopt): Effect.Effect<void> {
-    const reconnected = Effect.eventually(Effect.andThen(tokenReplaced, this.#connections.open(address, adopt)))
-    return Effect.andThen(reconnected, awaitOpeningSessions(this.#dispatcher))
+    const reconnected = Effect.eventually(Effect.andThen(tokenReplaced, this.#open(address, adopt)))
+    return Effect.andThen(reconnected, awaitUnrepeatableCalls(this.#dispatcher))
   }
 }
 
@@ -250,14 +288,14 @@ const sendCalls = (dispatcher: Dispatcher, connection: Connection): Effect.Effec
   return sendQueued.pipe(Effect.forever({ disableYield: true }), Effect.catch(() => Effect.void))
 }
 
-const openingPollMillis = 5
-const openingMillisMax = 1_000
+const unrepeatablePollMillis = 5
+const unrepeatableMillisMax = 1_000
 
-/** Waits for pending `OpenSession` responses before switching nodes. A retry would open a surplus session. */
-const awaitOpeningSessions = (dispatcher: Dispatcher): Effect.Effect<void> =>
+/** Delays a voluntary switch. A retry would open a surplus session, or fail a force-release that has succeeded. */
+const awaitUnrepeatableCalls = (dispatcher: Dispatcher): Effect.Effect<void> =>
   Effect.gen(function*() {
-    while (dispatcher.isOpeningSession) yield* Effect.sleep(openingPollMillis)
-  }).pipe(Effect.timeoutOption(openingMillisMax), Effect.asVoid)
+    while (dispatcher.hasUnrepeatableCall) yield* Effect.sleep(unrepeatablePollMillis)
+  }).pipe(Effect.timeoutOption(unrepeatableMillisMax), Effect.asVoid)
 
 const backoffMillisMin = 50
 const backoffMillisMax = 1_000

@@ -10,6 +10,7 @@ import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { Group, Operation, Outcome, Problem } from "../../api/rpc/StreamProtocol.ts"
 import { ShortLivedMap } from "../../data/ShortLivedMap.ts"
 import type { LeaseClock } from "../LeaseClock.ts"
+import type { SessionNotice } from "../transport/ClientTransport.ts"
 import type { Outbox } from "./Outbox.ts"
 import { OverdueCalls, withinLease } from "./OverdueCalls.ts"
 import type { Call, CallOptions, CallSession } from "./PendingCall.ts"
@@ -25,8 +26,8 @@ export interface DispatcherOptions {
   readonly onNoLeader: () => void
   /** Called when the node reports the leader's address. */
   readonly onLeader: (address: string | null) => void
-  /** Called when the node has a revocation notice, which it delivers in the response to a renewal. */
-  readonly onRenewNow: () => void
+  /** Called when a renewal may return a revocation notice: for this session, or else for any session. */
+  readonly onRenewNow: (session?: SessionId) => void
   /**
    * Called when the node rejects the connection's access key. The handler must either reconnect with a newer key or
    * call `failUnauthenticated`.
@@ -109,9 +110,9 @@ export class Dispatcher {
     return this.#pending.size >= callsMax
   }
 
-  /** Whether a request to open a session is in flight. */
-  get isOpeningSession(): boolean {
-    return this.#calls().some((call) => call.opensSession === true && isInFlight(call))
+  /** Whether a request to open a session or to force-release a lock is in flight. */
+  get hasUnrepeatableCall(): boolean {
+    return this.#calls().some((call) => (call.opensSession === true || call.hedge === "never") && isInFlight(call))
   }
 
   get isIdle(): boolean {
@@ -196,7 +197,7 @@ export class Dispatcher {
     this.#silentTicks = 0
     const { now } = this
     let waiters = 0
-    for (const call of this.#calls()) {
+    for (const call of this.#calls().toSorted(renewalsFirst)) {
       call.rejectedSince = Infinity
       const isPaced = isPooled && call.isBlocking && call.sentAt >= 0 && ++waiters > resendBurst
       const pacedAt = now + (waiters - resendBurst) * resendIntervalMillis
@@ -223,13 +224,13 @@ export class Dispatcher {
     return packBatches(sendable, this.now)
   }
 
-  receive(outcomes: ReadonlyArray<Outcome>): void {
+  receive(outcomes: ReadonlyArray<Outcome | SessionNotice>): void {
     this.#silentTicks = 0
     // Updates the clock once for all outcomes: a grant is void if the system was suspended past the end of its lease.
     const now = this.options.clock.now()
     for (const outcome of outcomes) {
       if (outcome._tag === "Leader") this.options.onLeader(outcome.address)
-      else if (outcome._tag === "RenewNow") this.options.onRenewNow()
+      else if (outcome._tag === "RenewNow") this.options.onRenewNow("session" in outcome ? outcome.session : undefined)
       else this.#settle(outcome, now)
     }
   }
@@ -398,6 +399,9 @@ const isReady = ({ canSend, session }: Call): boolean =>
   (session === null || session.id !== null) && canSend?.() !== false
 
 const isInFlight = ({ retryAt, sentAt }: Call): boolean => sentAt >= 0 && retryAt === Infinity
+
+/** A lease must not depend on how long the node takes to resume thousands of waits. */
+const renewalsFirst = (a: Call, b: Call): number => Number(b.hedge === "renewal") - Number(a.hedge === "renewal")
 
 const isRejected = ({ rejectedSince }: Call): boolean => rejectedSince !== Infinity
 

@@ -44,8 +44,9 @@ export interface CallOptions {
   /**
    * What to do if the call is overdue: send a copy over a new link, in time for the lease if it is a renewal, or renew
    * the session to test the node. An acquire is never copied, because abandoning a copy could withdraw the grant.
+   * `never` marks a call whose duplicate would fail.
    */
-  readonly hedge?: "copy" | "renewal" | "renew instead" | undefined
+  readonly hedge?: "copy" | "renewal" | "renew instead" | "never" | undefined
   /** The call is not sent while this function returns false. Call `Dispatcher.resend` when it becomes true. */
   readonly canSend?: (() => boolean) | undefined
   readonly opensSession?: boolean | undefined

@@ -58,9 +58,9 @@ export class SessionPool {
     return session
   }
 
-  /** Renews all sessions ahead of schedule, to fetch a revocation notice. */
-  renewNow(): void {
-    for (const session of this.#all) session.renewNow()
+  /** Renews one session or all sessions ahead of schedule, to fetch a revocation notice. */
+  renewNow(id?: SessionId): void {
+    for (const session of this.#all) if (id === undefined || Equal.equals(session.id, id)) session.renewNow()
   }
 
   /** Ends a session that a duplicate request has opened. A duplicated response can name a session that is in use. */

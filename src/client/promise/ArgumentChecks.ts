@@ -16,6 +16,7 @@ type Known<Options> = Readonly<Record<keyof Options, true>>
 export const clientOptionNames: Known<ClientOptions> = {
   nodes: true,
   headers: true,
+  streaming: true,
   key: true,
   ca: true,
   ttl: true,

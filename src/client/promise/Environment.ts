@@ -4,9 +4,10 @@
  * The timers are captured when this module loads. Tests often install fake timers later, and a client of a real cluster
  * must still renew its locks.
  */
-import { Clock, Context, Duration, Effect, Logger, Scheduler } from "effect"
+import { Clock, Context, Duration, Effect, Logger, LogLevel, Scheduler } from "effect"
 import { emitWarning } from "node:process"
 import * as timers from "node:timers"
+import { debuglog } from "node:util"
 
 const { clearImmediate, clearTimeout, setImmediate, setTimeout } = timers
 
@@ -38,7 +39,11 @@ const clock: Clock.Clock = Object.assign(Object.create(Effect.runSync(Clock.Cloc
 /** Emits a process warning, which goes to stderr unless the program handles `process.on("warning")`. */
 export const warn = (text: string): void => emitWarning(text, { type: "HoldfastWarning" })
 
-const logger = Logger.make<unknown, void>(({ message }) => warn([message].flat().join(" ")))
+/** Messages below the warning level are printed only with `NODE_DEBUG=holdfast`. */
+const logger = Logger.make<unknown, void>(({ logLevel, message }) => {
+  const text = [message].flat().join(" ")
+  return LogLevel.isLessThan(logLevel, "Warn") ? debuglog("holdfast")("%s", text) : warn(text)
+})
 
 export type Environment = Context.Context<never>
 

@@ -24,8 +24,13 @@ export interface ClientOptions {
    * `https://user:password@host/holdfast`.
    */
   readonly nodes: ReadonlyArray<string>
-  /** Additional HTTP headers: an object, or a function that is called for each request. */
+  /** Additional HTTP headers: an object, or a function that is called for each HTTP request and WebSocket handshake. */
   readonly headers?: HttpHeaders | undefined
+  /**
+   * Whether a client with HTTP URLs uses the streaming API, a WebSocket, where it is available. With `false`, each
+   * operation is a separate HTTP request. Default: `HOLDFAST_STREAMING`, or true.
+   */
+  readonly streaming?: boolean | undefined
   /**
    * The access key, or a function that returns the key for each new connection. With a key, the client uses TLS and
    * verifies the node's certificate before sending the key. Default: `HOLDFAST_KEY` or the contents of

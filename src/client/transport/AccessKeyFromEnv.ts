@@ -205,16 +205,16 @@ const authenticateOnDemand = (transport: Transport, ca: string | undefined): Tra
   let isKeyRequired = false
   return {
     ...transport,
-    connect: Effect.fnUntraced(function*(address, onOutcomes) {
+    connect: Effect.fnUntraced(function*(address, onOutcomes, preference) {
       const { keyed, keyless } = yield* transportsFor(address)
-      if (keyed === null) return yield* keyless.connect(address, onOutcomes)
+      if (keyed === null) return yield* keyless.connect(address, onOutcomes, preference)
       const withKey = Effect.suspend(() => {
         isKeyRequired = true
-        return keyed.connect(address, onOutcomes)
+        return keyed.connect(address, onOutcomes, preference)
       })
       if (isKeyRequired || keyless === null) return yield* withKey
       yield* keyFile.observe
-      const withoutKey = Effect.map(keyless.connect(address, onOutcomes), (link) => ({
+      const withoutKey = Effect.map(keyless.connect(address, onOutcomes, preference), (link) => ({
         ...link,
         hasOtherKey: Effect.map(keyFile.lacksKey, (lacks) => !lacks && (isKeyRequired = true))
       }))

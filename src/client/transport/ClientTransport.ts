@@ -4,6 +4,7 @@
  */
 import { Context, type Effect, type Scope, type Stream } from "effect"
 import type { WatchEvent } from "../../api/Events.ts"
+import type { SessionId } from "../../api/FieldSchemas.ts"
 import type { NotAllowed } from "../../api/ProblemsAfterFirstRelease.ts"
 import type { Group, Outcome } from "../../api/rpc/StreamProtocol.ts"
 import type { NoAnswer, NoNodeAnswers } from "../ClientErrors.ts"
@@ -26,6 +27,37 @@ export interface Link {
   readonly hasOtherKey?: Effect.Effect<boolean>
   /** Succeeds when the application has a newer identity token than the one that the connection uses. */
   readonly tokenReplaced?: Effect.Effect<void>
+  /** The ID of the node, if the transport can identify it. The same address may then also reach other nodes. */
+  readonly nodeId?: string
+  /** Whether the identified node was ready to serve when the connection was opened. */
+  readonly isReady?: boolean
+  /** Polled while calls are pending, so that an idle client needs no timer. */
+  readonly nextMove?: NextMove
+}
+
+/** Returns where to look for a better connection now, or null. `avoided` is the ID of a node that the client left. */
+export type NextMove = (avoided: string | undefined) => Move | null
+
+export interface Move extends Preference {
+  readonly addresses: ReadonlyArray<string>
+  /** Whether a connection to one of the addresses is better than the current connection. */
+  readonly accepts: (link: Pick<Link, "nodeId" | "isReady">) => boolean
+}
+
+/** Selects among the connections that one address can provide. */
+export interface Preference {
+  /** The ID of a node to use only if the address reaches no other. */
+  readonly avoid?: string | undefined
+  /** Whether to fail instead of using plain HTTP. */
+  readonly needsStream?: boolean
+}
+
+export type OnOutcomes = (outcomes: ReadonlyArray<Outcome>) => void
+
+/** A `RenewNow` outcome that applies to a single session. */
+export interface SessionNotice {
+  readonly _tag: "RenewNow"
+  readonly session: SessionId
 }
 
 /**
@@ -64,7 +96,8 @@ export class ClientTransport extends Context.Service<ClientTransport, {
   /** Connects to a node, and succeeds when the node has responded. The connection closes with the scope. */
   readonly connect: (
     address: string,
-    onOutcomes: (outcomes: ReadonlyArray<Outcome>) => void
+    onOutcomes: (outcomes: ReadonlyArray<Outcome>) => void,
+    preference?: Preference
   ) => Effect.Effect<Link, NoAnswer, Scope.Scope>
   /**
    * Streams future events of all locks whose names start with the prefix. If a node fails, the watch resumes on another

@@ -80,11 +80,11 @@ export const authenticated = (
   const mayRetry = makeTokenRetryLimit()
   return {
     ...inner,
-    connect: (address, onOutcomes) =>
+    connect: (address, onOutcomes, preference) =>
       Effect.gen(function*() {
         const used = yield* Effect.mapError(lookup, ({ message: why }) => new NoAnswer({ address, why }))
         const link = yield* Effect.provideService(
-          inner.connect(address, onOutcomes),
+          inner.connect(address, onOutcomes, preference),
           CurrentCredentials,
           Effect.succeed(used)
         )

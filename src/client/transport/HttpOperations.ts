@@ -60,11 +60,7 @@ export const makeApiClient = Effect.fnUntraced(function*(
   plainHttp: Layer.Layer<HttpClient.HttpClient> = FetchHttpClient.layer,
   { ip, scope }: ConnectionOptions = {}
 ) {
-  const [credentials, ...others] = yield* yield* CurrentCredentials
-  const isVerified = credentials !== undefined && baseUrl.startsWith("https:")
-  const key = isVerified ? credentials.key : null
-  const isProxied = [credentials, ...others].at(-1)?.pin === null
-  const all = key === null ? headers : Effect.map(headers, (own) => withKey(own, key, isProxied))
+  const { headers: all, verifiers } = yield* accessTo(baseUrl, headers)
   const transformClient = (client: HttpClient.HttpClient): HttpClient.HttpClient =>
     client.pipe(
       untraced,
@@ -74,8 +70,18 @@ export const makeApiClient = Effect.fnUntraced(function*(
     )
   const unverified = ip === undefined ? plainHttp : httpVia(ip, scope)
   return yield* HttpApiClient.make(api, { baseUrl, transformClient }).pipe(
-    Effect.provide(isVerified ? verifiedHttp([credentials, ...others], ip, scope) : unverified)
+    Effect.provide(verifiers === null ? unverified : verifiedHttp(verifiers, ip, scope))
   )
+})
+
+/** Returns the credentials that must verify the node, or null, and the headers. Only a verified node gets the key. */
+export const accessTo = Effect.fnUntraced(function*(baseUrl: string, headers: HeadersOf) {
+  const [credentials, ...others] = yield* yield* CurrentCredentials
+  if (credentials === undefined || !baseUrl.startsWith("https:")) return { verifiers: null, headers }
+  const verifiers = [credentials, ...others] as const
+  const { key } = credentials
+  const isProxied = verifiers.at(-1)?.pin === null
+  return { verifiers, headers: key === null ? headers : Effect.map(headers, (own) => withKey(own, key, isProxied)) }
 })
 
 /** An HTTP client that verifies each node before it sends a request. */
@@ -354,8 +360,10 @@ export const problemOf = (error: unknown): Problem | null => {
 export const isPermanentRejection = (error: unknown): boolean => {
   if (!HttpClientError.isHttpClientError(error)) return false
   const status = error.response?.status ?? 500
-  return status >= 400 && status < 500 && !retryableStatuses.has(status)
+  return status >= 400 && !isRetryableStatus(status)
 }
+
+export const isRetryableStatus = (status: number): boolean => status >= 500 || retryableStatuses.has(status)
 
 /** The 4xx statuses that may be retried: Request Timeout, Too Early and Too Many Requests. */
 const retryableStatuses = new Set([408, 425, 429])

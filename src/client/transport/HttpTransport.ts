@@ -13,29 +13,30 @@ import { CurrentHostNames } from "../../net/HostNames.ts"
 import { NodeVersion } from "../../older/client/NodeVersionTracker.ts"
 import { NoAnswer, type NoNodeAnswers, unreachableError } from "../ClientErrors.ts"
 import { WatchCursor } from "../WatchCursor.ts"
-import { ClientTransport, type Link } from "./ClientTransport.ts"
+import { ClientTransport, type Link, type OnOutcomes } from "./ClientTransport.ts"
 import { describeHttpError } from "./ConnectionErrorHints.ts"
 import { isSingleNode } from "./DnsDiscovery.ts"
 import { isPermanentRejection, makeApiClient, type NodeClient, outcomeOf, problemOf } from "./HttpOperations.ts"
 import * as IdleConnections from "./IdleConnections.ts"
-import type { HttpNode } from "./NodeUrl.ts"
+import { hostOf, type HttpNode, type HttpTarget } from "./NodeUrl.ts"
+import { DialFailed } from "./streaming/MessageSocket.ts"
+import { withStreaming } from "./streaming/StreamingTransport.ts"
+import { dialWebSocket } from "./streaming/WebSocketDial.ts"
 
 /** How long a node has to respond to a ping, or to the first request, excluding the DNS lookup. */
 const timeoutMillis = 3_000
 
-/** A URL, or one IP address of a URL whose host name has several. */
-interface Target extends HttpNode {
-  readonly ip?: string
-}
+const removed = "is no longer in DNS"
 
-export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTransport> =>
+/** With `streaming`, plain HTTP is only the fallback for the streaming API. */
+export const layer = (nodes: ReadonlyArray<HttpNode>, { streaming = false } = {}): Layer.Layer<ClientTransport> =>
   Layer.effect(
     ClientTransport,
-    Effect.map(Effect.scope, (scope) => {
+    Effect.flatMap(Effect.scope, (scope) => {
       const byUrl = new Map(nodes.map((node) => [node.url, node]))
-      let found: ReadonlyMap<string, Target> = byUrl
+      let found: ReadonlyMap<string, HttpTarget> = byUrl
       const tried = new Set<string>()
-      return {
+      const http: ClientTransport["Service"] = {
         nodes: [...byUrl.keys()],
         nodesNow: Effect.map(Effect.forEach(nodes, targetsOf), (targets) => {
           found = new Map(targets.flat().map((target) => [addressOf(target), target]))
@@ -44,7 +45,7 @@ export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTranspo
         followsLeader: false,
         connect: Effect.fnUntraced(function*(address: string, onOutcomes: OnOutcomes) {
           const target = found.get(address)
-          if (target === undefined) return yield* new NoAnswer({ address, why: "is no longer in DNS" })
+          if (target === undefined) return yield* new NoAnswer({ address, why: removed })
           // The client reconnects after a fault, which may have affected the idle connections too.
           if (tried.has(address)) yield* IdleConnections.close(target, scope)
           if (target.ip === undefined) tried.add(address)
@@ -52,6 +53,11 @@ export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTranspo
         }),
         watch: (prefix) => watch(nodes, prefix)
       }
+      if (!streaming) return Effect.succeed(http)
+      return withStreaming(http, (address) => {
+        const target = found.get(address)
+        return target ? dialWebSocket(target) : Effect.fail(new DialFailed({ kind: "unreachable", why: removed }))
+      })
     })
   )
 
@@ -59,19 +65,15 @@ export const layer = (nodes: ReadonlyArray<HttpNode>): Layer.Layer<ClientTranspo
  * Each address of the host name is a node, as far as earlier connections have resolved the name. The URL itself remains
  * a target, because `fetch` may reach it through a proxy where direct connections fail.
  */
-const targetsOf = (node: HttpNode): Effect.Effect<ReadonlyArray<Target>> =>
+const targetsOf = (node: HttpNode): Effect.Effect<ReadonlyArray<HttpTarget>> =>
   Effect.map(CurrentHostNames, (names) => {
     const ips = names.known(hostOf(node.url))
     return isSingleNode(ips) ? [node] : [node, ...ips.map((ip) => ({ ...node, ip }))]
   })
 
-const addressOf = ({ ip, url }: Target): string => ip === undefined ? url : `${url} via ${ip}`
+const addressOf = ({ ip, url }: HttpTarget): string => ip === undefined ? url : `${url} via ${ip}`
 
-const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, "")
-
-type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
-
-const connect = Effect.fnUntraced(function*(node: Target, onOutcomes: OnOutcomes) {
+const connect = Effect.fnUntraced(function*(node: HttpTarget, onOutcomes: OnOutcomes) {
   const address = addressOf(node)
   const client = yield* probe(node)
   let isDraining = false
@@ -137,7 +139,7 @@ const noAnswerOf = (address: string, error: unknown) =>
 const lost = (address: string) => new NoAnswer({ address, why: "ended the connection" })
 
 /** Succeeds if a node responds at this URL in time. The scope owns the connections, except those of `fetch`. */
-const probe = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<NodeClient, NoAnswer, Scope.Scope> {
+const probe = Effect.fnUntraced(function*(node: HttpTarget): Effect.fn.Return<NodeClient, NoAnswer, Scope.Scope> {
   const address = addressOf(node)
   const client = yield* Effect.mapError(
     makeApiClient(node.url, node.headers, IdleConnections.layerFetch(node.url), {
@@ -157,7 +159,7 @@ const probe = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<NodeCl
 })
 
 /** The connection timeout, excluding DNS. `fetch` does not expose its lookup, so a parallel lookup starts the timer. */
-const timeout = Effect.fnUntraced(function*(node: Target): Effect.fn.Return<never, NoAnswer> {
+const timeout = Effect.fnUntraced(function*(node: HttpTarget): Effect.fn.Return<never, NoAnswer> {
   yield* (yield* CurrentHostNames).awaitLookup(hostOf(node.url))
   yield* Effect.sleep(timeoutMillis)
   return yield* new NoAnswer({ address: addressOf(node), why: `no response within ${timeoutMillis / 1000} s` })

@@ -18,6 +18,13 @@ export interface HttpNode {
   readonly headers: Effect.Effect<HeaderValues, HeadersError>
 }
 
+/** A URL, or one IP address of a URL whose host name has several. */
+export interface HttpTarget extends HttpNode {
+  readonly ip?: string
+}
+
+export const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, "")
+
 /** The program's `headers` function failed. */
 export class HeadersError {
   readonly _tag = "HeadersError"

@@ -10,7 +10,7 @@ import { toLegacyBatch } from "../../older/client/LegacyRequestTranslation.ts"
 import { NoAnswer, type NoNodeAnswers } from "../ClientErrors.ts"
 import { connect as connectForRequests } from "../RpcNodeConnection.ts"
 import { watchEvents, type WatchUpdate } from "../RpcWatch.ts"
-import { ClientTransport, type Link } from "./ClientTransport.ts"
+import { ClientTransport, type Link, type OnOutcomes } from "./ClientTransport.ts"
 import { expandNodes } from "./DnsDiscovery.ts"
 import { makeThrottle } from "./NodeThrottle.ts"
 import * as StreamProtocolClient from "./StreamProtocolClient.ts"
@@ -52,8 +52,6 @@ const watch = (nodes: ReadonlyArray<HostAndPort>, prefix: string) =>
 
 const isConnectionEvent = (watched: WatchUpdate): watched is Exclude<WatchUpdate, WatchEvent> =>
   watched.event === "watching" || watched.event === "lost"
-
-type OnOutcomes = Parameters<ClientTransport["Service"]["connect"]>[1]
 
 const connect = Effect.fnUntraced(function*(to: HostAndPort, address: string, onOutcomes: OnOutcomes) {
   const noAnswer = (why: string) => new NoAnswer({ address, why })

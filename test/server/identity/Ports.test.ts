@@ -53,11 +53,11 @@ const start = Effect.gen(function*() {
     return operator.access.applyAccounts({ payload: { accounts } })
   }
   yield* mapTo("jobs")
-  const client = (transport: "RPC" | "HTTP", key: KeySource, ca = certificate) => {
+  const client = (transport: "RPC" | "streaming" | "HTTP", key: KeySource, ca = certificate) => {
     const options = { key, ca, ttl: "60 seconds" } as const
     const layer = transport === "RPC"
       ? LockClient.layerRpc({ ...options, nodes: [at.rpc] })
-      : LockClient.layerHttp({ ...options, nodes: [`https://${at.http}`] })
+      : LockClient.layerHttp({ ...options, nodes: [`https://${at.http}`], streaming: transport === "streaming" })
     return Layer.build(layer).pipe(Effect.map(Context.get(LockClient)), withWallClock(() => epochSeconds))
   }
   return {
@@ -84,7 +84,7 @@ const start = Effect.gen(function*() {
 type Reply = Readonly<Record<string, unknown>>
 type Node = Effect.Success<typeof start>
 
-const transports = ["RPC", "HTTP"] as const
+const transports = ["RPC", "streaming", "HTTP"] as const
 
 it.live.each(transports)(
   "Over %s, a token acquires a lock that its account allows and is denied another",
@@ -249,7 +249,7 @@ it.live.each<readonly [string, (node: Node) => Effect.Effect<unknown, unknown>]>
         ]),
         (operation) => Effect.forkChild(Effect.flip(operation))
       )
-      yield* eventually(node.waiters, (count) => count === 2)
+      yield* eventually(node.waiters, (count) => count === transports.length)
       yield* invalidate(node)
       for (const fiber of pending) {
         assert.strictEqual((yield* Fiber.join(fiber))._tag, "Unauthenticated")

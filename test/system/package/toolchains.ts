@@ -36,10 +36,15 @@ const runtimes: ReadonlyArray<readonly [command: string, ...args: ReadonlyArray<
   ["node_modules/.bin/deno", "run", "--allow-all"]
 ]
 
-/** The body of a test program, which holds a lock and prints its token. */
-const work = ({ rpc }: Nodes) => `
+/**
+ * The body of a test program, which prints a token from a lock over RPC. Its second client has no `fetch` and must
+ * therefore stream. That client is idle and is never closed, which must not keep the program from exiting.
+ */
+const work = ({ http, rpc }: Nodes) => `
+  globalThis.fetch = () => Promise.reject(new Error("the client has used plain HTTP"))
   createClient({ nodes: ${JSON.stringify(rpc)} }).then(async (client) => {
-    console.log("token", await client.withLock("elsewhere", ({ token }) => token))
+    const reader = await createClient({ nodes: ["http://${http[0]}"] })
+    await client.withLock("elsewhere", async () => console.log("token", (await reader.get("elsewhere")).lastToken))
     await client.close()
   })
 `

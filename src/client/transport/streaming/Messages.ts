@@ -1,0 +1,88 @@
+/**
+ * Translates between the client's operations and outcomes, and the JSON messages of the streaming API
+ * (docs/reference/streaming.md). Unknown events and fields are ignored, because later releases may add them.
+ */
+import { Option, Predicate, Redacted, Schema } from "effect"
+import { SessionId } from "../../../api/FieldSchemas.ts"
+import { type Group, type Operation, Outcome, Problem } from "../../../api/rpc/StreamProtocol.ts"
+import { proxyRejection } from "../../ClientErrors.ts"
+import { isRetryableStatus } from "../HttpOperations.ts"
+
+/** The `op` of each operation, and the tag of its successful outcome. */
+const kinds = {
+  Ping: { op: "ping", outcome: "Pong" },
+  OpenSession: { op: "open", outcome: "SessionOpened" },
+  RenewSession: { op: "renew", outcome: "SessionRenewed" },
+  EndSession: { op: "end", outcome: "SessionEnded" },
+  Acquire: { op: "acquire", outcome: "Granted" },
+  Release: { op: "release", outcome: "Released" },
+  Look: { op: "get", outcome: "Seen" },
+  Check: { op: "check", outcome: "Checked" },
+  Free: { op: "free", outcome: "Freed" }
+} as const satisfies Record<Operation["_tag"], { op: string; outcome: Outcome["_tag"] }>
+
+export const encodeRequest = ({ seqDone, session }: Group, operation: Operation): string => {
+  const request: Record<string, unknown> = { op: kinds[operation._tag].op }
+  for (const field in operation) {
+    if (field !== "_tag") request[field === "lock" ? "name" : field] = operation[field as keyof Operation]
+  }
+  if (session !== undefined) request["session"] = Redacted.value(session)
+  if (operation._tag !== "EndSession") request["seqDone"] = seqDone
+  return JSON.stringify(request)
+}
+
+const Positive = Schema.Int.check(Schema.isGreaterThan(0))
+
+const NodeEvent = Schema.Struct({
+  nodeId: Schema.String,
+  leaderId: Schema.NullOr(Schema.String),
+  ready: Schema.Boolean,
+  limits: Schema.Struct({ messageBytes: Positive, messageRequests: Positive, idleMs: Positive })
+})
+export type NodeEvent = typeof NodeEvent.Type
+
+export type Limits = NodeEvent["limits"]
+
+/** Joins encoded requests into as few messages as the limits allow. Each request must satisfy `fitsInMessage`. */
+export const packMessages = (requests: ReadonlyArray<string>, limits: Limits): ReadonlyArray<string> => {
+  const messages: Array<Array<string>> = []
+  let bytes = Infinity
+  for (const request of requests) {
+    const added = Buffer.byteLength(request) + ",".length
+    if (bytes + added > limits.messageBytes || messages.at(-1)!.length === limits.messageRequests) {
+      messages.push([])
+      bytes = "[".length
+    }
+    messages.at(-1)!.push(request)
+    bytes += added
+  }
+  return messages.map((message) => `[${message.join(",")}]`)
+}
+
+export const fitsInMessage = (request: string, { messageBytes }: Limits): boolean =>
+  Buffer.byteLength(request) + "[]".length <= messageBytes
+
+/** A response or an event. The schema of a response depends on its request, so its fields are decoded later. */
+const Item = Schema.declare(Predicate.isObject)
+export type Item = typeof Item.Type
+
+export const decodeMessage = Schema.decodeOption(Schema.fromJsonString(Schema.Array(Item)))
+export const decodeNodeEvent = Schema.decodeUnknownOption(NodeEvent)
+export const decodeNoticeEvent = Schema.decodeUnknownOption(Schema.Struct({ session: SessionId }))
+
+const decodeOutcome = Schema.decodeUnknownOption(Outcome)
+const decodeProblem = Schema.decodeUnknownOption(Problem)
+
+/** Decodes the response to an operation. Returns none for a malformed response or an internal error of the node. */
+export const decodeResponse = (operation: Operation["_tag"], id: number, item: Item): Option.Option<Outcome> => {
+  const { status } = item
+  if (typeof status !== "number") return Option.none()
+  if (status < 300) {
+    const _tag = kinds[operation].outcome
+    return decodeOutcome(_tag === "Seen" ? { _tag, id, lock: item } : { _tag, ...item })
+  }
+  return decodeProblem(item).pipe(
+    Option.orElse(() => isRetryableStatus(status) ? Option.none() : Option.some(proxyRejection(status))),
+    Option.map((problem) => ({ _tag: "Failed", id, problem }))
+  )
+}

@@ -1,0 +1,90 @@
+/**
+ * Opens a WebSocket to a node, with the same headers, key and TLS verification as an HTTP request.
+ *
+ * The global `WebSocket` cannot be used: it has no hook to verify a node before the key is sent, hides the status of a
+ * rejected handshake, and cannot abort a connection to a frozen node.
+ */
+import { type ClientOptions, WebSocket } from "@effect/platform-node/NodeWS"
+import { type Cause, Deferred, Effect, Queue, type Scope, Stream } from "effect"
+import type { Socket } from "node:net"
+import { connectOptions } from "../../../net/HostNames.ts"
+import { codeOf, describeConnectError } from "../../ClientErrors.ts"
+import { accessTo, isRetryableStatus } from "../HttpOperations.ts"
+import { hostOf, type HttpTarget } from "../NodeUrl.ts"
+import { attemptMillis, dialVerified, resolveHost } from "../TlsDial.ts"
+import { hasCustomFetch } from "./CustomFetch.ts"
+import { DialFailed, type MessageSocket } from "./MessageSocket.ts"
+
+/** The protocol's limit for a node's message. */
+const messageBytesMax = 64 * 1024 * 1024
+
+/** A sender waits while this many bytes are unsent. */
+const unsentBytesMax = 64 * 1024
+
+export const dialWebSocket = Effect.fnUntraced(function*(
+  { headers, ip, url }: HttpTarget
+): Effect.fn.Return<MessageSocket, DialFailed, Scope.Scope> {
+  const access = yield* Effect.mapError(accessTo(url, headers), unreachable)
+  if (access.verifiers === null && (yield* hasCustomFetch)) {
+    return yield* new DialFailed({ kind: "unsupported", why: "`fetch` has a proxy or other custom settings" })
+  }
+  const options = { headers: yield* Effect.mapError(access.headers, unreachable) }
+  const { port, protocol } = new URL(url)
+  const to = { host: hostOf(url), port: Number(port || (protocol === "https:" ? 443 : 80)) }
+  const node = ip === undefined ? yield* Effect.mapError(resolveHost(to), unreachable) : { ...to, addresses: [ip] }
+  if (access.verifiers === null) {
+    return yield* upgrade(url, { ...options, ...connectOptions(node.addresses, attemptMillis) })
+  }
+  const { tls } = yield* Effect.acquireRelease(
+    Effect.mapError(dialVerified(node, access.verifiers, "1.2"), connectionFailure),
+    ({ tls }) => Effect.sync(() => tls.destroy()),
+    { interruptible: true }
+  )
+  return yield* upgrade(url, { ...options, createConnection: () => tls })
+})
+
+const upgrade = Effect.fnUntraced(function*(url: string, options: ClientOptions) {
+  const messages = yield* Queue.unbounded<string, Cause.Done>()
+  const opened = Deferred.makeUnsafe<Socket, DialFailed>()
+  const fail = (error: DialFailed) => Deferred.doneUnsafe(opened, Effect.fail(error))
+  const start = () => {
+    const ws = new WebSocket(`${url}/v1/stream`, { ...options, perMessageDeflate: false, maxPayload: messageBytesMax })
+    return ws
+      .on("upgrade", ({ socket }) => ws.once("open", () => Deferred.doneUnsafe(opened, Effect.succeed(socket))))
+      .on("unexpected-response", (_, { statusCode = 500 }) => fail(rejection(statusCode)))
+      .on("error", (cause) => fail(connectionFailure(cause)))
+      .on("message", (data) => Queue.offerUnsafe(messages, data.toString()))
+      .on("close", () => Queue.endUnsafe(messages))
+  }
+  const ws = yield* Effect.acquireRelease(
+    Effect.try({ try: start, catch: unreachable }),
+    (ws) => Effect.sync(() => ws.terminate())
+  )
+  // As over HTTP, only the timers of calls and sessions keep the process alive.
+  const net = (yield* Deferred.await(opened)).unref()
+  return {
+    messages: Stream.fromQueue(messages),
+    send: (message) =>
+      Effect.callback((resume) => {
+        if (ws.bufferedAmount >= unsentBytesMax) return ws.send(message, () => resume(Effect.void))
+        ws.send(message)
+        return resume(Effect.void)
+      }),
+    onIdle: (millis, listener) => void net.setTimeout(millis).on("timeout", listener)
+  } satisfies MessageSocket
+})
+
+const rejection = (status: number): DialFailed => {
+  const why = `the WebSocket handshake returned ${status}`
+  if (status === 401) return new DialFailed({ kind: "unauthenticated", why })
+  return new DialFailed({ kind: isRetryableStatus(status) ? "transient" : "unsupported", why })
+}
+
+/** A TCP load balancer accepts a connection, and closes it if the selected node is down. */
+const connectionFailure = (cause: Error): DialFailed =>
+  codeOf(cause) === "ECONNRESET" || codeOf(cause) === "EPIPE"
+    ? new DialFailed({ kind: "transient", why: "ended the connection" })
+    : unreachable(cause)
+
+const unreachable = (cause: unknown): DialFailed =>
+  new DialFailed({ kind: "unreachable", why: describeConnectError(cause) })

@@ -1,0 +1,128 @@
+/**
+ * Three scripted nodes for the streaming transport, in memory and on the test clock. Each has its own address, and
+ * `balancer` reaches them in turn. They grant every lock at once, except that acquires of `busy` keep waiting.
+ */
+import { type Cause, Context, Effect, Layer, Logger, Option, Queue, Stream } from "effect"
+import { TestClock } from "effect/testing"
+import type { Group, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
+import { NoAnswer } from "../../../src/client/ClientErrors.ts"
+import { LeaseClock, MachineUptime } from "../../../src/client/LeaseClock.ts"
+import { LockClient } from "../../../src/client/LockClient.ts"
+import { ClientTransport, type Link } from "../../../src/client/transport/ClientTransport.ts"
+import { decodeResponse, encodeRequest } from "../../../src/client/transport/streaming/Messages.ts"
+import { DialFailed, type DialSocket } from "../../../src/client/transport/streaming/MessageSocket.ts"
+import { withStreaming } from "../../../src/client/transport/streaming/StreamingTransport.ts"
+
+export interface Request {
+  readonly id: number
+  readonly op: string
+  readonly name?: string
+  readonly session?: string
+  readonly seq?: number
+}
+
+export interface Peer {
+  readonly nodeId: string
+  readonly messages: Array<ReadonlyArray<Request>>
+  readonly push: (item: unknown) => void
+  readonly close: () => void
+  onIdle: () => void
+}
+
+export const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(50), millis / 50, { discard: true })
+
+export class ScriptedNodes {
+  readonly peers = new Set<Peer>()
+  /** A slow node responds only to pings, and a frozen node to nothing. */
+  readonly faults = new Map<string, "slow" | "frozen" | "unready">()
+  readonly httpRequests: Array<Request> = []
+  readonly logs: Array<string> = []
+  readonly limits = { messageBytes: 1_048_576, messageRequests: 1_024, idleMs: 30_000 }
+  /** The nodes that the balancer selects, repeatedly. */
+  rotation = ["node1", "node2", "node3"]
+  leaderId = "node1"
+  handshake: DialFailed["kind"] | "hangs" | "succeeds" = "succeeds"
+  /** Called for each HTTP connection, which fails if the result is false. */
+  onHttp = (): boolean => true
+  dials = 0
+  #sessions = 0
+
+  get connected(): ReadonlyArray<string> {
+    return [...this.peers].map(({ nodeId }) => nodeId)
+  }
+
+  get peer(): Peer {
+    return [...this.peers].at(-1)!
+  }
+
+  /** Sends the current state of each node to its clients. */
+  announce(peers: Iterable<Peer> = this.peers): void {
+    const { leaderId, limits } = this
+    for (const { nodeId, push } of peers) {
+      push({ event: "node", nodeId, leaderId, ready: this.faults.get(nodeId) !== "unready", limits })
+    }
+  }
+
+  /** Creates a client with a TTL of 5 seconds. */
+  client(nodes: ReadonlyArray<string> = ["balancer"]) {
+    const logger = Logger.make(({ logLevel, message }) => void this.logs.push(`${logLevel}: ${String(message)}`))
+    return LockClient.layer({ ttl: "5 seconds" }).pipe(
+      Layer.provide([Layer.effect(ClientTransport, withStreaming(this.#http(nodes), this.#dial)), LeaseClock.layer]),
+      Layer.provide([Layer.succeed(MachineUptime, () => 0), Logger.layer([logger])]),
+      Layer.build,
+      Effect.map(Context.get(LockClient))
+    )
+  }
+
+  #respond({ id, name, op, waitMs }: Request & { readonly waitMs?: number }) {
+    if (op === "open") return [{ id, status: 201, session: `session${++this.#sessions}` }]
+    if (op === "check") return [{ id, status: 200, valid: true }]
+    if (op !== "acquire") return [{ id, status: 200 }]
+    return name === "busy" && waitMs !== 0 ? [] : [{ id, status: 200, token: id, expiresInMs: 5_000 }]
+  }
+
+  readonly #dial: DialSocket = (address) =>
+    Effect.gen({ self: this }, function*() {
+      const nodeId = address === "balancer" ? this.rotation[this.dials % this.rotation.length]! : address
+      this.dials += 1
+      if (this.handshake === "hangs" || this.faults.get(nodeId) === "frozen") return yield* Effect.never
+      if (this.handshake !== "succeeds") return yield* new DialFailed({ kind: this.handshake, why: "scripted" })
+      const queue = yield* Queue.unbounded<string, Cause.Done>()
+      const push = (item: unknown) => void Queue.offerUnsafe(queue, JSON.stringify([item]))
+      const peer: Peer = { nodeId, messages: [], push, close: () => Queue.endUnsafe(queue), onIdle: () => {} }
+      yield* Effect.addFinalizer(() => Effect.sync(() => this.peers.delete(peer)))
+      this.peers.add(peer)
+      this.announce([peer])
+      return {
+        messages: Stream.fromQueue(queue),
+        send: (message) => Effect.sync(() => this.#receive(peer, JSON.parse(message))),
+        onIdle: (_, listener) => void (peer.onIdle = listener)
+      }
+    })
+
+  #receive({ messages, nodeId, push }: Peer, requests: ReadonlyArray<Request>): void {
+    messages.push(requests)
+    const fault = this.faults.get(nodeId)
+    const served = requests.filter(({ op }) => fault !== "frozen" && (fault !== "slow" || op === "ping"))
+    for (const request of served) this.#respond(request).forEach(push)
+  }
+
+  #http(nodes: ReadonlyArray<string>): ClientTransport["Service"] {
+    const connect: ClientTransport["Service"]["connect"] = (address, onOutcomes) =>
+      Effect.succeed<Link>({
+        address,
+        isPooled: true,
+        ended: Effect.never,
+        send: (groups) => Effect.sync(() => onOutcomes(groups.flatMap((group) => this.#serveHttp(group))))
+      }).pipe(Effect.filterOrFail(() => this.onHttp(), () => new NoAnswer({ address, why: "the HTTP error" })))
+    return { nodes, followsLeader: false, connect, watch: () => Stream.never }
+  }
+
+  #serveHttp(group: Group): ReadonlyArray<Outcome> {
+    return group.operations.flatMap((operation) => {
+      const request: Request = JSON.parse(encodeRequest(group, operation))
+      this.httpRequests.push(request)
+      return this.#respond(request).map((item) => Option.getOrThrow(decodeResponse(operation._tag, item.id, item)))
+    })
+  }
+}

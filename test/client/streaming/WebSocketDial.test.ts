@@ -1,0 +1,143 @@
+/** The WebSocket handshake against scripted servers, and the settings that select a client's transport. */
+import { WebSocketServer } from "@effect/platform-node/NodeWS"
+import { assert, describe, it } from "@effect/vitest"
+import { ConfigProvider, Effect, Fiber, Latch, Layer, Logger, Option, Queue, Stream } from "effect"
+import { FetchHttpClient } from "effect/http"
+import { once } from "node:events"
+import { createServer, type IncomingMessage, type Server } from "node:http"
+import { createServer as createTlsServer } from "node:https"
+import type { AddressInfo } from "node:net"
+import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
+import { LockClient } from "../../../src/client/LockClient.ts"
+import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
+import { parseNode } from "../../../src/client/transport/NodeUrl.ts"
+import { dialWebSocket } from "../../../src/client/transport/streaming/WebSocketDial.ts"
+
+/** Starts a server that records its requests. It responds with the status, or never if the status is null. */
+const listen = Effect.fnUntraced(function*(status: number | null, server: Server = createServer()) {
+  const requests = yield* Queue.unbounded<IncomingMessage>()
+  server.on("request", (request, response) => {
+    Queue.offerUnsafe(requests, request)
+    if (status !== null) response.writeHead(status).end()
+  })
+  if (status === 101) {
+    new WebSocketServer({ server }).on("connection", (ws, request) => {
+      Queue.offerUnsafe(requests, request)
+      ws.on("message", (data) => {
+        ws.send(String(data))
+        ws.close()
+      })
+    })
+  }
+  yield* Effect.addFinalizer(() => Effect.sync(() => server.close().closeAllConnections()))
+  yield* Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening"))
+  return { requests, at: `127.0.0.1:${(server.address() as AddressInfo).port}` }
+})
+
+const dial = (url: string) => dialWebSocket(Option.getOrThrow(parseNode(url, { "X-Team": "billing" })))
+
+const withKey = (pin: string) =>
+  Effect.provideService(CurrentCredentials, Effect.succeed([{ pin, key: "secret", own: null }]))
+
+describe("A WebSocket to a node", () => {
+  it.effect("the handshake has the URL's path and credentials and the headers, and no origin", () =>
+    Effect.gen(function*() {
+      const { at, requests } = yield* listen(101)
+      const socket = yield* dial(`http://ann:pass@${at}/locks/`)
+      const { headers, url } = yield* Queue.take(requests)
+      assert.deepStrictEqual(
+        [url, headers.authorization, headers["x-team"], headers.origin],
+        ["/locks/v1/stream", `Basic ${btoa("ann:pass")}`, "billing", undefined]
+      )
+      yield* socket.send("ä")
+      assert.deepStrictEqual(yield* Stream.runCollect(socket.messages), ["ä"])
+    }))
+
+  it.effect("the key is sent only over TLS, and only to the pinned node", () =>
+    Effect.gen(function*() {
+      const { certificate: cert, pin, privateKey: key } = newKey([])
+      const [plain, secure] = [yield* listen(101), yield* listen(101, createTlsServer({ cert, key }))]
+      yield* dial(`http://${plain.at}`).pipe(withKey(pin))
+      assert.isUndefined((yield* Queue.take(plain.requests)).headers.authorization)
+      yield* Effect.flip(dial(`https://${secure.at}`))
+      yield* Effect.flip(dial(`https://${secure.at}`).pipe(withKey(newKey([]).pin)))
+      assert.strictEqual(yield* Queue.size(secure.requests), 0)
+      yield* dial(`https://${secure.at}`).pipe(withKey(pin))
+      assert.strictEqual((yield* Queue.take(secure.requests)).headers.authorization, "Bearer secret")
+    }))
+
+  const statuses = { unsupported: [200, 302, 400, 403, 404], unauthenticated: [401], transient: [429, 502] }
+
+  it.effect.each(Object.entries(statuses))(
+    "a handshake fails as %s for the statuses %j",
+    ([kind, all]) =>
+      Effect.gen(function*() {
+        for (const status of all) {
+          const { at } = yield* listen(status)
+          assert.strictEqual((yield* Effect.flip(dial(`http://${at}`))).kind, kind)
+        }
+      })
+  )
+
+  it.effect("an interrupted handshake closes its connection", () =>
+    Effect.gen(function*() {
+      const { at, requests } = yield* listen(null)
+      const dialing = yield* Effect.forkChild(Effect.scoped(dial(`http://${at}`)))
+      const closed = once((yield* Queue.take(requests)).socket, "close")
+      yield* Fiber.interrupt(dialing)
+      yield* Effect.promise(() => closed)
+    }))
+
+  it.effect("a socket without traffic calls its idle listener", () =>
+    Effect.gen(function*() {
+      const socket = yield* dial(`http://${(yield* listen(101)).at}`)
+      const idle = yield* Latch.make()
+      socket.onIdle(1, () => idle.openUnsafe())
+      yield* idle.await
+    }))
+
+  it.effect("a custom `Fetch` service or dispatcher is not bypassed", () =>
+    Effect.gen(function*() {
+      const dialing = dial(`http://${(yield* listen(101)).at}`)
+      const custom = yield* Effect.flip(Effect.provideService(dialing, FetchHttpClient.Fetch, fetch))
+      assert.strictEqual(custom.kind, "unsupported")
+      // The first use of `fetch` installs the default dispatcher.
+      yield* Effect.promise(() => fetch("data:,"))
+      yield* dialing
+      const key = Symbol.for("undici.globalDispatcher.1")
+      const agent = Reflect.get(globalThis, key)
+      yield* Effect.addFinalizer(() => Effect.sync(() => Reflect.set(globalThis, key, agent)))
+      for (const dispatcher of [{ dispatch: () => true }, new agent.constructor({ connect: { ca: "" } })]) {
+        Reflect.set(globalThis, key, dispatcher)
+        assert.strictEqual((yield* Effect.flip(dialing)).kind, "unsupported")
+      }
+    }))
+})
+
+describe("The `streaming` setting", () => {
+  it.effect.each([
+    { variable: "", streaming: undefined, path: "/v1/stream", warnings: 0 },
+    { variable: "false", streaming: undefined, path: "/cluster/status", warnings: 0 },
+    { variable: "0", streaming: true, path: "/v1/stream", warnings: 0 },
+    { variable: "1", streaming: false, path: "/cluster/status", warnings: 0 },
+    { variable: "no", streaming: undefined, path: "/v1/stream", warnings: 1 }
+  ])(
+    "the option takes precedence over HOLDFAST_STREAMING: %j",
+    ({ path, streaming, variable, warnings }) =>
+      Effect.gen(function*() {
+        const { at, requests } = yield* listen(null)
+        const logs: Array<unknown> = []
+        yield* Layer.build(Layer.provide(LockClient.layerHttp({ nodes: [`http://${at}`], streaming }), [
+          ConfigProvider.layer(ConfigProvider.fromUnknown({ HOLDFAST_STREAMING: variable })),
+          Logger.layer([Logger.make(({ message }) => logs.push(message))])
+        ]))
+        assert.deepStrictEqual([(yield* Queue.take(requests)).url, logs.length], [path, warnings])
+      })
+  )
+
+  it.effect("an option that is not a boolean is rejected", () =>
+    Effect.gen(function*() {
+      const layer = LockClient.layerHttp({ nodes: [`http://${(yield* listen(null)).at}`], streaming: "false" as never })
+      assert.strictEqual((yield* Effect.flip(Layer.build(layer))).field, "streaming")
+    }))
+})
