@@ -4,7 +4,7 @@
  *
  * If a node fails, the leader changes or a response is lost, the client retries until the caller's deadline.
  */
-import { Context, Effect, Layer, type Scope, Stream } from "effect"
+import { Config, Context, Effect, Layer, type Scope, Stream } from "effect"
 import type { LockView } from "../api/LockEndpoints.ts"
 import type { InvalidRequest } from "../api/Problems.ts"
 import type { NotAllowed } from "../api/ProblemsAfterFirstRelease.ts"
@@ -134,6 +134,19 @@ export class LockClient extends Context.Service<LockClient, {
    */
   static readonly layerHttp = (options: ClientOptions): Layer.Layer<LockClient, InvalidRequest> =>
     Layer.provide(fromEngine, engineOf(options))
+
+  /**
+   * A client whose options come from `Config`. By default, `nodes` is the comma-separated list in `HOLDFAST_NODES`.
+   * Fails with `ConfigError` if a value is missing.
+   */
+  static readonly layerConfig = (
+    options: { readonly [Name in keyof ClientOptions]?: Config.Config<ClientOptions[Name]> } = {}
+  ): Layer.Layer<LockClient, Config.ConfigError | InvalidRequest> =>
+    Layer.unwrap(Effect.gen(function*() {
+      const given: Partial<ClientOptions> = yield* Config.all(options as Required<typeof options>)
+      const nodes = given.nodes ?? (yield* Config.String("HOLDFAST_NODES")).split(",")
+      return Layer.provide(fromEngine, engineOf({ ...given, nodes }))
+    }))
 
   /** A client that uses the `ClientTransport` and `LeaseClock` services from the Effect context. */
   static readonly layer = (
