@@ -50,11 +50,15 @@ func New(config Config) (*Client, error) {
 	cluster := &cluster{
 		nodes: nodes, transport: transport, lifetime: lifetime, now: leaseClock, logf: config.Logf,
 		opens:       make(limiter, maxConcurrentCalls),
+		streamOpens: make(limiter, maxStreamOpens),
 		renewals:    make(limiter, maxConcurrentCalls),
 		surplusEnds: make(limiter, maxSurplusEnds),
 		ends:        make(limiter, maxConcurrentCalls),
 	}
 	renewer := &renewer{cluster: cluster, sessions: map[*session]struct{}{}, wake: make(chan struct{}, 1)}
+	streams := &streamPool{cluster: cluster, renewer: renewer, isDisabled: config.disablesStreaming()}
+	streams.ctx, streams.cancel = context.WithCancel(context.Background())
+	cluster.streams, cluster.idle = streams, &sessionPool{cluster: cluster, byTTL: map[time.Duration][]idleSession{}}
 	return &Client{config: config, cluster: cluster, renewer: renewer, closed: lifetime.closed}, nil
 }
 
@@ -96,10 +100,9 @@ func (c *Client) acquire(ctx context.Context, claim *claim) (*Lock, error) {
 	if claim.wait == 0 {
 		deadline = waitUntil + requestTimeout
 	}
-	ctx, cancel := until(ctx, c.closed)
-	defer cancel()
-	for !isClosed(c.closed) {
-		lock, err := c.acquireInNewSession(ctx, claim, waitUntil, deadline)
+	// If an idle session has ended, the others may have ended too, so a retry opens a new one.
+	for mayReuse := ctx.Err() == nil; !isClosed(c.closed); mayReuse = false {
+		lock, err := c.acquireInSession(ctx, claim, mayReuse, waitUntil, deadline)
 		switch {
 		case err == nil:
 			return lock, nil
@@ -131,7 +134,11 @@ func (c *Client) Holders(ctx context.Context, name string) ([]Holder, error) {
 }
 
 func (c *Client) holders(ctx context.Context, name string, deadline time.Duration) ([]Holder, error) {
-	resp, err := c.read(ctx, request{path: "/v1/lock?name=" + url.QueryEscape(name), succeeded: hasHolders}, deadline)
+	req := request{path: "/v1/lock?name=" + url.QueryEscape(name), isGet: true, succeeded: hasHolders}
+	if utf8.ValidString(name) { // JSON would change any other name.
+		req.op, req.body = "get", fields{"name": name}
+	}
+	resp, err := c.read(ctx, req, deadline)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +151,8 @@ func (c *Client) Check(ctx context.Context, name string, token int64) (bool, err
 	if !utf8.ValidString(name) {
 		return false, invalidRequest("the name must be valid UTF-8")
 	}
-	req := request{path: "/v1/locks/check", body: fields{"name": name, "token": token}, succeeded: hasValidity}
+	body := fields{"name": name, "token": token}
+	req := request{path: "/v1/locks/check", op: "check", body: body, succeeded: hasValidity}
 	resp, err := c.read(ctx, req, c.cluster.now()+requestTimeout)
 	return err == nil && *resp.Valid, err
 }
@@ -185,6 +193,8 @@ func (c *Client) Close(ctx context.Context) error {
 	c.closeOnce.Do(func() { close(c.closed) })
 	c.renewer.close()
 	defer c.cluster.closeIdleConnections()
+	defer c.cluster.streams.close()
+	c.cluster.idle.sweep()
 	sessions := c.renewer.all()
 	for _, s := range sessions {
 		s.stop(ReasonClosed)
@@ -198,12 +208,12 @@ func (c *Client) Close(ctx context.Context) error {
 	return nil
 }
 
-// acquireInNewSession opens a session and waits for the lock. It fails with errSessionExpired if the session is lost
+// acquireInSession starts a session and waits for the lock. It fails with errSessionExpired if the session is lost
 // before the lock is usable. After any failure it ends the session, which frees any grant or queue entry.
-func (c *Client) acquireInNewSession(
-	ctx context.Context, claim *claim, waitUntil, deadline time.Duration,
+func (c *Client) acquireInSession(
+	ctx context.Context, claim *claim, mayReuse bool, waitUntil, deadline time.Duration,
 ) (*Lock, error) {
-	s, err := c.openSession(ctx, claim, deadline)
+	s, err := c.startSession(ctx, claim, mayReuse, deadline)
 	if err != nil {
 		return nil, err
 	}
@@ -218,31 +228,49 @@ func (c *Client) acquireInNewSession(
 		return nil, err
 	}
 	s.granted(grant)
+	s.applyEarlyRenewal()
 	lock := &Lock{session: s, token: grant.Token, keepUntil: s.now() + claim.atLeast}
 	lock.ctx = &leaseContext{Context: s.ctx, cancel: s.cancel, locks: lockSet{lock}}
 	return lock, nil
 }
 
-func (c *Client) openSession(ctx context.Context, claim *claim, deadline time.Duration) (*session, error) {
+func (c *Client) startSession(
+	ctx context.Context, claim *claim, mayReuse bool, deadline time.Duration,
+) (*session, error) {
 	c.cluster.lifetime.begin()
 	defer c.cluster.lifetime.done()
-	body := fields{"ttlMs": millis(claim.ttl), "label": c.config.Label, "notices": true}
-	req := request{path: "/v1/sessions", body: body, succeeded: hasLease}
-	open := c.cluster.newCall(req, attemptTimeout(claim.ttl), deadline)
-	open.limiter, open.undo = c.cluster.opens, c.cluster.endSurplus
-	resp, err := open.do(ctx)
-	if err != nil {
-		return nil, err
+	idle, isReused, now := idleSession{}, false, c.cluster.now()
+	if mayReuse {
+		idle, isReused = c.cluster.idle.take(claim.ttl, now)
+	}
+	if !isReused {
+		resp, err := c.openSession(ctx, claim.ttl, deadline)
+		if err != nil {
+			return nil, err
+		}
+		idle = idleSession{id: resp.Session, renewedAt: resp.sentAt}
 	}
 	s := &session{
-		cluster: c.cluster, renewer: c.renewer, id: resp.Session, claim: claim,
-		renewedAt: resp.sentAt, dueAt: resp.sentAt + claim.ttl/3, endsAt: forever, stallsAt: forever,
+		cluster: c.cluster, renewer: c.renewer, id: idle.id, claim: claim, seq: idle.seq, lastToken: idle.lastToken,
+		renewedAt: idle.renewedAt, dueAt: idle.renewedAt + claim.ttl/3, endsAt: forever, stallsAt: forever,
 		noticed: make(chan struct{}), ending: make(chan struct{}), ended: make(chan struct{}),
 	}
 	s.ctx, s.cancel = withCancelCause(detached{ctx})
 	if !c.renewer.add(s) {
-		c.cluster.endSurplus(resp)
+		c.cluster.idle.discard(idle)
 		return nil, ErrClosed
 	}
+	if isReused && now-idle.renewedAt > claim.ttl/50 {
+		s.renewWithAcquire(idle.stream, now)
+	}
 	return s, nil
+}
+
+func (c *Client) openSession(ctx context.Context, ttl, deadline time.Duration) (*response, error) {
+	body := fields{"ttlMs": millis(ttl), "label": c.config.Label, "notices": true}
+	req := request{path: "/v1/sessions", op: "open", body: body, succeeded: hasLease}
+	open := c.cluster.newCall(req, attemptTimeout(ttl), deadline)
+	open.limiter, open.streamLimiter = c.cluster.opens, c.cluster.streamOpens
+	open.undo, open.abort = c.cluster.endSurplus, c.closed
+	return open.do(ctx)
 }

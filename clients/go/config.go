@@ -44,6 +44,10 @@ type Config struct {
 	// the program does not use. Another HTTP/2 implementation needs pings.
 	Transport http.RoundTripper
 
+	// DisableStreaming makes the client send every request over HTTP, instead of over one WebSocket.
+	// HOLDFAST_STREAMING=false and a custom Transport have the same effect.
+	DisableStreaming bool
+
 	// Logf receives warnings, for example when no node has responded for 3 seconds. The default is [log.Printf].
 	// If it blocks, the client continues without it.
 	Logf func(format string, args ...any)
@@ -81,6 +85,17 @@ func (c Config) normalize() (Config, error) {
 		c.Logf = log.Printf
 	}
 	return c, nil
+}
+
+func (c Config) disablesStreaming() bool {
+	switch value := os.Getenv("HOLDFAST_STREAMING"); strings.ToLower(value) {
+	case "false", "0":
+		return true
+	case "true", "1", "":
+	default:
+		c.Logf("holdfast: ignoring HOLDFAST_STREAMING=%q: the value must be true or false", value)
+	}
+	return c.DisableStreaming
 }
 
 func (c Config) usesTLS() bool {

@@ -18,6 +18,17 @@ func until(ctx context.Context, done <-chan struct{}) (context.Context, context.
 	return ctx, cancel
 }
 
+// interrupt calls stop if ctx ends before finished is closed.
+func interrupt(ctx context.Context, finished <-chan struct{}, stop func()) {
+	select {
+	case <-finished:
+	case <-ctx.Done():
+		if !isClosed(finished) {
+			stop()
+		}
+	}
+}
+
 // sleep waits for the duration, or until ctx ends.
 func sleep(ctx context.Context, duration time.Duration) {
 	timer := time.NewTimer(duration)

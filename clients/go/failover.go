@@ -12,7 +12,8 @@ import (
 
 const (
 	maxAttemptsInFlight = 6
-	maxConcurrentCalls  = 64 // For each of: opening, renewing and ending sessions.
+	maxConcurrentCalls  = 64  // For each of: opening, renewing and ending sessions over HTTP.
+	maxStreamOpens      = 512 // In a larger burst, opens would time out, and their retries would open surplus sessions.
 	maxAttemptTimeout   = 4 * time.Second
 	firstBackoff        = 50 * time.Millisecond
 	minPollBackoff      = 100 * time.Millisecond
@@ -29,6 +30,8 @@ const (
 type cluster struct {
 	nodes     *nodeList
 	transport *transport
+	streams   *streamPool
+	idle      *sessionPool
 	lifetime  *lifetime
 	hedger    hedger
 	pacer     pacer
@@ -36,9 +39,10 @@ type cluster struct {
 	logf      func(format string, args ...any)
 	hasWarned atomic.Bool
 	responses atomic.Uint64 // The number of calls that have received a definite response.
+	probedAt  atomic.Int64  // When a waiter last sent a probe, on the monotonic clock.
 
 	// Each kind of request has its own limit, so that a burst of acquires delays no renewal and no release.
-	opens, renewals, ends, surplusEnds limiter
+	opens, streamOpens, renewals, ends, surplusEnds limiter
 }
 
 func (c *cluster) closeIdleConnections() {
@@ -47,25 +51,35 @@ func (c *cluster) closeIdleConnections() {
 	}
 }
 
-// A limiter is a semaphore that limits concurrent calls, and with them the number of connections.
-type limiter chan struct{}
-
 // A call is one request, and all attempts to get a response to it.
 type call struct {
 	*cluster
-	request  func() request // Called for each attempt.
+	request  func() request // Called for each attempt. If nil, each attempt sends latest.
 	timeout  time.Duration  // See attemptTimeout.
 	deadline time.Duration
-	limiter  limiter // May be nil.
-	isUrgent bool    // Whether a lease depends on the call, which therefore does not wait for Retry-After.
-	probe    func()  // Sends a request that reveals a slow node, because a long poll cannot. May be nil.
+	abort    <-chan struct{} // Cancels the call like its context, without the cost of deriving one. May be nil.
+	isUrgent bool            // Whether a lease depends on the call, which therefore does not wait for Retry-After.
+	probe    func()          // Sends a request that reveals a slow node, because a wait cannot. Nil for other calls.
+
+	limiter, streamLimiter limiter // For attempts over HTTP and on a stream. Either may be nil.
+	entered                limiter // The limiter in which the call has a slot.
+
+	stream          *stream // Carries the latest attempt. Nil for HTTP.
+	needsHTTP       bool
+	wasUnauthorized bool
 
 	// undo is set if the request is not idempotent. It receives each successful response that the caller does not get.
 	undo func(*response)
 
 	attempts int
 	inFlight []attempt // Oldest first.
-	results  chan result
+	latest   request
+	direct   directAttempt
+
+	// These fields are set when the first attempt needs a goroutine.
+	results chan result
+	ctx     context.Context
+	cancel  context.CancelFunc
 
 	origin       *node           // The preferred node, as last seen.
 	changed      <-chan struct{} // Closed when the preferred node changes.
@@ -80,7 +94,15 @@ type call struct {
 type attempt struct {
 	number int
 	node   *node
-	cancel context.CancelFunc
+	cancel context.CancelFunc // Nil for the direct attempt.
+}
+
+// A directAttempt is a first attempt on a stream. Most calls have no other, so the call awaits it without a goroutine.
+type directAttempt struct {
+	done     <-chan struct{} // Nil unless the attempt is in flight.
+	stream   *stream
+	exchange *exchange
+	sentAt   time.Duration
 }
 
 type result struct {
@@ -88,43 +110,62 @@ type result struct {
 	node       *node
 	resp       *response // Nil if there was no response.
 	isDefinite bool
-	failure    string
+	err        error
+}
+
+func newResult(a attempt, req request, sentAt time.Duration, resp *response, err error) result {
+	if err != nil {
+		return result{attempt: a.number, node: a.node, err: err}
+	}
+	resp.sentAt = sentAt
+	return result{attempt: a.number, node: a.node, resp: resp, isDefinite: req.isDefinite(resp)}
+}
+
+func (r result) failure() string {
+	if r.err != nil {
+		return r.err.Error()
+	}
+	return strings.TrimSpace(fmt.Sprintf("status %d %s", r.resp.status, r.resp.Detail))
 }
 
 // newCall returns a call that uses the same request for every attempt.
 func (c *cluster) newCall(req request, timeout, deadline time.Duration) *call {
-	return &call{cluster: c, request: func() request { return req }, timeout: timeout, deadline: deadline}
+	return &call{cluster: c, latest: req, timeout: timeout, deadline: deadline, needsHTTP: req.op == ""}
 }
 
 // do returns a successful response, a *RejectedError, an *unavailableError, or the context's error.
 func (c *call) do(ctx context.Context) (*response, error) {
-	if err := c.enter(ctx); err != nil {
+	if err := c.interruption(ctx); err != nil {
 		return nil, err
 	}
-	defer c.leave()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	c.results, c.failures = make(chan result), map[string]string{}
+	defer c.close()
 	c.nodes.refresh(addressesMaxAge)
-	c.origin, c.changed = c.nodes.preference()
-	warnAt := forever
-	for target := c.origin; ; {
+	var target *node
+	for warnAt := forever; ; {
 		if len(c.inFlight) == maxAttemptsInFlight {
 			c.finish(c.inFlight[1].number) // The oldest stays, so that a response can arrive however slow the nodes are.
 		}
-		req := c.request()
-		c.start(ctx, target, req)
+		var err error
+		if target, err = c.route(ctx, target); err != nil {
+			return nil, err
+		}
+		if c.request != nil {
+			c.latest = c.request()
+		}
+		c.start(ctx, target, c.latest)
 		var won *result
-		if won, target = c.wait(ctx, target, req.blocks); target != nil && req.blocks > 0 {
+		blocks, failedAt := c.latest.blocks, c.failedAt
+		if won, target = c.wait(ctx, target, blocks); target != nil && blocks > 0 && c.streamTo(target) == nil {
 			won, target = c.awaitTurn(ctx, target)
 		}
 		if won != nil {
 			return c.accept(won)
 		}
-		if ctx.Err() != nil || c.now() >= c.deadline || target == nil {
-			return nil, c.failure(ctx.Err())
+		if err := c.interruption(ctx); err != nil || c.now() >= c.deadline || target == nil {
+			return nil, c.failure(err)
 		}
-		if !c.hasFailed() {
+		// A wait on a stream is one long call, whose failures can belong to different outages.
+		if !c.hasFailed() || (c.stream != nil && blocks > 0 && c.failedAt > failedAt) {
 			warnAt = forever
 		} else if warnAt = earliest(warnAt, c.now()+warnAfter); c.now() >= warnAt && !c.hasWarned.Swap(true) {
 			c.logf("%v; still trying", c.failure(nil))
@@ -132,55 +173,56 @@ func (c *call) do(ctx context.Context) (*response, error) {
 	}
 }
 
-func (c *call) enter(ctx context.Context) error {
-	if c.limiter == nil || ctx.Err() != nil {
-		return ctx.Err()
+func (c *call) interruption(ctx context.Context) error {
+	if ctx.Err() == nil && isClosed(c.abort) {
+		return context.Canceled
 	}
-	select {
-	case c.limiter <- struct{}{}:
-		return nil
-	default:
-	}
-	timer := time.NewTimer(c.deadline - c.now())
-	defer timer.Stop()
-	select {
-	case c.limiter <- struct{}{}:
-		return nil
-	case <-timer.C:
-		return fmt.Errorf("%w: %d earlier requests are still unanswered", ErrUnavailable, cap(c.limiter))
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return ctx.Err()
 }
 
-func (c *call) leave() {
-	if c.limiter != nil {
-		<-c.limiter
-		c.limiter = nil
+func (c *call) close() {
+	if c.direct.done != nil {
+		c.finish(1)
 	}
+	if c.cancel != nil {
+		c.cancel()
+	}
+	c.leave()
 }
 
 // start sends another attempt in the background.
 func (c *call) start(ctx context.Context, target *node, req request) {
 	c.attempts++
 	c.isWaiting = req.blocks > 0
+	on := c.stream
+	if on != nil && c.attempts == 1 && c.undo == nil && req.batch == nil {
+		sentAt := c.now()
+		e := on.send(req.op, req.body)
+		c.direct = directAttempt{done: e.done, stream: on, exchange: e, sentAt: sentAt}
+		c.inFlight = append(c.inFlight, attempt{number: 1, node: target})
+		return
+	}
+	if c.results == nil {
+		c.results = make(chan result)
+		c.ctx, c.cancel = context.WithCancel(ctx)
+	}
 	derive := context.WithCancel
 	if c.undo != nil {
 		derive = c.lifetime.outlast
 	}
-	attemptCtx, cancel := derive(ctx)
+	attemptCtx, cancel := derive(c.ctx)
 	a := attempt{number: c.attempts, node: target, cancel: cancel}
 	c.inFlight = append(c.inFlight, a)
 	c.lifetime.begin()
 	go func(sentAt time.Duration) {
 		defer c.lifetime.done()
 		defer cancel()
-		r := c.send(attemptCtx, a, req, sentAt)
+		r := c.send(attemptCtx, a, on, req, sentAt)
 		if attemptCtx.Err() == nil {
 			select {
 			case c.results <- r:
 				return
-			case <-ctx.Done():
+			case <-c.ctx.Done():
 			}
 		}
 		if r.resp != nil && r.resp.events != nil {
@@ -192,28 +234,36 @@ func (c *call) start(ctx context.Context, target *node, req request) {
 	}(c.now())
 }
 
-func (c *cluster) send(ctx context.Context, a attempt, req request, sentAt time.Duration) result {
+func (c *cluster) send(ctx context.Context, a attempt, on *stream, req request, sentAt time.Duration) result {
+	if on != nil {
+		resp, err := on.roundTrip(ctx, req)
+		return newResult(a, req, sentAt, resp, err)
+	}
 	startedAt := time.Now()
 	resp, err := c.transport.send(ctx, a.node, req)
-	r := result{attempt: a.number, node: a.node, resp: resp}
-	if err != nil {
-		r.failure = err.Error()
-	} else {
-		resp.sentAt = sentAt
-		r.isDefinite = req.isDefinite(resp)
-		r.failure = strings.TrimSpace(fmt.Sprintf("status %d %s", resp.status, resp.Detail))
-	}
+	c.streams.observe(a.node)
+	r := newResult(a, req, sentAt, resp, err)
 	if (err == nil || ctx.Err() == nil) && needsNewConnection(resp, err) {
 		c.transport.discardConnections(ctx, a.node, startedAt)
 	}
 	return r
 }
 
+func (c *call) directResult() result {
+	resp, err := c.direct.stream.await(context.Background(), c.direct.exchange)
+	c.direct.done = nil
+	return newResult(attempt{number: 1, node: c.direct.stream.node}, c.latest, c.direct.sentAt, resp, err)
+}
+
 // finish cancels an attempt if it is still running, and stops counting it toward maxAttemptsInFlight.
 func (c *call) finish(number int) {
 	for i, a := range c.inFlight {
 		if a.number == number {
-			a.cancel()
+			if a.cancel != nil {
+				a.cancel()
+			} else if c.direct.done != nil {
+				c.direct.stream.complete(c.direct.exchange.id, nil, context.Canceled)
+			}
 			c.inFlight = append(c.inFlight[:i], c.inFlight[i+1:]...)
 			return
 		}
@@ -226,36 +276,19 @@ func (c *call) finish(number int) {
 func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*result, *node) {
 	sentAt, responses := time.Now(), c.responses.Load()
 	next, count := c.nodes.after(target)
-	timeout := time.NewTimer(earliest(blocks+c.timeout, c.deadline-c.now()))
-	defer timeout.Stop()
-	overdue := time.NewTimer(c.overdueAfter(blocks, count))
-	defer overdue.Stop()
-	var retry <-chan time.Time
-	silence, hedge, changed := timeout.C, overdue.C, c.changed
-	for {
+	timeout := earliest(blocks+c.timeout, c.deadline-c.now())
+	if c.latest.resumes {
+		timeout = blocks
+	}
+	// One timer serves in turn for the hedge, the timeout and the backoff.
+	timer := time.NewTimer(earliest(c.overdueAfter(blocks, count), timeout))
+	defer func() { timer.Stop() }()
+	for changed, isBackingOff := c.changed, false; ; {
+		var r result
 		select {
-		case r := <-c.results:
-			c.finish(r.attempt)
-			if c.isFinal(r) {
-				return &r, nil
-			}
-			isLatest := r.attempt == c.attempts
-			// A long poll that a later attempt has replaced ends with an error, which is not a failure.
-			if !r.isDefinite && (isLatest || blocks == 0) {
-				c.recordFailure(r.node, r.failure, r.resp)
-			}
-			if !isLatest {
-				continue
-			}
-			delay, left := c.backoff(count, r.resp), c.deadline-c.now()
-			if c.overloaded != nil && !c.isUrgent {
-				if delay+c.timeout >= left {
-					return nil, nil // A retry might get no response in time, which would hide the cause.
-				}
-				c.leave()
-				changed = nil // An account's limit applies at every node.
-			}
-			c.isWaiting, silence, hedge, retry = false, nil, nil, time.After(earliest(delay, left))
+		case r = <-c.results:
+		case <-c.direct.done:
+			r = c.directResult()
 		case <-changed:
 			c.origin, c.changed = c.nodes.preference()
 			if changed = c.changed; c.origin != target {
@@ -263,24 +296,66 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 				return nil, c.origin
 			}
 			c.staleThrough = c.attempts - 1
-		case <-hedge:
-			if blocks > 0 {
-				if c.responses.Load() == responses {
-					c.probe()
-				}
-			} else if left := c.hedger.admit(sentAt, time.Now()); left > 0 {
-				overdue.Reset(left)
-			} else {
+			continue
+		case <-timer.C:
+			left := timeout - time.Since(sentAt)
+			switch {
+			case isBackingOff:
 				return nil, next
+			case left <= 0 && c.latest.resumes:
+				return nil, target
+			case left <= 0:
+				c.recordSilence(ctx, sentAt, blocks == 0 && c.attempts >= count)
+				return nil, next
+			case blocks > 0:
+				if c.probeIfSilent(responses); c.stream != nil && target != c.origin {
+					return nil, c.origin // The client detects slowness only at the preferred node.
+				}
+			default:
+				if left = earliest(left, c.hedger.admit(sentAt, time.Now())); left == 0 {
+					return nil, next
+				}
 			}
-		case <-silence:
-			c.recordSilence(ctx, sentAt, blocks == 0 && c.attempts >= count)
-			return nil, next
-		case <-retry:
-			return nil, next
+			timer.Reset(left)
+			continue
+		case <-c.abort:
+			return nil, nil
 		case <-ctx.Done():
 			return nil, nil
 		}
+		if c.finish(r.attempt); c.isFinal(r) {
+			return &r, nil
+		}
+		isLatest := r.attempt == c.attempts
+		if isLatest && c.reroutes(r.err) {
+			return nil, target
+		}
+		// A long poll that a later attempt has replaced ends with an error, which is not a failure.
+		if !r.isDefinite && (isLatest || blocks == 0) {
+			c.recordFailure(r.node, r.failure(), r.resp)
+		}
+		if !isLatest {
+			continue
+		}
+		delay, left := c.backoff(count, r.resp), c.deadline-c.now()
+		if c.overloaded != nil && !c.isUrgent {
+			if delay+c.timeout >= left {
+				return nil, nil // A retry might get no response in time, which would hide the cause.
+			}
+			c.leave()
+			c.limiter, c.streamLimiter = nil, nil
+			changed = nil // An account's limit applies at every node.
+		}
+		timer.Stop()
+		c.isWaiting, isBackingOff, timer = false, true, time.NewTimer(earliest(delay, left))
+	}
+}
+
+// probeIfSilent sends a probe if the number of responses has not changed. Waiters that are overdue together share one.
+func (c *call) probeIfSilent(responses uint64) {
+	last, now := c.probedAt.Load(), int64(monotonicClock())
+	if c.responses.Load() == responses && now-last >= int64(probeAfter/2) && c.probedAt.CompareAndSwap(last, now) {
+		c.probe()
 	}
 }
 
@@ -300,6 +375,13 @@ func (c *call) awaitTurn(ctx context.Context, target *node) (*result, *node) {
 			if c.finish(r.attempt); c.isFinal(r) {
 				return &r, nil
 			}
+		case <-c.direct.done:
+			r := c.directResult()
+			if c.finish(r.attempt); c.isFinal(r) {
+				return &r, nil
+			}
+		case <-c.abort:
+			return nil, nil
 		case <-c.changed:
 			c.origin, c.changed = c.nodes.preference()
 			target, c.staleThrough = c.origin, c.attempts
@@ -323,6 +405,9 @@ func (c *call) overdueAfter(blocks time.Duration, nodes int) time.Duration {
 }
 
 func (c *call) recordFailure(n *node, failure string, resp *response) {
+	if c.failures == nil {
+		c.failures = map[string]string{}
+	}
 	c.failures[n.String()], c.failedAt, c.overloaded = failure, c.responses.Load(), nil
 	if resp != nil && resp.status == http.StatusTooManyRequests && resp.isProblem() {
 		c.overloaded = resp

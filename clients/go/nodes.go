@@ -16,15 +16,17 @@ const (
 	lookupTimeout   = 10 * time.Second
 )
 
-// A node is one address of one URL, with its own connections.
+// A node is one address of one URL, with its own connections. A sole address can have two nodes; see addSpare.
 type node struct {
+	link
 	url     string
 	address string       // The IP address to dial. Empty unless the URL's host name has several.
 	api     atomic.Int32 // The API version in the latest response, or 0 before the first.
 	isHTTP2 atomic.Bool  // Whether the latest response used HTTP/2, which only Config.Transport can select.
+	leftAt  time.Time    // When the client last failed over from this node. The mutex of the nodeList guards it.
 
 	mu          sync.Mutex
-	pool        *http.Transport
+	pool        *httpPool
 	poolTrust   trust // How the connections of the pool were verified.
 	discardedAt time.Time
 }
@@ -36,26 +38,49 @@ func (n *node) String() string {
 	return n.url + " at " + n.address
 }
 
+func (n *node) hasAddressOf(other *node) bool {
+	return n.url == other.url && n.address == other.address
+}
+
+func (n *node) predatesStreams() bool {
+	version := n.api.Load()
+	return version != 0 && version < streamAPIVersion
+}
+
+// An httpPool has separate connections for long polls and watches, which therefore never take those of renewals and
+// releases.
+type httpPool struct{ short, long *http.Transport }
+
+func (p *httpPool) closeIdle() {
+	p.short.CloseIdleConnections()
+	p.long.CloseIdleConnections()
+}
+
 // connections returns a pool that was verified with this trust, so that a key never reaches another cluster.
-func (n *node) connections(required trust) *http.Transport {
+func (n *node) connections(required trust) *httpPool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.pool != nil && n.poolTrust == required {
 		return n.pool
 	}
 	if n.pool != nil {
-		go n.pool.CloseIdleConnections() // Closing a TLS connection can block.
+		go n.pool.closeIdle() // Closing a TLS connection can block.
 	}
-	n.poolTrust, n.pool = required, &http.Transport{
+	short := &http.Transport{
 		DialContext: n.dial,
 		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			host, _, _ := net.SplitHostPort(address)
-			return required.dialTLS(ctx, network, n.target(address), host)
+			return n.dialTLS(ctx, network, address, required)
 		},
 		MaxIdleConnsPerHost: maxConcurrentCalls,
 		IdleConnTimeout:     time.Minute,
 	}
+	n.poolTrust, n.pool = required, &httpPool{short: short, long: short.Clone()}
 	return n.pool
+}
+
+func (n *node) dialTLS(ctx context.Context, network, address string, required trust) (net.Conn, error) {
+	host, _, _ := net.SplitHostPort(address)
+	return required.dialTLS(ctx, network, n.target(address), host)
 }
 
 func (n *node) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -80,13 +105,13 @@ func (n *node) discardConnections(sentAt time.Time) bool {
 		return false
 	}
 	if n.pool != nil {
-		go n.pool.CloseIdleConnections()
+		go n.pool.closeIdle()
 	}
 	n.pool, n.discardedAt = nil, time.Now()
 	return true
 }
 
-func (n *node) uses(pool *http.Transport) bool {
+func (n *node) uses(pool *httpPool) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.pool == pool
@@ -97,7 +122,7 @@ func (n *node) closeIdleConnections() {
 	pool := n.pool
 	n.mu.Unlock()
 	if pool != nil {
-		pool.CloseIdleConnections()
+		pool.closeIdle()
 	}
 }
 
@@ -160,13 +185,34 @@ func (l *nodeList) preference() (preferred *node, changed <-chan struct{}) {
 }
 
 // failOver prefers the node that has responded, unless another call has already left the failed node.
-func (l *nodeList) failOver(from, to *node) {
+func (l *nodeList) failOver(from, to *node) { l.move(from, to, true) }
+
+func (l *nodeList) move(from, to *node, hasFailed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, group := range l.groups {
-		if l.preferred == from && from != to && group.find(to.address) == to {
+		if l.preferred == from && from != to && group.contains(to) {
 			l.preferLocked(to)
+			if hasFailed {
+				from.leftAt = time.Now()
+			}
 		}
+	}
+}
+
+func (l *nodeList) isAvoided(n *node) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return time.Since(n.leftAt) < avoidFor
+}
+
+// addSpare lists a sole address twice, because it may be a load balancer. The two streams reach different node IDs if
+// possible, so calls hedge and fail over between them as between two addresses.
+func (l *nodeList) addSpare() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if group := l.groups[0]; len(l.groups) == 1 && len(group.nodes) == 1 {
+		group.nodes = append(group.nodes, &node{url: group.url, address: group.nodes[0].address})
 	}
 }
 
@@ -201,7 +247,7 @@ func (l *nodeList) resolve(group *nodeGroup) {
 	if err != nil || len(addresses) == 0 {
 		return // The known addresses may still work.
 	}
-	if isOneHost(addresses) && group.find("") != nil {
+	if (isOneHost(addresses) && group.find("") != nil) || group.isOnly(addresses) {
 		return
 	}
 	previous := *group
@@ -216,7 +262,7 @@ func (l *nodeList) resolve(group *nodeGroup) {
 		}
 	}
 	for _, n := range previous.nodes {
-		if group.find(n.address) == nil {
+		if !group.contains(n) {
 			n.discardConnections(time.Now())
 			if n == l.preferred {
 				l.preferLocked(group.nodes[0])
@@ -229,6 +275,20 @@ func (l *nodeList) resolve(group *nodeGroup) {
 func isOneHost(addresses []string) bool {
 	return len(addresses) == 1 ||
 		(len(addresses) == 2 && strings.Contains(addresses[0], ":") != strings.Contains(addresses[1], ":"))
+}
+
+// isOnly reports whether there is one address, and all nodes of the group have it.
+func (g *nodeGroup) isOnly(addresses []string) bool {
+	return len(addresses) == 1 && g.nodes[0].address == addresses[0] && g.nodes[len(g.nodes)-1].address == addresses[0]
+}
+
+func (g *nodeGroup) contains(wanted *node) bool {
+	for _, n := range g.nodes {
+		if n == wanted {
+			return true
+		}
+	}
+	return false
 }
 
 func (g *nodeGroup) find(address string) *node {

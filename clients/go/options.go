@@ -9,6 +9,9 @@ const (
 	// After waiting this long, an acquire reports the caller's locks for deadlock detection. Most waits are shorter.
 	deadlockCheckAfter = time.Second
 	maxHolding         = 64
+
+	// Every node accepts a wait of maxStreamWait. A longer wait is sent again early enough to outlast an outage.
+	maxStreamWait, resumeInterval = time.Hour, 10 * time.Minute
 )
 
 // An Option changes how a lock is acquired.
@@ -104,36 +107,50 @@ func (c *claim) pollInterval() time.Duration {
 	return earliest(latest(c.ttl, time.Second), 30*time.Second)
 }
 
-// request returns the next acquire request, given the time waited so far and the time left until the wait limit.
-func (c *claim) request(session string, waited, left time.Duration, holding []fields) request {
-	body := fields{
-		"name": c.name, "session": session, "value": c.value,
-		"permits": c.permits, "lockDelayMs": millis(c.lockDelay),
-	}
+// A lockRequest is the body of an acquire or a release.
+type lockRequest struct {
+	Name        string   `json:"name"`
+	Session     string   `json:"session"`
+	Seq         int64    `json:"seq,omitempty"`
+	SeqDone     int64    `json:"seqDone,omitempty"`
+	Token       int64    `json:"token,omitempty"`
+	Value       string   `json:"value,omitempty"`
+	Mode        string   `json:"mode,omitempty"`
+	Permits     int      `json:"permits,omitempty"`
+	Take        int      `json:"take,omitempty"`
+	LockDelayMs int64    `json:"lockDelayMs,omitempty"`
+	MaxHoldMs   int64    `json:"maxHoldMs,omitempty"`
+	WaitMs      int64    `json:"waitMs,omitempty"`
+	PollMs      int64    `json:"pollMs,omitempty"`
+	Holding     []fields `json:"holding,omitempty"`
+}
+
+// request completes the next acquire request, given the time waited so far and the time left until the wait limit.
+func (c *claim) request(body *lockRequest, waited, left time.Duration, isStreamed bool) request {
+	body.Value, body.Permits = c.value, c.permits
+	body.LockDelayMs, body.MaxHoldMs = millis(c.lockDelay), millis(c.maxHold)
 	if c.shared {
-		body["mode"] = "shared"
+		body.Mode = "shared"
 	}
 	if c.take > 1 {
-		body["take"] = c.take
-	}
-	if c.maxHold > 0 {
-		body["maxHoldMs"] = millis(c.maxHold)
+		body.Take = c.take
 	}
 	poll := c.pollInterval()
-	if len(holding) > 0 && waited < deadlockCheckAfter {
-		poll = deadlockCheckAfter // Nodes reject a shorter poll.
-	} else if len(holding) > 0 {
-		body["holding"] = holding
+	if len(body.Holding) > 0 && waited < deadlockCheckAfter {
+		body.Holding, poll = nil, deadlockCheckAfter // Nodes reject a shorter poll.
+	} else if isStreamed {
+		poll = resumeInterval
 	}
+	req := request{path: "/v1/locks/acquire", op: "acquire", body: body, succeeded: hasLease}
 	switch {
 	case c.wait == 0:
-		left = 0
-	case left > poll:
-		left = poll
-		body["waitMs"], body["pollMs"] = millis(forever), millis(poll)
+	case left <= poll:
+		req.blocks = latest(left, time.Millisecond)
+		body.WaitMs = millis(req.blocks)
+	case isStreamed:
+		req.blocks, req.resumes, body.WaitMs = poll, true, millis(earliest(left, maxStreamWait))
 	default:
-		left = latest(left, time.Millisecond)
-		body["waitMs"] = millis(left)
+		req.blocks, body.WaitMs, body.PollMs = poll, millis(forever), millis(poll)
 	}
-	return request{path: "/v1/locks/acquire", body: body, succeeded: hasLease, blocks: left}
+	return req
 }

@@ -63,6 +63,33 @@ func (r *renewer) all() []*session {
 	return sessions
 }
 
+func (r *renewer) isEmpty() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.sessions) == 0
+}
+
+// renewHeld makes the renewals of all granted locks due.
+func (r *renewer) renewHeld() {
+	for _, s := range r.all() {
+		s.update(func() {
+			if s.token != 0 {
+				s.dueAt = s.renewedAt
+			}
+		})
+	}
+}
+
+// renewNoticed fetches the revocation notices of these sessions. A renewal that is in flight may have missed them.
+func (r *renewer) renewNoticed(ids map[string]bool) {
+	for _, s := range r.all() {
+		if ids[s.id] {
+			s.isSingleUse.Store(true)
+			go s.renew(s.ctx) // After an error, the next regular renewal fetches the notice.
+		}
+	}
+}
+
 // close rejects further sessions, and ends the goroutine. The caller must stop the existing sessions.
 func (r *renewer) close() {
 	r.mu.Lock()
@@ -258,5 +285,6 @@ func batchRequest(batch []*session) request {
 		}
 		return isComplete
 	}
-	return request{path: "/v1/sessions/renew-many", body: fields{"sessions": items}, succeeded: apply, isBatch: true}
+	body := fields{"sessions": items}
+	return request{path: "/v1/sessions/renew-many", op: "renew", body: body, batch: items, succeeded: apply}
 }

@@ -25,17 +25,25 @@ func usable(lease time.Duration) time.Duration { return lease / 10 * 9 }
 // A session is the lease under which one lock is requested and held.
 //
 // One session per lock makes every request idempotent: a repeated acquire keeps its place in the queue or gets the same
-// grant, and a late duplicate finds that the session has ended.
+// grant, and a late duplicate finds that the session has ended. If the sessionPool has kept the session for another
+// lock, the duplicate finds that its sequence number is done.
 type session struct {
 	*cluster
-	renewer *renewer
-	id      string
-	claim   *claim
-	ctx     context.Context // Canceled when the session stops.
-	cancel  func(cause error)
-	noticed chan struct{}
+	renewer   *renewer
+	id        string
+	claim     *claim
+	ctx       context.Context // Canceled when the session stops.
+	cancel    func(cause error)
+	noticed   chan struct{}
+	lastToken int64 // The token of the previous lock in a reused session.
 
-	hasLogged atomic.Bool // Whether a rejected renewal was logged.
+	hasLogged   atomic.Bool // Whether a rejected renewal was logged.
+	isSingleUse atomic.Bool // Whether the session must end with its lock.
+
+	// Only the acquire and then the release use these fields.
+	seq            int64     // The latest sequence number.
+	earlyRenewal   *exchange // See renewWithAcquire.
+	earlyRenewalAt time.Duration
 
 	mu         sync.Mutex
 	token      int64
@@ -192,6 +200,31 @@ func (s *session) renew(ctx context.Context) error {
 	return nil
 }
 
+// renewWithAcquire adds a renewal to the message of the acquire, so that a lock in a reused session starts with a full
+// lease. The regular renewal stays scheduled, so this one needs no retry.
+func (s *session) renewWithAcquire(on *stream, now time.Duration) {
+	s.earlyRenewal, s.earlyRenewalAt = on.enqueue("renew", fields{"session": s.id}), now
+}
+
+// applyEarlyRenewal is called after the grant. Both responses normally arrive in one message, with the renewal first.
+func (s *session) applyEarlyRenewal() {
+	e := s.earlyRenewal
+	if e == nil {
+		return
+	}
+	apply := func() {
+		if <-e.done; e.err == nil && e.resp.status == http.StatusOK && hasLease(e.resp) {
+			e.resp.sentAt = s.earlyRenewalAt
+			s.extend(e.resp)
+		}
+	}
+	if isClosed(e.done) {
+		apply()
+	} else {
+		go apply()
+	}
+}
+
 func (s *session) extend(resp *response) {
 	s.update(func() {
 		// A retry that was sent after the work had stalled must not postpone the loss.
@@ -201,6 +234,9 @@ func (s *session) extend(resp *response) {
 		}
 		// The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
 		for _, n := range resp.Notices {
+			if n.Token != 0 && n.Token <= s.lastToken {
+				continue
+			}
 			s.endByLocked(resp.sentAt+usable(time.Duration(n.EndsInMs)*time.Millisecond), ReasonFreed)
 			if s.notice == nil {
 				s.notice = &Notice{By: n.By, Reason: n.Reason, Deadline: time.Now().Add(s.endsAt - s.now())}
@@ -212,23 +248,24 @@ func (s *session) extend(resp *response) {
 
 // waitForGrant waits for the lock and returns the grant. The wait is interrupted when the session stops.
 func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Duration) (*response, error) {
-	ctx, cancel := until(ctx, s.ctx.Done())
-	defer cancel()
 	if s.claim.atLeast > 0 {
-		// Fail now, and not after the work, if the cluster would not keep the lock. The node validates this TTL but
-		// does not apply it, because the sequence number is marked as done.
-		probe := fields{"ttlMs": millis(latest(s.claim.atLeast, s.claim.ttl)), "seq": 1, "seqDone": 1}
-		if _, err := s.sendRenewal(ctx, probe, deadline); err != nil {
+		if err := s.checkMinimumHold(ctx, deadline); err != nil {
 			return nil, err
 		}
 	}
+	s.seq++
 	startedAt := s.now()
-	next := func() request { return s.claim.request(s.id, s.now()-startedAt, waitUntil-s.now(), s.holding()) }
 	for wasGranted := false; ; {
-		poll := call{
-			cluster: s.cluster, request: next, timeout: attemptTimeout(s.claim.ttl), deadline: deadline, probe: s.renewEarly,
+		isNumbered := s.streams.isSupported.Load()
+		resp, err := s.sendAcquire(ctx, isNumbered, startedAt, waitUntil, deadline)
+		if isNumbered && s.claim.wait > 0 && errors.Is(err, ErrLockHeld) {
+			// The waiter has left the queue, because its connection closed.
+			if s.now() >= deadline {
+				return nil, errSessionExpired
+			}
+			s.seq++
+			continue
 		}
-		resp, err := poll.do(ctx)
 		if errors.Is(err, ErrDeadlock) && s.claim.wait < forever/2 {
 			// A caller with a wait limit already handles a timeout, which is how this wait would end.
 			err = alsoMatching(&RejectedError{Type: "wait-timeout", Detail: resp.rejection().Detail}, ErrDeadlock)
@@ -237,12 +274,51 @@ func (s *session) waitForGrant(ctx context.Context, waitUntil, deadline time.Dur
 			return nil, err
 		}
 		isGranted := resp.status != http.StatusAccepted
+		if isGranted && isNumbered && *resp.ExpiresInMs == 0 {
+			return nil, errSessionExpired // A retry has returned a grant that has already ended.
+		}
 		// The maximum hold counts from the request. After a long wait, repeating the request gives a tighter bound.
 		if isGranted && (wasGranted || resp.HoldEndsInMs == nil || s.now()-resp.sentAt <= s.claim.holdMargin()/2) {
 			return resp, nil
 		}
 		wasGranted = isGranted
 	}
+}
+
+// checkMinimumHold fails now, and not after the work, if the cluster would not keep the lock. The node validates the TTL
+// but does not apply it, because the sequence number is marked as done.
+func (s *session) checkMinimumHold(ctx context.Context, deadline time.Duration) error {
+	ctx, cancel := until(ctx, s.ctx.Done())
+	defer cancel()
+	s.isSingleUse.Store(true)
+	s.seq++
+	probe := fields{"ttlMs": millis(latest(s.claim.atLeast, s.claim.ttl)), "seq": s.seq, "seqDone": s.seq}
+	_, err := s.sendRenewal(ctx, probe, deadline)
+	return err
+}
+
+// sendAcquire makes one call. Only a request with a sequence number can use a stream, or leave the session reusable.
+func (s *session) sendAcquire(
+	ctx context.Context, isNumbered bool, startedAt, waitUntil, deadline time.Duration,
+) (*response, error) {
+	if !isNumbered {
+		s.isSingleUse.Store(true)
+	}
+	acquire := &call{
+		cluster: s.cluster, timeout: attemptTimeout(s.claim.ttl), deadline: deadline, abort: s.ctx.Done(),
+		needsHTTP: !isNumbered,
+	}
+	if s.claim.wait > 0 {
+		acquire.probe = s.renewEarly
+	}
+	acquire.request = func() request {
+		body, now := &lockRequest{Name: s.claim.name, Session: s.id, Holding: s.holding()}, s.now()
+		if isNumbered {
+			body.Seq, body.SeqDone = s.seq, s.seq-1
+		}
+		return s.claim.request(body, now-startedAt, waitUntil-now, acquire.stream != nil)
+	}
+	return acquire.do(ctx)
 }
 
 // holding lists the locks that the caller still holds on this client's cluster.
@@ -263,12 +339,19 @@ func (s *session) end(keep time.Duration) {
 		s.mu.Lock()
 		if s.reason != ReasonReleased || s.notice != nil {
 			keep = 0
+			s.isSingleUse.Store(true)
 		}
-		keepUntil, deadline := s.now()+keep, latest(s.renewedAt+s.claim.ttl, s.now())+maxOutage
+		now := s.now()
+		keepUntil, deadline := now+keep, latest(s.renewedAt+s.claim.ttl, now)+maxOutage
 		wasGranted := s.token != 0
 		s.mu.Unlock()
 		close(s.ending)
 		go func() {
+			defer close(s.ended)
+			defer s.renewer.remove(s)
+			if wasGranted && s.releaseForReuse(deadline) {
+				return
+			}
 			ctx, cancel := s.lifetime.withGrace(context.Background(), releaseTimeout)
 			defer cancel()
 			if s.endErr = s.sendEnd(ctx, keepUntil, deadline); errors.Is(s.endErr, context.Canceled) {
@@ -277,10 +360,27 @@ func (s *session) end(keep time.Duration) {
 			if s.endErr != nil && wasGranted {
 				s.logf("holdfast: lock %q is left to expire after its TTL: %v", s.claim.name, s.endErr)
 			}
-			s.renewer.remove(s)
-			close(s.ended)
 		}()
 	})
+}
+
+// releaseForReuse releases the lock of a stopped session, and passes the session to the pool. If it reports false, the
+// caller must end the session.
+func (s *session) releaseForReuse(deadline time.Duration) bool {
+	on := s.idle.reusableStream(s.claim.ttl)
+	if on == nil || s.isSingleUse.Load() {
+		return false
+	}
+	body := &lockRequest{Name: s.claim.name, Session: s.id, Token: s.token, Seq: s.seq + 1, SeqDone: s.seq}
+	req := request{path: "/v1/locks/release", op: "release", body: body, succeeded: hasReleased}
+	release := s.newCall(req, attemptTimeout(s.claim.ttl), deadline)
+	release.limiter, release.abort = s.ends, s.lifetime.closed
+	resp, err := release.do(context.Background())
+	if err != nil || !*resp.Released || s.isSingleUse.Load() {
+		return false
+	}
+	s.idle.put(s.claim.ttl, idleSession{id: s.id, seq: body.Seq, lastToken: s.token, renewedAt: s.renewedAt, stream: on})
+	return true
 }
 
 func (s *session) sendEnd(ctx context.Context, keepUntil, deadline time.Duration) error {
@@ -310,14 +410,14 @@ func (s *session) sendLeave(ctx context.Context, keepUntil, shortestTTL, deadlin
 }
 
 func (c *cluster) endSession(ctx context.Context, id string, limit limiter, timeout, deadline time.Duration) error {
-	req := request{path: "/v1/sessions/end", body: fields{"session": id}, succeeded: hasNoContent}
+	req := request{path: "/v1/sessions/end", op: "end", body: fields{"session": id}, succeeded: hasNoContent}
 	end := c.newCall(req, timeout, deadline)
 	end.limiter = limit
 	_, err := end.do(ctx)
 	return err
 }
 
-// endSurplus ends a session that a duplicate or canceled request has opened. It would count toward the account's limit.
+// endSurplus ends an idle session, or one that a duplicate or canceled request has opened.
 func (c *cluster) endSurplus(opened *response) {
 	ctx, cancel := c.lifetime.withGrace(context.Background(), surplusGrace)
 	defer cancel()
@@ -362,7 +462,7 @@ func (s *session) drain(ctx context.Context) error {
 
 func (s *session) renewal(body fields) request {
 	body["session"] = s.id
-	return request{path: "/v1/sessions/renew", body: body, succeeded: hasLease}
+	return request{path: "/v1/sessions/renew", op: "renew", body: body, succeeded: hasLease}
 }
 
 func (s *session) sendRenewal(ctx context.Context, body fields, deadline time.Duration) (*response, error) {

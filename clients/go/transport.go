@@ -26,11 +26,14 @@ type fields map[string]any
 
 type request struct {
 	path      string
-	body      fields               // Nil for a GET.
+	op        string               // The operation of the streaming API, if there is one.
+	body      any                  // Nil for a GET that has no operation.
+	isGet     bool                 // Whether the path has the parameters, so that only a stream sends the body.
 	succeeded func(*response) bool // Distinguishes a node's success from, say, a proxy's login page.
 	blocks    time.Duration        // The length of the long poll: how long the node may wait before it responds.
-	isBatch   bool                 // Whether the request is a batch renewal, which the caller splits if it is unsupported or too large.
-	isStream  bool                 // Whether a successful response has server-sent events.
+	resumes   bool                 // Whether the wait continues after blocks without a response, and must then be sent again.
+	batch     []fields             // The items of a batch renewal, which the caller splits if it is unsupported or too large.
+	isWatch   bool                 // Whether a successful response has server-sent events.
 }
 
 // isDefinite reports whether a node accepted or rejected the request. A page from a proxy counts as neither.
@@ -39,22 +42,23 @@ func (req request) isDefinite(resp *response) bool {
 		return req.succeeded(resp)
 	}
 	// An older node, or a proxy with a list of allowed paths, rejects the batch route in its own way.
-	return (resp.isProblem() || req.isBatch) && resp.status/100 == 4 && resp.status != http.StatusTooManyRequests
+	return (resp.isProblem() || req.batch != nil) && resp.status/100 == 4 && resp.status != http.StatusTooManyRequests
 }
 
 // A response has the fields of all responses that this package reads.
 type response struct {
 	Session      string
-	Token        int64
-	ExpiresInMs  *int64
+	Token        int64  `json:"token"`
+	ExpiresInMs  *int64 `json:"expiresInMs"`
+	Released     *bool  `json:"released"`
 	HoldEndsInMs *int64
 	Valid        *bool
 	Results      []response
 	Circle       []struct{ Name, Label *string }
 	Holders      []Holder
 	Notices      []struct {
-		By, Reason string
-		EndsInMs   int64
+		By, Reason      string
+		Token, EndsInMs int64
 	}
 	Type, Detail string
 
@@ -68,6 +72,7 @@ type response struct {
 func hasLease(r *response) bool     { return r.ExpiresInMs != nil }
 func hasHolders(r *response) bool   { return r.Holders != nil }
 func hasValidity(r *response) bool  { return r.Valid != nil }
+func hasReleased(r *response) bool  { return r.Released != nil }
 func hasEvents(r *response) bool    { return r.events != nil }
 func hasNoContent(r *response) bool { return r.status == http.StatusNoContent }
 
@@ -110,15 +115,23 @@ func newTransport(config Config) (*transport, error) {
 	return t, err
 }
 
-func (t *transport) send(ctx context.Context, node *node, req request) (*response, error) {
+// credentialsFor returns no credentials for a node without TLS.
+func (t *transport) credentialsFor(ctx context.Context, node *node) (credentials, error) {
 	if !isEncrypted(node.url) {
-		if err := t.admitPlaintext(ctx, node); err != nil {
-			return nil, err
-		}
-		return t.exchange(ctx, node, req, credentials{})
+		return credentials{}, t.admitPlaintext(ctx, node)
 	}
-	used := t.credentials.get(ctx)
+	return t.credentials.get(ctx), nil
+}
+
+func (t *transport) send(ctx context.Context, node *node, req request) (*response, error) {
+	used, err := t.credentialsFor(ctx, node)
+	if err != nil {
+		return nil, err
+	}
 	resp, err := t.exchange(ctx, node, req, used)
+	if !isEncrypted(node.url) {
+		return resp, err
+	}
 	if err != nil && ctx.Err() == nil {
 		t.credentials.connectionFailed()
 	}
@@ -196,8 +209,8 @@ func (t *transport) retireHTTP2Connection(ctx context.Context, node *node) {
 }
 
 func (t *transport) exchange(ctx context.Context, node *node, req request, c credentials) (*response, error) {
-	if req.isStream {
-		return t.openStream(ctx, node, req, c)
+	if req.isWatch {
+		return t.openEvents(ctx, node, req, c)
 	}
 	raw, err := t.roundTrip(ctx, node, req, c)
 	if err != nil {
@@ -206,19 +219,11 @@ func (t *transport) exchange(ctx context.Context, node *node, req request, c cre
 	return decode(raw)
 }
 
-// openStream returns a response whose events outlive ctx.
-func (t *transport) openStream(ctx context.Context, node *node, req request, c credentials) (resp *response, err error) {
+// openEvents returns a response whose events outlive ctx.
+func (t *transport) openEvents(ctx context.Context, node *node, req request, c credentials) (resp *response, err error) {
 	streamCtx, cancel := context.WithCancel(detached{ctx})
 	opened := make(chan struct{})
-	go func() {
-		select {
-		case <-opened:
-		case <-ctx.Done():
-			if !isClosed(opened) {
-				cancel()
-			}
-		}
-	}()
+	go interrupt(ctx, opened, cancel)
 	defer func() {
 		if close(opened); err != nil || resp.events == nil {
 			cancel()
@@ -250,10 +255,12 @@ func (t *transport) roundTrip(ctx context.Context, node *node, req request, c cr
 		defer func() {
 			if isClosed(t.closed) || !node.uses(own) {
 				// This also cancels a handshake that has outlived its request, and closes connections that become idle.
-				own.CloseIdleConnections()
+				own.closeIdle()
 			}
 		}()
-		pool = own
+		if pool = own.short; req.blocks > 0 || req.isWatch {
+			pool = own.long
+		}
 	}
 	raw, err := pool.RoundTrip(message)
 	if err != nil {
@@ -290,7 +297,7 @@ func decode(raw *http.Response) (*response, error) {
 
 func (req request) encode(ctx context.Context, node, key string) (*http.Request, error) {
 	method, body := http.MethodGet, io.Reader(http.NoBody)
-	if req.body != nil {
+	if req.body != nil && !req.isGet {
 		data, err := json.Marshal(req.body)
 		if err != nil {
 			return nil, err

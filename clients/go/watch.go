@@ -119,7 +119,7 @@ func (w *watcher) connect(deadline time.Duration) error {
 	if w.lastID != "" {
 		query.Set("lastEventId", w.lastID)
 	}
-	req := request{path: "/v1/events?" + query.Encode(), succeeded: hasEvents, isStream: true}
+	req := request{path: "/v1/events?" + query.Encode(), succeeded: hasEvents, isWatch: true}
 	resp, err := w.client.cluster.newCall(req, maxHedgeDelay, deadline).do(w.ctx)
 	if err != nil {
 		return w.explain(err)

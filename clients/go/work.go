@@ -192,15 +192,20 @@ func (set lockSet) find(name string) *Lock {
 
 func (set lockSet) release(how func(*Lock, context.Context) error) {
 	var wg sync.WaitGroup
-	for _, lock := range set {
-		wg.Add(1)
-		go func(lock *Lock) {
-			defer wg.Done()
-			// The session itself logs a final failure.
-			if err := how(lock, context.Background()); err != nil && !isClosed(lock.session.ended) {
-				lock.session.logf("%v; still trying", err)
-			}
-		}(lock)
+	release := func(lock *Lock) {
+		defer wg.Done()
+		// The session itself logs a final failure.
+		if err := how(lock, context.Background()); err != nil && !isClosed(lock.session.ended) {
+			lock.session.logf("%v; still trying", err)
+		}
+	}
+	wg.Add(len(set))
+	for i, lock := range set {
+		if i < len(set)-1 {
+			go release(lock)
+		} else {
+			release(lock)
+		}
 	}
 	wg.Wait()
 }

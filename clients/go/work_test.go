@@ -140,8 +140,9 @@ func TestWithHoldingReplacesTheEnclosingLocks(t *testing.T) {
 func TestNestedAcquireThatIsRetriedEarlyPollsForTheMinimumThatNodesAccept(t *testing.T) {
 	c, holding := &claim{ttl: time.Minute, wait: forever}, []fields{{"name": "outer", "token": 1}}
 	for _, waited := range []time.Duration{0, 2 * time.Millisecond, 999 * time.Millisecond} {
-		if body := c.request("session", waited, forever, holding).body; body["pollMs"] != millis(time.Second) {
-			t.Errorf("after %v: got pollMs %v, want 1000", waited, body["pollMs"])
+		body := &lockRequest{Holding: holding}
+		if c.request(body, waited, forever, false); body.PollMs != 1000 {
+			t.Errorf("after %v: got pollMs %v, want 1000", waited, body.PollMs)
 		}
 	}
 }

@@ -36,10 +36,12 @@ const outdatedInPython: Readonly<Record<string, ReadonlyArray<string>>> = {
   "0.3.0": ["tests/test_blocks.py::test_job_and_lead_reject_a_result_that_would_run_later"]
 }
 
-/** The Go tests that depend on private timing, although their files test public behavior. */
+/** The Go tests that depend on private code or timing, although their files test public behavior. */
 const outdatedInGo: Readonly<Record<string, ReadonlyArray<readonly [file: string, test: string]>>> = {
   // The retry of a rejected renewal now follows the private clock, which this test freezes.
-  "0.2.0": [["session_test.go", "TestInconclusiveResponseNeitherRenewsNorEndsTheLease"]]
+  "0.2.0": [["session_test.go", "TestInconclusiveResponseNeitherRenewsNorEndsTheLease"]],
+  // This test calls a private function whose signature has changed. The current tests include it.
+  "0.3.0": [["work_test.go", "TestNestedAcquireThatIsRetriedEarlyPollsForTheMinimumThatNodesAccept"]]
 }
 
 /** Unpacks the test files of one package of a release, without the private tests, into a temporary directory. */
@@ -72,9 +74,9 @@ export const checkReleasedGoTests = Effect.fnUntraced(function*(module: "." | "k
   for (const release of releases) {
     const directory = yield* unpackTests(release, "go", "*_test.go")
     for (const [file, test] of outdatedInGo[release.version] ?? []) {
-      // Go 1.19 has no -skip flag.
+      // A skipped test would still have to compile.
       const path = join(directory, file)
-      writeFileSync(path, readFileSync(path, "utf8").replace(`func ${test}(`, "func _("))
+      writeFileSync(path, readFileSync(path, "utf8").replace(new RegExp(`^func ${test}\\(.*?^}`, "ms"), ""))
     }
     cpSync(goPackage, directory, { recursive: true, filter: (path) => !path.endsWith("_test.go") })
     yield* runIn(join(directory, module))("nice", "go", "test", "-vet=off", "./...").pipe(

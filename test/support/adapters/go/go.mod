@@ -4,4 +4,6 @@ go 1.19
 
 require holdfast v0.0.0
 
+require github.com/gorilla/websocket v1.5.3 // indirect
+
 replace holdfast => ../../../../clients/go

@@ -1,0 +1,107 @@
+package holdfast
+
+import (
+	"sync"
+	"time"
+)
+
+const (
+	maxIdleSessions = 1024
+	maxIdleTTL      = time.Minute // A process that exits without Close leaves its idle sessions until they expire.
+)
+
+// An idleSession is all that carries over from one lock to the next. Each lock has its own session value, so no renewal
+// or retry of an earlier lock can change the state of a later one.
+type idleSession struct {
+	id             string
+	seq, lastToken int64
+	renewedAt      time.Duration
+	stream         *stream // A session is reused only on this stream, because another may have a different account.
+}
+
+// A sessionPool keeps the sessions of released locks, which saves one commit of three. It does not renew them, and ends
+// each when its renewal would be due.
+type sessionPool struct {
+	*cluster
+
+	mu      sync.Mutex
+	byTTL   map[time.Duration][]idleSession
+	size    int
+	sweeper *time.Timer // Nil unless a sweep is scheduled.
+}
+
+// reusableStream returns the preferred stream, or nil if sessions with this TTL must not be kept idle.
+func (p *sessionPool) reusableStream(ttl time.Duration) *stream {
+	s := p.streams.preferred()
+	if ttl > maxIdleTTL || !s.isOpen() || s.state.Load().Limits.Sessions != nil || isClosed(p.lifetime.closed) {
+		return nil
+	}
+	return s
+}
+
+func (s idleSession) isUsable(on *stream, ttl, now time.Duration) bool {
+	return s.stream == on && now < s.renewedAt+ttl/3
+}
+
+// take returns the most recently used session, so that surplus sessions end.
+func (p *sessionPool) take(ttl, now time.Duration) (s idleSession, ok bool) {
+	on := p.reusableStream(ttl)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for idle := p.byTTL[ttl]; len(idle) > 0; {
+		s, idle = idle[len(idle)-1], idle[:len(idle)-1]
+		p.byTTL[ttl], p.size = idle, p.size-1
+		if s.isUsable(on, ttl, now) {
+			return s, true
+		}
+		p.discard(s)
+	}
+	return idleSession{}, false
+}
+
+func (p *sessionPool) put(ttl time.Duration, s idleSession) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.size == maxIdleSessions || isClosed(p.lifetime.closed) {
+		p.discard(s)
+		return
+	}
+	p.byTTL[ttl], p.size = append(p.byTTL[ttl], s), p.size+1
+	if p.sweeper == nil {
+		p.sweeper = time.AfterFunc(clockCheckInterval, p.sweep)
+	}
+}
+
+// sweep ends the sessions that cannot be reused. In a closed client, those are all of them.
+func (p *sessionPool) sweep() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for ttl, idle := range p.byTTL {
+		kept, on, now := idle[:0], p.reusableStream(ttl), p.now()
+		for _, s := range idle {
+			if s.isUsable(on, ttl, now) {
+				kept = append(kept, s)
+			} else {
+				p.size--
+				p.discard(s)
+			}
+		}
+		if p.byTTL[ttl] = kept; len(kept) == 0 {
+			delete(p.byTTL, ttl)
+		}
+	}
+	if p.size > 0 {
+		p.sweeper.Reset(clockCheckInterval)
+	} else if p.sweeper != nil {
+		p.sweeper.Stop()
+		p.sweeper = nil
+	}
+}
+
+func (p *sessionPool) discard(s idleSession) {
+	p.lifetime.begin()
+	go func() {
+		defer p.lifetime.done()
+		p.endSurplus(&response{Session: s.id})
+	}()
+}

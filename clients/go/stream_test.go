@@ -1,0 +1,312 @@
+package holdfast
+
+import (
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestWaitersShareOneConnectionAndResumeOnAStreamWithTheirSequenceNumbers(t *testing.T) {
+	s := newScript(t).start("a", "b")
+	s.cycle("first")
+	var queue sync.Map
+	s.on(func(r *received) bool {
+		if r.Op != "acquire" {
+			return false
+		}
+		if earlier, isQueued := queue.LoadOrStore(r.Session, r); isQueued {
+			queue.Store(r.Session, r)
+			earlier.(*received).reject(504, "outcome-unknown")
+		}
+		return true
+	})
+	s.cluster.pacer.lastTurn = time.Now().Add(time.Hour)
+	const count = maxUnreadAcquires + 50
+	for i := 0; i < count; i++ {
+		s.wait(background, "x")
+	}
+	waiters := func(requests []*received) map[string]int64 {
+		seqs := map[string]int64{}
+		for _, r := range requests {
+			if r.Name == "x" && r.peer != nil {
+				seqs[r.Session] = r.Seq
+			}
+		}
+		return seqs
+	}
+	s.eventually("all wait", func() bool { return len(waiters(s.all("acquire"))) == count })
+	s.eventually("one connection remains", func() bool { return s.sockets.Load() == 1 })
+	before := s.all("acquire")
+	for _, r := range before {
+		r.peer.Close()
+	}
+	s.eventually("all resume", func() bool { return len(waiters(s.all("acquire")[len(before):])) == count })
+	wantEqual(t, "numbers", fmt.Sprint(waiters(s.all("acquire"))), fmt.Sprint(waiters(before)))
+}
+
+func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
+	s := newScript(t).start("a")
+	s.cycle("first")
+	s.on(func(r *received) bool { return r.Op == "ping" })
+	stream := s.cluster.streams.preferred()
+	var last *exchange
+	for i := 0; i < 2*maxUnreadAcquires-10; i++ {
+		last = stream.enqueue("acquire", fields{"name": strings.Repeat("x", 2*i)}) // Reaches both message limits.
+	}
+	stream.flush()
+	s.await("ping", at("a"))
+	receive(t, stream.send("renew", nil).done)
+	wantEqual(t, "the window is respected", len(s.all("acquire")) <= maxUnreadAcquires, true)
+	for _, ping := range s.all("ping") {
+		s.accept(ping)
+	}
+	receive(t, last.done)
+	wantError(t, last.err, nil)
+}
+
+func TestOversizedRequestUsesHTTPWithItsSequenceNumberAndKeepsTheStream(t *testing.T) {
+	s := newScript(t).start("a")
+	first, large := s.cycle("first"), s.cycle("large", WithValue(strings.Repeat("v", 1<<16)))
+	wantEqual(t, "stream of the large request", large.peer, nil)
+	wantEqual(t, "seq", large.Seq, 3)
+	wantEqual(t, "stream of the next request", s.cycle("next").peer, first.peer)
+}
+
+func TestBatchIsRenewedOnTheStreamAndAnExpiredSessionEndsOnlyItsLock(t *testing.T) {
+	s := newScript(t).start("a")
+	kept, expired := s.acquire("x"), s.acquire("y")
+	s.on(func(r *received) bool {
+		return r.peer == nil || (inSessionOf(expired)(r) && r.reject(404, "session-expired"))
+	})
+	s.setClock(20 * time.Second)
+	receive(t, expired.Context().Done())
+	s.eventually("the other lock is renewed", func() bool { return kept.Remaining() == 54*time.Second })
+}
+
+func TestWaiterRepeatsItsSequenceNumberWhenSupersededAndTakesTheNextWhenDequeued(t *testing.T) {
+	s := newScript(t).start("a")
+	s.on(func(r *received) bool {
+		count := len(s.all("acquire"))
+		return r.Op == "acquire" &&
+			((count == 1 && r.reject(504, "outcome-unknown")) || (r.Seq == 1 && r.reject(409, "lock-held")))
+	})
+	s.acquire("x")
+	sent := s.all("acquire")
+	wantEqual(t, "numbers", fmt.Sprint(sent[0].Seq, sent[1].Seq, sent[len(sent)-1].Seq), "1 1 2")
+	_, err := s.TryAcquire(background, "x")
+	wantError(t, err, ErrLockHeld)
+}
+
+func TestNestedWaitOnAStreamIsResentWithItsHeldLocks(t *testing.T) {
+	s := newScript(t).start("a")
+	outer := s.acquire("outer")
+	s.on(func(r *received) bool {
+		if r.Op == "acquire" {
+			s.setClock(deadlockCheckAfter)
+		}
+		return r.Op == "acquire" && (r.Holding == nil || r.reject(409, "deadlock"))
+	})
+	wantError(t, receive(t, s.wait(background, "inner", WithHolding(outer))), ErrDeadlock)
+	first := s.await("acquire", named("inner"))
+	wantEqual(t, "first request", fmt.Sprint(first.Holding, first.WaitMs, first.PollMs), "[] 3600000 0")
+}
+
+func TestNoticeEventIsFetchedAlthoughARenewalIsInFlight(t *testing.T) {
+	s := newScript(t).start("a")
+	lock := s.acquire("x")
+	lock.session.beginRenewal()
+	s.once("renew", func(r *received) {
+		r.respond(200, fields{"expiresInMs": 1, "notices": []fields{{"token": lock.Token(), "endsInMs": 1000}}})
+	})
+	s.await("acquire", named("x")).peer.push(fields{"event": "notice", "session": lock.session.id})
+	receive(t, lock.Revoked())
+}
+
+func TestHeldLockIsRenewedOnANewStreamWhenItsStreamCloses(t *testing.T) {
+	s := newScript(t).start("a")
+	s.acquire("x")
+	old := s.await("acquire", named("x")).peer
+	old.Close()
+	s.await("renew", func(r *received) bool { return r.peer != nil && r.peer != old })
+}
+
+func TestClientUsesHTTPAndLogsOnceIfItCannotStream(t *testing.T) {
+	proxy := func(handle http.HandlerFunc) func(*script) {
+		return func(s *script) {
+			s.handshake = func(w http.ResponseWriter, r *http.Request, _ string) bool { handle(w, r); return true }
+		}
+	}
+	for name, prepare := range map[string]func(*script){
+		"older node":       func(s *script) { s.api = "4" },
+		"custom transport": func(s *script) { s.config.Transport = &http.Transport{} },
+		"rejected upgrade": proxy(http.NotFound),
+		"dropped upgrade":  proxy(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }),
+		"hanging upgrade":  proxy(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }),
+	} {
+		prepare := prepare
+		t.Run(name, func(t *testing.T) {
+			s := newScript(t)
+			prepare(s)
+			first, second := s.start("a").cycle("x"), s.cycle("y")
+			wantEqual(t, "stream", second.peer, nil)
+			wantEqual(t, "reused", first.Session == second.Session, false)
+			s.eventually("the fallback is logged once", func() bool { return s.logged("using HTTP") == 1 })
+		})
+	}
+}
+
+func TestRefusedAddressIsDialedAgainOnlyAfterItsDelay(t *testing.T) {
+	s := newScript(t)
+	var upgrades atomic.Bool
+	s.handshake = func(http.ResponseWriter, *http.Request, string) bool { return !upgrades.Load() }
+	s.start("a").cycle("x")
+	upgrades.Store(true)
+	n := s.cluster.nodes.all()[0]
+	wantEqual(t, "delay", time.Duration(n.redialDelay.Swap(0)), time.Minute)
+	s.eventually("the client streams", func() bool { return s.cycle(fmt.Sprint(s.lastID.Load())).peer != nil })
+}
+
+func TestWaiterDoesNotUseHTTPAfterATransientHandshakeFailure(t *testing.T) {
+	s := newScript(t)
+	s.handshake = func(w http.ResponseWriter, _ *http.Request, _ string) bool {
+		status, fails := map[int]int{1: 503, 2: 429}[len(s.all("dial"))]
+		if fails {
+			w.WriteHeader(status)
+		}
+		return fails
+	}
+	s.on(func(r *received) bool { return r.Op == "readyz" && r.reject(503, "no-leader") })
+	wantEqual(t, "sent on a stream", s.start("a").cycle("x").peer != nil, true)
+}
+
+func TestDisabledStreamingNeitherDialsNorLogsAndWaitersHaveTheirOwnConnections(t *testing.T) {
+	s := newScript(t)
+	s.config.DisableStreaming = true
+	s.start("a").cycle("x")
+	wantEqual(t, "dials and messages", len(s.all("dial"))+s.logged("using HTTP"), 0)
+	wantEqual(t, "separate connections", s.sockets.Load() > 1, true)
+}
+
+func TestEnvironmentDisablesStreamingAndAnInvalidValueIsLogged(t *testing.T) {
+	for value, want := range map[string]bool{"": false, "1": false, "true": false, "0": true, "False": true, "no": false} {
+		t.Setenv("HOLDFAST_STREAMING", value)
+		hasWarned := false
+		wantEqual(t, value, Config{Logf: func(string, ...any) { hasWarned = true }}.disablesStreaming(), want)
+		wantEqual(t, "warning for "+value, hasWarned, value == "no")
+	}
+}
+
+func TestRetryBehindOneAddressSkipsTheSameNodeAndAHangingDial(t *testing.T) {
+	s := newScript(t)
+	s.handshake = func(_ http.ResponseWriter, r *http.Request, node string) bool {
+		if node == "h" {
+			<-r.Context().Done()
+		}
+		return node == "h"
+	}
+	lock := s.start("aahbbbbb").acquire("x")
+	s.on(at("a"))
+	wantError(t, lock.Renew(background), nil)
+	first := s.await("acquire", named("x"))
+	for _, r := range s.all("renew") {
+		wantEqual(t, "second stream to the slow node", r.node == "a" && r.peer != nil && r.peer != first.peer, false)
+	}
+}
+
+func TestDeadConnectionToASoleNodeIsReplacedAndClosed(t *testing.T) {
+	s := newScript(t).start("a")
+	dead := s.cycle("x").peer
+	s.on(func(r *received) bool { return r.peer == dead || r.peer == nil })
+	s.cycle("y")
+	s.eventually("one connection remains", func() bool { return s.sockets.Load() == 1 })
+}
+
+func TestWaiterLeavesANodeThatFreezesOrIsNotReady(t *testing.T) {
+	for name, fail := range map[string]func(*script, *peer){
+		"frozen":    func(s *script, _ *peer) { s.on(at("a")) },
+		"not ready": func(s *script, p *peer) { p.push(s.nodeEvent("a", false)) },
+	} {
+		fail := fail
+		t.Run(name, func(t *testing.T) {
+			s := newScript(t).start("a", "b")
+			s.on(func(r *received) bool { return r.Op == "acquire" && r.node == "a" })
+			granted := s.wait(background, "x")
+			fail(s, s.await("ping", at("a")).peer)
+			wantError(t, receive(t, granted), nil)
+		})
+	}
+}
+
+func TestClientMovesToTheLeaderUnlessItHasRecentlyLeftIt(t *testing.T) {
+	s := newScript(t)
+	s.leader = "c"
+	s.start("a", "b", "c").cycle("x")
+	list, streams := s.cluster.nodes, s.cluster.streams
+	leader := list.all()[2]
+	isAtLeader := func() bool { n, _ := list.preference(); return n == leader }
+	s.eventually("the client moves", isAtLeader)
+	s.prefer(0)
+	streams.steer()
+	wantEqual(t, "returned at once", isAtLeader(), false)
+	list.mu.Lock()
+	leader.leftAt = leader.leftAt.Add(-avoidFor)
+	list.mu.Unlock()
+	s.eventually("the client returns", isAtLeader)
+}
+
+// startWithToken starts one node with TLS. It returns the variable from which the client reads its identity token.
+func (s *script) startWithToken() *atomic.Value {
+	server, key := s.newServer("a"), &atomic.Value{}
+	server.StartTLS()
+	key.Store(token)
+	s.urls, s.config.CAFile = []string{server.URL}, filepath.Join(s.t.TempDir(), "ca.pem")
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	wantError(s.t, os.WriteFile(s.config.CAFile, ca, 0o600), nil)
+	s.config.KeyFunc = func() (string, error) { return key.Load().(string), nil }
+	s.start()
+	return key
+}
+
+func TestWaiterSendsANewTokenOnItsStreamAndRedialsForAnotherAccount(t *testing.T) {
+	s := newScript(t)
+	key := s.startWithToken()
+	s.on(func(r *received) bool {
+		return r.Op == "acquire" || (r.Key == "e30.other.account" && r.reject(403, "forbidden"))
+	})
+	s.wait(background, "x", WithTTL(time.Hour))
+	s.await("acquire", named("x"))
+	key.Store("e30.new.token")
+	s.setClock(tokenMaxAge)
+	s.await("authenticate", func(r *received) bool { return r.Key == "e30.new.token" && r.peer.key == token })
+	key.Store("e30.other.account")
+	s.setClock(2 * tokenMaxAge)
+	s.await("acquire", func(r *received) bool { return r.peer.key == "e30.other.account" })
+}
+
+func TestKeyForAnotherClusterIsNotSentOnAnOpenStream(t *testing.T) {
+	s := newScript(t)
+	key := s.startWithToken()
+	s.cycle("x")
+	stream := s.cluster.streams.preferred()
+	key.Store(otherKey)
+	s.setClock(tokenMaxAge)
+	receive(t, stream.ctx.Done())
+	wantEqual(t, "authenticate requests", len(s.all("authenticate")), 0)
+}
+
+func TestStatus401OnAStreamIsFinalOnlyIfHTTPConfirmsIt(t *testing.T) {
+	s := newScript(t)
+	s.startWithToken()
+	lock := s.acquire("x")
+	s.on(func(r *received) bool { return r.peer != nil && r.reject(401, "unauthenticated") })
+	wantError(t, lock.Renew(background), nil)
+	s.on(func(r *received) bool { return r.Op == "acquire" && r.reject(401, "unauthenticated") })
+	wantError(t, receive(t, s.wait(background, "y")), ErrUnauthenticated)
+}
