@@ -23,9 +23,8 @@ export const make = Effect.gen(function*() {
   const bundleParty = (name: string) =>
     Effect.promise(async () => {
       const input = join(import.meta.dirname, "party", name, "main.ts")
-      const file = join(directory, `${name}-party.mjs`)
-      await build({ input, platform: "node", tsconfig: false, output: { file } })
-      return file
+      await build({ input, platform: "node", tsconfig: false, output: { dir: directory, entryFileNames: `${name}-party.mjs`, chunkFileNames: "[name].mjs" } })
+      return join(directory, `${name}-party.mjs`)
     })
   return {
     cli: join(dist, "effect/own/cli.cjs"),

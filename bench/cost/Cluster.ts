@@ -36,18 +36,19 @@ const scratchDirectory = Effect.acquireRelease(
 /** Starts the processes and elects the first node. The client has no workers yet. */
 export const start = Effect.fnUntraced(function*(
   build: Build,
-  { pattern, roundMillis }: Pick<Load, "pattern" | "roundMillis">,
+  { pattern, protocol = "rpc", roundMillis }: Pick<Load, "pattern" | "protocol" | "roundMillis">,
   launchers: Partial<Record<Role, Launcher>> = {}
 ) {
   const directory = yield* scratchDirectory
-  const ports = yield* freePorts(9)
+  const [etcdPort, ...ports] = yield* freePorts(10)
+  const leaderFlags = protocol === "etcd" ? [`--etcd-port=${etcdPort}`] : []
   const places = [0, 1, 2].map((at) => ({
     nodeId: `node${at + 1}`,
     httpPort: ports[3 * at]!,
     raftPort: ports[3 * at + 1]!,
     rpcPort: ports[3 * at + 2]!,
     dataDir: "data",
-    flags: at === 0 ? [] : ["--election-millis-min=5000", "--election-millis-max=6000"]
+    flags: at === 0 ? leaderFlags : ["--election-millis-min=5000", "--election-millis-max=6000"]
   }))
   const peers = places.map(({ nodeId, raftPort }) => `${nodeId}@127.0.0.1:${raftPort}`).join(",")
   const startParty = (seed: number, launcher: Launcher | undefined, args: ReadonlyArray<string>) =>
@@ -62,8 +63,9 @@ export const start = Effect.fnUntraced(function*(
 
   const leader = yield* startNode(0, launchers.leader)
   const followers = [yield* startNode(1, launchers.follower), yield* startNode(2)] as const
-  const address = `127.0.0.1:${places[0]!.rpcPort}`
-  const client = yield* startParty(4, launchers.client, [build.clientParty, build.library, address, pattern])
+  const { httpPort, rpcPort } = places[0]!
+  const address = `127.0.0.1:${{ rpc: rpcPort, http: httpPort, streaming: httpPort, etcd: etcdPort }[protocol]}`
+  const client = yield* startParty(4, launchers.client, [build.clientParty, build.library, address, pattern, protocol])
   const round = async (millis: number): Promise<number> => {
     const cycles = await client.send("step", millis)
     await leader.send("step", millis / 2)

@@ -6,7 +6,7 @@ import { Console, Effect, Option, Record } from "effect"
 import { Command, Flag } from "effect/cli"
 import { spawnSync } from "node:child_process"
 import { cpSync, mkdirSync, rmSync } from "node:fs"
-import { dirname, join } from "node:path"
+import { dirname, join, resolve } from "node:path"
 import * as Flags from "../lib/Flags.ts"
 import { table } from "../lib/Table.ts"
 import * as Baseline from "./Baseline.ts"
@@ -28,6 +28,10 @@ const flags = {
   ),
   profile: Flag.Literals("profile", Measure.profileKinds).pipe(
     Flag.withDescription("List the most expensive functions. Only `instructions` requires Valgrind"),
+    Flag.optional
+  ),
+  server: Flag.String("server").pipe(
+    Flag.withDescription("Run the nodes from this directory of an installed package, such as an earlier release"),
     Flag.optional
   ),
   top: Flag.Int("top").pipe(Flag.withDescription("Functions to list (default 40)"), Flag.withDefault(40)),
@@ -53,19 +57,23 @@ export const cost = Command.make("cost", flags, (options) =>
     if (options.check && baseline.platform !== Baseline.platform) {
       return yield* skip(`the baseline is for ${baseline.platform}, but this is ${Baseline.platform}`)
     }
-    const build = yield* Build.make
+    const own = yield* Build.make
+    const build = Option.isSome(options.server) ? { ...own, cli: resolve(options.server.value, "dist/effect/own/cli.cjs") } : own
     if (kind !== null) return yield* printProfiles(build, cycleLoads, selectedRoles, kind, options.top)
 
     const measure = options.systemCalls ? Measure.systemCalls : Measure.counts
     const figures: Record<string, number> = {}
     for (const load of selectedLoads) {
-      const measured = yield* load === "idle" ? Measure.idleMemory(build) : measure(build, loads[load], selectedRoles)
+      const measured = yield* load === "idle" ? Measure.idleMemory(build) : measure(build, loads[load], rolesIn(load, selectedRoles))
       for (const [name, value] of Object.entries(measured)) figures[`${load}: ${name}`] = rounded(value)
     }
     yield* Console.log(options.json ? JSON.stringify(figures, null, 2) : comparison(baseline, figures))
     if (options.write) Baseline.write(Baseline.updated(baseline, figures))
     if (options.check) yield* check(baseline, figures)
   }).pipe(Effect.scoped)).pipe(Command.withDescription("Count instructions, allocation and system calls per cycle"))
+
+const rolesIn = (load: LoadName, selected: ReadonlyArray<Role>): ReadonlyArray<Role> =>
+  selected.filter((role) => role !== "client" || loads[load].protocol === undefined)
 
 const exitWith = (code: number, message: string): Effect.Effect<void> =>
   Effect.map(Console.error(message), () => void (process.exitCode = code))
@@ -108,7 +116,7 @@ const printProfiles = Effect.fnUntraced(function*(
   cpSync(dirname(build.cli), bundles, { recursive: true })
   for (const load of selectedLoads) {
     const prefix = join(profileDirectory, `cost-${load}`)
-    for (const { costs, role } of yield* Measure.profiles(build, loads[load], selectedRoles, { kind, prefix })) {
+    for (const { costs, role } of yield* Measure.profiles(build, loads[load], rolesIn(load, selectedRoles), { kind, prefix })) {
       const total = costs.reduce((sum, [, value]) => sum + value, 0)
       const rows = costs.toSorted(([, a], [, b]) => b - a).slice(0, top)
         .map(([name, value]) => [name.slice(0, 90), formatted(value), percent(value / total)])

@@ -5,7 +5,11 @@
 /** Workers cycle on their own locks, cycle on one shared lock, or do one cycle and then stay idle. */
 export type Pattern = "own" | "shared" | "once"
 
+export type Protocol = "rpc" | "http" | "streaming" | "etcd"
+
 export interface Load {
+  /** The default is `rpc`, the only protocol whose client is measured. */
+  readonly protocol?: Protocol
   readonly workers: number
   readonly pattern: Pattern
   /** The virtual duration of a round, in which an operation travels to the followers and back to the client. */
@@ -16,11 +20,18 @@ export interface Load {
   readonly measuredCycles: number
 }
 
-export const loadNames = ["fleet", "single", "contended"] as const
+export const loadNames = ["fleet", "single", "contended", "http", "streaming", "etcd"] as const
 export type LoadName = typeof loadNames[number]
 
+const fleet: Load = { workers: 256, pattern: "own", roundMillis: 2, warmUpCycles: 6_144, measuredCycles: 2_048 }
+
+const fleetOver = (protocol: Protocol): Load => ({ ...fleet, protocol, warmUpCycles: 3_072, measuredCycles: 1_024 })
+
 export const loads: Readonly<Record<LoadName, Load>> = {
-  fleet: { workers: 256, pattern: "own", roundMillis: 2, warmUpCycles: 6_144, measuredCycles: 2_048 },
+  fleet,
+  http: fleetOver("http"),
+  streaming: fleetOver("streaming"),
+  etcd: fleetOver("etcd"),
   single: { workers: 1, pattern: "own", roundMillis: 0.5, warmUpCycles: 1_000, measuredCycles: 500 },
   contended: { workers: 32, pattern: "shared", roundMillis: 0.5, warmUpCycles: 1_000, measuredCycles: 500 }
 }

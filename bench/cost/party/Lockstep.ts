@@ -34,9 +34,9 @@ let resumeStep: (() => void) | null = null
 /** Must run before the measured code is loaded. */
 export const install = (): void => {
   VirtualTime.install()
-  const trackedSetImmediate = (callback: () => void) => {
+  const trackedSetImmediate = (...args: Parameters<typeof setImmediate>) => {
     isBusy = true
-    return setImmediate(callback)
+    return setImmediate(...args)
   }
   for (const owner of [globalThis, timers]) Object.assign(owner, { setImmediate: trackedSetImmediate })
   Object.assign(crypto, { getRandomValues: fillFromSeed })

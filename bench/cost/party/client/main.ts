@@ -1,17 +1,21 @@
 /**
- * The client process in lockstep. Each worker has its own `holdfast/promise` client, and so its own connection. The
- * arguments are the path of the bundled library, the nodes' addresses, and the pattern of the load.
+ * The client process in lockstep. Each worker has its own client, and so its own connection. The arguments are the path
+ * of the bundled library, the leader's address, and the pattern and protocol of the load.
  */
 /* oxlint-disable no-await-in-loop -- a worker runs one operation at a time */
 import { pathToFileURL } from "node:url"
 import type * as Holdfast from "../../../../src/promise.ts"
-import type { Pattern } from "../../Loads.ts"
+import type { Pattern, Protocol } from "../../Loads.ts"
 import * as Lockstep from "../Lockstep.ts"
 
-const [library, nodes, pattern] = process.argv.slice(2) as [string, string, Pattern]
+const [library, address, pattern, protocol] = process.argv.slice(2) as [string, string, Pattern, Protocol]
 
 Lockstep.install()
 const { createClient }: typeof Holdfast = await import(pathToFileURL(library).href)
+
+const connect = protocol === "rpc"
+  ? () => createClient({ nodes: [address], label: "cost" })
+  : (await import("./MinimalClients.ts")).minimalClients[protocol]
 
 /**
  * Separate programs do not act in unison. Without this limit, all workers would send in the same step, and the leader
@@ -27,7 +31,7 @@ let cycles = 0
 
 const work = async (worker: number): Promise<void> => {
   await nextSlot()
-  const client = await createClient({ nodes: nodes.split(","), label: "cost" })
+  const client = await connect(address)
   const cyclesMax = pattern === "once" ? 1 : Infinity
   for (let cycle = 0; cycle < cyclesMax; cycle++) {
     await nextSlot()
