@@ -23,7 +23,12 @@ export const make = Effect.gen(function*() {
   const bundleParty = (name: string) =>
     Effect.promise(async () => {
       const input = join(import.meta.dirname, "party", name, "main.ts")
-      await build({ input, platform: "node", tsconfig: false, output: { dir: directory, entryFileNames: `${name}-party.mjs`, chunkFileNames: "[name].mjs" } })
+      await build({
+        input,
+        platform: "node",
+        tsconfig: false,
+        output: { dir: directory, entryFileNames: `${name}-party.mjs`, chunkFileNames: "[name].mjs" }
+      })
       return join(directory, `${name}-party.mjs`)
     })
   return {

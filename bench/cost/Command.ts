@@ -58,13 +58,17 @@ export const cost = Command.make("cost", flags, (options) =>
       return yield* skip(`the baseline is for ${baseline.platform}, but this is ${Baseline.platform}`)
     }
     const own = yield* Build.make
-    const build = Option.isSome(options.server) ? { ...own, cli: resolve(options.server.value, "dist/effect/own/cli.cjs") } : own
+    const build = Option.isSome(options.server)
+      ? { ...own, cli: resolve(options.server.value, "dist/effect/own/cli.cjs") }
+      : own
     if (kind !== null) return yield* printProfiles(build, cycleLoads, selectedRoles, kind, options.top)
 
     const measure = options.systemCalls ? Measure.systemCalls : Measure.counts
     const figures: Record<string, number> = {}
     for (const load of selectedLoads) {
-      const measured = yield* load === "idle" ? Measure.idleMemory(build) : measure(build, loads[load], rolesIn(load, selectedRoles))
+      const measured = yield* load === "idle"
+        ? Measure.idleMemory(build)
+        : measure(build, loads[load], rolesIn(load, selectedRoles))
       for (const [name, value] of Object.entries(measured)) figures[`${load}: ${name}`] = rounded(value)
     }
     yield* Console.log(options.json ? JSON.stringify(figures, null, 2) : comparison(baseline, figures))
@@ -116,7 +120,12 @@ const printProfiles = Effect.fnUntraced(function*(
   cpSync(dirname(build.cli), bundles, { recursive: true })
   for (const load of selectedLoads) {
     const prefix = join(profileDirectory, `cost-${load}`)
-    for (const { costs, role } of yield* Measure.profiles(build, loads[load], rolesIn(load, selectedRoles), { kind, prefix })) {
+    for (
+      const { costs, role } of yield* Measure.profiles(build, loads[load], rolesIn(load, selectedRoles), {
+        kind,
+        prefix
+      })
+    ) {
       const total = costs.reduce((sum, [, value]) => sum + value, 0)
       const rows = costs.toSorted(([, a], [, b]) => b - a).slice(0, top)
         .map(([name, value]) => [name.slice(0, 90), formatted(value), percent(value / total)])

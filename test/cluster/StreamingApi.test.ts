@@ -235,6 +235,20 @@ describe("Credentials", () => {
     assert.include(yield* send(acquire), { status: 200 })
   })
 
+  clusterTest("the rate limit rejects a new acquire, but not the resumption of a wait", function*() {
+    const { follower, release } = yield* withHolder
+    const { caller } = yield* keyOf(follower, "worker", 60_000, { limits: { rate: 1 } })
+    const { prepare, send } = yield* connect(follower, caller)
+    const acquire = yield* prepare()
+    void send(acquire)
+    yield* elapse(100)
+    assert.include(yield* send(yield* prepare()), { status: 429 })
+    const resumed = send(acquire)
+    yield* elapse(100)
+    yield* release
+    assert.include(yield* resumed, { status: 200 })
+  })
+
   clusterTest("the account's session limit is announced and enforced", function*() {
     const { follower } = yield* withHolder
     const { caller } = yield* keyOf(follower, "worker", 60_000, { limits: { sessions: 1 } })

@@ -17,7 +17,7 @@ import { cannotListen } from "../ListenError.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
 import { apiVersion } from "./ApiVersion.ts"
 import { Pipelining } from "./PipeliningThrottle.ts"
-import { UpgradableRequest, webSocketOptions } from "./streaming/WebSocketRoute.ts"
+import { closeIfRejected, UpgradableRequest, webSocketOptions } from "./streaming/WebSocketRoute.ts"
 
 export interface Options {
   readonly host: string
@@ -96,6 +96,11 @@ const acceptConnections = Effect.fnUntraced(function*(server: Server, limiter: C
     pipelining.serve(socket)
     socket.resume()
   }
+  server.on("upgrade", ({ socket }) => {
+    // A stream has its own limit on unread bytes.
+    served.delete(socket)
+    closeIfRejected(socket)
+  })
   server.removeAllListeners("connection")
   yield* limiter.serve(server, (socket) => Effect.sync(() => serve(socket)))
   for (const other of others) server.on("connection", other as (net: Socket) => void)

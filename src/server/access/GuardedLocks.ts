@@ -78,7 +78,7 @@ const guardPerform = (
   const isForced = operation._tag === "Acquire" && operation.takeBackMs !== undefined
   const error = guard.authorize(caller, operation._tag, "lock" in operation ? operation.lock : undefined) ??
     (isForced ? guard.authorize(caller, "free", operation.lock) : null) ??
-    (operation._tag === "Acquire" ? guard.checkRate(caller) : null) ??
+    (operation._tag === "Acquire" ? checkRate(guard, locks, operation, inSession) : null) ??
     (operation._tag === "Transact" ? checkTakes(guard, caller, operation.changes) : null)
   if (error !== null) {
     settle(error)
@@ -108,6 +108,17 @@ const guardPerform = (
     settle: (result) =>
       settle(result instanceof Deadlock ? redactDeadlock(guard.permissionsOf(caller), result) : result)
   })
+}
+
+/** A waiter may always resume its wait, or a client with many waiters would lose their places at a failover. */
+const checkRate = (
+  guard: Guard["Service"],
+  { isQueuedHere }: LockPrimitives,
+  { lock, owner }: AcquireOperation,
+  { caller = noCredentials, session }: SessionContext
+) => {
+  const error = guard.checkRate(caller)
+  return error === null || isQueuedHere(lock, session, owner) ? null : error
 }
 
 /** A denied step ends the batch like a failed one. The caller learns the reason when it sends that step alone. */

@@ -38,6 +38,7 @@ type Unguarded =
   | "onSettled"
   | "openSession"
   | "hasSession"
+  | "isQueuedHere"
   | "unready"
 
 type Services = (Locks | Events | ClusterAdmin | ClusterStatus | DashboardOverview | Metrics | AccessAdmin)["Service"]

@@ -43,6 +43,7 @@ export const layer = Layer.effect(
         ).pipe(
           Effect.match({ onFailure: () => false, onSuccess: (claim) => claim?.token === null })
         ),
+      isQueuedHere: makeIsQueuedHere(node),
       drain: draining.drain
     })
   })
@@ -60,6 +61,12 @@ const makeCheckLimits = (limits: Limits): LockPrimitives["checkLimits"] => {
     if (value !== undefined && !isValue(value)) return invalid("value")
     return ttlMs !== undefined && !isTtl(ttlMs) ? invalid("ttlMs") : null
   }
+}
+
+const makeIsQueuedHere = (node: RaftNode["Service"]): LockPrimitives["isQueuedHere"] => (name, session, owner) => {
+  const query = { _tag: "Claim", lock: LockName.make(name), session, owner: Owner.make(owner) } as const
+  const found = Effect.runSync(node.queryStale(query))
+  return found._tag === "Claim" && found.claim?.token === null
 }
 
 const makeFree = (node: RaftNode["Service"], draining: Draining): LockPrimitives["free"] => (name, request) =>

@@ -5,7 +5,7 @@
  * Operations in flight continue after the stream ends. A waiter keeps its position in the lock's queue, so a retry in
  * the same session resumes the wait.
  */
-import { Effect, Iterable } from "effect"
+import { Effect, Iterable, Semaphore } from "effect"
 import type { Freed, LockView } from "../../api/LockEndpoints.ts"
 import { InvalidRequest, Overloaded } from "../../api/Problems.ts"
 import type { Operation, Problem, Release } from "../../api/rpc/StreamProtocol.ts"
@@ -24,6 +24,9 @@ import { StreamSessions } from "./StreamSessions.ts"
  */
 export const waitingMax = 131_072
 const inFlightMax = 2 * waitingMax
+
+/** A lock can have thousands of holders, and the node answers concurrent reads without yielding. */
+const concurrentReadsMax = 32
 
 /** An operation within the node's limits, or the reason why a request is not one. */
 export type StreamOperation =
@@ -69,6 +72,8 @@ export class ClientStream<Item> {
   readonly #sessions: StreamSessions
   /** For each operation in flight, the handle that cancels it. */
   readonly #inFlight = new ShortLivedMap<number, Cancel>()
+  readonly #reads = Semaphore.makeUnsafe(concurrentReadsMax)
+  #isClosed = false
 
   constructor(options: ClientStreamOptions<Item>) {
     this.#options = options
@@ -119,6 +124,11 @@ export class ClientStream<Item> {
     if (notice !== null) this.send(notice)
   }
 
+  /** Discards all further responses, and skips the reads that have not started. */
+  close(): void {
+    this.#isClosed = true
+  }
+
   /** Cancels the oldest operations in flight, or all of them. */
   cancel(reason: "detached" | "not-resumed", countMax = inFlightMax): void {
     for (const [id, cancel] of Iterable.take(this.#inFlight, countMax)) {
@@ -128,7 +138,7 @@ export class ClientStream<Item> {
   }
 
   #respond(operation: StreamOperation, result: StreamResult): void {
-    this.send(this.#options.encoding.response(operation, result))
+    if (!this.#isClosed) this.send(this.#options.encoding.response(operation, result))
   }
 
   // These operations are rare, so each can have a fiber.
@@ -140,12 +150,12 @@ export class ClientStream<Item> {
     }
     // The fiber finishes quickly, so it is not interrupted when the client disconnects.
     this.#inFlight.set(operation.id, () => {})
-    fork(
-      execute(locks, operation).pipe(
-        Effect.provideService(CurrentCaller, caller),
-        Effect.match({ onFailure: settle, onSuccess: settle })
-      )
+    const run = Effect.suspend(() => execute(locks, operation)).pipe(
+      Effect.provideService(CurrentCaller, caller),
+      Effect.match({ onFailure: settle, onSuccess: settle })
     )
+    const unlessClosed = Effect.suspend(() => this.#isClosed ? Effect.void : run)
+    fork(operation._tag === "Look" ? this.#reads.withPermits(1)(unlessClosed) : run)
   }
 
   #startInSession(operation: Tagged<SessionTag>, session: string, seqDone: number | undefined): void {

@@ -31,6 +31,7 @@ export const make = Effect.fnUntraced(function*<Item>(waitMillisMax: number) {
   const fork = yield* FiberSet.makeRuntime()
   const streams = new Map<ClientStream<Item>, Connection<Item>>()
   const pending: Array<ClientStream<Item>> = []
+  let hasEnded = false
   const flush = () => {
     if (pending.length === 0) return
     for (const stream of pending.splice(0)) {
@@ -48,14 +49,20 @@ export const make = Effect.fnUntraced(function*<Item>(waitMillisMax: number) {
       if (pending.push(stream) === 1) void Promise.resolve().then(flush)
     }
     const stream: ClientStream<Item> = new ClientStream({ encoding, caller, locks, waitMillisMax, fork, onItems })
-    streams.set(stream, connection)
+    if (hasEnded) connection.ended()
+    else streams.set(stream, connection)
     return stream
+  }
+  const close = (stream: ClientStream<Item>) => {
+    streams.delete(stream)
+    stream.close()
   }
   return {
     add: (connection) =>
-      Effect.acquireRelease(Effect.sync(() => open(connection)), (stream) => Effect.sync(() => streams.delete(stream))),
+      Effect.acquireRelease(Effect.sync(() => open(connection)), (stream) => Effect.sync(() => close(stream))),
     flush,
     end: Effect.sync(() => {
+      hasEnded = true
       flush()
       for (const { ended } of streams.values()) ended()
       streams.clear()

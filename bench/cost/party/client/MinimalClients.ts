@@ -13,14 +13,21 @@ import { queueKey } from "../../../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../../src/ports/etcd/Messages.ts"
 
 export interface Client {
-  readonly acquire: (name: string, options: { readonly ttl: number }) => Promise<{ readonly release: () => Promise<unknown> }>
+  readonly acquire: (
+    name: string,
+    options: { readonly ttl: number }
+  ) => Promise<{ readonly release: () => Promise<unknown> }>
 }
 
 type Body = Readonly<Record<string, unknown>>
 
 /** The two requests of the manual's `curl` example. */
 const http = (address: string): Promise<Client> => {
-  const options = { method: "POST", agent: new Agent({ keepAlive: true }), headers: { "content-type": "application/json" } }
+  const options = {
+    method: "POST",
+    agent: new Agent({ keepAlive: true }),
+    headers: { "content-type": "application/json" }
+  }
   const post = async (path: string, body: Body) => {
     const [response] = await once(request(`http://${address}${path}`, options).end(JSON.stringify(body)), "response")
     assert.equal(response.statusCode, 200)
@@ -56,7 +63,15 @@ const streaming = async (address: string): Promise<Client> => {
 
 /** The requests of `concurrency.Mutex` for a free lock. */
 const etcd = async (address: string): Promise<Client> => {
-  const { compareTargets, DeleteRangeRequest, LeaseGrantRequest, LeaseGrantResponse, sortOrders, sortTargets, TxnRequest } = Messages
+  const {
+    compareTargets,
+    DeleteRangeRequest,
+    LeaseGrantRequest,
+    LeaseGrantResponse,
+    sortOrders,
+    sortTargets,
+    TxnRequest
+  } = Messages
   const session = connect(`http://${address}`)
   const call = async (method: string, message: Buffer) => {
     const headers = { ":method": "POST", ":path": `/etcdserverpb.${method}`, "content-type": "application/grpc" }
@@ -71,7 +86,10 @@ const etcd = async (address: string): Promise<Client> => {
       const queue = { key: Buffer.from(`${name}/`), rangeEnd: Buffer.from(`${name}0`) }
       const first = { range: { ...queue, limit: 1, sortTarget: sortTargets.create, sortOrder: sortOrders.ascend } }
       const compare = [{ key, target: compareTargets.create }]
-      await call("KV/Txn", TxnRequest.encode({ compare, success: [{ put: { key, lease } }, first], failure: [{ range: { key } }, first] }))
+      await call(
+        "KV/Txn",
+        TxnRequest.encode({ compare, success: [{ put: { key, lease } }, first], failure: [{ range: { key } }, first] })
+      )
       return { release: () => call("KV/DeleteRange", DeleteRangeRequest.encode({ key })) }
     }
   }

@@ -37,9 +37,17 @@ export const messageDecoder = (limits: Limits): DecodeMessage => {
   const detail = `\`op\` must be one of: ${[...decoders.keys()].join(", ")}.`
   const unknownOp = new InvalidRequest({ field: "op", detail })
   const decode = (sent: Unchecked): Request =>
-    decoders.get(sent["op"])?.(sent) ?? { _tag: "Rejected", id: sent.id, problem: unknownOp }
+    Object.keys(sent).length > fieldsMax
+      ? rejected(sent, tooManyFields)
+      : decoders.get(sent["op"])?.(sent) ?? rejected(sent, unknownOp)
   return (message) => Effect.mapEager(parse(message), (requests) => requests.map(decode))
 }
+
+/** No operation has this many fields. Diagnosing thousands of them would block the node. */
+const fieldsMax = 64
+const tooManyFields = new InvalidRequest({ field: "request", detail: `The request has more than ${fieldsMax} fields.` })
+
+const rejected = ({ id }: Unchecked, problem: InvalidRequest): Request => ({ _tag: "Rejected", id, problem })
 
 const parse = (message: string | Uint8Array): Effect.Effect<ReadonlyArray<Unchecked>, InvalidRequest> => {
   if (typeof message !== "string") return malformed("is binary")
@@ -138,7 +146,7 @@ const makeDecoder = (limits: Limits) => {
       const result = Result.isSuccess(asSent) ? asSent : decode(withoutUnset(sent, unsetValues))
       return Result.isSuccess(result)
         ? toRequest(result.success)
-        : { _tag: "Rejected", id: sent.id, problem: toInvalidRequest(result.failure, sentences, "") }
+        : rejected(sent, toInvalidRequest(result.failure, sentences, ""))
     }
   }
 }

@@ -45,7 +45,7 @@ const waitMillisMin = 3_600_000
 /** The number of requests that a connection may start before it yields to the others. */
 const requestsPerTurn = 256
 
-const closeCodes = { normal: 1000, goingAway: 1001, policyViolation: 1008 }
+export const closeCodes = { normal: 1000, goingAway: 1001, policyViolation: 1008 }
 
 /** The node closes a connection through no fault of the client. */
 class GoingAway extends Data.TaggedError("GoingAway")<{ readonly problem: Problem }> {}
@@ -109,7 +109,7 @@ const serve = Effect.fnUntraced(function*(shared: Shared, { messages, send, ...c
   return yield* Effect.raceAllFirst([
     Stream.runForEach(
       messages,
-      (message) => Effect.flatMapEager(decode(message), (requests) => handler.start(requests))
+      (message) => Effect.flatMapEager(decode(message), (requests) => handler.receive(requests, message.length))
     ),
     handler.failWhenIdle,
     guard.isExempt(caller) ? Effect.never : failWhenDenied(guard, caller, "whoAmI"),
@@ -145,21 +145,27 @@ class RequestHandler {
     return yield* new GoingAway({ problem: new InvalidRequest({ field: "message", detail }) })
   })
 
-  start(requests: ReadonlyArray<Request>, from = 0): Effect.Effect<void, InvalidRequest> {
-    const { streams, traffic, turn } = this.#shared
+  receive(requests: ReadonlyArray<Request>, length: number): Effect.Effect<void, InvalidRequest> {
     this.#isActive = true
+    // Decoding counts too, so that neither empty nor large messages can occupy the node.
+    this.#startedInTurn += 1 + Math.floor(length / 1_024)
+    return this.#start(requests, 0)
+  }
+
+  #start(requests: ReadonlyArray<Request>, from: number): Effect.Effect<void, InvalidRequest> {
+    const { streams, traffic, turn } = this.#shared
     for (let at = from;; at++) {
-      // The end of a message counts too, so that empty messages cannot occupy the node.
-      if (this.#startedInTurn++ === requestsPerTurn) {
+      if (this.#startedInTurn >= requestsPerTurn) {
         this.#startedInTurn = 0
-        return Effect.flatMap(turn, () => this.start(requests, at))
+        return Effect.flatMap(turn, () => this.#start(requests, at))
       }
       const request = requests[at]
       if (request === undefined) break
       if (this.#stream.isInFlight(request.id)) return Effect.fail(duplicateId(request.id))
+      this.#startedInTurn += 1
       traffic.streamRequests += 1
       if (request._tag === "Authenticate") {
-        return Effect.flatMap(this.#authenticate(request), () => this.start(requests, at + 1))
+        return Effect.flatMap(this.#authenticate(request), () => this.#start(requests, at + 1))
       }
       this.#stream.start(request, request.session, request.seqDone)
     }

@@ -13,7 +13,7 @@ import { allowed, Guard } from "../../../server/access/AuthorizationGuard.ts"
 import { type Caller, CurrentCaller } from "../../../server/access/Caller.ts"
 import { Authenticate } from "../AuthMiddleware.ts"
 import { messageBytesMax } from "./Requests.ts"
-import { StreamingApi } from "./StreamingApi.ts"
+import { closeCodes, StreamingApi } from "./StreamingApi.ts"
 
 export const route = { method: "GET", path: "/v1/stream" } as const
 
@@ -32,7 +32,7 @@ export class UpgradableRequest extends IncomingMessage {
   get upgrade(): boolean {
     if (!this.requestsUpgrade || this.method === "CONNECT") return this.requestsUpgrade
     return this.method === route.method && this.url?.split("?")[0] === route.path &&
-      this.headers.upgrade?.toLowerCase() === "websocket"
+      this.headers.upgrade?.toLowerCase() === "websocket" && !hasHttpResponse(this.socket)
   }
 
   set upgrade(isRequested: boolean) {
@@ -40,10 +40,25 @@ export class UpgradableRequest extends IncomingMessage {
   }
 }
 
-/** Omits pongs that would accumulate in memory because the client is not reading. */
+/** Whether an HTTP response is using the socket: that of an earlier pipelined request, or of a rejected handshake. */
+const hasHttpResponse = (socket: NetSocket): boolean => "_httpMessage" in socket && socket._httpMessage !== null
+
+/** Closes the socket of a rejected handshake. Effect only half-closes it, and HTTP timeouts no longer apply. */
+export const closeIfRejected = (socket: NetSocket): void => {
+  socket.once("finish", () => hasHttpResponse(socket) && socket.destroy())
+}
+
+/** Limits the frames that would otherwise accumulate in memory while a client is not reading. */
 class BoundedWebSocket extends WebSocket {
   override pong(...frame: Parameters<WebSocket["pong"]>): void {
     if (this.bufferedAmount < 16_384) super.pong(...frame)
+  }
+
+  // Effect limits its input buffer by bytes, which does not limit empty messages.
+  override emit(event: string, ...args: Array<unknown>): boolean {
+    if (event !== "message" || (args[0] as Buffer | ArrayBuffer).byteLength > 0) return super.emit(event, ...args)
+    this.close(closeCodes.policyViolation, "The message is empty.")
+    return false
   }
 }
 

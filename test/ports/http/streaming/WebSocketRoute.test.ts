@@ -1,7 +1,9 @@
 /** The streaming API of a real node: the handshake, the wire format and invalid input. */
 import { assert, it, layer } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
+import { once } from "node:events"
 import { readFileSync } from "node:fs"
+import { createConnection } from "node:net"
 import * as RealNode from "../../../cli/support/RealNode.ts"
 import { tempDir } from "../../../support/TempDir.ts"
 import { encode, exchange, json, parse } from "../RawHttp.ts"
@@ -10,6 +12,13 @@ import { connect, type Item } from "./RawWebSocket.ts"
 const address = Effect.map(RealNode.RealNode, ({ http }) => http)
 const port = Effect.map(address, (http) => Number(http.split(":")[1]))
 const connected = Effect.flatMap(address, (http) => connect(http))
+
+const handshake = {
+  connection: "upgrade",
+  upgrade: "websocket",
+  "sec-websocket-version": "13",
+  "sec-websocket-key": Buffer.alloc(16).toString("base64")
+}
 
 const page = readFileSync(new URL("../../../../docs/reference/streaming.md", import.meta.url), "utf8")
 
@@ -91,6 +100,43 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("GET /v1/s
       assert.include(yield* next, { status: 204 })
       socket.send("[]".padEnd(1024 * 1024 + 1))
       assert.deepStrictEqual(yield* next, { closed: 1009 })
+    }))
+
+  it.effect("an empty message closes the connection, and a request with thousands of fields is rejected", () =>
+    Effect.gen(function*() {
+      const { call, next, socket } = yield* connected
+      const fields = Object.fromEntries(Array.from({ length: 5_000 }, (_, at) => [`f${at}`, null]))
+      assert.include(yield* call({ op: "ping", ...fields }), { status: 400, field: "request" })
+      socket.send("")
+      assert.deepStrictEqual(yield* next, { closed: 1008 })
+    }))
+
+  it.effect("1,024 reads in one message all get a response", () =>
+    Effect.gen(function*() {
+      const { next, socket } = yield* connected
+      socket.send(JSON.stringify(Array.from({ length: 1_024 }, (_, id) => ({ ...get, id }))))
+      const responses = yield* Effect.replicateEffect(next, 1_024)
+      assert.lengthOf(new Set(responses.filter(({ status }) => status === 200).map(({ id }) => id)), 1_024)
+    }))
+
+  it.effect("a handshake behind a pending request is not upgraded", () =>
+    Effect.gen(function*() {
+      const upgrade = { target: "/v1/stream", headers: { ...handshake, connection: "upgrade, close" } }
+      const responses = yield* exchange(yield* port, Buffer.concat([{ target: "/v1/sessions" }, upgrade].map(encode)))
+      assert.match(responses, /^HTTP\/1.1 200/)
+    }))
+
+  it.effect("the node closes the socket of a rejected handshake, although the client keeps it open", () =>
+    Effect.gen(function*() {
+      const socket = createConnection({ host: "127.0.0.1", port: yield* port, allowHalfOpen: true }).on(
+        "error",
+        () => {}
+      )
+      socket.resume().write(encode({ target: "/v1/stream", headers: { ...handshake, origin: "https://example.com" } }))
+      yield* Effect.promise(() => once(socket, "end"))
+      const write = Effect.delay(Effect.sync(() => socket.write("x")), 20)
+      yield* Effect.repeat(write, { until: () => socket.destroyed, times: 250 })
+      assert.isTrue(socket.destroyed)
     }))
 
   it.effect("a page from another origin is rejected, and the node's own page is accepted", () =>
