@@ -160,7 +160,9 @@ export const connectTimeoutMessage = "connection timed out"
  * Credentials could not be loaded, or the client or the node failed to authenticate. The message is a short phrase,
  * which is printed after the node's address.
  */
-export class CredentialsError extends Error {}
+export class CredentialsError extends Error {
+  readonly _tag = "CredentialsError"
+}
 
 /** Describes a connection failure in a short phrase, which is printed after the node's address. */
 export const describeConnectError = (cause: unknown): string =>

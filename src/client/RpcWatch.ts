@@ -47,10 +47,11 @@ export const watchEvents = Effect.fnUntraced(
       const { after } = cursor
       const events = rpc.watch(after === undefined ? { prefix } : { prefix, after })
       const consume = Stream.runForEach(events, onEvent)
-      const failure = yield* Effect.match(Effect.catchDefect(consume, Effect.fail), {
-        onSuccess: () => null,
-        onFailure: (error: unknown) => error
-      })
+      // An event that cannot be decoded is a defect of the RPC client.
+      const failure: unknown = yield* consume.pipe(
+        Effect.match({ onSuccess: () => null, onFailure: (error) => error }),
+        Effect.catchDefect(Effect.succeed)
+      )
       cursor.ended()
       if (failure === null) return `${address}: ended the stream`
       // The identity token of an established watch may have expired. The next connection uses the current one.

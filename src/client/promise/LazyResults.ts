@@ -15,7 +15,8 @@ const lazyKindOf = (result: unknown): string | null => {
   if (typeof result !== "object" || result === null) return null
   if (/^\[object (Async)?Generator]$/.test(Object.prototype.toString.call(result))) return "a generator"
   // An `Exit` and a tagged error are effects too, but have nothing left to run.
-  if (Effect.isEffect(result)) return Exit.isExit(result) || result instanceof Error ? null : "an Effect"
+  if (result instanceof Error || Exit.isExit(result)) return null
+  if (Effect.isEffect(result)) return "an Effect"
   if (Stream.isStream(result)) return "a Stream"
   return isObservable(result) ? "an Observable" : null
 }

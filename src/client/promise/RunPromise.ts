@@ -24,13 +24,13 @@ export const withCallerStack = (error: unknown): unknown => {
   return error
 }
 
-/** Makes a stream fail with the signal's reason when the signal aborts. */
+/** Ends a stream when the signal aborts. The reason can be any value, so it is a defect, which an iterator throws. */
 export const until = <A, E, R>(stream: Stream.Stream<A, E, R>, signal: AbortSignal | undefined) =>
   signal === undefined ? stream : Stream.interruptWhen(stream, aborted(signal))
 
-const aborted = (signal: AbortSignal): Effect.Effect<never, unknown> =>
+const aborted = (signal: AbortSignal): Effect.Effect<never> =>
   Effect.callback((resume) => {
-    const abort = () => resume(Effect.fail(signal.reason))
+    const abort = () => resume(Effect.die(signal.reason))
     if (signal.aborted) abort()
     else signal.addEventListener("abort", abort, { once: true })
     return Effect.sync(() => signal.removeEventListener("abort", abort))
