@@ -3,7 +3,7 @@
  * `withLock`. If the lock is lost, the effect is interrupted. It sends the fencing token with its writes.
  */
 import { Console, Context, Effect, Layer } from "effect"
-import { CurrentLock, LockClient } from "holdfast"
+import { CurrentLock, LockClient, type LockLost } from "holdfast"
 
 class Reports extends Context.Service<Reports, {
   readonly publish: (day: string) => Effect.Effect<void, PublishError>
@@ -20,7 +20,7 @@ class Reports extends Context.Service<Reports, {
 }
 
 /** Every error of the client or the work has its name in `_tag`. `LockLost` means that the work was interrupted. */
-type PublishError = Effect.Error<ReturnType<ReturnType<LockClient["Service"]["withLock"]>>>
+type PublishError = Effect.Error<ReturnType<LockClient["Service"]["acquire"]>> | LockLost
 
 const name = process.argv[2] ?? "publisher"
 
@@ -39,6 +39,5 @@ const program = Effect.gen(function*() {
 })
 
 await Effect.runPromise(program.pipe(
-  Effect.provide(Reports.layer),
-  Effect.provide(LockClient.layerRpc({ nodes, label: name }))
+  Effect.provide(Layer.provide(Reports.layer, LockClient.layerRpc({ nodes, label: name })))
 ))

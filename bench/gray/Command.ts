@@ -2,7 +2,7 @@
  * `npm run bench -- gray` measures what one slow node costs the clients of Holdfast and of etcd, and `npm run bench --
  * stability` checks that load alone does not move leadership. Both fail if Holdfast misses a target.
  */
-import { Effect } from "effect"
+import { Data, Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { printResults } from "../lib/Output.ts"
@@ -51,10 +51,12 @@ const comparePackages = (options: Options) =>
     isMissed: rows.some(Packages.missesTarget)
   }))
 
+class NoCases extends Data.TaggedError("NoCases")<{ readonly message: string }> {}
+
 export const gray = Command.make("gray", flags, ({ json, packages, ...options }) =>
   Effect.gen(function*() {
     const { isMissed, rows, text } = packages ? yield* comparePackages(options) : yield* compareSystems(options)
-    if (rows.length === 0) return yield* Effect.fail(new Error("None of the selected cases can run on this machine."))
+    if (rows.length === 0) return yield* new NoCases({ message: "None of the selected cases can run on this machine." })
     yield* printResults(json, text, { rows })
     if (isMissed) process.exitCode = 1
   })).pipe(Command.withDescription("Slow down one node's disk, process or network, in Holdfast and in etcd"))

@@ -134,7 +134,7 @@ const unfinished: Rejection = {
   detail: "Requests from a previous holder of the lock are still in progress. Nothing was changed."
 }
 
-const validate = (check: CheckEffect, lock: string, token: number) =>
+const validate = <E>(check: (lock: string, token: number) => Effect.Effect<boolean, E>, lock: string, token: number) =>
   Effect.flatMap(
     Effect.mapError(check(lock, token), () => unchecked),
     (isValid) => isValid ? Effect.void : Effect.fail(invalid)

@@ -40,15 +40,15 @@ export const withFence = <A>(
     Effect.scoped(
       Effect.andThen(
         Effect.raceFirst(signal === undefined ? Effect.never : abortOf(signal), fence.enter(resource, token)),
-        Effect.tryPromise({ try: () => Promise.resolve(work()), catch: (error) => error })
+        Effect.promise(() => Promise.resolve(work()))
       )
     )
   )
 
-/** Fails with the signal's reason when it aborts. */
-const abortOf = (signal: AbortSignal): Effect.Effect<never, unknown> =>
+/** Dies with the signal's reason, which can be any value. `runPromise` rejects with that value unchanged. */
+const abortOf = (signal: AbortSignal): Effect.Effect<never> =>
   Effect.callback((resume) => {
-    const abort = () => resume(Effect.fail(signal.reason))
+    const abort = () => resume(Effect.die(signal.reason))
     if (signal.aborted) return abort()
     signal.addEventListener("abort", abort, { once: true })
     return Effect.sync(() => signal.removeEventListener("abort", abort))

@@ -95,7 +95,7 @@ const handshake = (start: () => TLSSocket, done: "secureConnect" | "secure"): Ef
   Effect.callback((resume) => {
     const tls = start()
     // The listener stays attached, because an error event without a listener would crash the process.
-    tls.on("error", (error) => resume(Effect.fail(error)))
+    tls.on("error", (error: Error) => resume(Effect.fail(error)))
     tls.once("close", () => resume(Effect.fail(closedDuringHandshake)))
     tls.once(done, () => resume(Effect.succeed(tls)))
     return Effect.sync(() => tls.destroy())

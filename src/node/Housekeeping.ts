@@ -64,7 +64,7 @@ export class Housekeeping {
       }
       administration.forwardJoinRequests(state)
       yield* dialedPeers.update(state)
-      if (isRemoved(state)) yield* removedError(state)
+      if (isRemoved(state)) return yield* removedError(state)
       if (replicators) yield* replicators.update(state)
       yield* snapshotSender.withdrawUnneeded(state)
       if (!state.isDiverged) yield* snapshotter.takeIfDue(snapshotSender.hasOffers)

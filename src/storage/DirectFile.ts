@@ -4,11 +4,10 @@
 import { Effect } from "effect"
 import { constants } from "node:fs"
 import { type FileHandle, open } from "node:fs/promises"
+import { type FileError, tryFile } from "./FileError.ts"
 import { ScrubFailed } from "./Scrub.ts"
 
 export const windowBytes = 1_048_576
-
-type FileError = NodeJS.ErrnoException
 
 /** The file is opened by the first read. Reads must not overlap. */
 export class DirectFile {
@@ -46,13 +45,11 @@ export class DirectFile {
   }
 
   #read(flags: number, offset: number, into: Uint8Array): Effect.Effect<Uint8Array, FileError> {
-    return Effect.tryPromise({
-      try: () =>
-        this.#handle(flags)
-          .then((handle) => handle.read(into, 0, into.length, offset))
-          .then(({ bytesRead }) => into.subarray(0, bytesRead)),
-      catch: (thrown) => thrown as FileError
-    })
+    return tryFile(() =>
+      this.#handle(flags)
+        .then((handle) => handle.read(into, 0, into.length, offset))
+        .then(({ bytesRead }) => into.subarray(0, bytesRead))
+    )
   }
 
   #handle(flags: number): Promise<FileHandle> {

@@ -6,6 +6,7 @@ import { type Cause, Effect, Fiber, Layer, Queue, Schedule, Schema, Stream } fro
 import { readFile, rename, writeFile } from "node:fs/promises"
 import { dirname, join } from "node:path"
 import { describeError } from "../config/FileErrors.ts"
+import { tryFile } from "./FileError.ts"
 import { LogStore } from "./LogStore.ts"
 import { PeerVersion } from "./PeerVersion.ts"
 import { PeerVersionStore } from "./PeerVersionStore.ts"
@@ -39,11 +40,8 @@ export const layer = ({ dataDir }: { readonly dataDir: string }): Layer.Layer<Pe
     })
   )
 
-const attempt = <A>(run: () => Promise<A>): Effect.Effect<A, NodeJS.ErrnoException> =>
-  Effect.tryPromise({ try: run, catch: (thrown) => thrown as NodeJS.ErrnoException })
-
 const read = (path: string): Effect.Effect<Records> =>
-  attempt(() => readFile(path, "utf8")).pipe(
+  tryFile(() => readFile(path, "utf8")).pipe(
     Effect.flatMap(Schema.decodeEffect(Contents)),
     Effect.map(({ peers }) => peers),
     Effect.tapError((error) =>
@@ -58,14 +56,14 @@ const read = (path: string): Effect.Effect<Records> =>
 const write = (path: string, peers: Records): Effect.Effect<void> => {
   const once = replace(path, Schema.encodeSync(Contents)({ peers }))
   return once.pipe(
-    Effect.tapError((error) => Effect.logWarning(`cannot write ${path}; retrying: ${describeError(error)}`)),
+    Effect.tapError((error) => Effect.logWarning(`cannot write ${path}; retrying: ${describeError(error.cause)}`)),
     Effect.catch(() => Effect.delay(Effect.retry(once, Schedule.spaced(retryMillis)), retryMillis)),
     Effect.ignore
   )
 }
 
 const replace = Effect.fnUntraced(function*(path: string, text: string) {
-  yield* attempt(() => writeFile(`${path}.part`, text, { mode: 0o600, flush: true }))
-  yield* attempt(() => rename(`${path}.part`, path))
-  yield* attempt(() => syncDirectory(dirname(path)))
+  yield* tryFile(() => writeFile(`${path}.part`, text, { mode: 0o600, flush: true }))
+  yield* tryFile(() => rename(`${path}.part`, path))
+  yield* tryFile(() => syncDirectory(dirname(path)))
 })

@@ -319,7 +319,7 @@ export const clusterTest = <Y extends Effect.Effect<unknown, unknown, MemoryNetw
   test: () => Generator<Y, void, never>,
   timeoutMillis = 120_000
 ) => {
-  const program = Effect.gen(test) as Effect.Effect<void, unknown, MemoryNetwork | Scope.Scope>
+  const program = Effect.gen(test) as Effect.Effect<void, Effect.Error<Y>, MemoryNetwork | Scope.Scope>
   const run = () => program.pipe(Effect.provide(MemoryNetwork.layer), Effect.scoped, Random.withSeed(name))
   it.effect(name, run, timeoutMillis)
 }

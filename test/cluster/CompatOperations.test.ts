@@ -66,10 +66,10 @@ describe("A compatibility port", () => {
     )
     yield* cluster.elect
     const refused = yield* Effect.flip(
-      perform(cluster.at(cluster.ids[0]!), withoutExpiry) as Effect.Effect<never, unknown>
+      perform(cluster.at(cluster.ids[0]!), withoutExpiry)
     )
     const detail = "node3 runs a release that does not support this: upgrade it first. Nothing was done."
-    assert.deepInclude(refused, { _tag: "NodeTooOld", node: "node3", detail })
+    assert.deepInclude<object>(refused, { _tag: "NodeTooOld", node: "node3", detail })
     const view = yield* during(cluster.at(cluster.ids[0]!).locks.get("cron", "linearizable"))
     assert.deepStrictEqual(view.holders, [])
   })

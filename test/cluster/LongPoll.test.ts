@@ -65,10 +65,10 @@ describe("A long-polling wait", () => {
   clusterTest("a long poll reports each waiter's position in the queue", function*() {
     const { follower, locks } = yield* withHeldLock
     const waiters = [locks, follower, locks]
-    const polls: Array<Fiber.Fiber<Waiting, unknown>> = []
+    const polls: Array<Fiber.Fiber<Waiting>> = []
     for (const at of waiters) {
       const waiting = Effect.map(Effect.flip(at.acquire("door", longPoll)), waitingOf)
-      polls.push(yield* Effect.forkChild(waiting, { startImmediately: true }))
+      polls.push(yield* Effect.forkChild(Effect.orDie(waiting), { startImmediately: true }))
       yield* TestClock.adjust(100)
     }
     yield* TestClock.adjust(4500)

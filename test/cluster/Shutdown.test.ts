@@ -9,7 +9,7 @@ import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 /** Starts a request and advances the clock, so that the request is in flight. */
 const inFlight = <E>(effect: Effect.Effect<unknown, E>) =>
-  Effect.tap(Effect.forkChild(Effect.flip(effect), { startImmediately: true }), TestClock.adjust(100))
+  Effect.tap(Effect.forkChild(Effect.flip(Effect.asVoid(effect)), { startImmediately: true }), TestClock.adjust(100))
 
 const atOnce = Effect.fnUntraced(function*<A, E>(fiber: Fiber.Fiber<A, E>) {
   yield* TestClock.adjust(0)

@@ -46,7 +46,7 @@ describe.runIf(has("nginx", Browser.program))("The dashboard behind nginx", () =
   it.live("the dashboard works under a path prefix, including the API reference and its request form", () =>
     Effect.gen(function*() {
       const node = yield* makeNode
-      yield* node.start
+      yield* Effect.asVoid(node.start)
       const nginx = yield* Nginx.start({ upstreams: [node.address], location: "/holdfast/" })
       const { errors, page } = yield* Browser.open(`http://${nginx}/holdfast/`)
       yield* waitForText(page, "#nodes", /node1/)
@@ -85,7 +85,7 @@ describe.runIf(has("nginx", Browser.program))("The dashboard behind nginx", () =
       yield* stop
       yield* Effect.promise(() => badGateway)
       node.grant(11, "meanwhile")
-      yield* node.start
+      yield* Effect.asVoid(node.start)
       yield* waitForText(page, "#feed", /granted meanwhile.*granted before/s)
       node.grant(12, "after")
       yield* waitForText(page, "#feed", /granted after.*granted meanwhile.*granted before/s)

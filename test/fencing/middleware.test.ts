@@ -6,11 +6,12 @@ import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer, type Scope } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
-import type { CheckEffect } from "../../src/fencing/HttpRequestAdmission.ts"
 import { headersOf, listen, replyOf, type Send } from "./support/HttpServer.ts"
 
+type Check = (lock: string, token: number) => Effect.Effect<boolean, string>
+
 interface Behavior {
-  readonly check?: CheckEffect
+  readonly check?: Check
   readonly mode?: "shared"
   /** What the handler behind the middleware does before it responds. */
   readonly work?: (path: string) => Effect.Effect<void>
@@ -117,7 +118,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
 
   it.live("the middleware checks every token of shared holders, in any order", () =>
     Effect.gen(function*() {
-      const check: CheckEffect = (lock, token) =>
+      const check: Check = (lock, token) =>
         token === 99 ? Effect.fail("unreachable") : Effect.succeed(lock === "/pool" && token !== 6)
       const send = yield* serve({ mode: "shared", check })
       for (const token of ["7", "5", "7"]) assert.deepInclude(yield* send("POST", "/pool", token), done)
@@ -148,7 +149,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
       let current = 1
       const work = (path: string) =>
         path === "/old" ? Effect.andThen(Deferred.succeed(begun, undefined), Deferred.await(finish)) : Effect.void
-      const check: CheckEffect = (_, token) =>
+      const check: Check = (_, token) =>
         Effect.as(token === 2 ? Deferred.succeed(requested, undefined) : Effect.void, token === current)
       const send = yield* serve({ work, check, lock: () => "one" })
       const old = yield* Effect.forkChild(send("PUT", "/old", "1"))

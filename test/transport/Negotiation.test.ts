@@ -35,7 +35,7 @@ const negotiate = (dialer: LocalNode, acceptor: LocalNode) =>
   Effect.gen(function*() {
     const { network } = yield* memoryHarness
     const arriving = yield* listenFor(network.medium(n2), n1)
-    yield* listenFor(network.medium(n1), n2)
+    yield* Effect.asVoid(listenFor(network.medium(n1), n2))
     const dialing = Effect.gen(function*() {
       const connection = yield* Connection.open(dial(network.medium(n1), n2))
       yield* asDialer(connection, dialer, n2)

@@ -122,7 +122,7 @@ describe("unlisted nodes", () => {
       yield* counter.count(Effect.orDie(harness.open(n1, [])))
       yield* pass("1 second")
       const none = counter.fibers()
-      for (const id of unlisted) yield* listenFor(harness.network.medium(id), n1)
+      for (const id of unlisted) yield* Effect.asVoid(listenFor(harness.network.medium(id), n1))
       const join = (id: NodeId) =>
         until(Effect.result(connectTo(harness.network.medium(id), id, n1, { raft: "memory:1" })))
       const joined = yield* Effect.forEach(unlisted, join)
@@ -142,7 +142,7 @@ describe("unlisted nodes", () => {
     Effect.gen(function*() {
       const harness = yield* memoryHarness
       yield* harness.open(n1, [])
-      yield* listenFor(harness.network.medium(n2), n1)
+      yield* Effect.asVoid(listenFor(harness.network.medium(n2), n1))
       const failure = yield* until(Effect.flip(connectTo(harness.network.medium(n2), n1, n1, { raft: "memory:1" })))
       assert.strictEqual(failure._tag === "HandshakeRejected" && failure.refusal.reason, "wrong-node")
     }))

@@ -75,7 +75,7 @@ describe("the handshake timeout", () => {
 })
 
 /** Records when a node dials n2 within `millis`, while `onDial` handles each connection. */
-const dials = Effect.fnUntraced(function*(millis: number, onDial: (wire: Wire) => Effect.Effect<unknown, unknown>) {
+const dials = Effect.fnUntraced(function*<E>(millis: number, onDial: (wire: Wire) => Effect.Effect<unknown, E>) {
   const harness = yield* memoryHarness
   const run = yield* FiberSet.makeRuntime()
   const times: Array<number> = []

@@ -75,7 +75,7 @@ const readAccounts = Effect.fnUntraced(function*(file: string) {
   return yield* new ExitWith({ code: failed, message: `the accounts file ${name} is invalid. Nothing was changed` })
 })
 
-const explained = (error: unknown): unknown => {
+const explained = <E>(error: E): E | ExitWith => {
   const fail = (cause: string) => new ExitWith({ code: failed, message: `cannot apply the accounts: ${cause}` })
   if (error instanceof TooLarge) return fail("they exceed the node's bodyBytesMax: raise that setting")
   // The file has been validated, so the node does not know a field.

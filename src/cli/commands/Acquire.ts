@@ -10,7 +10,7 @@ import { SessionExpired } from "../../api/Problems.ts"
 import { userLabel } from "../../client/DefaultLabel.ts"
 import { waitMillisMax } from "../../client/engine/AcquireRequestParams.ts"
 import { heldMessage } from "../../client/LockErrorMessages.ts"
-import { acquireWithin, problemOf } from "../../client/transport/HttpOperations.ts"
+import { acquireWithin, problemOf, type RequestError } from "../../client/transport/HttpOperations.ts"
 import { endSession, probeVersion, renewSession } from "../../older/client/HttpSessions.ts"
 import { ExitWith, UsageError } from "../CommandErrors.ts"
 import { durationFlag } from "../flags/DurationFlag.ts"
@@ -20,7 +20,7 @@ import { duration } from "../output/Format.ts"
 import { show, warn } from "../output/Print.ts"
 import { exportCommand } from "../output/ShellQuoting.ts"
 import { escapeForTerminal } from "../output/TerminalEscape.ts"
-import { monotonicMillis, type Send } from "../requests/Failover.ts"
+import { monotonicMillis, type Send, type SendError } from "../requests/Failover.ts"
 import { nextSeq, ownerFlag, sessionFlag, sessionOf, withHttpClient } from "../requests/HttpRequests.ts"
 import { labelFlag } from "../requests/LockClientSetup.ts"
 import { codeOf, make as makeSignals } from "../run/Signals.ts"
@@ -115,7 +115,12 @@ const acquireIn = (send: Send, options: Options, session: SessionId) => {
 }
 
 /** Acquires the lock, resending until `--wait` elapses because a node caps each wait. The queue position is kept. */
-const wait = (send: Send, options: Options, session: SessionId, began: number): Effect.Effect<Grant, unknown> => {
+const wait = (
+  send: Send,
+  options: Options,
+  session: SessionId,
+  began: number
+): Effect.Effect<Grant, RequestError | SendError> => {
   const { name, owner, permits, shared } = options
   const mode = shared ? "shared" : "exclusive"
   const until = began + Option.getOrElse(options.wait, () => Infinity)

@@ -52,7 +52,7 @@ export const bench = Command.make(
   ({ connections, hot, http, json, nodes, seconds, workers }) =>
     Effect.gen(function*() {
       if (connections > workers) {
-        yield* new UsageError({ message: `--connections must not exceed --workers, which is ${workers}` })
+        return yield* new UsageError({ message: `--connections must not exceed --workers, which is ${workers}` })
       }
       const addresses = yield* resolveNodes(nodes, process.env)
       yield* requireReachable(addresses)
@@ -63,9 +63,9 @@ export const bench = Command.make(
       const measured = yield* Effect.scoped(
         Effect.flatMap(openClients(endpoints, connections), (clients) => run(clients, { workers, seconds, lockOf }))
       )
-      if (measured.cycles === 0) yield* Effect.fail(nothingMeasured(measured, lockOf(0)))
+      if (measured.cycles === 0) return yield* Effect.fail(nothingMeasured(measured, lockOf(0)))
       const settings = { workers, connections, seconds, hot, http }
-      yield* show(json, reportOf(measured, settings), textOf(measured, settings))
+      return yield* show(json, reportOf(measured, settings), textOf(measured, settings))
     })
 ).pipe(Command.withDescription("Measure lock throughput and latency on a running cluster"))
 

@@ -100,8 +100,7 @@ const startNode = Effect.fnUntraced(function*(rejoin: boolean, untilStdinEnds: b
   const prepare = rejoin ? setAsideOnce(config.dataDir) : Effect.void
   yield* Effect.andThen(prepare, serve([...warnings, ...traces.warnings], untilStdinEnds)).pipe(
     Effect.provideService(MemoryLimit, LockStateMemoryLimit.forThisProcess(config)),
-    Effect.provide(Otlp.layer(traces.settings, config.nodeId)),
-    Effect.provide(LogOutput.layer(logging)),
+    Effect.provide(Layer.provideMerge(Otlp.layer(traces.settings, config.nodeId), LogOutput.layer(logging))),
     Effect.annotateLogs({ node: config.nodeId })
   )
 })

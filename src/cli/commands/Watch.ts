@@ -32,7 +32,7 @@ export const watch = Command.make(
         prefix: Option.getOrElse(prefix, () => ""),
         onUpdate: (update) => Effect.andThen(json ? printJson(update) : printText(update, style), awaitDrain)
       })
-      yield* Effect.raceFirst(events, failOnClosedPipe)
+      return yield* Effect.raceFirst(events, failOnClosedPipe)
     })
 ).pipe(Command.withDescription("Stream lock events"))
 

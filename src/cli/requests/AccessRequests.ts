@@ -10,12 +10,12 @@ import { escapeForTerminal } from "../output/TerminalEscape.ts"
 import { withHttpClient } from "./HttpRequests.ts"
 
 /** Sends one request. If the node rejects it, the node's message is shown unchanged. */
-export const accessRequest = <A>(
+export const accessRequest = <A, E>(
   nodes: Option.Option<string>,
-  operation: (client: ApiClient) => Effect.Effect<A, unknown>
+  operation: (client: ApiClient) => Effect.Effect<A, E>
 ) => withHttpClient(nodes, null, (one) => Effect.mapError(one(operation), toExitError))
 
-const toExitError = (error: unknown): unknown => {
+const toExitError = <E>(error: E): E | ExitWith => {
   if (!(error instanceof Error) || !("status" in error) || !("detail" in error)) return error
   const status = Number(error.status)
   if (status === 401 || status === 403) return new ExitWith({ code: notAllowed, message: String(error.detail) })

@@ -2,14 +2,18 @@
  * Retries a request on one node after another until the outcome is known. Use it only for requests that are safe to
  * retry: reads, requests with a `seq`, and idempotent writes.
  */
-import { Clock, Deferred, Effect, Fiber, Random, type Scope } from "effect"
+import { Clock, Data, Deferred, Effect, Fiber, Random, type Scope } from "effect"
 import { OutcomeUnknown } from "../../api/Problems.ts"
 import { type ApiClient, problemOf } from "../../client/transport/HttpOperations.ts"
 
+export type SendError = NodeAbandoned | OutcomeUnknown
+
+type Operation<A, E> = (client: ApiClient) => Effect.Effect<A, E>
+
 export interface Send {
-  <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>): Effect.Effect<A, unknown>
+  <A, E>(operation: Operation<A, E>): Effect.Effect<A, E | SendError>
   /** Sends a blocking request with failover. Unlike other requests, a blocking request has no response timeout. */
-  readonly waiting: <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>) => Effect.Effect<A, unknown>
+  readonly waiting: <A, E>(operation: Operation<A, E>) => Effect.Effect<A, E | SendError>
 }
 
 interface Node<Address> {
@@ -46,11 +50,9 @@ export const makeFailover = Effect.fnUntraced(function*<Address, E>(
     Deferred.doneUnsafe(one.abandoned, Effect.fail(new NodeAbandoned()))
   })
 
-  type Attempt<A> = Effect.Effect<A, unknown, Scope.Scope>
-
-  const sender = (millisMax: number) => <A>(operation: (client: ApiClient) => Effect.Effect<A, unknown>) => {
+  const sender = (millisMax: number) => <A, E>(operation: Operation<A, E>) => {
     const isWait = millisMax === Infinity
-    const attempt = (triedSince: number | null, mayBeDone: boolean): Attempt<A> =>
+    const attempt = (triedSince: number | null, mayBeDone: boolean): Effect.Effect<A, E | SendError, Scope.Scope> =>
       Effect.gen(function*() {
         const target = current
         const began = yield* monotonicMillis
@@ -61,7 +63,7 @@ export const makeFailover = Effect.fnUntraced(function*<Address, E>(
         // Interrupting a blocking acquire would lose its queue position, so it stays open until its retry completes.
         const response = isWait ? Effect.flatMap(Effect.forkScoped(request), Fiber.join) : request
         const resend = isWait ? Effect.delay(Effect.fail(new ResendDue()), resendMillis) : Effect.never
-        const failed = Effect.fnUntraced(function*(error: unknown) {
+        const failed = Effect.fnUntraced(function*(error: E | NodeAbandoned | ResendDue) {
           if (error instanceof ResendDue) return yield* attempt(null, true)
           const failedAt = yield* monotonicMillis
           // Time spent waiting on a healthy node does not count against the retry timeout.
@@ -83,11 +85,11 @@ export const makeFailover = Effect.fnUntraced(function*<Address, E>(
 })
 
 /** Triggers a resend of a long wait before the five-minute timeout of `fetch`. The queue position is kept. */
-class ResendDue extends Error {}
+class ResendDue extends Data.TaggedError("ResendDue") {}
 const resendMillis = 120_000
 
 /** Ends an attempt because the node timed out, or because a concurrent request failed over to another node. */
-class NodeAbandoned extends Error {}
+class NodeAbandoned extends Data.TaggedError("NodeAbandoned") {}
 
 /** Whether an error proves that this attempt had no effect. An earlier attempt may still have taken effect. */
 const hadNoEffect = (error: unknown): boolean => {

@@ -60,10 +60,10 @@ export const tokenFlag = Flag.String("token").pipe(
 export const sessionOf = (id: string): SessionId => Redacted.make(id)
 
 /** Runs `use` with an HTTP client that fails over between nodes. `name` is the lock being requested, if any. */
-export const withHttpClient = Effect.fnUntraced(function*<A>(
+export const withHttpClient = Effect.fnUntraced(function*<A, E>(
   nodes: Option.Option<string>,
   name: string | null,
-  use: (send: Send) => Effect.Effect<A, unknown>
+  use: (send: Send) => Effect.Effect<A, E>
 ) {
   if (name !== null && !isName(name)) return yield* Effect.fail(invalidName)
   const addresses = yield* expandNodes(yield* resolveNodes(nodes, process.env))

@@ -25,15 +25,17 @@ interface Failure {
   readonly retryAfter?: string | undefined
 }
 
+const tooSlow: Failure = { reason: "is too slow", isRetryable: false }
+
 export const layer = ({ timeoutMillis, url }: TraceSettings) =>
   Layer.effect(
     HttpClient.HttpClient,
     Effect.map(HttpClient.HttpClient, (client) => {
       let batches = 0
       const report = makeStatusLog(url)
-      const sendBounded = (send: Send): Effect.Effect<Response, unknown> =>
+      const sendBounded = (send: Send): Effect.Effect<Response, Failure> =>
         Effect.suspend(() => {
-          if (batches >= batchesMax) return Effect.andThen(report("is too slow"), Effect.fail(null))
+          if (batches >= batchesMax) return Effect.andThen(report(tooSlow.reason), Effect.fail(tooSlow))
           batches += 1
           const attempt = Effect.tapError(sendOnce(send, timeoutMillis), ({ reason }) => report(reason))
           return withRetries(attempt).pipe(

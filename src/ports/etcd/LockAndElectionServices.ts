@@ -154,9 +154,9 @@ const watchUntil = Effect.fnUntraced(function*(
 ): Effect.fn.Return<void, GrpcError> {
   const watch = yield* openWatch(context, client, Messages.WatchCreateRequest.make(request))
   const error = yield* Effect.flip(watch.run(Effect.fnUntraced(function*(events, revision) {
-    for (const event of events) if (yield* onEvent(event, revision)) yield* Effect.fail("found")
+    for (const event of events) if (yield* onEvent(event, revision)) return yield* Effect.fail("found")
   })))
-  if (error instanceof GrpcError) yield* Effect.fail(error)
+  if (error instanceof GrpcError) return yield* Effect.fail(error)
 })
 
 export const awaitDeletion = (context: WatchContext, client: Client, key: Buffer, startRevision: bigint) =>

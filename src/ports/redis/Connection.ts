@@ -66,7 +66,7 @@ export class Connection implements MemoryUser {
   }
 
   /** Serves the connection until all replies have been written. `pull` reads more input, and fails at end of input. */
-  readonly serve = Effect.fnUntraced(function*(this: Connection, first: Chunks, pull: Effect.Effect<Chunks, unknown>) {
+  readonly serve = Effect.fnUntraced(function*<E>(this: Connection, first: Chunks, pull: Effect.Effect<Chunks, E>) {
     const run = yield* FiberSet.makeRuntime()
     yield* Effect.addFinalizer(() => Effect.sync(() => this.#options.memory.remove(this)))
     yield* Effect.raceFirst(Effect.ignore(this.#read(first, pull, run)), Deferred.await(this.#stopped))
@@ -109,7 +109,7 @@ export class Connection implements MemoryUser {
   }
 
   readonly #read = Effect.fnUntraced(
-    function*(this: Connection, first: Chunks, pull: Effect.Effect<Chunks, unknown>, run: Run) {
+    function*<E>(this: Connection, first: Chunks, pull: Effect.Effect<Chunks, E>, run: Run) {
       const { memory, onCommand, pacer } = this.#options
       const sequencer = this.#sequencer
       for (let chunks = first;; chunks = yield* pull) {

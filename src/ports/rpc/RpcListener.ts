@@ -138,7 +138,7 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
   limiter.setUnauthorized(net, isUnauthorized)
   const streamVersion = Wire.decodeStreamVersion(yield* reader.next(Wire.streamPreambleFormat))
   if (streamVersion === null) yield* Effect.addFinalizer(() => Queue.offer(listener.disconnects, id))
-  const served: Effect.Effect<void, unknown, Scope.Scope> = streamVersion === null
+  const served: Effect.Effect<void, { readonly _tag: string }, Scope.Scope> = streamVersion === null
     ? connection.serveRequests(reader.remaining, (message) => handle(id, message))
     : connection.serveStream(reader.remaining, streamVersion, listener.streams)
   // A caller without permissions gets an error for each call. Disconnecting it would only cause a reconnect loop.

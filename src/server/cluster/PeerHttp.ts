@@ -2,7 +2,7 @@
  * An HTTP client for requests to other nodes. With a cluster key, it uses mutual TLS, so the requests succeed when
  * authentication is required and an outsider cannot impersonate a node.
  */
-import { Context, Effect, Layer } from "effect"
+import { Context, Data, Effect, Layer } from "effect"
 import type { HttpClient, HttpClientError, HttpClientRequest, HttpClientResponse } from "effect/http"
 import * as Request from "effect/http/HttpClientRequest"
 import type { ClusterKey } from "../../net/ClusterKeyFile.ts"
@@ -12,6 +12,8 @@ import { serverNameOf } from "../../net/TlsClientHelloHints.ts"
 import { authenticates } from "../../net/TlsIdentity.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import { ClusterKeys } from "../../transport/keys/ClusterKeys.ts"
+
+class WrongClusterKey extends Data.TaggedError("WrongClusterKey")<{ readonly message: string }> {}
 
 type Response = Effect.Effect<HttpClientResponse.HttpClientResponse, HttpClientError.HttpClientError>
 
@@ -69,5 +71,5 @@ const dialerWith = (key: ClusterKey): ServerVerifyingHttpClient.Dial => (to) =>
     (tls) =>
       authenticates(key, tls.getPeerX509Certificate(), tls.authorized, "peer")
         ? null
-        : new Error("the node does not have this cluster key")
+        : new WrongClusterKey({ message: "the node does not have this cluster key" })
   )

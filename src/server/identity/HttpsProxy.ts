@@ -2,7 +2,7 @@
  * Reaches an issuer through the proxy in `HTTPS_PROXY`, unless `NO_PROXY` exempts its host. The proxy only opens a
  * tunnel, so the node still verifies the issuer's certificate. Node.js 22 has no built-in support for these variables.
  */
-import { Config, Effect, Result } from "effect"
+import { Config, Data, Effect, Result } from "effect"
 import { Buffer } from "node:buffer"
 import { request as httpRequest } from "node:http"
 import { request as httpsRequest } from "node:https"
@@ -39,21 +39,24 @@ const exempts = (entry: string, target: URL): boolean => {
   return entry === "*" || names.some((name) => name === domain || name.endsWith(`.${domain}`))
 }
 
+class ProxyError extends Data.TaggedError("ProxyError")<{ readonly message: string }> {}
+
 /** Returns the proxy for this URL, or null for a direct connection. */
-export const proxyFor = Effect.fnUntraced(function*(target: URL): Effect.fn.Return<URL | null, Error> {
+export const proxyFor = Effect.fnUntraced(function*(target: URL): Effect.fn.Return<URL | null, ProxyError> {
   const text = (yield* variable("HTTPS_PROXY")).trim()
   const exemptions = (yield* variable("NO_PROXY")).toLowerCase().match(/[^\s,]+/g) ?? []
   if (text === "" || exemptions.some((entry) => exempts(entry, target))) return null
   const proxy = URL.parse(text.includes("://") ? text : `http://${text}`)
   if (proxy?.protocol === "http:" || proxy?.protocol === "https:") return proxy
   // The value may contain a password, so the error does not quote it.
-  return yield* Effect.fail(new Error("HTTPS_PROXY must be an http:// or https:// URL"))
+  return yield* new ProxyError({ message: "HTTPS_PROXY must be an http:// or https:// URL" })
 })
 
 /** Opens a TCP tunnel to the target with CONNECT (RFC 9110 §9.3.6). */
-export const tunnel = (proxy: URL, target: URL): Effect.Effect<Socket, Error> =>
+export const tunnel = (proxy: URL, target: URL): Effect.Effect<Socket, ProxyError> =>
   Effect.callback((resume) => {
-    const fail = (cause: string) => resume(Effect.fail(new Error(`the proxy ${proxy.host} (HTTPS_PROXY): ${cause}`)))
+    const fail = (cause: string) =>
+      resume(Effect.fail(new ProxyError({ message: `the proxy ${proxy.host} (HTTPS_PROXY): ${cause}` })))
     const path = `${target.hostname}:${target.port || 443}`
     const credentials = Buffer.from(unescape(`${proxy.username}:${proxy.password}`)).toString("base64")
     const host = hostOf(proxy)

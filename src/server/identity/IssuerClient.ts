@@ -2,7 +2,7 @@
  * Downloads an issuer's signing keys over verified TLS. The client contacts only the hosts in the node's settings. It
  * never follows a redirect, a URL in a token, or a URL that points to another host.
  */
-import { Effect, Schema } from "effect"
+import { Data, Effect, Schema } from "effect"
 import { calculateJwkThumbprint } from "jose"
 import { Buffer } from "node:buffer"
 import { readFile } from "node:fs/promises"
@@ -96,6 +96,8 @@ const getKeys = (url: string, options: RequestOptions): Effect.Effect<PublishedK
     Effect.filterOrFail((keys) => keys.length > 0, () => `${url} lists no signing key`)
   )
 
+class InvalidResponse extends Data.TaggedError("InvalidResponse")<{ readonly message: string }> {}
+
 interface RequestOptions {
   /** The trusted CA certificates, in PEM format. Defaults to the trust store of Node.js. */
   readonly ca?: string
@@ -148,11 +150,13 @@ const getText = (url: string, tls: Socket, { bearer }: RequestOptions): Effect.E
         const chunks: Array<Buffer> = []
         let bytes = 0
         response.on("error", fail).on("end", () => resume(Effect.succeed(Buffer.concat(chunks).toString())))
-        if (response.statusCode !== 200) return fail(new Error(`HTTP status ${response.statusCode}`))
+        if (response.statusCode !== 200) {
+          return fail(new InvalidResponse({ message: `HTTP status ${response.statusCode}` }))
+        }
         response.on("data", (chunk: Buffer) => {
           bytes += chunk.length
           if (bytes <= responseBytesMax) chunks.push(chunk)
-          else fail(new Error(`the response is larger than ${responseBytesMax} bytes`))
+          else fail(new InvalidResponse({ message: `the response is larger than ${responseBytesMax} bytes` }))
         })
       }).on("error", fail)
     } catch (error) {

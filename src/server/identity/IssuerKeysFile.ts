@@ -6,6 +6,7 @@
 import { Deferred, Effect, Latch, Schema, type Scope } from "effect"
 import { readFile, rename, writeFile } from "node:fs/promises"
 import { join } from "node:path"
+import { tryFile } from "../../storage/FileError.ts"
 import { PublishedKeys } from "./IssuerClient.ts"
 
 /** `downloadedAt` is in Unix milliseconds, because the monotonic clock does not outlast the process. */
@@ -27,7 +28,7 @@ export const inDirectory = (dataDir: string): TextFile => {
   const path = pathIn(dataDir)
   const temporary = `${path}.tmp`
   return {
-    read: Effect.tryPromise({ try: () => readFile(path, "utf8"), catch: (error) => error as NodeJS.ErrnoException })
+    read: tryFile(() => readFile(path, "utf8"))
       .pipe(Effect.catch((error) => error.code === "ENOENT" ? Effect.succeed(null) : Effect.fail(error.message))),
     // The directory is not synced: after a crash, the previous version is still valid until its maximum age.
     replace: (text) =>

@@ -80,7 +80,7 @@ export const awaitReply = <Tag extends keyof Successes, E extends Problem = neve
   start: (settle: Settle, parent: Tracer.AnySpan | undefined, caller: Caller) => () => void
 ) =>
   Effect.withFiber((fiber) =>
-    Effect.callback<LockReply, unknown>((resume) => {
+    Effect.callback<LockReply, Problem | NotAllowed>((resume) => {
       const settle: Settle = (result) => resume(isProblem(result) ? Effect.fail(result) : Effect.succeed(result))
       return Effect.sync(start(settle, fiber.cache.span, fiber.getRef(CurrentCaller)))
     })

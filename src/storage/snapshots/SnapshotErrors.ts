@@ -36,8 +36,8 @@ export const corruptFile = (file: { readonly path: string; readonly advice: stri
 
 /** Runs a file system call and converts its errors to `SnapshotStoreError`. Other exceptions remain defects. */
 export const attempt = <A>(path: string, run: () => Promise<A>): Effect.Effect<A, SnapshotStoreError> =>
-  Effect.tryPromise({ try: run, catch: (thrown) => thrown }).pipe(
-    Effect.catch((thrown) => {
+  Effect.tryPromise(run).pipe(
+    Effect.catch(({ cause: thrown }) => {
       const classified = classify(thrown)
       if (classified === undefined || !isSnapshotReason(classified.reason)) return Effect.die(thrown)
       return Effect.fail(failure(classified.reason, path, classified.detail, thrown))

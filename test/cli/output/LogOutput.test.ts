@@ -2,7 +2,7 @@
  * Log formats, log levels, and that logs go to stderr.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Cause, Console, Effect, Logger, Stdio } from "effect"
+import { Cause, Console, Effect, Layer, Logger, Stdio } from "effect"
 import { TestConsole } from "effect/testing"
 import { layer, prettyLogger } from "../../../src/cli/output/LogOutput.ts"
 import { colored, plain, type Style } from "../../../src/cli/output/Style.ts"
@@ -60,8 +60,7 @@ describe("The logger", () => {
     Effect.gen(function*() {
       yield* Effect.logInfo("hello").pipe(
         Effect.annotateLogs({ node: "node1" }),
-        Effect.provide(layer({ format, level })),
-        Effect.provide(stdio(isTerminal))
+        Effect.provide(Layer.provideMerge(layer({ format, level }), stdio(isTerminal)))
       )
       yield* Console.log("asked for")
       assert.deepStrictEqual(yield* TestConsole.logLines, ["asked for"])

@@ -2,11 +2,13 @@
  * When a request is retried, on which node, and for how long.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Duration, Effect, Exit, Fiber } from "effect"
+import { Clock, Data, Duration, Effect, Exit, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { LockHeld, NoLeader, OutcomeUnknown, Overloaded } from "../../../src/api/Problems.ts"
 import { makeFailover } from "../../../src/cli/requests/Failover.ts"
 import type { ApiClient } from "../../../src/client/transport/HttpOperations.ts"
+
+class FetchFailed extends Data.TaggedError("FetchFailed") {}
 
 /** Each fake client is just its node's name. Nodes in `down` are unreachable. */
 const failover = (down: ReadonlySet<string>) =>
@@ -26,8 +28,8 @@ describe("Failover", () => {
     Effect.gen(function*() {
       const send = yield* failover(new Set())
       const attempts: Array<string> = []
-      const responses: Record<string, Effect.Effect<string, unknown>> = {
-        a: Effect.fail(new TypeError("fetch failed")),
+      const responses: Record<string, Effect.Effect<string, FetchFailed | NoLeader | OutcomeUnknown>> = {
+        a: Effect.fail(new FetchFailed()),
         b: Effect.succeed("done"),
         c: Effect.fail(new NoLeader({}))
       }
@@ -85,12 +87,12 @@ describe("Failover", () => {
       const send = yield* failover(new Set())
       let attempts = 0
       const operation = () =>
-        Effect.suspend(() => Effect.fail((attempts += 1) === 2 ? new TypeError() : new NoLeader({})))
+        Effect.suspend(() => Effect.fail((attempts += 1) === 2 ? new FetchFailed() : new NoLeader({})))
       const error = yield* fork(Effect.flip(send(operation)))
       yield* passed(16)
       assert.instanceOf(yield* Fiber.join(error), OutcomeUnknown)
       attempts = 0
-      const full = Effect.suspend(() => Effect.fail((attempts += 1) === 1 ? new TypeError() : new Overloaded({})))
+      const full = Effect.suspend(() => Effect.fail((attempts += 1) === 1 ? new FetchFailed() : new Overloaded({})))
       const overloaded = yield* fork(Effect.flip(send(() => full)))
       yield* passed(1)
       assert.instanceOf(yield* Fiber.join(overloaded), OutcomeUnknown)

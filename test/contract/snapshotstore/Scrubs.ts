@@ -7,7 +7,7 @@ import type { SnapshotStore } from "../../../src/storage/SnapshotStore.ts"
 import { blocksOf, largeBlocks, loaded, writeAt } from "../../storage/snapshots/Snapshots.ts"
 import { type On, use } from "./Fixture.ts"
 
-const corruptionIn = (store: SnapshotStore["Service"], pause: Effect.Effect<unknown, unknown> = Effect.void) =>
+const corruptionIn = <E = never>(store: SnapshotStore["Service"], pause: Effect.Effect<unknown, E> = Effect.void) =>
   Effect.map(store.scrub(Effect.asVoid(Effect.orDie(pause))), ({ corruption }) => corruption)
 
 export const scrubs = (on: On): void => {

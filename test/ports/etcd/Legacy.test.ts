@@ -135,7 +135,7 @@ it.effect("A member of an unknown release causes an error instead of the legacy 
       range(queueOf("l")),
       openWatch(context, client, Messages.WatchCreateRequest.make({ key: Buffer.from("l") }))
     ]
-    for (const call of calls) assert.match((yield* Effect.flip(call)).message, /n3 is not connected/)
+    for (const call of calls) assert.match((yield* Effect.flip(Effect.asVoid(call))).message, /n3 is not connected/)
     assert.isUndefined((yield* view).token)
   }).pipe(Effect.provide(memoryCluster)))
 

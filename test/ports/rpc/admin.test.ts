@@ -57,12 +57,12 @@ layer(served, live)("AdminClient over RPC", (it) => {
       Effect.gen(function*() {
         const admin = yield* AdminClient
         const nodeId = NodeId.make(name)
-        const attempts: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
+        const attempts: ReadonlyArray<Effect.Effect<unknown, { readonly _tag: string }>> = [
           admin.addMember({ nodeId, raft: "a:1" }),
           admin.removeMember(nodeId),
           admin.transferLeadership(nodeId)
         ]
-        for (const attempt of attempts) assert.deepEqual(yield* Effect.flip(attempt), outcome)
+        for (const attempt of attempts) assert.deepEqual(yield* Effect.flip(Effect.asVoid(attempt)), outcome)
       })
   )
 

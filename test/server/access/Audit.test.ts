@@ -47,8 +47,7 @@ const linesOf = <E, R>(work: Effect.Effect<unknown, E, R>, least: "Info" | "Erro
     lines.push({ message: String(message), ...fiber.getRef(References.CurrentLogAnnotations) })
   })
   return Effect.as(Effect.andThen(work, Effect.yieldNow), lines).pipe(
-    Effect.provide(live),
-    Effect.provide(Logger.layer([logger])),
+    Effect.provide(Layer.provideMerge(live, Logger.layer([logger]))),
     Effect.provideService(References.MinimumLogLevel, least)
   )
 }

@@ -181,8 +181,7 @@ describe("Denials", () => {
       yield* ask
       assert.deepStrictEqual(lines, [...once, ...once])
     }).pipe(
-      Effect.provide(live),
-      Effect.provide(Logger.layer([logger])),
+      Effect.provide(Layer.provideMerge(live, Logger.layer([logger]))),
       Effect.provideService(Traffic, traffic)
     )
   })

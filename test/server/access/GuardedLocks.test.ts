@@ -99,7 +99,7 @@ describe("A long poll that ends", () => {
       assert.strictEqual((yield* Fiber.join(waiting))._tag, "Waiting")
       assert.strictEqual((yield* locks.get("jobs/a", "linearizable")).queueLength, 1)
       assert.strictEqual(open.size, 0)
-    }).pipe(Effect.provide(live), Effect.provide(SecureRandom.layerWebCrypto)))
+    }).pipe(Effect.provide(Layer.provideMerge(live, SecureRandom.layerWebCrypto))))
 })
 
 describe("An acquire that force-releases a lock", () => {

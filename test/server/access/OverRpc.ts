@@ -8,7 +8,7 @@ import { type ClosedNode, type Probes, proofsBy, toResult } from "./SecuredNode.
 
 type Call = RpcGroup.Rpcs<typeof NodeRpcs>["_tag"]
 
-type Case = readonly [does: Operation, ask: (node: RpcNode["rpc"]) => Effect.Effect<unknown, unknown>]
+type Case = readonly [does: Operation, ask: (node: RpcNode["rpc"]) => Effect.Effect<unknown, { readonly _tag: string }>]
 
 const absent = { nodeId: "absent" } as never
 const lock = { name: "jobs/a", consistency: "linearizable" } as const

@@ -73,7 +73,7 @@ describe("A session", () => {
       yield* as(ann)(SessionApi.release(locks, "held", { session, token }))
       yield* as(ann)(SessionApi.end(locks, session))
       assert.strictEqual(yield* as(ann)(tagOf(SessionApi.renew(locks, session))), "SessionExpired")
-    }).pipe(Effect.provide(live), Effect.provide(SecureRandom.layerWebCrypto)))
+    }).pipe(Effect.provide(Layer.provideMerge(live, SecureRandom.layerWebCrypto))))
 })
 
 describe("A client's account", () => {

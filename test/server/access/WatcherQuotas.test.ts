@@ -19,7 +19,7 @@ const quotaOf = Effect.fnUntraced(function*(caller: Caller) {
     isStale: () => false,
     drain: Effect.void
   })
-  yield* as(caller)(events.watch({ prefix: "jobs/" }))
+  yield* Effect.asVoid(as(caller)(events.watch({ prefix: "jobs/" })))
   return quotas[0]
 })
 

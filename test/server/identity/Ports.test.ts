@@ -192,7 +192,7 @@ it.live("Over Redis and etcd, a token is accepted as the password and has only i
     const calls = [logIn(valid), logIn(expired), read("jobs/b", valid), read("payroll", valid), read("jobs/b", expired)]
     const results = yield* Effect.forEach(
       calls,
-      (one) => Effect.map<{ status: number }, unknown, never, number>(one, ({ status }) => status)
+      (one) => Effect.map<{ status: number }, never, never, number>(one, ({ status }) => status)
     )
     assert.deepStrictEqual(results, [
       0,
@@ -227,9 +227,9 @@ it.live("Over HTTP, the response names the token's identity, or the reason why t
     assert.deepStrictEqual((yield* whoAmI(ofProxy))["may"], ["see"])
   }))
 
-it.live.each<readonly [string, (node: Node) => Effect.Effect<unknown, unknown>]>([
+it.live.each<readonly [string, (node: Node) => Effect.Effect<unknown>]>([
   ["a token expires", ({ wall }) => Effect.sync(() => wall.seconds += 3_600)],
-  ["a mapping is removed", ({ mapTo }) => mapTo(null)]
+  ["a mapping is removed", ({ mapTo }) => Effect.orDie(mapTo(null))]
 ])(
   "When %s, its waits, watches and Redis connections end, and its locks stay held",
   ([, invalidate]) =>
@@ -247,7 +247,7 @@ it.live.each<readonly [string, (node: Node) => Effect.Effect<unknown, unknown>]>
           Effect.scoped(locks.acquire("jobs/a")),
           Stream.runDrain(locks.watch("jobs/"))
         ]),
-        (operation) => Effect.forkChild(Effect.flip(operation))
+        (operation) => Effect.forkChild(Effect.flip(Effect.asVoid(operation)))
       )
       yield* eventually(node.waiters, (count) => count === transports.length)
       yield* invalidate(node)

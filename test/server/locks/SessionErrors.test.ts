@@ -6,8 +6,8 @@ import { SessionExpired } from "../../../src/api/Problems.ts"
 import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
 import { guarded, live, noWait } from "../access/Accounts.ts"
 
-const detailOf = (effect: Effect.Effect<unknown, unknown>) =>
-  Effect.map(Effect.flip(effect), (error) => error instanceof SessionExpired ? error.detail : error)
+const detailOf = (effect: Effect.Effect<unknown, { readonly _tag: string }>) =>
+  Effect.map(Effect.flip(Effect.asVoid(effect)), (error) => error instanceof SessionExpired ? error.detail : error)
 
 describe("`SessionExpired` for a live session", () => {
   it.effect("SessionExpired explains that an implicit session is valid for one lock only", () =>

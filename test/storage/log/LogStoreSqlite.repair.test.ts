@@ -11,6 +11,7 @@ import { StatementSync } from "node:sqlite"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { StoreId } from "../../../src/raft/Membership.ts"
 import { DirectFile } from "../../../src/storage/DirectFile.ts"
+import { tryFile } from "../../../src/storage/FileError.ts"
 import * as Watermark from "../../../src/storage/log/DurableWriteWatermark.ts"
 import type { LogStore, LogWrite } from "../../../src/storage/LogStore.ts"
 import { crashImagesOf } from "./CrashImages.ts"
@@ -78,6 +79,8 @@ const damages: Record<string, readonly [(dataDir: string) => void, RegExp]> = {
   "a deleted WAL": [(dataDir) => rmSync(walFile(dataDir)), /-wal (cannot be read|is missing)/]
 }
 
+const failWith = (code: string) => tryFile<never>(() => Promise.reject(Object.assign(new Error(code), { code })))
+
 describe("A scrub of the log", () => {
   it.live.each(Object.keys(damages))(
     "a scrub finds damage to %s, and a rewrite repairs it",
@@ -124,7 +127,7 @@ describe("A scrub of the log", () => {
       Effect.gen(function*() {
         const { store } = yield* running()
         vi.spyOn(DirectFile.prototype, "readStored").mockImplementation(function(this: DirectFile, offset) {
-          if (fault === "EIO") return Effect.fail(Object.assign(new Error("EIO: i/o error, read"), { code: "EIO" }))
+          if (fault === "EIO") return failWith("EIO")
           const read = this.readCached(offset, new Uint8Array(1_048_576))
           return Effect.map(read, (bytes) => bytes.with(5_000, bytes[5_000]! ^ 1))
         })
@@ -136,8 +139,7 @@ describe("A scrub of the log", () => {
   it.live("a scrub that has no file descriptors fails, and reports no corruption", () =>
     Effect.gen(function*() {
       const { store } = yield* running()
-      const error = Object.assign(new Error("EMFILE: too many open files"), { code: "EMFILE" })
-      vi.spyOn(DirectFile.prototype, "readCached").mockReturnValue(Effect.fail(error))
+      vi.spyOn(DirectFile.prototype, "readCached").mockReturnValue(failWith("EMFILE"))
       assert.strictEqual((yield* Effect.flip(corruptionIn(store))).message, error.message)
     }))
 

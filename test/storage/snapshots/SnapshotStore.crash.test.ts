@@ -43,9 +43,9 @@ const receiveAll = Effect.fnUntraced(function*(store: Store, from: Store, stored
  * Repeats `work` on a store that holds snapshot 3, crashing one step later each time, until the work completes. Returns
  * the index of the snapshot that survived each run.
  */
-const crashAtEveryStep = Effect.fnUntraced(function*(
+const crashAtEveryStep = Effect.fnUntraced(function*<E>(
   end: (disk: SnapshotStoreMemory.MemoryDisk) => void,
-  work: (store: Store) => Effect.Effect<unknown, unknown>
+  work: (store: Store) => Effect.Effect<unknown, E>
 ) {
   const found: Array<number> = []
   for (let [steps, isDone] = [0, false]; !isDone; steps++) {

@@ -10,7 +10,10 @@ export const open = Effect.fnUntraced(function*(address: string, scheme: "http" 
     (one) => Effect.sync(() => one.close())
   )
   yield* Effect.callback<void, Error>((resume) => {
-    client.session.once("connect", () => resume(Effect.void)).once("error", (error) => resume(Effect.fail(error)))
+    client.session.once("connect", () => resume(Effect.void)).once(
+      "error",
+      (error: Error) => resume(Effect.fail(error))
+    )
   })
   const call = <Response, Request>(
     path: string,
