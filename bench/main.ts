@@ -6,6 +6,7 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect } from "effect"
 import { Command } from "effect/cli"
+import { join } from "node:path"
 import { all, report } from "./all/Command.ts"
 import { cost } from "./cost/Command.ts"
 import { encrypted } from "./encrypted/Command.ts"
@@ -17,7 +18,7 @@ import { scale } from "./scale/Command.ts"
 import { sweep } from "./sweep/Command.ts"
 import { throughput } from "./throughput/Command.ts"
 
-throughput.pipe(
+const benchmarks = throughput.pipe(
   Command.withSubcommands([
     { group: "Compare", commands: [cost, encrypted, http, peers] },
     { group: "Analyze", commands: [scale, stability, sweep] },
@@ -25,6 +26,17 @@ throughput.pipe(
     { group: "Write docs/performance/report.md", commands: [all, report] }
   ]),
   Command.run({ version: "1" }),
-  Effect.provide(NodeServices.layer),
-  NodeRuntime.runMain
+  Effect.provide(NodeServices.layer)
 )
+
+/** Aliases of system tests. For `budgets`, `--only` takes a regular expression, as the suite's `--inputs` does. */
+const suites = new Map([["budgets", "budgets"], ["chaos", "chaos"], ["full", "quota"]])
+
+const [name = "", ...args] = process.argv.slice(2)
+const suite = suites.get(name)
+if (suite === undefined) NodeRuntime.runMain(benchmarks)
+else {
+  const flags = suite === "budgets" ? args.map((arg) => arg.replace(/^--only\b/, "--inputs")) : args
+  const main = join(import.meta.dirname, "../test/system/main.ts")
+  process.execve!(process.execPath, [process.execPath, main, suite, ...flags], process.env)
+}

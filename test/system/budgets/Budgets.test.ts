@@ -57,8 +57,7 @@ const assertWithinBudget = Effect.fnUntraced(function*(name: string, input: Inpu
   const cpuBefore = yield* awaitIdle(node)
   const { stderr, stdout } = node.process()
   const [errorsBefore, outputBefore] = [stderr().length, stdout().length]
-  const response = yield* Effect.promise(() => input(connections).catch(String))
-  connections.close()
+  const response = yield* Effect.promise(() => input(connections).finally(() => connections.close()))
   const cpuMillis = ((yield* awaitIdle(node)) - cpuBefore) / 1_000
   const output = stderr().slice(errorsBefore) + stdout().slice(outputBefore)
   const pauses = [...output.matchAll(/^pause (\d+) (\d+)$/gm)]
