@@ -5,23 +5,24 @@ set -uo pipefail
 ci=$(dirname "${BASH_SOURCE[0]}")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-touch "$work/results" "$work/durations" "$work/failures"
+touch "$work"/{results,durations,failures,background}
 
 # Usage: step MINUTES COMMAND...
 #
 # Vitest reports each of its tests, and any other command counts as one test. A command reports that it cannot run with
 # exit code 77, and that one of its parts cannot run with a line that starts with "skip ".
 step() {
-  local minutes=$1 started=$SECONDS code=0 results=$work/step command output
+  local minutes=$1 started=$SECONDS code=0 results command output
   shift
   command=$(printf '%q ' "$@")
   output=$(mktemp "$work/output.XXXXXX")
+  results=$output.results
   printf '\n=== %s\n' "$*"
   : >"$results"
   # The output goes through a file, because a leaked process would keep a pipe open after the timeout.
   TEST_RESULTS_FILE=$results timeout --verbose --kill-after 30 "${minutes}m" "$@" >>"$output" 2>&1 </dev/null &
   local pid=$!
-  trap 'kill $pid; exit 130' INT TERM
+  trap 'kill $(jobs -p); exit 130' INT TERM
   tail -n +1 -s 0.1 -f --pid $pid "$output" &
   wait $pid || code=$?
   wait $!
@@ -40,10 +41,14 @@ step() {
   printf '%5d s  exit %-3d  %s\n' $((SECONDS - started)) $code "$*" | tee -a "$work/durations"
 }
 
+# Usage: in_background FUNCTION. Runs the function's steps concurrently with the following steps.
+in_background() { "$1" >>"$work/background" 2>&1 & }
+
 # Repeats the failures, because a viewer may keep only the end of the log. Fails if a test has failed, or was skipped
 # without an entry in allowed-skips.
 summary() {
-  cat "$work/failures"
+  wait
+  cat "$work/background" "$work/failures"
   printf '\n%s\n%5d s  in total\n\n' "$(cat "$work/durations")" $SECONDS
   awk -v platform="$(uname -s)-$(uname -m)" '
     FILENAME == ARGV[1] {

@@ -5,6 +5,9 @@ on:
   schedule:
     - cron: "47 1 * * *"
   workflow_dispatch:
+  workflow_call:
+    inputs:
+      parts: { type: string, required: true, description: A JSON array of the parts to run }
 
 permissions:
   contents: read
@@ -19,7 +22,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [simulation, mutants, chaos, platforms]
+        part: ${{ fromJSON(inputs.parts || '["simulation", "mutants", "chaos", "platforms", "compatibility"]') }}
     steps:
       - uses: actions/checkout@v5
         with:

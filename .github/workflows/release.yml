@@ -19,8 +19,13 @@ jobs:
   test:
     uses: ./.github/workflows/test.yml
 
+  compatibility:
+    uses: ./.github/workflows/nightly.yml
+    with:
+      parts: '["compatibility"]'
+
   package:
-    needs: test
+    needs: [test, compatibility]
     runs-on: ubuntu-latest
     timeout-minutes: 30
     permissions:

@@ -58,7 +58,10 @@ if (why !== null) {
   console.error(why)
   process.exit(1)
 }
-if (!checked) run(".ci/run")
+if (!checked) {
+  run(".ci/run")
+  run("bash", ".ci/nightly", "compatibility")
+}
 
 const release = join(root, "release")
 rmSync(release, { recursive: true, force: true })

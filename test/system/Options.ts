@@ -37,6 +37,9 @@ export const isSet = (name: Name): boolean => name in values
 /** `.ci/run` passes `--short`, which omits the tests that run only in the nightly tier. */
 export const isShort = isSet("short")
 
+/** Defines tests that `--short` omits. They are not skipped, because CI counts a skip as a failure. */
+export const nightly = (define: () => void): void => isShort ? undefined : define()
+
 export const string = (name: Name, fallback = ""): string => String(values[name] ?? fallback)
 
 export const number = (name: Name, fallback: number, min = 0, max = Number.MAX_SAFE_INTEGER): number => {

@@ -17,7 +17,8 @@ import * as Options from "../Options.ts"
 
 const [sequences, seed] = [Options.integer("sequences", 10_000), Options.integer("seed", 1)]
 
-const programs = ["etcd", "etcd-current"]
+/** The integration tests already compare a sample with the etcd on the PATH. */
+const programs = Options.isShort ? ["etcd-current"] : ["etcd", "etcd-current"]
 
 const connect = ({ etcdAddresses }: { readonly etcdAddresses: ReadonlyArray<string> }) =>
   Effect.forEach(etcdAddresses, (address) => Effect.map(open(address), ({ client }) => client))

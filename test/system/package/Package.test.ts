@@ -9,6 +9,7 @@ import { readdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { startWithAllPorts } from "../../support/DevCluster.ts"
 import { runIn } from "../../support/Process.ts"
+import { nightly } from "../Options.ts"
 import { packageFile } from "../PackageFile.ts"
 import { assertServes, assertStartsFromEnvironment } from "./nodes.ts"
 import type { Nodes } from "./programs.ts"
@@ -79,31 +80,33 @@ layer(Layer.effect(Setup, prepare), { excludeTestServices: true })("The package"
       yield* assertWorksWithEffect(yield* install(file, effectOldest, "@types/node@24"), nodes)
     }))
 
-  it.effect("works with the newest effect 4, and compiles with each TypeScript", () =>
-    Effect.gen(function*() {
-      const { file, nodes, toolchains } = yield* Setup
-      const project = yield* install(file, "effect@4", "@types/node@24")
-      yield* assertWorksWithEffect(project, nodes)
-      yield* assertEffectsCompile(project, toolchains)
-    }))
+  nightly(() => {
+    it.effect("works with the newest effect 4, and compiles with each TypeScript", () =>
+      Effect.gen(function*() {
+        const { file, nodes, toolchains } = yield* Setup
+        const project = yield* install(file, "effect@4", "@types/node@24")
+        yield* assertWorksWithEffect(project, nodes)
+        yield* assertEffectsCompile(project, toolchains)
+      }))
 
-  it.effect("works with effect 3 installed", () =>
-    Effect.gen(function*() {
-      const { file, nodes } = yield* Setup
-      const project = yield* install(file, "effect@3")
-      yield* assertImportHint(project)
-      yield* assertWorksAlone(project, nodes)
-    }))
+    it.effect("works with effect 3 installed", () =>
+      Effect.gen(function*() {
+        const { file, nodes } = yield* Setup
+        const project = yield* install(file, "effect@3")
+        yield* assertImportHint(project)
+        yield* assertWorksAlone(project, nodes)
+      }))
 
-  it.effect("installs from a folder", () =>
-    Effect.gen(function*() {
-      // Otherwise the install would reuse the output of `npm pack` instead of building.
-      rmSync(join(root, "dist"), { recursive: true, force: true })
-      yield* assertWorksAlone(yield* install(root), (yield* Setup).nodes)
-    }))
+    it.effect("installs from a folder", () =>
+      Effect.gen(function*() {
+        // Otherwise the install would reuse the output of `npm pack` instead of building.
+        rmSync(join(root, "dist"), { recursive: true, force: true })
+        yield* assertWorksAlone(yield* install(root), (yield* Setup).nodes)
+      }))
 
-  it.effect("installs from a git URL", () =>
-    Effect.gen(function*() {
-      yield* assertWorksAlone(yield* install(yield* repository), (yield* Setup).nodes)
-    }))
+    it.effect("installs from a git URL", () =>
+      Effect.gen(function*() {
+        yield* assertWorksAlone(yield* install(yield* repository), (yield* Setup).nodes)
+      }))
+  })
 })

@@ -22,7 +22,9 @@ const [sequences, seed] = [Options.integer("sequences", 10_000), Options.integer
 /** The number of concurrent sequences, and of those in a mixed cluster. */
 const shortRun = Math.ceil(sequences / 10)
 
+/** The integration tests already compare a sample with the Redis on the PATH. */
 const versions = Object.entries({ Redis: "redis-server", "Redis 8": process.env["REDIS_8"] ?? "redis-server-8" })
+  .slice(Options.isShort ? 1 : 0)
 
 const assertMatches = (servers: Servers, firstSeed: number, sequences: number) =>
   Effect.promise(async () => {
