@@ -3,7 +3,7 @@
  * arguments, exit codes and signals pass through, even when it re-runs itself under another Node.
  */
 import { afterAll, assert, beforeEach, describe, it } from "@effect/vitest"
-import { spawn, spawnSync } from "node:child_process"
+import { Effect, type Scope } from "effect"
 import {
   chmodSync,
   cpSync,
@@ -18,6 +18,7 @@ import {
 } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { runSync, start, untilPrints } from "./support/Process.ts"
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-launcher-"))
 const launcher = join(directory, "bin/holdfast.js")
@@ -45,18 +46,11 @@ const run = (args: ReadonlyArray<string>, options: { readonly old?: boolean; rea
   runCommand(process.execPath, [...options.old === true ? asOldNode : [], launcher, ...args], options.signal)
 
 const runCommand = (command: string, args: ReadonlyArray<string>, signal?: NodeJS.Signals) =>
-  new Promise<ExitStatus>((resolve, reject) => {
-    const child = spawn(command, args, { cwd: directory })
-    let output = ""
-    const onData = (chunk: Buffer) => {
-      output += chunk.toString()
-      if (signal !== undefined) child.kill(signal)
-    }
-    child.stdout.on("data", onData)
-    child.stderr.on("data", onData)
-    child.on("error", reject)
-    child.on("close", (code, signal) => resolve({ code, signal, output }))
-  })
+  Effect.gen(function*(): Effect.fn.Return<ExitStatus, never, Scope.Scope> {
+    const child = yield* start([command, ...args], { cwd: directory, timeoutMillis: 60_000 })
+    if (signal !== undefined) yield* Effect.andThen(Effect.orDie(untilPrints(child, /./)), child.kill(signal))
+    return { ...yield* child.ended, output: child.stdout() + child.stderr() }
+  }).pipe(Effect.scoped, Effect.runPromise)
 
 const printer = (name: string) => `console.log(${JSON.stringify(name)}, process.argv.slice(2).join("|"))\n`
 
@@ -101,7 +95,7 @@ describe("the launcher", () => {
   it("the launcher uses the compile cache only if no other user can write to it", async () => {
     const cache = join(directory, "cache")
     const env = { ...process.env, NODE_COMPILE_CACHE: "", XDG_CACHE_HOME: cache }
-    const start = () => spawnSync(process.execPath, [launcher], { env, encoding: "utf8" }).stdout
+    const start = () => runSync(process.execPath, [launcher], { env }).stdout
     const kept = () => readdirSync(join(cache, "holdfast")).length
     assert.deepStrictEqual([start(), kept()], ["source \n", 1])
     assert.strictEqual(statSync(join(cache, "holdfast")).mode & 0o777, 0o700)

@@ -3,13 +3,13 @@
  * each is given examples that it must reject and examples that it must accept.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
-import { spawnSync } from "node:child_process"
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
 import type { Rule } from "../scripts/tidy/Rule.ts"
 import { findings, readProject, rules } from "../scripts/tidy/rules.ts"
 import { parse } from "../scripts/tidy/Source.ts"
+import { runSync } from "./support/Process.ts"
 
 const project = readProject(join(import.meta.dirname, ".."))
 
@@ -160,9 +160,8 @@ describe("the linter", () => {
       mkdirSync(join(root, path), { recursive: true })
       for (const [at, text] of texts.entries()) writeFileSync(join(root, nameOf(path, rule, at)), text)
     }
-    const { stdout } = spawnSync(resolve("node_modules/.bin/oxlint"), ["--format=json"], {
-      cwd: root,
-      encoding: "utf8"
+    const { stdout } = runSync(resolve("node_modules/.bin/oxlint"), ["--format=json"], {
+      cwd: root
     })
     const { diagnostics }: Report = JSON.parse(stdout)
     for (const [file, of] of Map.groupBy(diagnostics, ({ filename }) => filename)) {

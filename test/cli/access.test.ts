@@ -3,7 +3,7 @@ import { assert, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { join } from "node:path"
 import { localTime } from "../../src/cli/output/LocalTime.ts"
-import { directory } from "./support/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 
@@ -17,9 +17,9 @@ const files = { clusterKeyFile: "" }
 const node = Layer.effect(
   RealNode.RealNode,
   Effect.gen(function*() {
-    files.clusterKeyFile = join(yield* directory, "cluster.pem")
+    files.clusterKeyFile = join(yield* tempDir, "cluster.pem")
     yield* holdfast("cluster-key", "new", files.clusterKeyFile)
-    return yield* RealNode.start(yield* directory, { clusterKeyFile: files.clusterKeyFile })
+    return yield* RealNode.start(yield* tempDir, { clusterKeyFile: files.clusterKeyFile })
   })
 )
 
@@ -85,7 +85,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
 
   it.effect("`auth` lists a backup job without a key, and suggests a key with only the backup permission", () =>
     Effect.gen(function*() {
-      const folder = yield* directory
+      const folder = yield* tempDir
       assert.strictEqual((yield* asOperator("auth", "disable")).code, 0)
       const { http } = yield* RealNode.RealNode
       const metrics = Effect.promise(() => fetch(`http://${http}/metrics`).then((response) => response.text()))

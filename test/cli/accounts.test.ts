@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { directory } from "./support/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 import * as KeyedNode from "./support/KeyedNode.ts"
 import { holdfastWith } from "./support/running.ts"
 
@@ -20,7 +20,7 @@ const billing = `accounts:
 
 const start = Effect.gen(function*() {
   const { rpc } = yield* KeyedNode.start
-  const file = join(yield* directory, "accounts.yaml")
+  const file = join(yield* tempDir, "accounts.yaml")
   const as = (key: string) => {
     const run = (...args: ReadonlyArray<string>) => holdfastWith({ HOLDFAST_KEY: key }, ...args, `--nodes=${rpc}`)
     const apply = (text: string, ...flags: ReadonlyArray<string>) =>

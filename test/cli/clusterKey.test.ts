@@ -6,13 +6,13 @@ import { Effect } from "effect"
 import { X509Certificate } from "node:crypto"
 import { chmodSync, readdirSync, readFileSync, readlinkSync, statSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
-import { directory } from "./support/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 import { holdfast } from "./support/running.ts"
 
 describe("holdfast cluster-key", () => {
   it.effect("`cluster-key new` creates a file with mode 600 and never overwrites an existing file", () =>
     Effect.gen(function*() {
-      const folder = yield* directory
+      const folder = yield* tempDir
       const file = join(folder, "cluster.pem")
       const made = yield* holdfast("cluster-key", "new", file, "--host=locks.example.com", "--host=10.0.0.1")
       assert.deepStrictEqual([made.code, made.stderr], [0, ""])
@@ -28,7 +28,7 @@ describe("holdfast cluster-key", () => {
 
   it.effect("exactly one of several concurrent `cluster-key new` commands for the same file succeeds", () =>
     Effect.gen(function*() {
-      const folder = yield* directory
+      const folder = yield* tempDir
       const file = join(folder, "cluster.pem")
       const make = holdfast("cluster-key", "new", file, "--json")
       const made = yield* Effect.all([make, make, make, make], { concurrency: "unbounded" })
@@ -41,7 +41,7 @@ describe("holdfast cluster-key", () => {
 
   it.effect("`cluster-key rotate` and `drop-old` preserve the key file's mode", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "cluster.pem")
+      const file = join(yield* tempDir, "cluster.pem")
       yield* holdfast("cluster-key", "new", file)
       chmodSync(file, 0o640)
       for (const command of [["rotate"], ["drop-old", "--yes"]]) {
@@ -52,7 +52,7 @@ describe("holdfast cluster-key", () => {
 
   it.effect("`cluster-key rotate` replaces the target of a symbolic link and keeps the link", () =>
     Effect.gen(function*() {
-      const folder = yield* directory
+      const folder = yield* tempDir
       const [file, link] = [join(folder, "cluster.pem"), join(folder, "link.pem")]
       yield* holdfast("cluster-key", "new", file)
       symlinkSync(file, link)
@@ -63,7 +63,7 @@ describe("holdfast cluster-key", () => {
 
   it.effect("`cluster-key show` prints the certificate and pin without the private key", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "cluster.pem")
+      const file = join(yield* tempDir, "cluster.pem")
       const { pin } = JSON.parse((yield* holdfast("cluster-key", "new", file, "--host=10.0.0.1", "--json")).stdout)
       const { code, stderr, stdout } = yield* holdfast("cluster-key", "show", file)
       assert.deepStrictEqual([code, stderr], [0, pin])
@@ -75,7 +75,7 @@ describe("holdfast cluster-key", () => {
 
   it.effect("`cluster-key rotate` adds a second key, and `drop-old` then removes the old key", () =>
     Effect.gen(function*() {
-      const folder = yield* directory
+      const folder = yield* tempDir
       const file = join(folder, "cluster.pem")
       const pinsAfter = Effect.fnUntraced(function*(...args: ReadonlyArray<string>) {
         const { code } = yield* holdfast("cluster-key", ...args, file)

@@ -3,8 +3,8 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { execFileSync } from "node:child_process"
 import { has } from "../support/Prerequisite.ts"
+import { outputSync } from "../support/Process.ts"
 import { holdfast } from "./support/running.ts"
 
 /** The completions that bash offers at the end of `line`. */
@@ -20,7 +20,7 @@ const bashOffers = (script: string, line: string): ReadonlyArray<string> => {
     "$function" holdfast "\${COMP_WORDS[COMP_CWORD]}" "\${COMP_WORDS[COMP_CWORD-1]}"
     printf '%s\\n' "\${COMPREPLY[@]}"
   `
-  return execFileSync("bash", ["--norc", "--noprofile", "-c", program], { encoding: "utf8" }).trim().split("\n")
+  return outputSync("bash", ["--norc", "--noprofile", "-c", program]).trim().split("\n")
     .map((offer) => offer.trim())
 }
 
@@ -39,7 +39,7 @@ describe("Shell completion", () => {
     Effect.gen(function*() {
       const { stdout } = yield* holdfast("--completions", "zsh")
       const program = `autoload -U compinit && compinit -u -D\n${stdout}\nprint -r -- $_comps[holdfast]`
-      const taken = execFileSync("zsh", ["-f", "-c", program], { encoding: "utf8" })
+      const taken = outputSync("zsh", ["-f", "-c", program])
       assert.match(taken, /holdfast/)
     }))
 })

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { freePorts } from "../support/FreePorts.ts"
-import { directory } from "./support/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 import * as KeyedNode from "./support/KeyedNode.ts"
 import { holdfast } from "./support/running.ts"
 
@@ -35,7 +35,7 @@ describe("holdfast cluster-key drop-old", () => {
 
   it.live("drop-old keeps the old key if no node is reachable, unless --yes is given", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "cluster.pem")
+      const file = join(yield* tempDir, "cluster.pem")
       const [port] = yield* freePorts(1)
       for (const does of ["new", "rotate"]) yield* holdfast("cluster-key", does, file)
       const rejected = yield* holdfast("cluster-key", "drop-old", file, `--nodes=127.0.0.1:${port}`)

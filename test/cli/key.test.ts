@@ -6,7 +6,7 @@ import { Effect, Layer } from "effect"
 import { existsSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { localTime } from "../../src/cli/output/LocalTime.ts"
-import { directory } from "./support/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 
@@ -15,9 +15,9 @@ const files = { clusterKeyFile: "" }
 const node = Layer.effect(
   RealNode.RealNode,
   Effect.gen(function*() {
-    files.clusterKeyFile = join(yield* directory, "cluster.pem")
+    files.clusterKeyFile = join(yield* tempDir, "cluster.pem")
     yield* holdfast("cluster-key", "new", files.clusterKeyFile)
-    return yield* RealNode.start(yield* directory, { clusterKeyFile: files.clusterKeyFile })
+    return yield* RealNode.start(yield* tempDir, { clusterKeyFile: files.clusterKeyFile })
   })
 )
 
@@ -39,7 +39,7 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast key", (it)
 
   it.effect("`key new --file` writes the key with mode 600, and creates no key if the file exists", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "worker.key")
+      const file = join(yield* tempDir, "worker.key")
       const asOperator = (...args: ReadonlyArray<string>) =>
         call("HOLDFAST_CLUSTER_KEY_FILE", files.clusterKeyFile, ...args)
       const make = asOperator("key", "new", "filed", "--allow=look:*", `--file=${file}`)

@@ -15,8 +15,8 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import * as LogStoreSqlite from "../../src/storage/log/LogStoreSqlite.ts"
 import * as SnapshotStoreFile from "../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../src/storage/SnapshotStore.ts"
+import { tempDir } from "../support/TempDir.ts"
 import { writeBackup } from "./support/BackupFile.ts"
-import { directory } from "./support/Directory.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 
@@ -38,7 +38,7 @@ const origin = { request: "a/b/1", by: "operator", from: "::1" }
 
 /** Writes a backup in which `ann` has a key and `commands` were applied, and returns a function to restore it. */
 const backupAfter = Effect.fnUntraced(function*(...commands: ReadonlyArray<AccessCommand>) {
-  const path = yield* directory
+  const path = yield* tempDir
   const access = new AccessTable()
   access.apply({ _tag: "MakeKey", ...origin, account: "ann", may: ["see"], hash: "aa", endsAt: null }, 1)
   for (const command of commands) access.apply(command, 2)

@@ -5,7 +5,7 @@ import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { createClient } from "../../src/promise.ts"
-import { directory } from "./support/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 
@@ -33,7 +33,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A single-
   it.effect("members list shows the advertised IPv6 addresses in brackets", () =>
     Effect.gen(function*() {
       const elsewhere = { host: "0.0.0.0", peers: "solo@[fd00::2]:9" }
-      const { rpc } = yield* RealNode.start(yield* directory, elsewhere)
+      const { rpc } = yield* RealNode.start(yield* tempDir, elsewhere)
       const listed = JSON.parse((yield* holdfast("members", "list", "--json", `--nodes=${rpc}`)).stdout)
       assert.match(listed.members[0].raft, /^\[fd00::2\]:9$/)
       assert.match(listed.members[0].http, /^\[fd00::2\]:\d+$/)
@@ -42,7 +42,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A single-
 
   it.effect("clients retry an acquire that exceeds the node's wait limit", () =>
     Effect.gen(function*() {
-      const { http, rpc } = yield* RealNode.start(yield* directory, { waitMillisMax: "1000" })
+      const { http, rpc } = yield* RealNode.start(yield* tempDir, { waitMillisMax: "1000" })
       const names = ["by RPC", "over HTTP", "by a script"]
       for (const name of names) {
         const held = yield* post(http, name, { ttlMs: 2000 })
@@ -99,7 +99,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A single-
       const { http } = yield* RealNode.RealNode
       const held = yield* acquire(http)
       assert.strictEqual(held["token"], 1)
-      const path = yield* directory
+      const path = yield* tempDir
       const [file, dataDir] = [join(path, "backup"), join(path, "new")]
       const saved = yield* json("snapshot", "save", file)
       const inspected = yield* local("snapshot", "inspect", file)

@@ -4,10 +4,10 @@
  */
 import { assert, layer } from "@effect/vitest"
 import { Clock, Effect } from "effect"
-import { execFileSync } from "node:child_process"
 import { subscribe, unsubscribe } from "node:diagnostics_channel"
 import type { ClientRequest } from "node:http"
 import { request } from "../support/Http.ts"
+import { outputSync } from "../support/Process.ts"
 import * as RealNode from "./support/RealNode.ts"
 import { holdfast } from "./support/running.ts"
 
@@ -68,7 +68,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
       const name = `it's "a" $HOME \`x\``
       const { stdout } = yield* call("acquire", name, "--ttl=1m", "--shell")
       const echo = `${stdout}\nprintf '%s|%s|%s' "$HOLDFAST_LOCK" "$HOLDFAST_TOKEN" "$HOLDFAST_SESSION"`
-      const [lock, token, session] = execFileSync("/bin/sh", ["-c", echo], { encoding: "utf8" }).split("|")
+      const [lock, token, session] = outputSync("/bin/sh", ["-c", echo]).split("|")
       assert.strictEqual(lock, name)
       assert.strictEqual(yield* codeOf("release", name, `--session=${session}`, `--token=${token}`), 0)
     }))
@@ -81,7 +81,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("Lock comm
         const { stdout } = yield* call("acquire", "evaluated", "--shell", flag)
         const script = `HOLDFAST_LOCK=old; HOLDFAST_TOKEN=1; HOLDFAST_SESSION=old; eval "$1"
           echo "$?\${HOLDFAST_LOCK-}\${HOLDFAST_TOKEN-}\${HOLDFAST_SESSION-}"`
-        assert.strictEqual(execFileSync("/bin/sh", ["-c", script, "sh", stdout], { encoding: "utf8" }), `${code}\n`)
+        assert.strictEqual(outputSync("/bin/sh", ["-c", script, "sh", stdout]), `${code}\n`)
       }
     }))
 

@@ -3,12 +3,12 @@
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
-import { execFile, spawnSync } from "node:child_process"
 import { readFileSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { request } from "../support/Http.ts"
+import { runProgram, runSync } from "../support/Process.ts"
 import { compileCache, launcher, sourceLauncher } from "../support/Program.ts"
-import { directory } from "./support/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 import { hasProcFs } from "./support/Processes.ts"
 import * as RealNode from "./support/RealNode.ts"
 
@@ -19,21 +19,17 @@ const slow = 90_000
 
 /** Runs a command under a UID without a passwd entry that can still read this test's files. Requires root. */
 const asNumber = "setpriv --reuid 12345 --inh-caps=+dac_override --ambient-caps=+dac_override"
-const canBeNumbered = spawnSync("sh", ["-c", `${asNumber} true`]).status === 0
+const canBeNumbered = runSync("sh", ["-c", `${asNumber} true`]).status === 0
 
 /** Runs a script in a temporary directory, with `holdfast` on the PATH. */
 const bash = Effect.fnUntraced(function*(script: string) {
   const { rpc } = yield* RealNode.RealNode
-  const cwd = yield* directory
+  const cwd = yield* tempDir
   symlinkSync(launcher, join(cwd, "holdfast"))
   const path = `${cwd}:${join(root, "node_modules/.bin")}:${process.env["PATH"]}`
   const env = { PATH: path, HOLDFAST_NODES: rpc, LAUNCHER: sourceLauncher, NODE_COMPILE_CACHE: compileCache }
-  return yield* Effect.callback<{ readonly cwd: string; readonly code: number; readonly out: string }>((resume) => {
-    execFile("bash", ["--norc", "-c", script], { cwd, env }, (error, out, printed) => {
-      const code = error === null ? 0 : Number(error.code)
-      resume(Effect.succeed({ cwd, code, out: out + printed }))
-    })
-  })
+  const { code, stderr, stdout } = yield* runProgram("bash", ["--norc", "-c", script], "", { cwd, env })
+  return { cwd, code, out: stdout + stderr }
 })
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast in shell scripts", (it) => {

@@ -14,7 +14,7 @@ import { ClusterId, NodeId } from "../../src/raft/Membership.ts"
 import { edit } from "../storage/log/Damage.ts"
 import { openSqlite } from "../storage/log/Directory.ts"
 import { commandOf, entryAt, hardStateOf } from "../storage/log/Entries.ts"
-import { directory } from "./support/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 import { holdfast } from "./support/running.ts"
 
 const [nodeId, request] = [NodeId.make("a"), RequestId.make("request")]
@@ -34,7 +34,7 @@ const batches: ReadonlyArray<ReadonlyArray<LockCommand>> = [
 /** A data directory whose high-water mark shows that the entries up to `committed` are committed. */
 const stopped = Effect.fnUntraced(
   function*(others: ReadonlyArray<string>, committed: number, log: typeof batches = batches) {
-    const path = yield* directory
+    const path = yield* tempDir
     const dataDir = join(path, "data")
     yield* Effect.scoped(Effect.gen(function*() {
       const { recovered: { storeId }, write } = yield* openSqlite(dataDir, nodeId)
@@ -111,7 +111,7 @@ describe("holdfast snapshot save --data-dir", () => {
 
   it.live("a directory without a log is rejected and not created, and so is --nodes", () =>
     Effect.gen(function*() {
-      const path = yield* directory
+      const path = yield* tempDir
       const args = ["snapshot", "save", `--data-dir=${join(path, "data")}`, join(path, "backup")]
       assert.include((yield* holdfast(...args)).stderr, "it has no log")
       assert.strictEqual((yield* holdfast(...args, "--nodes=127.0.0.1:1")).code, 64)

@@ -10,8 +10,8 @@ import { gzipSync } from "node:zlib"
 import { acquire } from "../lock/support/commands.ts"
 import { snapshotChunksOf } from "../lock/support/snapshots.ts"
 import { Story } from "../lock/support/Story.ts"
+import { tempDir } from "../support/TempDir.ts"
 import { backupBytes, invalidBackups, writeBackup } from "./support/BackupFile.ts"
-import { directory } from "./support/Directory.ts"
 import { holdfast } from "./support/running.ts"
 
 const sha256 = createHash("sha256").update(backupBytes()).digest("hex")
@@ -19,7 +19,7 @@ const sha256 = createHash("sha256").update(backupBytes()).digest("hex")
 describe("holdfast snapshot inspect", () => {
   it.effect("snapshot inspect prints a summary and the members", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "backup")
+      const file = join(yield* tempDir, "backup")
       writeBackup(file)
       const { code, stderr, stdout } = yield* holdfast("snapshot", "inspect", file)
       assert.deepStrictEqual([code, stderr], [0, ""])
@@ -39,7 +39,7 @@ describe("holdfast snapshot inspect", () => {
 
   it.effect("snapshot inspect writes \"1 session\", not \"1 sessions\"", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "backup")
+      const file = join(yield* tempDir, "backup")
       const story = new Story({ ann: 15_000 })
       story.at(1_000, acquire("a", "ann"))
       writeFileSync(file, backupBytes(snapshotChunksOf(story.table.snapshot())))
@@ -49,7 +49,7 @@ describe("holdfast snapshot inspect", () => {
 
   it.effect("snapshot inspect prints JSON with --json", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "backup")
+      const file = join(yield* tempDir, "backup")
       writeBackup(file)
       const { stdout } = yield* holdfast("snapshot", "inspect", "--json", file)
       assert.deepStrictEqual(JSON.parse(stdout), {
@@ -77,7 +77,7 @@ describe("holdfast snapshot inspect with an invalid file", () => {
     "snapshot inspect rejects a file that %s",
     ([, bytes, expected]) =>
       Effect.gen(function*() {
-        const file = join(yield* directory, "backup")
+        const file = join(yield* tempDir, "backup")
         writeFileSync(file, bytes())
         const { code, stderr, stdout } = yield* holdfast("snapshot", "inspect", file)
         assert.deepStrictEqual([code, stdout], [1, ""])
@@ -89,7 +89,7 @@ describe("holdfast snapshot inspect with an invalid file", () => {
 
   it.effect("snapshot inspect rejects a compressed file, and names the tool to decompress it", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "backup.gz")
+      const file = join(yield* tempDir, "backup.gz")
       writeFileSync(file, gzipSync(backupBytes()))
       const { code, stderr } = yield* holdfast("snapshot", "inspect", file)
       assert.deepStrictEqual([code, stderr], [1, `The backup ${file} is compressed: unpack it first with \`gunzip\`.`])
@@ -97,7 +97,7 @@ describe("holdfast snapshot inspect with an invalid file", () => {
 
   it.effect("snapshot inspect rejects a missing file and a directory", () =>
     Effect.gen(function*() {
-      const path = yield* directory
+      const path = yield* tempDir
       const inspect = (name: string) => holdfast("snapshot", "inspect", join(path, name))
       mkdirSync(join(path, "inner"))
       assert.deepStrictEqual(yield* inspect("none"), {

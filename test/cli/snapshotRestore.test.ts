@@ -19,8 +19,8 @@ import { LogStore, type LogStoreError } from "../../src/storage/LogStore.ts"
 import * as SnapshotStoreFile from "../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore } from "../../src/storage/SnapshotStore.ts"
 import { restored as restoredTable } from "../lock/support/snapshots.ts"
+import { tempDir } from "../support/TempDir.ts"
 import { invalidBackups, writeBackup } from "./support/BackupFile.ts"
-import { directory } from "./support/Directory.ts"
 import { holdfast } from "./support/running.ts"
 
 const range = 2 ** 40
@@ -30,7 +30,7 @@ afterEach(() => {
   syncBuiltinESMExports()
 })
 
-const makePaths = Effect.map(directory, (path) => {
+const makePaths = Effect.map(tempDir, (path) => {
   const [file, dataDir] = [join(path, "backup"), join(path, "deep", "my data")]
   writeBackup(file)
   return { path, file, dataDir }

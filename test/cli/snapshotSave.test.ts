@@ -9,8 +9,8 @@ import { join } from "node:path"
 import { SnapshotFailed } from "../../src/api/Problems.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
 import { makeAdminRecorder } from "../server/FakeAdmin.ts"
+import { tempDir } from "../support/TempDir.ts"
 import { backupBytes } from "./support/BackupFile.ts"
-import { directory } from "./support/Directory.ts"
 import { holdfast } from "./support/running.ts"
 
 const recorder = makeAdminRecorder()
@@ -24,7 +24,7 @@ const save = (file: string, ...flags: ReadonlyArray<string>) =>
 layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfast snapshot save", (it) => {
   it.effect("snapshot save writes the node's snapshot with mode 600", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "backup")
+      const file = join(yield* tempDir, "backup")
       const bytes = backupBytes()
       recorder.snapshot = { pieces: [bytes.subarray(0, 100), bytes.subarray(100)] }
       const { code, stderr, stdout } = yield* save(file)
@@ -41,7 +41,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
 
   it.effect("snapshot save prints JSON with --json", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "backup")
+      const file = join(yield* tempDir, "backup")
       recorder.snapshot = { pieces: [backupBytes()] }
       const { stdout } = yield* save(file, "--json")
       assert.deepStrictEqual(JSON.parse(stdout), { file, nodeId: "node1", index: 42, bytes: backupBytes().length })
@@ -49,7 +49,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
 
   it.effect("snapshot save never overwrites a file", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "backup")
+      const file = join(yield* tempDir, "backup")
       writeFileSync(file, "last week's")
       const { code, stderr } = yield* save(file)
       assert.strictEqual(code, 1)
@@ -59,7 +59,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
 
   it.effect("snapshot save leaves no file behind if the download fails", () =>
     Effect.gen(function*() {
-      const path = yield* directory
+      const path = yield* tempDir
       const cut = new SnapshotFailed({ detail: "The file is gone." })
       recorder.snapshot = { pieces: [Buffer.from("half")], cut }
       const { code, stderr, stdout } = yield* save(join(path, "backup"))
@@ -70,7 +70,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
 
   it.effect("snapshot save leaves no file behind if the snapshot is corrupt", () =>
     Effect.gen(function*() {
-      const path = yield* directory
+      const path = yield* tempDir
       recorder.snapshot = { pieces: [backupBytes().subarray(0, -1)] }
       const { code, stderr, stdout } = yield* save(join(path, "backup"))
       assert.deepStrictEqual([code, stdout], [1, ""])
@@ -84,7 +84,7 @@ layer(RpcTestServer.layer({ recorder }), { excludeTestServices: true })("holdfas
   it.effect("snapshot save reports why the file cannot be written", () =>
     Effect.gen(function*() {
       recorder.snapshot = { pieces: [Buffer.alloc(10)] }
-      const file = join(yield* directory, "no", "such", "place")
+      const file = join(yield* tempDir, "no", "such", "place")
       const { code, stderr } = yield* save(file)
       assert.strictEqual(code, 1)
       assert.match(stderr, /cannot write \S+: ENOENT: no such file or directory/)

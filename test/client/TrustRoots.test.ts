@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import type { Credentials } from "../../src/client/transport/Credentials.ts"
 import { withTrustRoots } from "../../src/client/transport/TrustRoots.ts"
-import { directory } from "../cli/support/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 
 const { certificate: authority } = newKey([])
 const pinned: Credentials = { pin: "ab", key: "hfk_", own: null }
@@ -25,7 +25,7 @@ const withFile = (credentials: Credentials, file: string, ca?: string) =>
 describe("A client with a key", () => {
   it.effect("a client trusts the pinned cluster key and the configured CAs, and nothing else", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "ca.pem")
+      const file = join(yield* tempDir, "ca.pem")
       writeFileSync(file, authority)
       assert.deepStrictEqual(yield* withFile(pinned, ""), [pinned])
       assert.deepStrictEqual(yield* withFile(pinned, file), [pinned, { ...unpinned, ca: authority }])
@@ -35,7 +35,7 @@ describe("A client with a key", () => {
 
   it.effect("a client trusts no additional CA if the CA file is empty or missing", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "empty.pem")
+      const file = join(yield* tempDir, "empty.pem")
       writeFileSync(file, "")
       const why = "HOLDFAST_CA_FILE names a file that contains no PEM certificate"
       assert.strictEqual((yield* Effect.flip(withFile(unpinned, file))).message, why)

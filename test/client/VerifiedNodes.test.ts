@@ -12,7 +12,7 @@ import { withEnvironmentKey } from "../../src/client/transport/AccessKeyFromEnv.
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import { type Credentials, CurrentCredentials } from "../../src/client/transport/Credentials.ts"
 import { unverifiedWarning } from "../../src/client/transport/TrustRoots.ts"
-import { directory } from "../cli/support/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 
 const { certificate, pin } = newKey([])
 
@@ -21,7 +21,7 @@ const token = [{ alg: "RS256" }, { sub: "worker" }, "signature"]
 
 /** A transport to a node that accepts anyone. It records the first credentials of each connection and watch. */
 const start = Effect.fnUntraced(function*(address: string, hasToken: boolean) {
-  const files = yield* directory
+  const files = yield* tempDir
   const [caFile, tokenFile] = [join(files, "ca.crt"), join(files, "token")]
   writeFileSync(caFile, certificate)
   writeFileSync(tokenFile, token)

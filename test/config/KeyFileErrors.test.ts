@@ -3,12 +3,12 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { spawnSync } from "node:child_process"
 import { chmodSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { forbidden } from "../../src/config/KeyFileErrors.ts"
-import { directory } from "../cli/support/Directory.ts"
 import { has, root } from "../support/Prerequisite.ts"
+import { runSync } from "../support/Process.ts"
+import { tempDir } from "../support/TempDir.ts"
 
 it("for a systemd dynamic user, the key file error advises creating a permanent user first", () => {
   assert.strictEqual(
@@ -23,7 +23,7 @@ it.effect.runIf(has(root))(
   "running the suggested `chown` command lets the service read its key file",
   () =>
     Effect.gen(function*() {
-      const folder = yield* directory
+      const folder = yield* tempDir
       chmodSync(folder, 0o755)
       const file = join(folder, "cluster.pem")
       writeFileSync(file, "a key", { mode: 0o600 })
@@ -37,12 +37,12 @@ it.effect.runIf(has(root))(
       catch (error) { console.log(describeReadError(${JSON.stringify(file)}, error)) }`
       const read = () => {
         const args = ["--input-type=module", "--eval", program]
-        const { stderr, stdout } = spawnSync(process.execPath, args, { encoding: "utf8" })
+        const { stderr, stdout } = runSync(process.execPath, args)
         return `${stdout}${stderr}`.trim()
       }
       const [, command = ""] = /`(.+)`/.exec(read()) ?? []
       assert.strictEqual(command, `chown 12345 ${file}`)
-      spawnSync("sh", ["-c", command])
+      runSync("sh", ["-c", command])
       assert.strictEqual(read(), "a key")
     })
 )

@@ -2,7 +2,6 @@
  * The plain Kubernetes manifests and the pods' scripts. `npm run check -- kubernetes` tests the chart itself.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { spawnSync } from "node:child_process"
 import { globSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -10,6 +9,7 @@ import { parse, parseAllDocuments } from "yaml"
 import { copies, regenerate } from "../../scripts/kubernetes/GeneratedFiles.ts"
 import { chartReadme } from "../../scripts/kubernetes/ValuesTable.ts"
 import { keys } from "../../src/config/Settings.ts"
+import { runSync } from "../support/Process.ts"
 import { type Manifest, schemaErrors } from "./Schemas.ts"
 
 const directory = join(import.meta.dirname, "../../deploy/kubernetes")
@@ -71,7 +71,7 @@ const run = (
   }
   // `kill` is built into the shell, so its stub is a function.
   const args = ["-c", `kill() { :; }; . "$0"`, join(directory, "node.sh"), what]
-  const { status: code, stderr, stdout } = spawnSync("sh", args, { env, encoding: "utf8" })
+  const { status: code, stderr, stdout } = runSync("sh", args, { env })
   const files = readdirSync(data)
   rmSync(place, { recursive: true })
   if (code !== 0) throw new Error(stderr)

@@ -2,9 +2,9 @@
  * The manual's destructive procedures stop at the first failure, also when they are pasted into a shell without `-e`.
  */
 import { assert, it } from "@effect/vitest"
-import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
+import { runSync } from "../support/Process.ts"
 
 const programs = ["helm", "holdfast", "kubectl", "mv", "systemctl"]
 
@@ -19,7 +19,7 @@ const run = (block: string, failing = ""): ReadonlyArray<string> => {
   // The exit code of a pipeline is that of its last command.
   const script = ["PATH=/nonexistent", ...stubs, block.replaceAll(/^.*\|\n| \| grep [^&]*/gm, "")].join("\n")
   const env = { FAILING: failing, TOKENS_ABOVE: "0" }
-  return spawnSync("/bin/sh", ["-c", script], { env, encoding: "utf8" }).stderr.trim().split("\n")
+  return runSync("/bin/sh", ["-c", script], { env }).stderr.trim().split("\n")
 }
 
 it("a procedure that restores, moves or deletes data runs no step after a failed one", () => {

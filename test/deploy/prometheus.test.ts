@@ -5,21 +5,21 @@
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { spawnSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { parse } from "yaml"
-import { directory } from "../cli/support/Directory.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 import { post, send } from "../ports/http/RawHttp.ts"
 import { has } from "../support/Prerequisite.ts"
+import { runSync } from "../support/Process.ts"
+import { tempDir } from "../support/TempDir.ts"
 
 const deploy = join(import.meta.dirname, "../../deploy")
 
 const read = (file: string) => readFileSync(join(deploy, file), "utf8")
 
 const promtool = (args: ReadonlyArray<string>, input = "") => {
-  const { status, stderr, stdout } = spawnSync("promtool", args, { input, encoding: "utf8" })
+  const { status, stderr, stdout } = runSync("promtool", args, { input })
   return { said: `${stdout}${stderr}`.trim(), status }
 }
 
@@ -29,7 +29,7 @@ const namesIn = (text: string): ReadonlySet<string> =>
 
 const node = Layer.effect(
   RealNode.RealNode,
-  Effect.flatMap(directory, (dataDir) => RealNode.start(dataDir, { metricsPrefixes: "a,b/" }))
+  Effect.flatMap(tempDir, (dataDir) => RealNode.start(dataDir, { metricsPrefixes: "a,b/" }))
 )
 
 layer(node, { excludeTestServices: true, timeout: 60_000 })("The metrics of a node", (it) => {

@@ -3,25 +3,25 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { spawnSync } from "node:child_process"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { environment } from "../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../src/config/NodeConfig.ts"
-import { directory } from "../cli/support/Directory.ts"
 import { has } from "../support/Prerequisite.ts"
+import { runSync } from "../support/Process.ts"
+import { tempDir } from "../support/TempDir.ts"
 
 const root = join(import.meta.dirname, "../..")
 const unit = readFileSync(join(root, "deploy/systemd/holdfast.service"), "utf8")
 
 const analyze = (...args: ReadonlyArray<string>) => {
-  const { status, stderr, stdout } = spawnSync("systemd-analyze", args, { encoding: "utf8" })
+  const { status, stderr, stdout } = runSync("systemd-analyze", args)
   return { said: `${stdout}${stderr}`.trim(), status }
 }
 
 /** Writes the unit to a file. It runs this clone's program, because none is installed. */
 const written = (text: string) =>
-  Effect.map(directory, (path) => {
+  Effect.map(tempDir, (path) => {
     const file = join(path, "holdfast.service")
     writeFileSync(file, text.replace("ExecStart=holdfast", `ExecStart=${root}/bin/holdfast.js`))
     return file

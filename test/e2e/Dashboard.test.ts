@@ -3,14 +3,13 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
-import { exec } from "node:child_process"
-import { promisify } from "node:util"
 import type { Page } from "playwright-core"
 import { axeViolations } from "../support/Axe.ts"
 import * as Browser from "../support/Browser.ts"
 import { makePlace, startDev } from "../support/DevCluster.ts"
 import { request } from "../support/Http.ts"
 import { has } from "../support/Prerequisite.ts"
+import { runIn } from "../support/Process.ts"
 import { until } from "../support/Until.ts"
 
 const waitForText = (page: Page, selector: string, pattern: RegExp) =>
@@ -44,7 +43,7 @@ const checkFirstVisit = Effect.fnUntraced(function*({ page }: Browser.Opened, ht
   yield* click(page, "Stop sample traffic")
   // The command reappears once the sample clients have released all their locks.
   yield* waitForText(page, ".first-lock", /No locks are held/)
-  const { stdout } = yield* Effect.promise(() => promisify(exec)(command, { env: { ...process.env, no_proxy: "*" } }))
+  const stdout = yield* runIn("/", { no_proxy: "*" })("sh", "-c", command)
   yield* waitForText(page, "#waits", /example\s*my first lock/)
   const { session, token } = JSON.parse(stdout)
   yield* request("POST", `http://${http}/v1/locks/example/release`, { session, token })

@@ -4,10 +4,10 @@
  */
 import { assert, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
-import { execFile } from "node:child_process"
 import { existsSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { version } from "../../src/config/ReleaseVersion.ts"
+import { outputOf } from "../support/Process.ts"
 import { tempDir } from "../support/TestCluster.ts"
 import { importAll } from "../system/package/programs.ts"
 import { followTutorial } from "./Tutorial.ts"
@@ -16,10 +16,7 @@ const root = join(import.meta.dirname, "../..")
 
 /** Runs a program to completion. */
 const run = (command: string, args: ReadonlyArray<string>, cwd: string) =>
-  Effect.callback<string>((resume) => {
-    execFile(command, args, { cwd }, (error, stdout, stderr) =>
-      resume(error === null ? Effect.succeed(stdout) : Effect.die(new Error(`${command} ${args}: ${stdout}${stderr}`))))
-  })
+  Effect.orDie(outputOf([command, ...args], { cwd }))
 
 class Project extends Context.Service<Project, { readonly directory: string }>()("test/e2e/Project") {
   static readonly layer = Layer.effect(

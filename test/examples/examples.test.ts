@@ -6,9 +6,9 @@ import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { directory } from "../cli/support/Directory.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
 import { runToEnd } from "../support/Holdfast.ts"
+import { tempDir } from "../support/TempDir.ts"
 import { until } from "../support/Until.ts"
 import { runExample, startExample } from "./runExample.ts"
 
@@ -22,7 +22,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
     "a short cron job on three hosts runs once, even if their clocks differ",
     () =>
       Effect.gen(function*() {
-        const log = join(yield* directory, "log")
+        const log = join(yield* tempDir, "log")
         const host = runExample("cron.sh", yield* env, [
           "report",
           "sh",
@@ -65,7 +65,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
     "terraform.sh rejects a second run with the holder's name, and stops Terraform on a force-release",
     () =>
       Effect.gen(function*() {
-        const folder = yield* directory
+        const folder = yield* tempDir
         const script = "#!/bin/sh\ntrap 'echo ends in order; exit 1' TERM\necho \"$@\"\nwhile :; do sleep 0.1; done\n"
         writeFileSync(join(folder, "terraform"), script, { mode: 0o755 })
         const spawnOptions = { ...yield* env, PATH: [folder, process.env["PATH"]].join(delimiter) }
@@ -78,7 +78,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
         assert.deepInclude(second, { code: 75, stdout: "" })
         assert.match(second.stderr, /"tfstate\/prod" is held by/)
         yield* runToEnd(["free", "tfstate/prod"], { env: yield* env })
-        yield* until("terraform has exited", Effect.sync(first.code))
+        yield* until("terraform has exited", Effect.map(first.ended, ({ code }) => code))
         assert.include(first.stdout(), "ends in order")
       }),
     slow
@@ -113,8 +113,8 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The examp
         const released = yield* Effect.promise(async () => (await fetch(`http://${http}/v1/locks/reports`)).json())
         assert.nestedInclude(released, { "holders.length": 1, queueLength: 0 })
         yield* standby.kill("SIGTERM")
-        yield* until("a standby exits on SIGTERM", Effect.sync(standby.code))
-        assert.deepStrictEqual([standby.code(), standby.stdout()], [0, ""])
+        yield* until("a standby exits on SIGTERM", Effect.map(standby.ended, ({ code }) => code))
+        assert.deepStrictEqual([(yield* standby.ended).code, standby.stdout()], [0, ""])
         yield* first.kill("SIGTERM")
         yield* until("the leader resigns", Effect.sync(() => first.stdout().includes("resigns") ? true : null))
         const second = yield* another([first])

@@ -2,12 +2,11 @@
  * Runs an example as a user would: programs with Node, scripts with the shell, and `holdfast` on the PATH.
  */
 import { Effect } from "effect"
-import { spawn } from "node:child_process"
 import { chmodSync, writeFileSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { directory } from "../cli/support/Directory.ts"
-import { runProgram } from "../support/Process.ts"
+import { runProgram, start } from "../support/Process.ts"
 import { compileCache, launcher } from "../support/Program.ts"
+import { tempDir } from "../support/TempDir.ts"
 
 const project = join(import.meta.dirname, "../..")
 const fromSource = join(import.meta.dirname, "fromSource.ts")
@@ -15,7 +14,7 @@ const fromSource = join(import.meta.dirname, "fromSource.ts")
 type Variables = Readonly<Record<string, string>>
 
 const prepare = Effect.fnUntraced(function*(file: string, env: Variables, args: ReadonlyArray<string>) {
-  const folder = yield* directory
+  const folder = yield* tempDir
   const holdfast = join(folder, "holdfast")
   writeFileSync(holdfast, `#!/bin/sh\nexec '${process.execPath}' '${launcher}' "$@"\n`)
   chmodSync(holdfast, 0o755)
@@ -41,15 +40,5 @@ export const runExample = (file: string, env: Variables, args: ReadonlyArray<str
 /** Runs an example until it is killed or the scope closes. */
 export const startExample = Effect.fnUntraced(function*(file: string, env: Variables, args: ReadonlyArray<string>) {
   const { args: all, program, spawnOptions } = yield* prepare(file, env, args)
-  let output = ""
-  const child = yield* Effect.acquireRelease(
-    Effect.sync(() => spawn(program, all, { ...spawnOptions, stdio: ["ignore", "pipe", "inherit"] })),
-    (child) => Effect.sync(() => child.kill("SIGKILL"))
-  )
-  child.stdout.setEncoding("utf8").on("data", (text: string) => output += text)
-  return {
-    stdout: () => output,
-    code: () => child.exitCode,
-    kill: (signal: NodeJS.Signals) => Effect.sync(() => void child.kill(signal))
-  }
+  return yield* Effect.tap(start([program, ...all], spawnOptions), ({ closeStdin }) => closeStdin)
 })

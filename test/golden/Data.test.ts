@@ -19,7 +19,7 @@ import { makeEncoder } from "../../src/storage/snapshots/SnapshotFile.ts"
 import * as SnapshotStoreFile from "../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { snapshotChunksOf } from "../lock/support/snapshots.ts"
 import { copyFiles } from "../storage/log/Damage.ts"
-import { tempDir } from "../storage/log/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 
 const data = new URL("./data", import.meta.url).pathname
 const backup = join(data, "snapshots", readdirSync(join(data, "snapshots"))[0]!)

@@ -3,9 +3,9 @@
  * report a small set of contradictory operations.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { execFileSync, spawnSync } from "node:child_process"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
+import { outputSync, runSync } from "../support/Process.ts"
 import { check } from "./history/Check.ts"
 import { ignored } from "./history/MinimalConflict.ts"
 import { type Operation, parseHistory } from "./history/Operation.ts"
@@ -115,7 +115,7 @@ describe("npm run check -- history", () => {
   const main = join(root, "test/spec/history/main.ts")
   it("the command explains a violation and exits with 1", () => {
     const file = join(folder, "bad/lost-wakeup.jsonl")
-    const { status, stdout } = spawnSync(process.execPath, [main, file], { encoding: "utf8" })
+    const { status, stdout } = runSync(process.execPath, [main, file])
     assert.strictEqual(status, 1)
     assert.match(stdout, /\n +1\. .* acquire by o2, waiting 500 ms: held\n +2\. .* release by o1: ok with token 1\n/)
     assert.match(stdout, /\n +No operation can follow 2: the lock is free, and the last token was 1\.\n/)
@@ -123,7 +123,7 @@ describe("npm run check -- history", () => {
 
   it("the command reports a linearizable history and exits with 0", () => {
     const file = join(folder, "good/sequential-holders.jsonl")
-    const stdout = execFileSync(process.execPath, [main, file], { encoding: "utf8" })
+    const stdout = outputSync(process.execPath, [main, file])
     assert.match(stdout, /: 4 operations on 1 lock: 2 grants, 0 of unknown outcome\nlinearizable\n$/)
   })
 

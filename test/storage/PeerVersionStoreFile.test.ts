@@ -2,7 +2,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { execFileSync } from "node:child_process"
 import { existsSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from "node:fs"
 import { readFile } from "node:fs/promises"
 import { join } from "node:path"
@@ -10,7 +9,8 @@ import { NodeId, StoreId } from "../../src/raft/Membership.ts"
 import * as LogStoreMemory from "../../src/storage/log/LogStoreMemory.ts"
 import { PeerVersionStore } from "../../src/storage/PeerVersionStore.ts"
 import * as PeerVersionStoreFile from "../../src/storage/PeerVersionStoreFile.ts"
-import { tempDir } from "./log/Directory.ts"
+import { outputSync } from "../support/Process.ts"
+import { tempDir } from "../support/TempDir.ts"
 
 const records = (boots: number) => [{ storeId: StoreId.make("store"), boots, protocol: 6, memoryLimit: 1_000 }]
 
@@ -66,7 +66,7 @@ describe("PeerVersionStoreFile", () => {
     Effect.gen(function*() {
       const { path, use } = yield* setUp
       // Opening a FIFO for writing blocks until it has a reader.
-      execFileSync("mkfifo", [`${path}.part`])
+      outputSync("mkfifo", [`${path}.part`])
       yield* use(({ save }) => Effect.sync(() => [1, 2].forEach((boots) => save(records(boots)))))
       assert.isFalse(existsSync(path))
       assert.include(yield* Effect.promise(() => readFile(`${path}.part`, "utf8")), `"protocol":6`)

@@ -3,8 +3,8 @@
  * packets are dropped in both directions and no connection is closed. Requires Linux, root and `ip`.
  */
 import { Effect } from "effect"
-import { execFileSync } from "node:child_process"
 import type { Site } from "./Cluster.ts"
+import { outputSync } from "./Process.ts"
 
 export interface Cable {
   readonly site: Site
@@ -19,8 +19,7 @@ export interface Cable {
   readonly unblock: (host: string) => void
 }
 
-export const ip = (...args: ReadonlyArray<string>): string =>
-  execFileSync("ip", args, { encoding: "utf8", stdio: "pipe" })
+export const ip = (...args: ReadonlyArray<string>): string => outputSync("ip", args)
 
 /** A network device that these arguments of `ip` create. It is up until the scope closes, and is then deleted. */
 export const device = (name: string, create: ReadonlyArray<string>) =>
@@ -38,7 +37,7 @@ export const obstacle = (): string | null => {
   if (process.getuid?.() !== 0) return "network namespaces require root"
   try {
     ip("netns", "list")
-    execFileSync("nsenter", ["--version"], { stdio: "pipe" })
+    outputSync("nsenter", ["--version"])
     return null
   } catch (error) {
     return `cannot run ip (iproute2) or nsenter (util-linux): ${String(error)}`

@@ -2,18 +2,15 @@
  * What a test needs besides Node: `describe.runIf(has("redis-server", root))(…)`. Without a prerequisite, the test is
  * skipped and the reason is printed. In CI, a skip is a failure unless `.ci/allowed-skips` lists it.
  */
-import { spawnSync } from "node:child_process"
 import { existsSync } from "node:fs"
-import { type Command, find } from "./Process.ts"
+import { type Command, find, runSync } from "./Process.ts"
 
 /** The name of a program, or a function that returns why the test cannot run, and null if it can. */
 export type Prerequisite = string | (() => string | null)
 
-const probeTimeoutMillis = 60_000
-
 /** A command that must succeed, such as one that tries a kernel feature or imports a Python module. */
 export const succeeds = (...command: Command): Prerequisite => () =>
-  spawnSync(command[0]!, command.slice(1), { stdio: "ignore", timeout: probeTimeoutMillis }).status === 0
+  runSync(command[0]!, command.slice(1), { stdio: "ignore" }).status === 0
     ? null
     : `\`${command.join(" ")}\` fails`
 

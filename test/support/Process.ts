@@ -3,7 +3,7 @@
  * program that runs to completion has a timeout. The timers use real time, also under TestClock.
  */
 import { Data, Deferred, Effect } from "effect"
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process"
+import { type ChildProcessWithoutNullStreams, spawn, spawnSync, type SpawnSyncOptions } from "node:child_process"
 import { accessSync, constants } from "node:fs"
 import { basename, delimiter, resolve } from "node:path"
 import { createInterface } from "node:readline"
@@ -139,6 +139,18 @@ export const outputOf = Effect.fnUntraced(function*(command: Command, options?: 
   if (code === 0) return stdout
   return yield* new CommandFailed({ message: `${command.join(" ")} exited with ${code}:\n${stdout}${stderr}` })
 })
+
+/** Runs a short program in synchronous code. Vitest cannot time out a blocked test, so the limit is two minutes. */
+export const runSync = (program: string, args: ReadonlyArray<string>, options?: SpawnSyncOptions) =>
+  spawnSync(program, args, { timeout: 120_000, killSignal: "SIGKILL", ...options, encoding: "utf8" })
+
+/** The synchronous form of `outputOf`. */
+export const outputSync = (program: string, args: ReadonlyArray<string>): string => {
+  const { error, status, stderr, stdout } = runSync(program, args)
+  if (status === 0) return stdout
+  throw error ??
+    new CommandFailed({ message: `${program} ${args.join(" ")} exited with ${status}:\n${stdout}${stderr}` })
+}
 
 /** Returns `outputOf` for the commands of one directory. */
 export const runIn = (cwd: string, variables: NodeJS.ProcessEnv = {}) => (...command: Command) =>

@@ -1,11 +1,10 @@
 /** The released versions, and how to install each from its commit. */
 import { Effect, Semaphore } from "effect"
-import { execFileSync } from "node:child_process"
 import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
 import { succeeds } from "./Prerequisite.ts"
-import { runIn } from "./Process.ts"
+import { outputSync, runIn } from "./Process.ts"
 import { launcher } from "./Program.ts"
 
 export interface Released {
@@ -69,8 +68,10 @@ export const previousRelease = commitOf(previous)
 /** Unpacks the given paths of a release, or all of it, into a new directory. */
 export const unpack = ({ commit }: Released, directory: string, ...paths: ReadonlyArray<string>): void => {
   mkdirSync(directory, { recursive: true })
-  const files = execFileSync("git", ["-C", root, "archive", commit, ...paths], { maxBuffer: 2 ** 28 })
-  execFileSync("tar", ["-x"], { cwd: directory, input: files })
+  const archive = join(directory, "release.tar")
+  outputSync("git", ["-C", root, "archive", "--output", archive, commit, ...paths])
+  outputSync("tar", ["-xf", archive, "-C", directory])
+  rmSync(archive)
 }
 
 /**

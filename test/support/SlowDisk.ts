@@ -3,10 +3,10 @@
  * calls. Requires Linux 5.19 and a C compiler, but not root.
  */
 import { Effect } from "effect"
-import { execFileSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { outputSync } from "./Process.ts"
 import { tempDir } from "./TempDir.ts"
 
 /** In the order of `enum kind` in `slow-disk.c`. */
@@ -47,9 +47,9 @@ const compile = (): Build => {
   const [program, control] = [join(directory, "slow-disk"), join(directory, "control")]
   const source = join(import.meta.dirname, "slow-disk.c")
   try {
-    execFileSync("cc", ["-O2", "-Wall", "-Wextra", "-Werror", "-o", program, source], { stdio: "pipe" })
+    outputSync("cc", ["-O2", "-Wall", "-Wextra", "-Werror", "-o", program, source])
     writeFileSync(control, new Uint8Array(controlBytes))
-    execFileSync(program, [control, "all", "true", `--data-dir=${directory}`], { stdio: "pipe" })
+    outputSync(program, [control, "all", "true", `--data-dir=${directory}`])
     return { program, obstacle: null }
   } catch (error) {
     return { obstacle: `the disk fault injector requires a C compiler and Linux 5.19: ${String(error).trim()}` }

@@ -5,6 +5,6 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 export const tempDir = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "holdfast-e2e-"))),
+  Effect.sync(() => mkdtempSync(join(tmpdir(), "holdfast-tmp-"))),
   (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
 )

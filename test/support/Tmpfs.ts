@@ -2,9 +2,9 @@
  * A small private file system for one node, which a test can fill. Mounting it requires root.
  */
 import { Effect } from "effect"
-import { execFileSync } from "node:child_process"
 import { rmSync, statfsSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { outputSync } from "./Process.ts"
 import { tempDir } from "./TempDir.ts"
 
 export const canMount = process.platform === "linux" && process.getuid?.() === 0
@@ -13,8 +13,8 @@ export const canMount = process.platform === "linux" && process.getuid?.() === 0
 export const tmpfs = Effect.fnUntraced(function*(kilobytes: number) {
   const path = yield* tempDir
   yield* Effect.acquireRelease(
-    Effect.sync(() => execFileSync("mount", ["-t", "tmpfs", "-o", `size=${kilobytes}k`, "tmpfs", path])),
-    () => Effect.sync(() => execFileSync("umount", ["--lazy", path]))
+    Effect.sync(() => outputSync("mount", ["-t", "tmpfs", "-o", `size=${kilobytes}k`, "tmpfs", path])),
+    () => Effect.sync(() => outputSync("umount", ["--lazy", path]))
   )
   return path
 })

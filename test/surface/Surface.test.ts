@@ -8,7 +8,7 @@ import { join } from "node:path"
 import { openApiEntries } from "../../scripts/surface/openApi.ts"
 import { difference, readSnapshot, recordAdditions, snapshotDirectory } from "../../scripts/surface/Snapshot.ts"
 import { currentSurface } from "../../scripts/surface/surface.ts"
-import { tempDir } from "../storage/log/Directory.ts"
+import { tempDir } from "../support/TempDir.ts"
 
 describe("the public surface", () => {
   it("every public name in the recorded snapshot still exists unchanged", async () => {

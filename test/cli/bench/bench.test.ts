@@ -3,7 +3,7 @@
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
-import { directory } from "../support/Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import * as KeyedNode from "../support/KeyedNode.ts"
 import * as RealNode from "../support/RealNode.ts"
 import { holdfast, holdfastWith } from "../support/running.ts"
@@ -28,7 +28,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
 
   it.effect("bench --connections spreads the workers over that many separate clients", () =>
     Effect.gen(function*() {
-      const { http, rpc } = yield* RealNode.start(yield* directory)
+      const { http, rpc } = yield* RealNode.start(yield* tempDir)
       const run = yield* holdfast("bench", "--seconds=1", "--workers=6", "--connections=3", "--json", `--nodes=${rpc}`)
       assert.deepStrictEqual([run.code, run.stderr, JSON.parse(run.stdout).connections], [0, "", 3])
       const metrics = yield* Effect.promise(() => fetch(`http://${http}/metrics`).then((response) => response.text()))
@@ -55,7 +55,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
 
   it.effect("bench prints the error instead of results if no lock was granted", () =>
     Effect.gen(function*() {
-      const { rpc } = yield* RealNode.start(yield* directory, { nameBytesMax: "4" })
+      const { rpc } = yield* RealNode.start(yield* tempDir, { nameBytesMax: "4" })
       const { code, stderr, stdout } = yield* holdfast("bench", "--seconds=1", "--json", `--nodes=${rpc}`)
       assert.deepStrictEqual([code, stdout], [64, ""])
       assert.include(stderr, "`name` must be")

@@ -4,12 +4,12 @@ import { Effect, Fiber, Logger } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as Systemd from "../../../src/cli/daemon/Systemd.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
-import { directory } from "../support/Directory.ts"
 
 /** An environment in which `systemd-notify` is this script. */
 const environmentWith = (script: string) =>
-  Effect.map(directory, (path) => {
+  Effect.map(tempDir, (path) => {
     writeFileSync(join(path, "systemd-notify"), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
     writeFileSync(join(path, "told"), "")
     return { PATH: `${path}:/usr/bin:/bin`, NOTIFY_SOCKET: "/run/systemd/notify", TOLD: join(path, "told") }

@@ -1,9 +1,8 @@
 /** The size limit of V8's young generation. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { execFile } from "node:child_process"
-import { promisify } from "node:util"
 import * as YoungGeneration from "../../../src/cli/daemon/YoungGeneration.ts"
+import { outputOf } from "../../support/Process.ts"
 
 const module = new URL("../../../src/cli/daemon/YoungGeneration.ts", import.meta.url).href
 
@@ -24,8 +23,9 @@ const program = `
 `
 
 const mebibytes = (how: string) =>
-  Effect.promise(() => promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program, how])).pipe(
-    Effect.map(({ stdout }) => Number(stdout))
+  Effect.map(
+    outputOf([process.execPath, "--input-type=module", "--eval", program, how], { cwd: import.meta.dirname }),
+    Number
   )
 
 describe("The young generation", () => {

@@ -7,13 +7,13 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import * as AccessKeyFormat from "../../../src/access/AccessKeyFormat.ts"
 import { credentialsFromEnv } from "../../../src/cli/requests/CliCredentials.ts"
-import { directory } from "../support/Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
 
 const key = AccessKeyFormat.format(AccessKeyFormat.make(new Uint8Array(16).fill(7), null))
 
 it.effect("an access key file may be UTF-8 or UTF-16, with or without a byte order mark and CRLF", () =>
   Effect.gen(function*() {
-    const file = join(yield* directory, "worker.key")
+    const file = join(yield* tempDir, "worker.key")
     const bySomePowerShells = Buffer.from(`\ufeff${key}\r\n`, "utf16le")
     for (const content of [`${key}\n`, `\ufeff${key}\r\n`, bySomePowerShells]) {
       writeFileSync(file, content)

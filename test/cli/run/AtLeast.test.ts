@@ -8,8 +8,8 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { run, runToEnd } from "../../support/Holdfast.ts"
 import { request } from "../../support/Http.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
-import { directory } from "../support/Directory.ts"
 import * as RealNode from "../support/RealNode.ts"
 
 /** A generous timeout, for processes on a busy machine. */
@@ -75,8 +75,8 @@ describe("holdfast run --at-least during a cluster outage", () => {
     () =>
       Effect.gen(function*() {
         const scope = yield* Scope.make()
-        const node = yield* Scope.provide(RealNode.start(yield* directory), scope)
-        const end = join(yield* directory, "end")
+        const node = yield* Scope.provide(RealNode.start(yield* tempDir), scope)
+        const end = join(yield* tempDir, "end")
         const command = ["sh", "-c", `echo begun; until [ -e "$0" ]; do sleep 0.05; done; exit 5`, end]
         const runs = yield* run(["run", `--nodes=${node.rpc}`, "--ttl=5s", "--at-least=1h", "lock", "--", ...command])
         yield* until("the job runs", Effect.sync(() => runs.stdout().includes("begun") ? true : null))

@@ -4,8 +4,8 @@
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
+import { tempDir } from "../../support/TempDir.ts"
 import { writeBackup } from "../support/BackupFile.ts"
-import { directory } from "../support/Directory.ts"
 import * as RealNode from "../support/RealNode.ts"
 import { holdfast } from "../support/running.ts"
 
@@ -31,7 +31,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
 
   it.effect("-E does not apply while a restored cluster grants no locks", () =>
     Effect.gen(function*() {
-      const path = yield* directory
+      const path = yield* tempDir
       const [file, dataDir] = [join(path, "backup"), join(path, "data")]
       writeBackup(file)
       yield* holdfast("snapshot", "restore", file, "--node-id=solo", "--raft=127.0.0.1:9", `--data-dir=${dataDir}`)

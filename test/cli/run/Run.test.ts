@@ -8,8 +8,8 @@ import { LockClient } from "../../../src/client/LockClient.ts"
 import { type Holdfast, run, runToEnd } from "../../support/Holdfast.ts"
 import { request } from "../../support/Http.ts"
 import { launcher } from "../../support/Program.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
-import { directory } from "../support/Directory.ts"
 import { hasProcFs, marked, newMark, untilMarked } from "../support/Processes.ts"
 import * as RealNode from "../support/RealNode.ts"
 
@@ -132,7 +132,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
   it.effect("when two nested runs deadlock, one of them exits with 75", () =>
     Effect.gen(function*() {
       const { rpc } = yield* RealNode.RealNode
-      const folder = yield* directory
+      const folder = yield* tempDir
       // Each requests its second lock once both hold their first.
       const then = (mine: string, other: string) => [
         "sh",
@@ -309,7 +309,7 @@ describe.runIf(hasProcFs)("holdfast run without a cluster", () => {
     () =>
       Effect.gen(function*() {
         const scope = yield* Scope.make()
-        const node = yield* Scope.provide(RealNode.start(yield* directory), scope)
+        const node = yield* Scope.provide(RealNode.start(yield* tempDir), scope)
         const mark = newMark()
         const runs = yield* run(["run", `--nodes=${node.rpc}`, "--ttl=5s", "lock", "--", ...sleeper(mark)])
         yield* untilMarked(mark, 3)

@@ -4,15 +4,15 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
-import { spawn } from "node:child_process"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { deadlineAt, now } from "../../../src/cli/run/CrossProcessDeadline.ts"
 import { runUnderLease } from "../../../src/cli/run/RunningCommand.ts"
 import type { Signals } from "../../../src/cli/run/Signals.ts"
 import * as Supervisor from "../../../src/cli/run/Supervisor.ts"
+import { start as startProcess } from "../../support/Process.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
-import { directory } from "../support/Directory.ts"
 import { hasProcFs, marked, newMark, untilMarked } from "../support/Processes.ts"
 
 const { CannotRun, Ended, SupervisorLost } = Supervisor.Outcome
@@ -122,7 +122,7 @@ describe.runIf(hasProcFs)("The supervisor's deadline", { concurrent: true }, () 
   it.live("a command that survives SIGTERM until the lease is renewed exits with its own code", () =>
     Effect.gen(function*() {
       const mark = newMark()
-      const renewed = join(yield* directory, "renewed")
+      const renewed = join(yield* tempDir, "renewed")
       const keepRunning = `until [ -e '${renewed}' ]; do sleep 0.05; done; exit 3`
       const { outcome, setDeadline } = yield* started(shell(`trap 'echo' TERM; sleep ${mark} & wait; ${keepRunning}`))
       yield* untilMarked(mark, 2)
@@ -234,14 +234,10 @@ describe.runIf(hasProcFs)("A command", () => {
     }))
 })
 
+const supervised = join(import.meta.dirname, "../support/supervised.main.ts")
+
 const commandLine = (millis: number, script: string) =>
-  Effect.acquireRelease(
-    Effect.sync(() => {
-      const main = join(import.meta.dirname, "../support/supervised.main.ts")
-      return spawn(process.execPath, [main, String(millis), "/bin/sh", "-c", script], { stdio: "ignore" })
-    }),
-    (child) => Effect.sync(() => child.kill("SIGKILL"))
-  )
+  startProcess([process.execPath, supervised, String(millis), "/bin/sh", "-c", script])
 
 describe.runIf(hasProcFs)("A CLI process that was blocked", () => {
   it.live("a blocked CLI process still gets the outcome if it writes to the supervisor before reading", () =>
@@ -268,7 +264,7 @@ describe.runIf(hasProcFs)("The command's process group", { concurrent: true }, (
       const child = yield* commandLine(60_000, `trap '' TERM HUP; sleep ${mark} & wait`)
       yield* untilMarked(mark, 3)
       const since = elapsed()
-      child.kill("SIGKILL")
+      yield* child.kill("SIGKILL")
       yield* untilMarked(mark, 0)
       assert.isBelow(since(), aMinute)
     }))
@@ -280,13 +276,11 @@ describe.runIf(hasProcFs)("The command's process group", { concurrent: true }, (
       yield* untilMarked(mark, 3)
       // The deadline is 4 s after the last renewal, which was just now unless this machine stalled.
       const since = elapsed()
-      child.kill("SIGSTOP")
+      yield* child.kill("SIGSTOP")
       yield* untilMarked(mark, 1)
       assert.isAtLeast(since(), 1200)
-      child.kill("SIGCONT")
-      const code = yield* Effect.callback<number | null>((resume) =>
-        void child.on("exit", (code) => resume(Effect.succeed(code)))
-      )
+      yield* child.kill("SIGCONT")
+      const { code } = yield* child.ended
       assert.strictEqual(code, 74)
     }))
 })

@@ -4,16 +4,16 @@
 import { Effect } from "effect"
 import { join } from "node:path"
 import { ReloadRequested } from "../../../src/transport/keys/WatchedKeyFiles.ts"
-import { directory } from "./Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import * as RealNode from "./RealNode.ts"
 import { holdfast } from "./running.ts"
 
 export const start = Effect.gen(function*() {
-  const clusterKeyFile = join(yield* directory, "cluster.pem")
+  const clusterKeyFile = join(yield* tempDir, "cluster.pem")
   yield* holdfast("cluster-key", "new", clusterKeyFile)
   // By default the node would reload the file only every ten seconds.
   const { rpc } = yield* Effect.provideService(
-    RealNode.start(yield* directory, { clusterKeyFile }),
+    RealNode.start(yield* tempDir, { clusterKeyFile }),
     ReloadRequested,
     Effect.sleep("2 seconds")
   )

@@ -9,7 +9,7 @@ import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ProductionNode } from "../../../src/ports/ProductionNode.ts"
 import { freePorts } from "../../support/FreePorts.ts"
-import { directory } from "./Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
 
 export class RealNode extends Context.Service<RealNode, {
   /** Addresses, as `host:port`. */
@@ -37,4 +37,4 @@ export const start = Effect.fnUntraced(function*(dataDir: string, more: Readonly
   return RealNode.of({ http: at(http), raft: at(raft), rpc: at(rpc), redis: at(redis), etcd: at(etcd) })
 }, Effect.provide([NodeFileSystem.layer, Logger.layer([])]))
 
-export const layer = Layer.effect(RealNode, Effect.flatMap(directory, start))
+export const layer = Layer.effect(RealNode, Effect.flatMap(tempDir, start))

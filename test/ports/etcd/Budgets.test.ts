@@ -4,8 +4,8 @@ import { Effect } from "effect"
 import { framed } from "../../../src/ports/etcd/grpc/Call.ts"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
-import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { mutexClient } from "./support/Mutex.ts"
 import { open } from "./support/RawEtcd.ts"
 
@@ -30,7 +30,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etcd 
 
   it.effect("the etcd port rejects open unary calls beyond 10,000 per node", () =>
     Effect.gen(function*() {
-      const { etcd } = yield* RealNode.start(yield* directory)
+      const { etcd } = yield* RealNode.start(yield* tempDir)
       const connections = yield* Effect.replicateEffect(open(etcd), 11)
       const calls = Array.from(
         { length: 10_001 },

@@ -7,8 +7,8 @@ import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../../src/net/ClusterKeyFile.ts"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
-import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { open as openSocket, until } from "../http/RawHttp.ts"
 import { open } from "./support/RawEtcd.ts"
 
@@ -48,9 +48,9 @@ const portOf = (address: string): number => Number(address.split(":")[1])
 /** A crash of the node would end the test process. */
 it.live("A node with a cluster key survives a client that cancels more calls than HTTP/2 allows", () =>
   Effect.gen(function*() {
-    const clusterKeyFile = join(yield* directory, "cluster.pem")
+    const clusterKeyFile = join(yield* tempDir, "cluster.pem")
     writeFileSync(clusterKeyFile, format([newKey([])]))
-    const { etcd } = yield* RealNode.start(yield* directory, { clusterKeyFile })
+    const { etcd } = yield* RealNode.start(yield* tempDir, { clusterKeyFile })
     const socket = (yield* openSocket(portOf(etcd))).resume()
     const ids = Array.from({ length: 3_000 }, (_, at) => 2 * at + 1)
     socket.write(Buffer.concat([hello, ...ids.flatMap((id) => [call(id), reset(id)])]))

@@ -3,13 +3,13 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { directory } from "../../cli/support/Directory.ts"
 import { has } from "../../support/Prerequisite.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { ctl, holdfast, realEtcd } from "./support/Endpoints.ts"
 
 /** Prints its argument and its lock, and reports an overlap with another command. */
 const script = (seconds: number) =>
-  Effect.map(directory, (place) => {
+  Effect.map(tempDir, (place) => {
     const path = join(place, "work.sh")
     const work = `#!/bin/sh\nmkdir ${place}/busy || echo "two at a time"\necho "$1" "\${ETCD_LOCK_KEY%/*}"\n` +
       `sleep ${seconds}\nrmdir ${place}/busy\n`

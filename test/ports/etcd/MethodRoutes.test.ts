@@ -10,8 +10,8 @@ import { format } from "../../../src/net/ClusterKeyFile.ts"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
 import { queueKey } from "../../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
-import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { mutexClient, queueOf } from "./support/Mutex.ts"
 import { open } from "./support/RawEtcd.ts"
 
@@ -214,9 +214,9 @@ layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
 
 it.live("The etcd port of a node with a cluster key accepts both TLS and plain connections", () =>
   Effect.gen(function*() {
-    const clusterKeyFile = join(yield* directory, "cluster.pem")
+    const clusterKeyFile = join(yield* tempDir, "cluster.pem")
     writeFileSync(clusterKeyFile, format([newKey([])]))
-    const { etcd } = yield* RealNode.start(yield* directory, { clusterKeyFile })
+    const { etcd } = yield* RealNode.start(yield* tempDir, { clusterKeyFile })
     for (const scheme of ["https", "http"] as const) {
       const { call } = yield* open(etcd, scheme)
       const { status } = yield* call("KV/Put", Messages.PutRequest, {}, Messages.HeaderResponse)
@@ -226,10 +226,10 @@ it.live("The etcd port of a node with a cluster key accepts both TLS and plain c
 
 it.live("An HTTP/1.1 request over TLS gets the explanation that there is no JSON gateway", () =>
   Effect.gen(function*() {
-    const clusterKeyFile = join(yield* directory, "cluster.pem")
+    const clusterKeyFile = join(yield* tempDir, "cluster.pem")
     const clusterKey = newKey(["127.0.0.1"])
     writeFileSync(clusterKeyFile, format([clusterKey]))
-    const { etcd } = yield* RealNode.start(yield* directory, { clusterKeyFile })
+    const { etcd } = yield* RealNode.start(yield* tempDir, { clusterKeyFile })
     const port = Number(etcd.split(":")[1])
     const socket = connect({ host: "127.0.0.1", port, ca: clusterKey.certificate, ALPNProtocols: ["http/1.1"] })
     socket.write("GET /health HTTP/1.1\r\n\r\n")

@@ -12,8 +12,8 @@ import { type Credentials, CurrentCredentials } from "../../../src/client/transp
 import { type ApiClient, makeApiClient } from "../../../src/client/transport/HttpOperations.ts"
 import { format } from "../../../src/net/ClusterKeyFile.ts"
 import type { Operation, Requirement } from "../../../src/server/access/RequiredPermissions.ts"
-import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { rights } from "./SamplePermissions.ts"
 
 export interface Result {
@@ -55,9 +55,9 @@ export class ClosedNode extends Context.Service<ClosedNode, {
 
 const make = Effect.gen(function*() {
   const key = newKey([])
-  const clusterKeyFile = join(yield* directory, "cluster.pem")
+  const clusterKeyFile = join(yield* tempDir, "cluster.pem")
   writeFileSync(clusterKeyFile, format([key]))
-  const at = yield* RealNode.start(yield* directory, { clusterKeyFile })
+  const at = yield* RealNode.start(yield* tempDir, { clusterKeyFile })
   const own = { key: key.privateKey, cert: key.certificate }
   const clientWith = (proof: Omit<Credentials, "pin">) =>
     Effect.provideService(

@@ -5,7 +5,7 @@ import { TestClock } from "effect/testing"
 import { mkdirSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import { inDirectory, open } from "../../../src/server/identity/IssuerKeysFile.ts"
-import { directory } from "../../cli/support/Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
 
 const keysAt = (downloadedAt: number) => ({ iss: "i", keys: [{ thumbprint: "t", jwk: { kid: "k" } }], downloadedAt })
 
@@ -49,7 +49,7 @@ it.effect("A corrupt file and a failed write are logged, and the next keys are w
 
 it.effect("A write replaces the file atomically, and a failed write keeps the previous content", () =>
   Effect.gen(function*() {
-    const dataDir = yield* directory
+    const dataDir = yield* tempDir
     const { read, replace } = inDirectory(dataDir)
     assert.isNull(yield* read)
     yield* replace("first")

@@ -9,20 +9,20 @@ import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
 import * as StreamProtocolClient from "../../../src/client/transport/StreamProtocolClient.ts"
 import { format } from "../../../src/net/ClusterKeyFile.ts"
-import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
 import { holdfastWith } from "../../cli/support/running.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import * as MockIssuer from "./MockIssuer.ts"
 
 it.live("When a node does not trust the issuer's CA, the library's connection and the commands name the cause", () =>
   Effect.gen(function*() {
     const issuer = yield* MockIssuer.start
     const { certificate, pin, privateKey } = newKey([])
-    const files = yield* directory
+    const files = yield* tempDir
     const [clusterKeyFile, caFile] = [join(files, "cluster.pem"), join(files, "ca.crt")]
     writeFileSync(clusterKeyFile, format([{ certificate, pin, privateKey }]))
     writeFileSync(caFile, certificate)
-    const { rpc } = yield* RealNode.start(yield* directory, { clusterKeyFile, oidcIssuers: issuer.url })
+    const { rpc } = yield* RealNode.start(yield* tempDir, { clusterKeyFile, oidcIssuers: issuer.url })
     const key = yield* issuer.sign()
     const cause = `This node cannot download the signing keys of the issuer ${issuer.url}: see its log.`
 

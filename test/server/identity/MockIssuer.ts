@@ -8,7 +8,7 @@ import { createServer } from "node:https"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
-import { directory } from "../../cli/support/Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
 
 export interface KeyPair {
   readonly kid: string
@@ -54,7 +54,7 @@ const respond = (issuer: MockIssuer, { headers, url: path = "" }: IncomingMessag
 /** Serves until the scope closes. */
 export const start: Effect.Effect<MockIssuer, never, Scope.Scope> = Effect.gen(function*() {
   const { certificate, privateKey } = newKey(["127.0.0.1"])
-  const files = yield* directory
+  const files = yield* tempDir
   writeFileSync(join(files, "ca.crt"), certificate)
   writeFileSync(join(files, "token"), "node-token\n")
   const server = createServer({ cert: certificate, key: privateKey })

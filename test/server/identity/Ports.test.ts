@@ -14,10 +14,10 @@ import { makeApiClient } from "../../../src/client/transport/HttpOperations.ts"
 import { format } from "../../../src/net/ClusterKeyFile.ts"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
-import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
 import * as RawEtcd from "../../ports/etcd/support/RawEtcd.ts"
 import * as RawRedis from "../../ports/redis/support/RawRedis.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import * as MockIssuer from "./MockIssuer.ts"
 
 const epochSeconds = 2_000_000_000
@@ -36,11 +36,11 @@ const eventually = <A, E>(effect: Effect.Effect<A, E>, until: (value: A) => bool
 const start = Effect.gen(function*() {
   const issuer = yield* MockIssuer.start
   const { certificate, pin, privateKey } = newKey([])
-  const clusterKeyFile = join(yield* directory, "cluster.pem")
+  const clusterKeyFile = join(yield* tempDir, "cluster.pem")
   writeFileSync(clusterKeyFile, format([{ certificate, pin, privateKey }]))
   const wall = { seconds: epochSeconds }
   const settings = { clusterKeyFile, oidcIssuers: issuer.url, oidcCaFile: issuer.caFile }
-  const at = yield* withWallClock(() => wall.seconds)(RealNode.start(yield* directory, settings))
+  const at = yield* withWallClock(() => wall.seconds)(RealNode.start(yield* tempDir, settings))
   const own = Effect.succeed([{ pin, key: null, own: { key: privateKey, cert: certificate } }])
   const operator = yield* Effect.provideService(makeApiClient(`https://${at.http}`), CurrentCredentials, own)
   const mapTo = (account: string | null) => {

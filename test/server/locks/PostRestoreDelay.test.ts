@@ -6,13 +6,13 @@ import { join } from "node:path"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import * as PostRestoreDelay from "../../../src/server/locks/PostRestoreDelay.ts"
 import { writeBackup } from "../../cli/support/BackupFile.ts"
-import { directory } from "../../cli/support/Directory.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
 import { holdfast } from "../../cli/support/running.ts"
+import { tempDir } from "../../support/TempDir.ts"
 
 /** The longest TTL in the backup is one minute. */
 const restoredNode = Effect.gen(function*() {
-  const path = yield* directory
+  const path = yield* tempDir
   const [file, dataDir] = [join(path, "backup"), join(path, "data")]
   writeBackup(file)
   yield* holdfast("snapshot", "restore", file, "--node-id=solo", "--raft=127.0.0.1:1", `--data-dir=${dataDir}`)

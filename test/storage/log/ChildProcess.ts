@@ -2,8 +2,8 @@
  * Runs `child.main.ts` as a child process and reads its output. The process is killed when the scope closes.
  */
 import { Effect, Queue, type Scope } from "effect"
-import { type ChildProcess, spawn } from "node:child_process"
-import { createInterface } from "node:readline"
+import { keepOnFailure } from "../../support/Logs.ts"
+import { start } from "../../support/Process.ts"
 import type { ChildReport } from "./child.main.ts"
 
 export interface Child {
@@ -28,21 +28,11 @@ export const startChild = (
   Effect.gen(function*() {
     const output = yield* Queue.unbounded<ChildReport | undefined>()
     const command = [process.execPath, "--no-warnings", script, dataDir, mode]
-    const child = yield* Effect.acquireRelease(
-      Effect.sync(() => spawn("sh", ["-c", shellWrapper, "sh", ...command], { stdio: ["pipe", "pipe", "inherit"] })),
-      killAndWait
-    )
-    const lines = createInterface({ input: child.stdout })
-    lines.on("line", (line) => Queue.offerUnsafe(output, JSON.parse(line) as ChildReport))
-    lines.on("close", () => Queue.offerUnsafe(output, undefined))
-    return { next: Queue.take(output), rest: takeRest(output), kill: killAndWait(child) }
-  })
-
-const killAndWait = (child: ChildProcess) =>
-  Effect.callback<void>((resume) => {
-    if (child.exitCode !== null || child.signalCode !== null) return resume(Effect.void)
-    child.on("exit", () => resume(Effect.void))
-    child.kill("SIGKILL")
+    const onLine = (line: string) => Queue.offerUnsafe(output, JSON.parse(line) as ChildReport)
+    const { ended, kill, stderr } = yield* start(["sh", "-c", shellWrapper, "sh", ...command], { onLine })
+    yield* keepOnFailure("child", stderr)
+    yield* Effect.forkScoped(Effect.andThen(ended, Queue.offer(output, undefined)))
+    return { next: Queue.take(output), rest: takeRest(output), kill: Effect.tap(kill("SIGKILL"), ended) }
   })
 
 const takeRest = Effect.fnUntraced(function*(output: Queue.Dequeue<ChildReport | undefined>) {

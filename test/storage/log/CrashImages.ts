@@ -6,8 +6,8 @@ import { Effect } from "effect"
 import fs from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import { join } from "node:path"
+import { tempDir } from "../../support/TempDir.ts"
 import { copyFiles } from "./Damage.ts"
-import { tempDir } from "./Directory.ts"
 
 const steps = ["fsyncSync", "mkdirSync", "renameSync", "rmSync"] as const
 

@@ -1,11 +1,8 @@
 /**
- * Temporary directories that are deleted after each test, and stores opened in them.
+ * Opens log stores in a directory.
  */
 import { Context, Effect, Layer, type Scope } from "effect"
 import { SecureRandom } from "effect/crypto"
-import { mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
-import { join } from "node:path"
 import type { NodeId } from "../../../src/raft/Membership.ts"
 import * as LogStoreSqlite from "../../../src/storage/log/LogStoreSqlite.ts"
 import * as LogThread from "../../../src/storage/log/LogThread.ts"
@@ -13,11 +10,6 @@ import { makeHandler } from "../../../src/storage/log/thread/RequestHandler.ts"
 import { findCorruption } from "../../../src/storage/log/verifier/OpenLogCheck.ts"
 import type { Verify } from "../../../src/storage/log/verifier/Verifier.ts"
 import { LogStore, type LogStoreError } from "../../../src/storage/LogStore.ts"
-
-export const tempDir: Effect.Effect<string, never, Scope.Scope> = Effect.acquireRelease(
-  Effect.sync(() => mkdtempSync(join(tmpdir(), "holdfast-log-"))),
-  (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
-)
 
 const verify: Verify = (expected) => Effect.sync(() => findCorruption(expected))
 

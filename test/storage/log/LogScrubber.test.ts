@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs"
 import { windowBytes } from "../../../src/storage/DirectFile.ts"
 import { LogScrubber } from "../../../src/storage/log/LogScrubber.ts"
 import { pathIn, walPathIn } from "../../../src/storage/log/SqliteConnection.ts"
-import { tempDir } from "./Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
 
 /** Only the checks after the header check use the log's thread and its expected content. */
 const unused = undefined as never

@@ -7,8 +7,9 @@ import { rmSync, writeFileSync } from "node:fs"
 import type { SQLInputValue } from "node:sqlite"
 import type { Entry } from "../../../src/raft/Entry.ts"
 import { checksumOfEntry, checksumOfHardState, checksumOfStart, encodeEntry } from "../../../src/storage/log/Row.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { copyFiles, cut, edit, flip, flipCheckClause, logFile } from "./Damage.ts"
-import { openSqlite, tempDir } from "./Directory.ts"
+import { openSqlite } from "./Directory.ts"
 import { entryAt, hardStateOf, placeOf } from "./Entries.ts"
 import {
   anyPlace,

@@ -5,15 +5,16 @@
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { SecureRandom } from "effect/crypto"
-import { spawnSync } from "node:child_process"
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync, StatementSync } from "node:sqlite"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import * as LogStoreSqlite from "../../../src/storage/log/LogStoreSqlite.ts"
 import { LogStore } from "../../../src/storage/LogStore.ts"
+import { runSync } from "../../support/Process.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { logFile } from "./Damage.ts"
-import { openSqlite, tempDir } from "./Directory.ts"
+import { openSqlite } from "./Directory.ts"
 import { commandOf, entriesOf, hardStateOf } from "./Entries.ts"
 import { emptyModel, modelOf } from "./Model.ts"
 
@@ -123,7 +124,7 @@ describe("An open log", () => {
       const dataDir = join(yield* tempDir, "a b?c#d%41é")
       yield* openSqlite(dataDir, n1)
       const script = "new (require('node:sqlite').DatabaseSync)(process.argv[1]).exec('SELECT * FROM store')"
-      const { stderr } = spawnSync(process.execPath, ["--eval", script, logFile(dataDir)], { encoding: "utf8" })
+      const { stderr } = runSync(process.execPath, ["--eval", script, logFile(dataDir)])
       assert.include(stderr, "database is locked")
       assert.sameMembers(readdirSync(dataDir), ["LOCK", "log.sqlite", "log.sqlite-wal", "log.watermark"])
     }))

@@ -11,7 +11,8 @@ import { join } from "node:path"
 import { DatabaseSync, StatementSync } from "node:sqlite"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import * as SnapshotStoreFile from "../../../src/storage/snapshots/SnapshotStoreFile.ts"
-import { openSqlite, tempDir } from "./Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
+import { openSqlite } from "./Directory.ts"
 import { entriesOf, hardStateOf } from "./Entries.ts"
 
 const n1 = NodeId.make("n1")

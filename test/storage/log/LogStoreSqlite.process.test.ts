@@ -3,13 +3,14 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { spawnSync } from "node:child_process"
 import { chmodSync } from "node:fs"
 import { join } from "node:path"
 import { NodeId } from "../../../src/raft/Membership.ts"
+import { runSync } from "../../support/Process.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import type { ChildReport } from "./child.main.ts"
 import { type Child, startChild } from "./ChildProcess.ts"
-import { openSqlite, tempDir } from "./Directory.ts"
+import { openSqlite } from "./Directory.ts"
 import { commandOf } from "./Entries.ts"
 
 const n1 = NodeId.make("n1")
@@ -71,7 +72,7 @@ describe("A process with a log", () => {
         const dataDir = join(directory, "data")
         yield* Effect.scoped(openSqlite(dataDir, n1))
         for (const name of ["LOCK", "log.sqlite", "log.watermark"]) {
-          spawnSync("sh", [
+          runSync("sh", [
             "-c",
             `chmod 755 "$0" && chown -R 65534 "$0" && chmod 444 "$1"`,
             directory,
@@ -125,10 +126,10 @@ const asNobody = "exec setpriv --reuid 65534 --clear-groups"
 
 /** Whether this process is root and another user can read these files. */
 function canBeNobody(): boolean {
-  return spawnSync("sh", ["-c", `${asNobody} test -r "$0"`, import.meta.filename]).status === 0
+  return runSync("sh", ["-c", `${asNobody} test -r "$0"`, import.meta.filename]).status === 0
 }
 
 /** Whether this machine allows mounting a small private file system. */
 function canMount(): boolean {
-  return spawnSync("sh", ["-c", "unshare -Urm mount -t tmpfs none /mnt"]).status === 0
+  return runSync("sh", ["-c", "unshare -Urm mount -t tmpfs none /mnt"]).status === 0
 }

@@ -3,7 +3,6 @@
  */
 import { afterEach, assert, describe, it, vi } from "@effect/vitest"
 import { Effect, Exit, Fiber, Result } from "effect"
-import { spawnSync } from "node:child_process"
 import fs, { closeSync, openSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeSync } from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
 import { join } from "node:path"
@@ -14,9 +13,11 @@ import { DirectFile } from "../../../src/storage/DirectFile.ts"
 import { tryFile } from "../../../src/storage/FileError.ts"
 import * as Watermark from "../../../src/storage/log/DurableWriteWatermark.ts"
 import type { LogStore, LogWrite } from "../../../src/storage/LogStore.ts"
+import { runSync } from "../../support/Process.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { crashImagesOf } from "./CrashImages.ts"
 import { copyFiles, logFile } from "./Damage.ts"
-import { openSqlite, openWithWorker, tempDir } from "./Directory.ts"
+import { openSqlite, openWithWorker } from "./Directory.ts"
 import { commandOf, entriesOf, entryAt, hardStateOf, placeOf } from "./Entries.ts"
 import { n1, reopen } from "./FilledLog.ts"
 import { type Model, modelOf } from "./Model.ts"
@@ -140,7 +141,7 @@ describe("A scrub of the log", () => {
     Effect.gen(function*() {
       const { store } = yield* running()
       vi.spyOn(DirectFile.prototype, "readCached").mockReturnValue(failWith("EMFILE"))
-      assert.strictEqual((yield* Effect.flip(corruptionIn(store))).message, error.message)
+      assert.strictEqual((yield* Effect.flip(corruptionIn(store))).message, "EMFILE")
     }))
 
   it.live("scrubs that overlap with writes and checkpoints report no corruption", () =>
@@ -164,7 +165,7 @@ describe("A scrub of the log", () => {
       Effect.gen(function*() {
         const { dataDir, store } = yield* running(openWithWorker)
         const script = "new (require('node:sqlite').DatabaseSync)(process.argv[1]).exec('SELECT * FROM store')"
-        const readFromOutside = () => spawnSync(process.execPath, ["-e", script, logFile(dataDir)]).stderr.toString()
+        const readFromOutside = () => runSync(process.execPath, ["-e", script, logFile(dataDir)]).stderr
         assert.isNull(yield* corruptionIn(store))
         assert.include(readFromOutside(), "database is locked")
         yield* store.write(rewriteOf(model))

@@ -11,8 +11,9 @@ import { StatementSync } from "node:sqlite"
 import { NodeId, StoreId } from "../../../src/raft/Membership.ts"
 import * as SqliteLogFile from "../../../src/storage/log/SqliteLogFile.ts"
 import { makeHandler } from "../../../src/storage/log/thread/RequestHandler.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { logFile, logFilesIn } from "./Damage.ts"
-import { openSqlite, tempDir } from "./Directory.ts"
+import { openSqlite } from "./Directory.ts"
 import { commandOf, entriesOf, hardStateOf } from "./Entries.ts"
 
 const n1 = NodeId.make("n1")

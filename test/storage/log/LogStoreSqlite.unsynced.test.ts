@@ -10,8 +10,9 @@ import { syncBuiltinESMExports } from "node:module"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { NodeId } from "../../../src/raft/Membership.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { copyFiles } from "./Damage.ts"
-import { openSqlite, tempDir } from "./Directory.ts"
+import { openSqlite } from "./Directory.ts"
 import { entriesOf, hardStateOf } from "./Entries.ts"
 
 const n1 = NodeId.make("n1")

@@ -8,7 +8,8 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "no
 import { join } from "node:path"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { setAsideOnce } from "../../../src/storage/log/MoveDataAside.ts"
-import { openSqlite, tempDir } from "./Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
+import { openSqlite } from "./Directory.ts"
 
 /** Moves the data aside, and returns the logged warning. */
 const rejoin = (dataDir: string) =>

@@ -5,7 +5,8 @@ import { vi } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
 import { StatementSync } from "node:sqlite"
 import type { Fixture } from "../../contract/logstore/Fixture.ts"
-import { openSqlite, tempDir } from "./Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
+import { openSqlite } from "./Directory.ts"
 
 export interface SqliteFixture extends Fixture {
   readonly dataDir: string

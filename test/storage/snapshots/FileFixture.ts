@@ -11,8 +11,8 @@ import * as LogStoreMemory from "../../../src/storage/log/LogStoreMemory.ts"
 import * as SnapshotStoreFile from "../../../src/storage/snapshots/SnapshotStoreFile.ts"
 import { SnapshotStore, type SnapshotStoreError } from "../../../src/storage/SnapshotStore.ts"
 import type { Fixture } from "../../contract/snapshotstore/Fixture.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { flip } from "../log/Damage.ts"
-import { tempDir } from "../log/Directory.ts"
 
 export interface FileFixture extends Fixture {
   /** The directory that holds the snapshot files. */

@@ -4,13 +4,13 @@
  */
 import { afterAll, assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { execFileSync } from "node:child_process"
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { parse } from "yaml"
 import { podman } from "../../support/Podman.ts"
 import { has } from "../../support/Prerequisite.ts"
+import { outputSync } from "../../support/Process.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
 import { type Container, holdfast, makeHost, settled } from "./Host.ts"
@@ -45,7 +45,7 @@ mkdirSync(secret)
 
 const makeClusterKey = Effect.sync(() => {
   const file = join(secret, "cluster.pem")
-  execFileSync(process.execPath, [join(directory, "../../bin/holdfast.js"), "cluster-key", "new", file])
+  outputSync(process.execPath, [join(directory, "../../bin/holdfast.js"), "cluster-key", "new", file])
   chmodSync(file, 0o444)
 })
 

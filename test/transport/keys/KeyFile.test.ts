@@ -10,7 +10,7 @@ import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { curlPin, format, parse } from "../../../src/net/ClusterKeyFile.ts"
 import { keyFile } from "../../../src/transport/keys/ClusterKeys.ts"
 import { open } from "../../../src/transport/keys/WatchedKeyFiles.ts"
-import { directory } from "../../cli/support/Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { makeLogs } from "../Logs.ts"
 
 const [first, second] = [newKey(["locks.example.com", "10.0.0.1"]), newKey([])]
@@ -74,7 +74,7 @@ describe("A cluster key", () => {
 describe("A node's cluster key file", () => {
   it.live("a node reloads a changed key file, but keeps its keys and warns if the file is truncated or deleted", () =>
     Effect.gen(function*() {
-      const file = join(yield* directory, "cluster.pem")
+      const file = join(yield* tempDir, "cluster.pem")
       writeFileSync(file, format([first]))
       const logs = makeLogs()
       const { look } = yield* open(keyFile(file))

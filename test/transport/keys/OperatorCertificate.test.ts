@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { certificateFiles, parse } from "../../../src/transport/keys/OperatorCertificate.ts"
 import { FileStates, open, ReloadRequested, watch } from "../../../src/transport/keys/WatchedKeyFiles.ts"
-import { directory } from "../../cli/support/Directory.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { makeLogs } from "../Logs.ts"
 import { authority } from "./Pki.ts"
 
@@ -69,7 +69,7 @@ describe("A certificate", () => {
 describe("A PEM file", () => {
   it.effect("a PEM file may start with a byte order mark, as Windows editors write it", () =>
     Effect.gen(function*() {
-      const [certFile, keyFile] = [join(yield* directory, "a.pem"), join(yield* directory, "a.key")]
+      const [certFile, keyFile] = [join(yield* tempDir, "a.pem"), join(yield* tempDir, "a.key")]
       writeFileSync(certFile, `\uFEFF${first.certificate}`)
       writeFileSync(keyFile, `\uFEFF${first.privateKey}`, "utf16le")
       assert.isTrue((yield* open(certificateFiles({ certFile, keyFile }))).now().isFor("10.0.0.1"))
@@ -79,7 +79,7 @@ describe("A PEM file", () => {
 describe("A node whose certificate changes", () => {
   it.effect("a node loads a new certificate and key within ten seconds, and ignores a mismatched pair", () =>
     Effect.gen(function*() {
-      const folder = yield* directory
+      const folder = yield* tempDir
       const [certFile, keyFile] = [join(folder, "a.pem"), join(folder, "a.key")]
       writeFileSync(certFile, first.certificate)
       writeFileSync(keyFile, first.privateKey)
@@ -95,7 +95,7 @@ describe("A node whose certificate changes", () => {
 
   it.live("a node reloads its certificate immediately on request", () =>
     Effect.gen(function*() {
-      const folder = yield* directory
+      const folder = yield* tempDir
       const [certFile, keyFile] = [join(folder, "a.pem"), join(folder, "a.key")]
       writeFileSync(certFile, first.certificate)
       writeFileSync(keyFile, first.privateKey)

@@ -2,12 +2,12 @@
  * A Holdfast node and a real etcd to compare it with. Each is a cluster of one, and stops with its scope.
  */
 import { Effect } from "effect"
-import { directory } from "../../../cli/support/Directory.ts"
 import * as RealNode from "../../../cli/support/RealNode.ts"
 import { runProgram } from "../../../support/Process.ts"
 import { startEtcd } from "../../../support/servers/EtcdServer.ts"
+import { tempDir } from "../../../support/TempDir.ts"
 
-export const holdfast = Effect.map(Effect.flatMap(directory, RealNode.start), ({ etcd, http }) => ({ at: etcd, http }))
+export const holdfast = Effect.map(Effect.flatMap(tempDir, RealNode.start), ({ etcd, http }) => ({ at: etcd, http }))
 
 export const realEtcd = Effect.map(startEtcd(), (at) => ({ at }))
 
