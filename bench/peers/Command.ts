@@ -7,7 +7,7 @@ import { Command, Flag } from "effect/cli"
 import * as Flags from "../lib/Flags.ts"
 import { printResults } from "../lib/Output.ts"
 import * as Table from "../lib/Table.ts"
-import { loadKeys, measure, versionsOf } from "./Peers.ts"
+import { loadKeys, measure, systemKeys, versionsOf } from "./Peers.ts"
 import * as Pipeline from "./Pipeline.ts"
 import { cellsOf, head } from "./Ratios.ts"
 import * as Targets from "./Targets.ts"
@@ -15,6 +15,10 @@ import * as Targets from "./Targets.ts"
 const flags = {
   load: Flag.Literals("load", loadKeys).pipe(
     Flag.withDescription("Run only this load; repeatable (default all)"),
+    Flag.atLeast(0)
+  ),
+  system: Flag.Literals("system", systemKeys).pipe(
+    Flag.withDescription("Run only this Holdfast client or other system; repeatable (default all)"),
     Flag.atLeast(0)
   ),
   roundTripMillis: Flag.Int("round-trip").pipe(
@@ -30,10 +34,12 @@ const flags = {
 export const peers = Command.make(
   "peers",
   flags,
-  ({ json, load, roundTripMillis, runs, seconds }) =>
+  ({ json, load, roundTripMillis, runs, seconds, system }) =>
     Effect.gen(function*() {
-      const rows = yield* measure({ loads: load.length === 0 ? loadKeys : load, roundTripMillis, seconds, runs })
-      const { commits } = yield* Pipeline.measure
+      const loads = load.length === 0 ? loadKeys : load
+      const systems = system.length === 0 ? systemKeys : system
+      const rows = yield* measure({ systems, loads, roundTripMillis, seconds, runs })
+      const commits = systems.includes("ports") ? (yield* Pipeline.measure).commits : null
       const text = [
         Table.table([head, ...rows.map((row) => cellsOf(row, rows))]),
         versionsOf(rows),

@@ -5,10 +5,10 @@
 import { Console, Effect } from "effect"
 import { cpuMicrosOf } from "../../test/support/CpuTime.ts"
 import { Etcd } from "./etcd/Etcd.ts"
-import { Holdfast } from "./holdfast/Holdfast.ts"
+import * as Holdfast from "./holdfast/Holdfast.ts"
 import * as Network from "./Network.ts"
 import { Redlock } from "./redlock/Redlock.ts"
-import { type Figures, missing, type RunRequest, type System, warmUpMillis } from "./System.ts"
+import { type Figures, isInstalled, type RunRequest, type System, warmUpMillis } from "./System.ts"
 import { ZooKeeper } from "./zookeeper/ZooKeeper.ts"
 
 /** The fleet is the primary load. Every system uses the same number of clients. */
@@ -24,7 +24,13 @@ export type LoadKey = keyof typeof loads
 
 export const loadKeys = Object.keys(loads) as Array<LoadKey>
 
+const peers = { etcd: Etcd, zookeeper: ZooKeeper, redlock: Redlock }
+
+export const systemKeys = [...Holdfast.clientKeys, ...Object.keys(peers)]
+
 export interface Options {
+  /** Default: all of `systemKeys`. */
+  readonly systems?: ReadonlyArray<string>
   readonly loads: ReadonlyArray<LoadKey>
   /** The delay added to every round trip, between servers and from clients. */
   readonly roundTripMillis: number
@@ -39,19 +45,19 @@ export interface Row {
   readonly runs: ReadonlyArray<Figures & { readonly cpuMicros: number | null }>
 }
 
-/** Starts the installed systems, and reports the missing ones. */
-const startSystems = Effect.fnUntraced(function*(network: Network.Network) {
-  const systems: Array<System> = []
-  for (const { hint, make, needs } of [Holdfast, Etcd, ZooKeeper, Redlock]) {
-    const absent = missing(needs)
-    if (absent.length > 0) yield* Console.error(`Skipped, missing ${absent.join(" and ")}: ${hint}`)
-    else systems.push(...yield* make(network))
+/** Starts the selected systems that are installed, and reports the missing ones. */
+const startSystems = Effect.fnUntraced(function*(network: Network.Network, selected: ReadonlyArray<string>) {
+  const usesHoldfast = Holdfast.clientKeys.some((key) => selected.includes(key))
+  const systems: Array<System> = usesHoldfast ? yield* Holdfast.start(network, selected) : []
+  for (const [key, peer] of Object.entries(peers)) {
+    if (selected.includes(key) && (yield* isInstalled(peer))) systems.push(...yield* peer.make(network))
   }
   return systems
 })
 
-export const measure = Effect.fnUntraced(function*({ loads: keys, roundTripMillis, runs, seconds }: Options) {
-  const systems = yield* startSystems(yield* Network.make(roundTripMillis))
+export const measure = Effect.fnUntraced(function*(options: Options) {
+  const { loads: keys, roundTripMillis, runs, seconds, systems: selected = systemKeys } = options
+  const systems = yield* startSystems(yield* Network.make(roundTripMillis), selected)
   for (const { run } of systems) yield* run({ ...loads["small-fleet"], seconds: jitWarmUpSeconds })
   const rows = new Map<string, Row>()
   for (let run = 1; run <= runs; run++) {

@@ -2,7 +2,7 @@
  * The interface of a system under comparison: a local cluster, a load generator, and its installation requirements.
  * Also has helpers for running their processes.
  */
-import { Effect, type Scope } from "effect"
+import { Console, Effect, Schema, type Scope } from "effect"
 import { spawn } from "node:child_process"
 import { existsSync } from "node:fs"
 import { isAbsolute } from "node:path"
@@ -11,13 +11,21 @@ import { distribution } from "../../test/support/Distribution.ts"
 import { find, outputOf } from "../../test/support/Process.ts"
 import type { Network } from "./Network.ts"
 
+const Figures = Schema.Struct({
+  perSecond: Schema.Number,
+  p50Ms: Schema.Number,
+  p99Ms: Schema.Number,
+  p999Ms: Schema.Number,
+  /** The load generator's CPU time per cycle. */
+  clientCpuMicros: Schema.optionalKey(Schema.Number)
+})
+
 /** The result of one run: cycles per second and acquire latency. */
-export interface Figures {
-  readonly perSecond: number
-  readonly p50Ms: number
-  readonly p99Ms: number
-  readonly p999Ms: number
-}
+export type Figures = typeof Figures.Type
+
+/** Parses the JSON output of a load generator. */
+export const decodeFigures = (json: string): Effect.Effect<Figures> =>
+  Effect.orDie(Schema.decodeEffect(Schema.fromJsonString(Figures))(json))
 
 /** Computes the figures of a run from the acquire latencies of the cycles that it completed. */
 export const figuresOf = (latencies: ReadonlyArray<number>, seconds: number): Figures => {
@@ -46,11 +54,14 @@ export interface System {
   readonly run: (request: RunRequest) => Effect.Effect<Figures | null>
 }
 
-export interface Peer {
+export interface Requirements {
   /** Required programs on the PATH, and required files. */
   readonly needs: ReadonlyArray<string>
   /** How to install them. */
   readonly hint: string
+}
+
+export interface Peer extends Requirements {
   /** Starts one cluster, and returns one system for each locking method. */
   readonly make: (network: Network) => Effect.Effect<ReadonlyArray<System>, never, Scope.Scope>
 }
@@ -64,6 +75,13 @@ export const leaderFirst = <A>(servers: ReadonlyArray<A>, leader: number): Reado
 /** The requirements that are not installed. */
 export const missing = (needs: ReadonlyArray<string>): ReadonlyArray<string> =>
   needs.filter((need) => isAbsolute(need) ? !existsSync(need) : find(need) === null)
+
+/** Whether all requirements are installed. Prints how to install the missing ones. */
+export const isInstalled = Effect.fnUntraced(function*({ hint, needs }: Requirements) {
+  const absent = missing(needs)
+  if (absent.length > 0) yield* Console.error(`Skipped, missing ${absent.join(" and ")}: ${hint}`)
+  return absent.length === 0
+})
 
 /** Starts a process that prints one line when it is ready, and then responds to each input line with one line. */
 export const lineServer = Effect.fnUntraced(function*(command: string, args: ReadonlyArray<string>) {

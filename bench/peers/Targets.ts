@@ -1,5 +1,5 @@
 /**
- * The targets for shared Redis connections and for the handover of a contended lock.
+ * The targets for shared Redis connections, the handover of a contended lock, and the client packages.
  */
 import { ratio } from "../lib/Measured.ts"
 import { figure, number } from "../report/Markdown.ts"
@@ -26,28 +26,53 @@ const throughputTargets: ReadonlyArray<readonly [name: string, measured: RowKey,
     ["contended", "Holdfast"],
     ["contended", "ZooKeeper, Curator's mutex"],
     1.2
-  ]
+  ],
+  ["Go, 256 clients, relative to etcd", ["fleet", "Holdfast, Go"], ["fleet", "etcd, concurrency.Mutex"], 2],
+  ["Go, 256 goroutines in one client, relative to etcd", ["shared", "Holdfast, Go"], [
+    "shared",
+    "etcd, concurrency.Mutex"
+  ], 2.5],
+  ["Go, one goroutine, relative to etcd", ["single", "Holdfast, Go"], ["single", "etcd, concurrency.Mutex"], 1],
+  ["Java, 256 threads in one client, relative to Curator", ["shared", "Holdfast, Java"], [
+    "shared",
+    "ZooKeeper, Curator's mutex"
+  ], 2]
 ]
+
+const pythonCpuTargets = [["one thread", "single"], ["256 threads in one client", "shared"]] as const
+
+const pythonCpuRatioMax = 0.5
 
 const commitsMax = 10
 
 export const head = ["load", "measured", "target"]
 
 /** Omits the targets whose loads or systems were not measured. */
-export const cellsOf = (rows: ReadonlyArray<Row>, commits: number): ReadonlyArray<ReadonlyArray<string>> => {
-  const ratesOf = ([key, name]: RowKey) =>
-    rows.find(({ load, system }) => load === loads[key].name && system === name)?.runs.map((run) => run.perSecond)
+export const cellsOf = (rows: ReadonlyArray<Row>, commits: number | null): ReadonlyArray<ReadonlyArray<string>> => {
+  const ratioOf = (quantity: "perSecond" | "clientCpuMicros", measured: RowKey, reference: RowKey) => {
+    const [ours, theirs] = [measured, reference].map(([key, name]) =>
+      rows.find(({ load, system }) => load === loads[key].name && system === name)?.runs
+        .map((run) => run[quantity] ?? Number.NaN)
+    )
+    return ours === undefined || theirs === undefined ? null : ratio(ours, theirs)
+  }
   return [
-    [
+    ...commits === null ? [] : [[
       `Commits until a Redis extension behind ${number(acquireCount, 0)} pipelined acquires completes`,
       `${commits} ${mark(commits <= commitsMax)}`,
       `at most ${commitsMax}`
-    ],
+    ]],
     ...throughputTargets.flatMap(([name, measured, reference, min]) => {
-      const [ours, theirs] = [ratesOf(measured), ratesOf(reference)]
-      if (ours === undefined || theirs === undefined) return []
-      const times = ratio(ours, theirs)
-      return [[name, `${figure(times, 2)} ${mark(times.median >= min)}`, `at least ${min}`]]
+      const times = ratioOf("perSecond", measured, reference)
+      return times === null ? [] : [[name, `${figure(times, 2)} ${mark(times.median >= min)}`, `at least ${min}`]]
+    }),
+    ...pythonCpuTargets.flatMap(([name, load]) => {
+      const times = ratioOf("clientCpuMicros", [load, "Holdfast, Python"], [load, "Holdfast, Python 0.3.0"])
+      return times === null ? [] : [[
+        `Python, ${name}: client CPU per cycle relative to 0.3.0`,
+        `${figure(times, 2)} ${mark(times.median <= pythonCpuRatioMax)}`,
+        `at most ${pythonCpuRatioMax}`
+      ]]
     })
   ]
 }

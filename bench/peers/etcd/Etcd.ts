@@ -2,19 +2,15 @@
  * A three-node etcd cluster with default settings, which sync before responding. A Go client drives it with
  * `concurrency.Mutex`, and with the cheapest transaction that can serve as a lock.
  */
-import { Effect, Schema } from "effect"
+import { Effect } from "effect"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { loopback } from "../../../test/support/Cluster.ts"
 import { startEtcdCluster } from "../../../test/support/servers/EtcdServer.ts"
 import { tempDir } from "../../../test/support/TempDir.ts"
-import { leaderFirst, output, type Peer, type System, versionOf } from "../System.ts"
+import { decodeFigures, leaderFirst, output, type Peer, type System, versionOf } from "../System.ts"
 
-const Report = Schema.fromJsonString(
-  Schema.Struct({ perSecond: Schema.Number, p50Ms: Schema.Number, p99Ms: Schema.Number, p999Ms: Schema.Number })
-)
-
-/** Compiles a Go program that uses etcd's client, at the version in `bench/go.mod`. */
+/** Compiles a Go program with the dependencies in `bench/go.mod`. */
 export const compile = Effect.fnUntraced(function*(source: URL) {
   const load = join(yield* tempDir, "load")
   const file = fileURLToPath(source)
@@ -40,10 +36,7 @@ const loadOn = Effect.fnUntraced(function*(pids: ReadonlyArray<number>, endpoint
           `-connections=${connections}`,
           `-seconds=${seconds}`,
           `-hot=${hot}`
-        ]).pipe(
-          Effect.flatMap(Schema.decodeEffect(Report)),
-          Effect.orDie
-        )
+        ]).pipe(Effect.flatMap(decodeFigures))
   })
 })
 

@@ -1,33 +1,47 @@
 /**
- * A three-node Holdfast cluster with default settings, driven by its own client and by Redis and etcd clients.
+ * A three-node Holdfast cluster with default settings, driven by its own clients and by Redis and etcd clients.
  */
 import { Effect } from "effect"
 import * as Cluster from "../../../test/support/Cluster.ts"
 import * as Child from "../../lib/Child.ts"
 import { clientNeeds, mutexOn } from "../etcd/Etcd.ts"
+import { Go } from "../go/Go.ts"
+import type { Network } from "../Network.ts"
+import { systemsOf } from "../Package.ts"
+import { Python } from "../python/Python.ts"
 import { redlockOn } from "../redlock/Redlock.ts"
-import { type Figures, leaderFirst, missing, type Peer, type System } from "../System.ts"
+import { type Figures, isInstalled, leaderFirst, missing, type System } from "../System.ts"
 
-/** The name of Holdfast with its own client. */
+/** The name of Holdfast with its TypeScript client. */
 export const own = "Holdfast"
 
-const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
+const packages = { go: Go, python: Python }
+
+/** The clients that can drive the cluster. `ports` selects the Redis and etcd clients. */
+export const clientKeys = ["typescript", ...Object.keys(packages), "ports"]
+
+/** Starts the cluster, and returns one system for each selected client. */
+export const start = Effect.fnUntraced(function*({ expose, host }: Network, selected: ReadonlyArray<string>) {
   const site = { ...Cluster.loopback, advertisedHost: host }
   const { etcd, redis, sites } = yield* Cluster.withCompatPorts([site, site, site])
   const nodes = yield* Cluster.make(sites)
   const compatPorts = [...etcd, ...redis].map(({ port }) => port)
-  yield* expose([...nodes.flatMap(({ raftPort, rpcPort }) => [raftPort, rpcPort]), ...compatPorts])
+  yield* expose([...nodes.flatMap(({ httpPort, raftPort, rpcPort }) => [httpPort, raftPort, rpcPort]), ...compatPorts])
   const leader = nodes.indexOf((yield* Effect.orDie(Cluster.caughtUp(nodes))).leader)
   const pids = Cluster.pidsOf(nodes)
-  const addresses = nodes.map(({ rpcPort }) => `${host}:${rpcPort}`)
-  const generator = yield* Child.make(new URL("main.ts", import.meta.url), addresses)
-  const systems: Array<System> = [
-    { name: own, pids, run: (request) => generator.ask<Figures>(request) },
-    redlockOn("Redlock on Holdfast", pids, leaderFirst(redis, leader).map(({ port }) => [{ host, port }]))
-  ]
+  const systems: Array<System> = []
+  if (selected.includes("typescript")) {
+    const addresses = nodes.map(({ rpcPort }) => `${host}:${rpcPort}`)
+    const generator = yield* Child.make(new URL("main.ts", import.meta.url), addresses)
+    systems.push({ name: own, pids, run: (request) => generator.ask<Figures>(request) })
+  }
+  const urls = leaderFirst(nodes, leader).map(({ httpPort }) => `http://${host}:${httpPort}`)
+  for (const [key, client] of Object.entries(packages)) {
+    if (selected.includes(key) && (yield* isInstalled(client))) systems.push(...yield* systemsOf(client, pids, urls))
+  }
+  if (!selected.includes("ports")) return systems
+  systems.push(redlockOn("Redlock on Holdfast", pids, leaderFirst(redis, leader).map(({ port }) => [{ host, port }])))
   if (missing(clientNeeds).length > 0) return systems
   const endpoints = leaderFirst(etcd, leader).map(({ port }) => `${host}:${port}`)
   return [...systems, yield* mutexOn("concurrency.Mutex on Holdfast", pids, endpoints)]
 })
-
-export const Holdfast: Peer = { needs: [], hint: "", make }

@@ -2,7 +2,7 @@
  * A three-server ZooKeeper ensemble that syncs every transaction, as it does by default. It is driven with Apache
  * Curator's lock recipe, and with the creation and deletion of an ephemeral node.
  */
-import { Effect, Schema } from "effect"
+import { Effect } from "effect"
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
@@ -10,7 +10,7 @@ import { freePorts } from "../../../test/support/FreePorts.ts"
 import { start } from "../../../test/support/Process.ts"
 import { tempDir } from "../../../test/support/TempDir.ts"
 import { bindHost } from "../Network.ts"
-import { lineServer, output, type Peer, type System } from "../System.ts"
+import { decodeFigures, lineServer, output, type Peer, type System } from "../System.ts"
 
 /** Fetches the libraries of `pom.xml`, and returns their class path. */
 const fetchLibraries = (directory: string) =>
@@ -27,10 +27,6 @@ const fetchLibraries = (directory: string) =>
 
 const jarVersion = (directory: string, artifact: string): string =>
   new RegExp(`^${artifact}-([\\d.]+)\\.jar$`, "m").exec(readdirSync(directory).join("\n"))![1]!
-
-const Report = Schema.fromJsonString(
-  Schema.Struct({ perSecond: Schema.Number, p50Ms: Schema.Number, p99Ms: Schema.Number, p999Ms: Schema.Number })
-)
 
 const settingsOf = (dataDir: string, client: number, quorum: ReadonlyArray<string>) => [
   "tickTime=2000",
@@ -83,8 +79,7 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
       hot && kind === "node"
         ? Effect.succeed(null)
         : request(`${kind} ${workers} ${connections} ${seconds} ${hot ? "hot" : "own"}`).pipe(
-          Effect.flatMap(Schema.decodeEffect(Report)),
-          Effect.orDie
+          Effect.flatMap(decodeFigures)
         )
   })
   return [system("recipe", "ZooKeeper, Curator's mutex"), system("node", "ZooKeeper, create and delete")]

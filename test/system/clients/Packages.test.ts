@@ -24,6 +24,7 @@ const modules = [...pythonDependencies, "pytest", "ruff", "mypy"]
 const python = findPython(...modules) ?? "python3"
 const debianPython = "/usr/bin/python3"
 const benchmark = join(root, "bench/clients")
+const peers = join(root, "bench/peers")
 
 const checkSurface = Effect.map(assertRecordedIn(clientsDirectory))
 const inPython = (...args: Command) => runIn(pythonPackage)("nice", python, "-m", ...args)
@@ -31,7 +32,7 @@ const inGo = (module: string, ...args: Command) => runIn(module, { GOFLAGS: "-bu
 const vet = (...folders: ReadonlyArray<string>) => Effect.forEach(folders, (folder) => inGo(folder, "vet", "./..."))
 
 describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
-  const sources = ["src", "tests", join(adapters, "python"), benchmark, apiListers]
+  const sources = ["src", "tests", join(adapters, "python"), benchmark, join(peers, "python"), apiListers]
   const ruff = ["--config", "pyproject.toml", ...sources, applicationSupport]
   itSucceeds(
     "passes ruff",
@@ -48,7 +49,7 @@ describe.runIf(has(pythonWith(...modules)))("The Python package", () => {
 })
 
 describe.runIf(has(go))("The Go package", () => {
-  const unformatted = runIn(goPackage)("gofmt", "-l", ".", adapters, controllerModule, benchmark, apiListers)
+  const unformatted = runIn(goPackage)("gofmt", "-l", ".", adapters, controllerModule, benchmark, peers, apiListers)
   itSucceeds("passes gofmt", Effect.map(unformatted, (files) => assert.strictEqual(files, "")))
   itSucceeds(
     "passes go vet",

@@ -1,0 +1,35 @@
+/**
+ * Runs the load generators of Holdfast's packages for other languages.
+ *
+ * A generator's last argument is the nodes' HTTP URLs, separated by commas. It prints one line when it is ready, and
+ * responds to each input line `WORKERS CLIENTS SECONDS hot|own` with the figures of that run as JSON.
+ */
+import { Effect, type Scope } from "effect"
+import { decodeFigures, lineServer, type Requirements, type System } from "./System.ts"
+
+interface Driver {
+  readonly name: string
+  readonly command: ReadonlyArray<string>
+  /** Loads with more clients are skipped. */
+  readonly clientsMax?: number
+}
+
+export interface Package extends Requirements {
+  /** Builds the generators. */
+  readonly drivers: Effect.Effect<ReadonlyArray<Driver>, never, Scope.Scope>
+}
+
+export const systemsOf = ({ drivers }: Package, pids: ReadonlyArray<number>, urls: ReadonlyArray<string>) =>
+  Effect.flatMap(
+    drivers,
+    Effect.forEach(({ clientsMax = Infinity, command: [program = "", ...args], name }) =>
+      Effect.map(lineServer(program, [...args, urls.join(",")]), (request): System => ({
+        name,
+        pids,
+        run: ({ connections, hot, seconds, workers }) =>
+          connections > clientsMax
+            ? Effect.succeed(null)
+            : Effect.flatMap(request(`${workers} ${connections} ${seconds} ${hot ? "hot" : "own"}`), decodeFigures)
+      }))
+    )
+  )

@@ -1,0 +1,93 @@
+// The closed-loop load generator for Holdfast's Go package. Package.ts describes its input and output.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"holdfast"
+)
+
+const warmUp = time.Second
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// cycle acquires and releases a lock, and returns the latency of the acquire.
+func cycle(client *holdfast.Client, name string) time.Duration {
+	start := time.Now()
+	lock, err := client.Acquire(context.Background(), name)
+	must(err)
+	latency := time.Since(start)
+	must(lock.Release(context.Background()))
+	return latency
+}
+
+func concurrently(count int, work func(index int)) {
+	var group sync.WaitGroup
+	for index := range count {
+		group.Go(func() { work(index) })
+	}
+	group.Wait()
+}
+
+func run(nodes []string, workers, connections int, seconds float64, isHot bool) map[string]float64 {
+	clients := make([]*holdfast.Client, connections)
+	concurrently(connections, func(index int) {
+		client, err := holdfast.New(holdfast.Config{Nodes: nodes})
+		must(err)
+		cycle(client, fmt.Sprint("bench/", index)) // Connects before the measurement.
+		clients[index] = client
+	})
+	defer concurrently(connections, func(index int) { must(clients[index].Close(context.Background())) })
+	from := time.Now().Add(warmUp)
+	until := from.Add(time.Duration(seconds * float64(time.Second)))
+	latencies := make([][]time.Duration, workers)
+	concurrently(workers, func(worker int) {
+		name := fmt.Sprint("bench/", worker)
+		if isHot {
+			name = "bench/hot"
+		}
+		for time.Now().Before(until) {
+			latency := cycle(clients[worker%connections], name)
+			if end := time.Now(); end.After(from) && end.Before(until) {
+				latencies[worker] = append(latencies[worker], latency)
+			}
+		}
+	})
+	sorted := slices.Concat(latencies...)
+	slices.Sort(sorted)
+	millis := func(quantile float64) float64 {
+		if len(sorted) == 0 {
+			return 0
+		}
+		return sorted[int(quantile*float64(len(sorted)-1))].Seconds() * 1000
+	}
+	return map[string]float64{
+		"perSecond": float64(len(sorted)) / seconds, "p50Ms": millis(0.5), "p99Ms": millis(0.99), "p999Ms": millis(0.999),
+	}
+}
+
+func main() {
+	nodes := strings.Split(os.Args[1], ",")
+	fmt.Println("ready")
+	for {
+		var workers, connections int
+		var seconds float64
+		var locks string
+		if _, err := fmt.Scanln(&workers, &connections, &seconds, &locks); err != nil {
+			return
+		}
+		must(json.NewEncoder(os.Stdout).Encode(run(nodes, workers, connections, seconds, locks == "hot")))
+	}
+}
