@@ -39,7 +39,7 @@ func New(config Config) (*Client, error) {
 	}
 	lifetime := newLifetime()
 	transport.closed = lifetime.closed
-	nodes := newNodeList(config.Nodes, leaseClock)
+	nodes := newNodeList(config.Nodes, monotonicClock)
 	if config.Transport == nil {
 		nodes.lookup = func(ctx context.Context, host string) ([]string, error) {
 			ctx, cancel := until(ctx, lifetime.closed)
@@ -229,7 +229,10 @@ func (c *Client) acquireInSession(
 	}
 	s.granted(grant)
 	s.applyEarlyRenewal()
-	lock := &Lock{session: s, token: grant.Token, keepUntil: s.now() + claim.atLeast}
+	lock := &Lock{session: s, token: grant.Token}
+	if claim.atLeast > 0 {
+		lock.keepUntil = s.now() + claim.atLeast
+	}
 	lock.ctx = &leaseContext{Context: s.ctx, cancel: s.cancel, locks: lockSet{lock}}
 	return lock, nil
 }

@@ -88,6 +88,9 @@ func (l *Lock) Notice() (Notice, bool) {
 // It waits for the cluster for up to 5 seconds or until ctx ends, and then keeps trying in the background. An error
 // means only that the lock may stay taken until its TTL ends.
 func (l *Lock) Release(ctx context.Context) error {
+	if l.session.claim.atLeast == 0 {
+		return l.ReleaseNow(ctx)
+	}
 	l.session.end(l.keepUntil - l.session.now())
 	return l.session.awaitEnd(ctx)
 }

@@ -32,6 +32,7 @@ type renewer struct {
 
 // add reports false if the client is closed.
 func (r *renewer) add(s *session) bool {
+	dueAt := s.dueAt
 	r.mu.Lock()
 	if r.isClosed {
 		r.mu.Unlock()
@@ -43,7 +44,7 @@ func (r *renewer) add(s *session) bool {
 		go r.run()
 	}
 	r.mu.Unlock()
-	s.reschedule()
+	r.scanBy(dueAt)
 	return true
 }
 

@@ -121,7 +121,7 @@ func (s *session) schedule() (dueAt, endsAt time.Duration) {
 		return forever, s.renewedAt + s.claim.ttl // Close waits for the work until the cluster expires the session.
 	}
 	endsAt, _ = s.deadlineLocked()
-	if s.isRenewing || s.now() >= s.stallsAt {
+	if s.isRenewing || (s.stallsAt != forever && s.now() >= s.stallsAt) {
 		return forever, endsAt
 	}
 	return s.dueAt, endsAt
@@ -170,15 +170,15 @@ func (s *session) beat() {
 	}
 }
 
-// granted starts the maximum hold.
+// granted records the token, and starts the maximum hold.
 func (s *session) granted(grant *response) {
-	s.update(func() {
-		s.token = grant.Token
-		if grant.HoldEndsInMs != nil {
-			left := time.Duration(*grant.HoldEndsInMs) * time.Millisecond
-			s.endByLocked(grant.sentAt+left-s.claim.holdMargin(), ReasonMaxHold)
-		}
-	})
+	s.mu.Lock()
+	s.token = grant.Token
+	s.mu.Unlock()
+	if grant.HoldEndsInMs != nil {
+		left := time.Duration(*grant.HoldEndsInMs) * time.Millisecond
+		s.update(func() { s.endByLocked(grant.sentAt+left-s.claim.holdMargin(), ReasonMaxHold) })
+	}
 }
 
 func (s *session) endByLocked(at time.Duration, reason LossReason) {

@@ -85,8 +85,10 @@ func (p *streamPool) connect(s *stream) (*connection, error) {
 			switch {
 			case fallback != nil && (dials >= dialsForOtherNode || !isNeeded):
 				return fallback, nil
-			case strikes >= dialsUntilRefusal && !p.hasHealthyStream(s.node):
-				return nil, fmt.Errorf("%w (%v)", errNoUpgrade, failure)
+			case isNeeded && strikes >= dialsUntilRefusal && !p.hasHealthyStream(s.node):
+				// The running dials continue, because they may only be slow.
+				p.refuse(s.node, fmt.Errorf("%w (%v)", errNoUpgrade, failure))
+				s.setError(errNoUpgrade)
 			case isNeeded:
 				if dial(); servesHTTP == nil {
 					servesHTTP = p.checkHTTP(ctx, s.node)
@@ -103,9 +105,10 @@ func (p *streamPool) connect(s *stream) (*connection, error) {
 	}
 }
 
-// checkHTTP returns a channel that is closed if the address serves HTTP. That distinguishes a proxy that drops upgrades
-// from an outage.
+// checkHTTP returns a channel that is closed if the address serves HTTP on a new connection. That distinguishes a proxy
+// that drops upgrades from an outage.
 func (p *streamPool) checkHTTP(ctx context.Context, n *node) <-chan struct{} {
+	n.discardConnections(time.Now())
 	served := make(chan struct{})
 	go func() {
 		if resp, err := p.transport.send(ctx, n, request{path: "/readyz"}); err == nil && !isTransient(resp.status) {

@@ -113,8 +113,7 @@ func (p *streamPool) run(s *stream) {
 	conn, err := p.connect(s)
 	switch {
 	case errors.Is(err, errNoUpgrade):
-		n.setTransport(true, refusalMaxAge)
-		p.logFallback(n, err)
+		p.refuse(n, err)
 	case errors.Is(err, errStaleCredentials):
 		n.setTransport(true, minAgeAfterFailure) // Each call gets the node's own rejection over HTTP.
 	}
@@ -133,6 +132,11 @@ func (p *streamPool) run(s *stream) {
 		sleep(p.ctx, tick-time.Since(s.dialedAt))
 		p.renewer.renewHeld() // This opens the next stream, and fetches any notice that was missed.
 	}
+}
+
+func (p *streamPool) refuse(n *node, reason error) {
+	n.setTransport(true, refusalMaxAge)
+	p.logFallback(n, reason)
 }
 
 func (l *link) setTransport(usesHTTP bool, redialDelay time.Duration) {

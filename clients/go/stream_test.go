@@ -173,6 +173,17 @@ func TestRefusedAddressIsDialedAgainOnlyAfterItsDelay(t *testing.T) {
 	s.eventually("the client streams", func() bool { return s.cycle(fmt.Sprint(s.lastID.Load())).peer != nil })
 }
 
+func TestSlowHandshakeThatSucceedsEndsTheFallback(t *testing.T) {
+	s := newScript(t)
+	proceed := make(chan struct{})
+	s.handshake = func(http.ResponseWriter, *http.Request, string) bool { <-proceed; return false }
+	s.start("a").acquire("x")
+	dialing := s.cluster.nodes.all()[0].stream.Load()
+	close(proceed)
+	s.eventually("the stream opens", dialing.isOpen)
+	wantEqual(t, "sent on a stream", s.cycle("y").peer != nil, true)
+}
+
 func TestWaiterDoesNotUseHTTPAfterATransientHandshakeFailure(t *testing.T) {
 	s := newScript(t)
 	s.handshake = func(w http.ResponseWriter, _ *http.Request, _ string) bool {
