@@ -3,13 +3,12 @@
  * reference for the client's CPU time. The variable `PYTHON` selects the interpreter.
  */
 import { Console, Effect } from "effect"
-import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import { pythonDependencies } from "../../../test/support/adapters/Toolchains.ts"
-import { released } from "../../../test/support/Release.ts"
+import { runSync } from "../../../test/support/Process.ts"
+import { released, unpack } from "../../../test/support/Release.ts"
 import { tempDir } from "../../../test/support/TempDir.ts"
 import type { Package } from "../Package.ts"
-import { output } from "../System.ts"
 
 const root = join(import.meta.dirname, "../../..")
 const sources = "clients/python/src"
@@ -24,13 +23,11 @@ const driver = (name: string, tree: string) => ({
 })
 
 const drivers = Effect.gen(function*() {
-  if (spawnSync(python, ["-c", `import ${pythonDependencies.join()}`]).status !== 0) {
+  if (runSync(python, ["-c", `import ${pythonDependencies.join()}`]).status !== 0) {
     return yield* Effect.as(Console.error(`Skipped, missing Python modules: ${hint}`), [])
   }
   const reference = yield* tempDir
-  const archive = join(reference, "sources.tar")
-  yield* output("git", ["-C", root, "archive", "--output", archive, released.fifth.commit, sources])
-  yield* output("tar", ["-xf", archive, "-C", reference])
+  unpack(released.fifth, reference, sources)
   return [driver("Holdfast, Python", root), driver("Holdfast, Python 0.3.0", reference)]
 })
 
