@@ -90,6 +90,7 @@ const dispatchTransportEvent = (replica: Replica, batch: Batch, event: Transport
       replica.staleStores.record(storeId, { boots, matchIndex: LogIndex.make(0) })
       replica.peers.connected(event)
       replica.memberVersions.connected(peer, event.hello, event.version)
+      replica.healthExchange.connected(peer)
       batch.isRetryDue = true
       batch.events.push(Event.PeerConnected({ peer, storeId, hasEntries, joins: joins ? raft : null, listed }))
       break

@@ -14,7 +14,7 @@ import type { Peers } from "../peers/Peers.ts"
 import type { WriteQueue } from "../WriteQueue.ts"
 import { OwnVitals, RoundTrips } from "./Measurements.ts"
 import { nextAutomaticCount } from "./Placement.ts"
-import type { Survey } from "./Survey.ts"
+import { severeLimits, type Survey } from "./Survey.ts"
 
 interface Dependencies {
   readonly env: Pick<Environment, "config" | "now">
@@ -63,6 +63,15 @@ export class HealthExchange {
     this.#transfer = { term, automaticCount, atMillis: now - agoMillis, isOwn: false }
   }
 
+  /**
+   * Sends a lagging node's report over a new connection. Peers close their connections during a long pause, so the
+   * periodic report, which is due as soon as the pause ends, may never reach them.
+   */
+  connected(peer: NodeId): void {
+    const { lagMillis } = severeLimits(this.#deps.env.config.timings)
+    if (this.vitals.estimate.lagMillis >= lagMillis) this.#send(peer, this.#ownReport())
+  }
+
   disconnected(peer: NodeId): void {
     const known = this.#peers.get(peer)
     if (known === undefined) return
@@ -95,7 +104,7 @@ export class HealthExchange {
     const { env: { config, now }, state } = this.#deps
     const [members, { self }] = [membersOf(state()), state()]
     const ids = members.map(({ nodeId }) => nodeId)
-    const own = this.#ownReport(ids.filter((id) => id !== self))
+    const own = this.#ownReport()
     for (const { peer } of own.links) this.#send(peer, own)
     const reports = new Map([[self, own]])
     for (const [id, { receivedAtMillis, report }] of this.#peers) {
@@ -112,9 +121,10 @@ export class HealthExchange {
     return known?.processId === this.#deps.peers.get(peer).hello?.processId ? known : undefined
   }
 
-  #ownReport(others: ReadonlyArray<NodeId>): HealthReport {
+  #ownReport(): HealthReport {
     const { peers, state } = this.#deps
-    const links = others.map((peer) => ({
+    const others = membersOf(state()).filter(({ nodeId }) => nodeId !== state().self)
+    const links = others.map(({ nodeId: peer }) => ({
       peer,
       isUp: peers.get(peer).isConnected,
       roundTripMillis: this.roundTripMillis(peer)

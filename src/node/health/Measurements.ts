@@ -18,6 +18,8 @@ export class OwnVitals {
   /** Records how late a timer fired, and the log's current sync time. */
   sample(lagMillis: number, syncMillis: number): void {
     keep(this.#lags, lagMillis, 16)
+    // A paused process takes no samples, so long pauses would otherwise take the longest to be noticed.
+    if (lagMillis >= longPauseMillis) keep(this.#lags, lagMillis, 16)
     keep(this.#syncs, syncMillis, 8)
   }
 
@@ -37,6 +39,7 @@ export class OwnVitals {
 }
 
 const busyShare = 0.25
+const longPauseMillis = 1_000
 
 /** The round trips of one link. A lost connection counts as a slow round trip, so that a flapping link is slow. */
 export class RoundTrips {

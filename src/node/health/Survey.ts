@@ -31,7 +31,7 @@ export const slowLimits = ({ electionMillisMin }: Survey): Limits => ({
 })
 
 /** From these values on, a node cannot serve requests in time. */
-export const severeLimits = ({ electionMillisMin }: Survey): Limits => ({
+export const severeLimits = ({ electionMillisMin }: Pick<Survey, "electionMillisMin">): Limits => ({
   syncMillis: Math.max(1_000, electionMillisMin),
   lagMillis: Math.max(400, electionMillisMin),
   roundTripMillis: Math.max(500, electionMillisMin)

@@ -16,6 +16,12 @@ describe("OwnVitals", () => {
     assert.deepInclude(estimate, { lagMillis: 0, syncMillis: 2 })
   })
 
+  it("pauses of a second count from the third, and shorter pauses from the fifth", () => {
+    const lagsOf = (millis: number) => [2, 3, 4, 5].map((count) => estimateOf(count, () => [millis, 0]).lagMillis)
+    assert.deepStrictEqual(lagsOf(1_000), [0, 1_000, 1_000, 1_000])
+    assert.deepStrictEqual(lagsOf(999), [0, 0, 0, 999])
+  })
+
   it("lag in every other sample counts, and is not blamed on the disk", () => {
     assert.deepInclude(estimateOf(16, (at) => [at % 2 * 80, 150]), { lagMillis: 80, syncMillis: 0 })
   })
