@@ -51,6 +51,9 @@ export interface Turn<Node extends ObservedNode = ObservedNode> {
   readonly actions: ReadonlyArray<Action>
 }
 
+/** Creates a table in which an invariant records the past. A search that backtracks saves and restores these tables. */
+export type NewTable = <Key extends number | string, Value>() => Map<Key, Value>
+
 /** One safety property. Its hooks observe a run, and throw if the property is violated. */
 export interface Invariant<Node extends ObservedNode = ObservedNode> {
   readonly name: string

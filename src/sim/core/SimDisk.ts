@@ -36,7 +36,7 @@ export const emptyDisk = (storeId: StoreId): SimDisk => ({
  * Returns the successive disk states of one write. A received snapshot is written first, followed by the term, vote and
  * log in one transaction. A crash can leave the disk in any of these states.
  */
-const stages = (disk: SimDisk, stored: Stored | null, write: LogWrite): ReadonlyArray<SimDisk> => {
+export const stages = (disk: SimDisk, stored: Stored | null, write: LogWrite): ReadonlyArray<SimDisk> => {
   const installed = withNewer(disk, stored ?? undefined)
   const all = { ...installed, ...after(disk, write) }
   return stored === null ? [all] : [installed, all]

@@ -5,12 +5,12 @@
 import type { NodeId } from "../../raft/Membership.ts"
 import type * as RaftLog from "../../raft/RaftLog.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
-import { entryIn, fail, type Invariant, isOnDisk, type ObservedNode, type World } from "../World.ts"
+import { entryIn, fail, type Invariant, isOnDisk, type NewTable, type ObservedNode, type World } from "../World.ts"
 
-export const make = (world: World): Invariant => {
-  const votes = new Map<string, NodeId>()
+export const make = (world: World, newTable: NewTable): Invariant => {
+  const votes = newTable<string, NodeId>()
   /** The latest log of each term's leader, by term. */
-  const logs = new Map<number, RaftLog.RaftLog>()
+  const logs = newTable<number, RaftLog.RaftLog>()
 
   const voted = ({ disk, id }: ObservedNode, term: number, candidate: NodeId): void => {
     const { hardState, storeId } = disk

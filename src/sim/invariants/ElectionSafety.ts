@@ -4,23 +4,18 @@
  * If a sole voter crashes before its new term is on disk, it does not count as that term's leader: no other node has
  * seen the term.
  */
-import { fail, type Invariant, type ObservedNode } from "../World.ts"
+import { fail, type Invariant, type NewTable } from "../World.ts"
 
-export const make = (): Invariant => {
-  const leaders = new Map<number, { readonly node: ObservedNode; readonly incarnation: number }>()
+export const make = (newTable: NewTable): Invariant => {
+  const leaders = newTable<number, string>()
   return {
     name: "election safety",
     turned: ({ after, node }) => {
       if (after.role._tag !== "Leader" || node.disk.hardState.term < after.term) return
+      const leader = `${node.id} (incarnation ${node.incarnation})`
       const known = leaders.get(after.term)
-      if (!known) leaders.set(after.term, { node, incarnation: node.incarnation })
-      else if (known.node !== node || known.incarnation !== node.incarnation) {
-        const [first, second] = [
-          `${known.node.id} (incarnation ${known.incarnation})`,
-          `${node.id} (incarnation ${node.incarnation})`
-        ]
-        fail(`${first} and ${second} are both leader of term ${after.term}`)
-      }
+      if (known === undefined) leaders.set(after.term, leader)
+      else if (known !== leader) fail(`${known} and ${leader} are both leader of term ${after.term}`)
     }
   }
 }

@@ -6,10 +6,10 @@
  * has the same predecessor.
  */
 import type { Entry, LogIndex } from "../../raft/Entry.ts"
-import { entryIn, fail, type Invariant, type World } from "../World.ts"
+import { entryIn, fail, type Invariant, type NewTable, type World } from "../World.ts"
 
-export const make = (world: World): Invariant => {
-  const known = new Map<string, { readonly entry: Entry; readonly previous: Entry | undefined }>()
+export const make = (world: World, newTable: NewTable): Invariant => {
+  const known = newTable<string, { readonly entry: Entry; readonly previous: Entry | undefined }>()
   return {
     name: "log matching",
     turned: ({ actions, after, node }) => {

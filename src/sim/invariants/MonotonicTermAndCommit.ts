@@ -2,10 +2,10 @@
  * Terms and commit indexes never decrease (figure 2). A node never restarts in a term older than one in which it sent a
  * message (§5.2: the term is persistent).
  */
-import { fail, type Invariant } from "../World.ts"
+import { fail, type Invariant, type NewTable } from "../World.ts"
 
-export const make = (): Invariant => {
-  const sentTerms = new Map<string, number>()
+export const make = (newTable: NewTable): Invariant => {
+  const sentTerms = newTable<string, number>()
   return {
     name: "monotonic terms and commits",
     turned: ({ after, before, node }) => {

@@ -1,11 +1,11 @@
 /**
- * The invariants that the core and node simulations both check, and the hooks that report node activity to them.
+ * The invariants that all simulations check, and the hooks that report node activity to them.
  */
 import type { Entry } from "../../raft/Entry.ts"
 import type { NodeId } from "../../raft/Membership.ts"
 import type { RaftMessage } from "../../raft/RaftMessage.ts"
 import { checkedAll } from "../Violation.ts"
-import type { Invariant, ObservedNode, Turn, World } from "../World.ts"
+import type { Invariant, NewTable, ObservedNode, Turn, World } from "../World.ts"
 import * as Durability from "./Durability.ts"
 import * as ElectionSafety from "./ElectionSafety.ts"
 import * as LeaderAppendOnly from "./LeaderAppendOnly.ts"
@@ -28,7 +28,8 @@ export interface InvariantChecker<Node extends ObservedNode> {
 /** Creates a checker for all shared invariants, plus the invariants in `own` that only this simulation can check. */
 export const checkerOf = <Node extends ObservedNode>(
   world: World,
-  own: ReadonlyArray<Invariant<Node>>
+  own: ReadonlyArray<Invariant<Node>>,
+  newTable: NewTable = () => new Map()
 ): InvariantChecker<Node> => {
   const onCommit = own.filter(({ committed }) => committed !== undefined)
   const committed = (entry: Entry, node: ObservedNode): void =>
@@ -36,14 +37,14 @@ export const checkerOf = <Node extends ObservedNode>(
   const all: ReadonlyArray<Invariant<Node>> = [
     // These come first, because the replicated clock must see an entry's creation before its commit.
     ...own,
-    ElectionSafety.make(),
+    ElectionSafety.make(newTable),
     SingleBootstrap.make(world),
     LeaderAppendOnly.make(world),
-    LogMatching.make(world),
+    LogMatching.make(world, newTable),
     StateMachineSafety.make(world, committed),
-    LeaderCompleteness.make(world),
-    Monotonic.make(),
-    Durability.make(world),
+    LeaderCompleteness.make(world, newTable),
+    Monotonic.make(newTable),
+    Durability.make(world, newTable),
     LinearizableReads.make(world),
     OneServerAtATime.make(),
     Snapshots.make(world)
