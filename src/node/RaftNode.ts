@@ -64,6 +64,9 @@ export type Request = Exclude<LockCommand, { readonly _tag: "Tick" }>
 
 type NodeTooOld = Extract<LockReply, { readonly _tag: "NodeTooOld" }>
 
+/** The limits of replication. The simulator lowers them, so that short runs reach them. */
+export const RaftSettings = Context.Reference("node/RaftSettings", { defaultValue: () => defaultSettings })
+
 export class RaftNode extends Context.Service<RaftNode, {
   /** A request id that is unique across all nodes and restarts. */
   readonly nextRequest: Effect.Effect<RequestId>
@@ -248,7 +251,7 @@ const initialState = Effect.fnUntraced(function*({ entries, hardState, snapshot,
   const initialMembers = [...peers]
     .filter(([id]) => !joins || id !== self)
     .map(([nodeId, address]): Member => ({ nodeId, raft: formatAddress(address), voter: true, storeId: null }))
-  const settings = { ...defaultSettings, retainedEntries }
+  const settings = { ...yield* RaftSettings, retainedEntries }
   const newClusterId = newClusterIdOf(yield* randomHex(16), (yield* ClusterKeys) !== null)
   const stored = {
     hardState,
