@@ -9,6 +9,7 @@ import * as Http from "node:http"
 import * as Https from "node:https"
 import type { Duplex } from "node:stream"
 import { text } from "node:stream/consumers"
+import { createSecureContext } from "node:tls"
 import type { Cluster } from "./Cluster.ts"
 import {
   type Fields,
@@ -140,11 +141,14 @@ const read = (pending: Promise<Http.IncomingMessage>): Effect.Effect<Response> =
 
 const credentialOf = ({ authorization }: Http.IncomingHttpHeaders) => authorization ? { authorization } : {}
 
+/** Without a shared context, each connection would create its own. */
+const unverified = { rejectUnauthorized: false, secureContext: createSecureContext() }
+
 type Upstream = Effect.Success<ReturnType<typeof upstream>>
 
 const upstream = Effect.fnUntraced(function*(port: number, key: string | undefined) {
   const agent = yield* Effect.acquireRelease(
-    Effect.sync(() => new Https.Agent({ keepAlive: true, rejectUnauthorized: false })),
+    Effect.sync(() => new Https.Agent({ keepAlive: true, ...unverified })),
     (agent) => Effect.sync(() => agent.destroy())
   )
   const added = key === undefined ? {} : { authorization: `Bearer ${key}` }
@@ -158,7 +162,7 @@ const upstream = Effect.fnUntraced(function*(port: number, key: string | undefin
     },
     dial: (path: string, given: Http.IncomingHttpHeaders) =>
       new WebSocket(`wss://127.0.0.1:${port}${path}`, {
-        rejectUnauthorized: false,
+        ...unverified,
         headers: { ...credentialOf(given), ...added }
       })
   }

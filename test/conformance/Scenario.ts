@@ -4,7 +4,7 @@
  * Scenarios run on busy machines, so they assert order and counts, not durations. A lock that must survive has a long
  * TTL, and a lock that must be lost has a short one.
  */
-import { Effect, type Scope } from "effect"
+import { Effect, type Scope, Semaphore } from "effect"
 import assert from "node:assert/strict"
 import type { Adapter, Client, Run, RunOptions, Spawn, Transport } from "../support/adapters/Adapter.ts"
 import type { Prerequisite } from "../support/Prerequisite.ts"
@@ -108,12 +108,22 @@ export const eventually = (what: string, condition: () => boolean, millisMax?: n
 export const queueReaches = (cluster: Cluster, name: string, length: number) =>
   cluster.waitFor(name, `the queue length is ${length}`, ({ queueLength }) => queueLength === length)
 
+/**
+ * All gateways share this process. If dozens of clients connect at once on a busy machine, their handshakes time out,
+ * and their retries add to the load.
+ */
+const warmUps = Semaphore.makeUnsafe(3)
+
+/** A client whose handshakes have timed out tries the stream again after a minute. */
+const warmUpMillisMax = 120_000
+
 /** A client may start on HTTP. This takes locks until the gateway receives an acquire on the expected transport. */
 export const warmUp = ({ name, transport }: Context, client: Client, gateway: Gateway.Gateway) => {
-  const isWarm = () => gateway.requests(/acquire/).at(-1)?.transport === transport || null
-  return Effect.orDie(
-    until(`the client uses ${transport}`, Effect.map(cycle(client, { name: `${name}/warm` }), isWarm))
-  )
+  const isWarm = Effect.gen(function*() {
+    yield* warmUps.withPermit(cycle(client, { name: `${name}/warm` }))
+    return gateway.requests(/acquire/).at(-1)?.transport === transport || (yield* Effect.as(Effect.sleep(250), null))
+  })
+  return Effect.orDie(until(`the client uses ${transport}`, isWarm, warmUpMillisMax))
 }
 
 /** Returns a context whose client reaches the cluster only through a gateway. */

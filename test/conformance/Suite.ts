@@ -47,7 +47,8 @@ export const stagesWith = (waiters: number): ReadonlyArray<ReadonlyArray<Scenari
     Features.watch,
     Features.check
   ],
-  [Stream.pushedNotice, Stream.abandonedWaits, Stream.sessionLimit, Transports.noUpgrade],
+  [Stream.pushedNotice, Stream.abandonedWaits, Stream.sessionLimit],
+  [Transports.noUpgrade],
   [Stream.resumedWait, Stream.lateResume, Stream.reusedSession, Transports.movedWait],
   [Load.manyWaiters(waiters)],
   [Load.manyLocks],
