@@ -12,11 +12,11 @@ from holdfast import LockOptions
 from holdfast._acquisition import Caller
 from holdfast._claim import Claim
 from holdfast._engine import Engine
-from holdfast._failover import RENEW_MANY, Nodes
+from holdfast._failover import Nodes
 from holdfast._http import Address
 from holdfast._memory import MemoryServer
 from holdfast._session import Session
-from holdfast._transport import Node, NoResponse, Request, Response
+from holdfast._transport import RENEW_MANY, Node, NoResponse, Request, Response
 
 
 class Sent(NamedTuple):

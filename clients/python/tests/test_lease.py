@@ -8,8 +8,7 @@ import pytest
 from holdfast import LockLost, LossReason
 from holdfast._acquisition import Caller
 from holdfast._claim import Claim
-from holdfast._failover import RENEW_MANY
-from holdfast._transport import Node, Request, Response
+from holdfast._transport import RENEW_MANY, Node, Request, Response
 
 from simulation import Simulation, simulated
 

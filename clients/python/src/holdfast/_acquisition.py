@@ -1,7 +1,7 @@
 """Acquires the locks of one claim, in order.
 
-Each lock has a session of its own. That makes every request idempotent: a repeated acquire keeps its place in the queue
-or gets the same grant, and a late duplicate finds that the session has ended.
+A session has one lock at a time, and its acquires are numbered. A repeated acquire therefore keeps its place in the
+queue or gets the same grant, and the cluster rejects a duplicate that arrives after the release.
 """
 
 import asyncio
@@ -12,20 +12,33 @@ from dataclasses import dataclass
 from functools import partial
 
 from ._claim import Claim
-from ._errors import Cancelled, Deadlock, LockLost, NodeTooOld, Rejected, SessionExpired, Unavailable, WaitTimeout
+from ._errors import (
+    Cancelled,
+    Deadlock,
+    Forbidden,
+    LockHeld,
+    LockLost,
+    NodeTooOld,
+    Rejected,
+    SessionExpired,
+    Unavailable,
+    WaitTimeout,
+)
 from ._failover import REQUEST_TIMEOUT, Nodes, Reply
 from ._renewer import Renewer
 from ._runtime import now, unless
 from ._session import RELEASE_TIMEOUT, Session, end_surplus
-from ._transport import Request
+from ._session_pool import Lease, SessionPool
+from ._transport import MIN_POLL, Request, poll_fields
 from ._types import millis
 
 _WAIT_GRACE = 2.0
 """How long to wait for the response after the `wait` limit has passed."""
 _CANCEL_GRACE = 0.5
 """How long a cancelled request waits for the release of the locks that it has already acquired."""
-_MIN_POLL, _MAX_POLL = 1.0, 30.0
-_FOREVER_MS = 10**12
+_MAX_POLL = 30.0
+_REFRESH_AFTER = 0.02
+"""The fraction of its TTL after which a reused session is renewed together with the acquire."""
 _PROBE_AFTER = 0.5
 _MAX_HOLDING = 64
 
@@ -40,9 +53,12 @@ class Caller:
 
 
 class Acquisition:
-    def __init__(self, nodes: Nodes, renewer: Renewer, label: str, claim: Claim, caller: Caller) -> None:
+    def __init__(
+        self, nodes: Nodes, renewer: Renewer, pool: SessionPool, label: str, claim: Claim, caller: Caller
+    ) -> None:
         self._nodes = nodes
         self._renewer = renewer
+        self._pool = pool
         self._label = label
         self._claim = claim
         self._caller = caller
@@ -69,7 +85,9 @@ class Acquisition:
 
     async def _acquire(self, name: str) -> Session:
         deadline = max(now(), self._wait_until) + (_WAIT_GRACE if self._claim.wait else REQUEST_TIMEOUT)
-        while (session := await self._acquire_in_new_session(name, deadline)) is None:
+        idle = self._pool.take(self._claim.ttl)
+        while (session := await self._acquire_in_session(name, deadline, idle)) is None:
+            idle = None
             for held in self._held:
                 if held.loss is not None:
                     raise LockLost(held.name, held.token, held.loss)
@@ -79,25 +97,34 @@ class Acquisition:
                 raise Unavailable("the session expired while waiting for the lock")
         return session
 
-    async def _acquire_in_new_session(self, name: str, deadline: float) -> Session | None:
+    async def _open(self, deadline: float) -> Lease:
+        fields = {"ttlMs": millis(self._claim.ttl), "label": self._label, "notices": True}
+        request = Request("/v1/sessions", fields, undo=partial(end_surplus, self._nodes))
+        opened = await self._nodes.call(request, self._claim.ttl, deadline)
+        return Lease(opened.body["session"], self._claim.ttl, opened.sent_at)
+
+    async def _acquire_in_session(self, name: str, deadline: float, idle: Lease | None) -> Session | None:
         """Returns None if the session, or a lock that was acquired before it, is lost before the lock is usable."""
         claim, earlier = self._claim, [held.stopped for held in self._held]
-        fields = {"ttlMs": millis(claim.ttl), "label": self._label, "notices": True}
-        request = Request("/v1/sessions", fields, undo=partial(end_surplus, self._nodes))
-        if (opened := await unless(earlier, self._nodes.call(request, claim.ttl, deadline))) is None:
+        if (lease := idle or await unless(earlier, self._open(deadline))) is None:
             return None
-        session = Session(self._nodes, name, claim.ttl, opened)
+        session = Session(self._nodes, self._pool, name, lease)
         session.is_abandoned = self._caller.is_gone
         self._renewer.add(session)
         try:
+            if idle is not None and now() - idle.renewed_at > claim.ttl * _REFRESH_AFTER:
+                self._renewer.renew_now(session)
             with suppress(SessionExpired):
-                if grant := await unless([session.stopped, *earlier], self._wait_for_grant(session, deadline)):
+                grant = await unless([session.stopped, *earlier], self._wait_for_grant(session, deadline))
+                if grant is not None and grant.body["expiresInMs"] > 0:  # A retry can return a grant that has ended.
                     session.granted(grant, claim.at_least, claim.max_hold)
                     self._renewer.scan_by(session.deadline)
                     if not any(held.loss for held in (session, *self._held)):
                         return session
         except BaseException as error:
             session.end()
+            if isinstance(error, Forbidden) and idle is not None:  # The session may belong to the previous account.
+                return None
             if isinstance(error, Rejected):
                 error.problem.setdefault("name", name)
             if isinstance(error, Deadlock) and claim.wait != math.inf:  # The caller is prepared for a timeout.
@@ -112,31 +139,45 @@ class Acquisition:
         probe = asyncio.get_running_loop().call_later(_PROBE_AFTER, self._probe, session, now())
         try:
             # Most waits are short, so the first poll omits the held locks, which the cluster would have to store.
-            reply = await self._poll(session, deadline, _MIN_POLL if self._holding else _MAX_POLL, [])
+            reply = await self._poll(session, deadline, MIN_POLL if self._holding else math.inf, [])
             token = None
             while reply.response.status == 202 or (reply.body["token"] != token and self._is_imprecise(reply)):
                 token = reply.body.get("token")
                 try:
-                    reply = await self._poll(session, deadline, _MAX_POLL, self._holding)
+                    reply = await self._poll(session, deadline, math.inf, self._holding)
                 except NodeTooOld:  # The cluster cannot detect deadlocks until all members are upgraded.
-                    reply = await self._poll(session, deadline, _MAX_POLL, [])
+                    reply = await self._poll(session, deadline, math.inf, [])
         finally:
             probe.cancel()
         return reply
 
-    async def _poll(self, session: Session, deadline: float, max_poll: float, holding: list[Session]) -> Reply:
+    async def _poll(self, session: Session, deadline: float, resume_after: float, holding: list[Session]) -> Reply:
         # If a grant's response is lost, the lock is idle until the next poll. A crashed holder costs as much time.
-        poll = min(max(session.ttl, _MIN_POLL), max_poll)
+        poll = min(max(session.ttl, MIN_POLL), _MAX_POLL, resume_after)
         fields = {**self._claim.fields, "name": session.name, "session": session.id}
         if holding:
             fields["holding"] = [{"name": held.name, "token": held.token} for held in holding]
 
         def request() -> Request:
             left = max(self._wait_until - now(), 0.001) if self._claim.wait else 0
-            wait = {"waitMs": _FOREVER_MS, "pollMs": millis(poll)} if left > poll else {"waitMs": millis(left)}
-            return Request("/v1/locks/acquire", {**fields, **wait}, blocks=min(left, poll))
+            body = {**fields, **poll_fields(left, poll), "seq": session.seq}
+            if session.seq > 1:
+                body["seqDone"] = session.seq - 1
+            return Request(
+                "/v1/locks/acquire",
+                body,
+                blocks=min(left, poll),
+                wait_until=self._wait_until,
+                resume_after=resume_after,
+            )
 
-        return await self._nodes.call(request, session.ttl, deadline)
+        while True:
+            try:
+                return await self._nodes.call(request, session.ttl, deadline)
+            except LockHeld:
+                if not self._claim.wait:
+                    raise
+                session.seq += 1  # The waiter was dequeued while it had no connection, and joins the queue again.
 
     @property
     def _holding(self) -> list[Session]:

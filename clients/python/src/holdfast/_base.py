@@ -23,6 +23,7 @@ from ._http_transport import HttpTransport
 from ._lock import BaseLock
 from ._runtime import Job, log
 from ._session import Session
+from ._stream_transport import StreamTransport
 from ._transport import Transport
 from ._types import Duration, LockOptions, seconds
 
@@ -38,6 +39,7 @@ class BaseClient:
         label: str | None = None,
         key: KeySource | None = None,
         ca_file: StrPath | None = None,
+        streaming: bool | None = None,
         _transport: Transport | None = None,
     ) -> None:
         """Creates a client. It connects when it is first used.
@@ -51,11 +53,14 @@ class BaseClient:
                 a node rejects the result, and before it sends an identity token that it read over 5 seconds ago.
             ca_file: A PEM file with CAs to trust, or ``"default"`` for the system trust store. With an identity token,
                 the file can contain the cluster's certificate instead. Default: `HOLDFAST_CA_FILE`.
+            streaming: Whether to send all requests over one WebSocket where the nodes support that. False forces HTTP.
+                Default: `HOLDFAST_STREAMING`, or True.
         """
         self._urls = _parse_nodes(nodes)
         self._ttl = seconds("ttl", ttl)
         self._label = label
         self._transport = _transport
+        self._streaming = _streaming_default() if streaming is None else streaming
         self._engines: dict[int, Engine] = {}
         encrypted = [url.startswith("https:") for url in self._urls]
         if key is not None and not all(encrypted):
@@ -72,10 +77,11 @@ class BaseClient:
 
     @property
     def _engine(self) -> Engine:
-        """Returns the engine of this process. A forked child must not share connections or locks with its parent."""
+        """Returns the engine of this process. A forked child must not share connections or sessions with its parent."""
         pid = os.getpid()
         if pid not in self._engines:
-            transport = self._transport or HttpTransport(CredentialCache(self._credentials, self._reload, lease_clock))
+            kind = StreamTransport if self._streaming else HttpTransport
+            transport = self._transport or kind(CredentialCache(self._credentials, self._reload, lease_clock))
             label = _default_label() if self._label is None else self._label
             self._engines.setdefault(pid, Engine(Nodes(self._urls, transport), label))
         return self._engines[pid]
@@ -155,6 +161,13 @@ def _is_node_url(url: str) -> bool:
         return url.startswith(("http://", "https://")) and bool(parts.hostname) and parts.port != 0
     except ValueError:  # The port or the IPv6 address is malformed.
         return False
+
+
+def _streaming_default() -> bool:
+    value = os.environ.get("HOLDFAST_STREAMING", "").strip().lower()
+    if value not in ("", "true", "1", "false", "0"):
+        log.warning("ignoring HOLDFAST_STREAMING=%r: expected true or false", value)
+    return value not in ("false", "0")
 
 
 def _default_label() -> str:

@@ -20,7 +20,7 @@ _MAX_DELAY = 0.2
 
 class CredentialCache:
     def __init__(self, initial: Credentials, load: Callable[[], Credentials], clock: Callable[[], float]) -> None:
-        self._credentials = initial
+        self.latest = initial
         self._load = load
         self._clock = clock
         self._started_at = -math.inf
@@ -29,11 +29,11 @@ class CredentialCache:
 
     async def get(self) -> Credentials:
         """Returns the credentials for the next request."""
-        if self._credentials.is_token:
+        if self.latest.is_token:
             self._start_if_older_than(_TOKEN_MAX_AGE)
         if self._pending is not None and (delay := self._started_at + _MAX_DELAY - self._clock()) > 0:
             await asyncio.wait([self._pending], timeout=delay)
-        return self._credentials
+        return self.latest
 
     def connection_failed(self) -> None:
         """Reloads in the background, because the cluster may have a new certificate."""
@@ -45,7 +45,7 @@ class CredentialCache:
             await asyncio.wait([self._pending])
         if (error := await asyncio.shield(self._start())) is not None:
             raise error
-        return self._credentials
+        return self.latest
 
     def _start_if_older_than(self, age: float) -> None:
         if self._clock() - self._started_at >= age:
@@ -59,7 +59,7 @@ class CredentialCache:
 
     async def _run(self) -> Exception | None:
         try:
-            self._credentials = await in_thread(self._load)
+            self.latest = await in_thread(self._load)
         except Exception as error:
             if not self._has_warned:
                 warn("cannot reload the credentials, keeping the previous ones: %s", error)

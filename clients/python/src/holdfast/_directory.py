@@ -22,6 +22,9 @@ class Directory:
         self.nodes = [Node(url) for url in self._by_url]
         """The URLs take turns, because consecutive addresses of one name may belong to one machine."""
 
+    def has(self, node: Node) -> bool:
+        return node.primary in self.nodes
+
     async def resolve(self, node: Node) -> Node:
         """Returns the node with an address, or raises `NoResponse`."""
         if node.address is not None:

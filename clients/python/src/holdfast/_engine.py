@@ -11,9 +11,11 @@ from ._claim import Claim
 from ._errors import ClientClosed
 from ._failover import REQUEST_TIMEOUT, Nodes
 from ._lifetime import Lifetime
+from ._monitor import Monitor
 from ._renewer import Renewer
 from ._runtime import call_soon, now, unless
 from ._session import Session
+from ._session_pool import SessionPool
 from ._transport import Request
 from ._types import Holder, LockEvent, LossReason
 from ._watch import Observation, Watch
@@ -27,10 +29,16 @@ class Engine:
         self._lifetime = nodes.lifetime
         self._nodes = nodes
         self._renewer = Renewer(nodes)
+        self._pool = SessionPool(nodes)
         self._label = label
+        self._monitor: Monitor | None = None
+        if nodes.streams is not None:
+            self._monitor = Monitor(nodes, nodes.streams, self._renewer)
+            nodes.streams.on_dial, nodes.streams.on_notice = self._monitor.start, self._on_notice
 
     async def acquire(self, claim: Claim, caller: Caller) -> list[Session]:
-        return await self._lifetime.while_open(Acquisition(self._nodes, self._renewer, self._label, claim, caller).run)
+        acquisition = Acquisition(self._nodes, self._renewer, self._pool, self._label, claim, caller)
+        return await self._lifetime.while_open(acquisition.run)
 
     async def holders(self, name: str, timeout: float = REQUEST_TIMEOUT) -> list[Holder]:
         request = Request("/v1/lock", {"name": name}, method="GET", expect="holders")
@@ -63,9 +71,16 @@ class Engine:
             session.stop(LossReason.CLOSED)
             if session.needs_end:
                 session.end()
+        self._pool.clear()
         self._nodes.transport.close()
         others = [session for session in sessions if session.worker is None or session.worker != worker]
         await unless((), self._drain(others), now() + timeout)
+        if self._monitor is not None:
+            self._monitor.close()
+
+    def _on_notice(self, session: str) -> None:
+        self._pool.discard(session)
+        self._renewer.fetch_notice(session)
 
     async def _drain(self, sessions: list[Session]) -> None:
         """Waits until the work of each session has ended or its lease has expired, and then for the releases."""

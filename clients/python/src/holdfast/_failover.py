@@ -9,7 +9,7 @@ a newer attempt has taken over its place.
 import asyncio
 import math
 import random
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
@@ -17,15 +17,16 @@ from ._directory import MAX_AGE_AFTER_FAILURE, Directory
 from ._errors import HoldfastError, Overloaded, Unavailable, rejection
 from ._latch import Latch
 from ._lifetime import Lifetime
-from ._runtime import now, spawn, unless, warn
-from ._transport import Node, NoResponse, Request, Response, Transport
+from ._runtime import Pacer, now, spawn, unless, warn
+from ._stream import NodeStream
+from ._stream_transport import StreamTransport
+from ._transport import RENEW, RENEW_MANY, Node, NoResponse, Request, Response, Transport
 from ._types import Json
 
 REQUEST_TIMEOUT = 10.0
 """How long to retry a request that does not wait for a lock."""
 SURPLUS_TIMEOUT, SURPLUS_GRACE = 30.0, 1.0
 """How long an open and a closed client wait for a late response, and then for the request that undoes it."""
-RENEW, RENEW_MANY = "/v1/sessions/renew", "/v1/sessions/renew-many"
 
 _MIN_HEDGE_DELAY, _MAX_HEDGE_DELAY = 0.1, 10.0
 _HEDGE_HALF_LIFE = 5.0
@@ -35,7 +36,7 @@ _AVOID_SLOW_NODE = 10.0
 _FIRST_BACKOFF, _MAX_BACKOFF = 0.05, 1.0
 _MIN_POLL_BACKOFF = 0.1
 _MAX_ATTEMPTS_IN_FLIGHT = 6
-_MAX_CALLS_PER_ROUTE = 64
+_MAX_CALLS_PER_ROUTE, _MAX_STREAMED_CALLS_PER_ROUTE = 64, 256
 _WARN_AFTER = 3.0
 _MAX_LATE_ATTEMPTS, _MAX_UNDO_CALLS = 128, 2
 _RESEND_INTERVAL, _RESEND_BURST = 0.005, 16
@@ -43,7 +44,7 @@ _RESEND_MARGIN = 2.0
 """A long poll is resent at least this long before its deadline, regardless of the rate limit."""
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Reply:
     request: Request
     response: Response
@@ -60,7 +61,8 @@ class Nodes:
 
     def __init__(self, urls: list[str], transport: Transport) -> None:
         self.transport = transport
-        self.lifetime = Lifetime()
+        self.streams = transport if isinstance(transport, StreamTransport) else None
+        self.lifetime = Lifetime() if self.streams is None else self.streams.lifetime
         self.directory = Directory(urls, transport)
         self.current = self.directory.nodes[0]
         self.moved: Latch[Node] = Latch()
@@ -71,11 +73,27 @@ class Nodes:
         self.has_warned = False
         self.undo_calls = asyncio.Semaphore(_MAX_UNDO_CALLS)
         """Duplicates arise when the nodes are slow, so undoing them must add little load."""
+        self.pacer = Pacer()
         self._slow_node, self._slow_until = self.current, -math.inf
         self._hedge_delay, self._hedged_at = _MIN_HEDGE_DELAY, 0.0
         self._resend_at = -math.inf
         self._late_attempts: set[asyncio.Task[None]] = set()
         self._routes: dict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(_MAX_CALLS_PER_ROUTE))
+        self._streamed_routes: dict[str, asyncio.Semaphore] = defaultdict(
+            lambda: asyncio.Semaphore(_MAX_STREAMED_CALLS_PER_ROUTE)
+        )
+
+    @property
+    def stream(self) -> NodeStream | None:
+        """The stream to the current node, if it is open and responsive."""
+        return None if self.streams is None else self.streams.stream(self.current)
+
+    def expects_stream(self, node: Node) -> bool:
+        return self.streams is not None and self.streams.has_streamed and not self.streams.is_refused(node)
+
+    @property
+    def has_just_failed_over(self) -> bool:
+        return now() < self._slow_until
 
     async def call(
         self, request: Request | Callable[[], Request], ttl: float = math.inf, deadline: float = math.inf
@@ -87,7 +105,8 @@ class Nodes:
         build = request if callable(request) else lambda: request
         max_delay = max(_MIN_HEDGE_DELAY, min(ttl / 4, (deadline - now()) / 3, _MAX_HEDGE_DELAY))
         call = _Call(self, build, max_delay, deadline)
-        if (reply := await unless((), self._admit(call, build()), deadline)) is None:
+        work = self._admit(call, build())
+        if (reply := await (work if deadline == math.inf else unless((), work, deadline))) is None:
             raise call.error()
         if reply.response.status >= 400:
             problem = reply.body if _is_problem(reply.body) else {"type": "unknown"}
@@ -97,15 +116,26 @@ class Nodes:
     async def _admit(self, call: "_Call", request: Request) -> Reply:
         """Each route has its own limit, so a burst of acquires or releases does not delay a renewal."""
         if request.blocks:
-            return await call.run()
-        async with self._routes[request.path]:
+            return await call.run(request)
+        if self.stream is None:
+            async with self._routes[request.path]:
+                if self.stream is None:
+                    return await call.run()
+        async with self._streamed_routes[request.path]:
             return await call.run()
 
+    def first(self) -> Node:
+        return self.current if self.directory.has(self.current) else self.in_order()[0]
+
     def in_order(self) -> list[Node]:
-        nodes = self.directory.nodes
-        start = nodes.index(self.current) if self.current in nodes else 0
+        nodes, current = self.directory.nodes, self.current
+        if self.directory.has(current):
+            start = nodes.index(current.primary)
+            nodes = [current, *nodes[start + 1 :], *nodes[:start]]
+            if len(nodes) < 3 and self.expects_stream(current):  # Too few addresses for a cluster suggest a balancer.
+                nodes.append(current._replace(is_spare=not current.is_spare))
         slow = self._slow_node if now() < self._slow_until else None
-        return sorted(nodes[start:] + nodes[:start], key=lambda node: node == slow)
+        return sorted(nodes, key=lambda node: node == slow)
 
     @property
     def hedge_delay(self) -> float:
@@ -136,10 +166,13 @@ class Nodes:
         self.api, self.replied_at, self.has_warned = response.api, now(), False
         if self.current.address is None and self.current.url == node.url:
             self.current = node
-        elif not is_first_attempt and node != self.current:
+        elif node != self.current and not (is_first_attempt and self.directory.has(self.current)):
             self._slow_node, self._slow_until = self.current, now() + _AVOID_SLOW_NODE
-            self.current, moved, self.moved = node, self.moved, Latch()
-            moved.set(node)
+            self.move(node)
+
+    def move(self, node: Node) -> None:
+        self.current, moved, self.moved = node, self.moved, Latch()
+        moved.set(node)
 
 
 @dataclass(eq=False)
@@ -166,7 +199,7 @@ class _Call:
         self._paused_until = -math.inf
         self._is_rate_limited = False
         """Whether the next attempt resends a long poll, and has not yet reserved its turn."""
-        self._failures: Counter[Node] = Counter()
+        self._failures: dict[Node, int] = defaultdict(int)
         self._errors: dict[Node, str] = {}
         self._overloaded: Json = {}
         self._overloaded_until = -math.inf
@@ -175,10 +208,11 @@ class _Call:
         self._timer: asyncio.TimerHandle | None = None
         self._unsubscribe: Callable[[], object] = lambda: None
 
-    async def run(self) -> Reply:
+    async def run(self, request: Request | None = None) -> Reply:
+        """`request` is the first attempt's, if it has just been built."""
         try:
             self._follow_current_node()
-            self._send_next()
+            self._send(self._nodes.first(), request or self._build())
             return await self._result
         except BaseException:
             if self._result.done() and not self._result.cancelled() and self._result.exception() is None:
@@ -200,7 +234,7 @@ class _Call:
         if self._latest is None and now() - self._nodes.replied_at < _SILENCE:
             return Overloaded({"type": "/problems/overloaded", "detail": "this client has too many requests queued"})
         if self._latest is not None:
-            self._errors.setdefault(self._latest.node, "no response")
+            self._errors.setdefault(self._latest.node.primary, "no response")
         errors = ", ".join(f"{node} ({error})" for node, error in self._errors.items())
         return Unavailable(f"no node is available: {errors or 'earlier requests have had no response'}")
 
@@ -210,9 +244,10 @@ class _Call:
         def moved() -> None:
             self._follow_current_node()
             if self._latest in self._in_flight and self._latest.node != self._nodes.current:
-                self._ready_at[self._nodes.current] = -math.inf
-                spread = random.uniform(0, self._max_delay / 10) if self._latest.request.blocks else 0
-                self._at(now() + spread, self._send_next)
+                if self._latest.request.blocks or self._nodes.has_just_failed_over:
+                    self._ready_at[self._nodes.current] = -math.inf
+                    is_poll = self._latest.request.blocks and not self._nodes.expects_stream(self._nodes.current)
+                    self._at(now() + (random.uniform(0, self._max_delay / 10) if is_poll else 0), self._send_next)
             elif self._latest in self._in_flight and self._latest.request.blocks:
                 self._at(now(), self._hedge_when_overdue)  # The client has returned before the poll's turn to move.
 
@@ -221,34 +256,50 @@ class _Call:
     def _at(self, when: float, action: Callable[[], None]) -> None:
         if self._timer is not None:
             self._timer.cancel()
-        self._timer = asyncio.get_running_loop().call_at(when, lambda: None if self._result.done() else action())
+        self._timer = asyncio.get_running_loop().call_at(when, self._on_timer, action)
+
+    def _on_timer(self, action: Callable[[], None]) -> None:
+        def run(timer: object = self._timer) -> None:
+            if timer is self._timer and not self._result.done():
+                action()
+
+        if self._latest is not None and self._latest.request.blocks:
+            self._nodes.pacer.call(run)
+        else:
+            run()
 
     def _send_next(self) -> None:
         node = min(self._nodes.in_order(), key=lambda node: self._ready_at.get(node, -math.inf))
         if (ready_at := max(self._ready_at.get(node, -math.inf), self._paused_until)) > now() + 0.001:
             return self._at(ready_at, self._send_next)
-        if self._is_rate_limited:
+        if self._is_rate_limited and not self._nodes.expects_stream(node):
             self._is_rate_limited = False
             self._paused_until = self._nodes.reserve_resend(self._deadline - _RESEND_MARGIN)
             return self._send_next()
         try:
-            attempt = _Attempt(node, self._build(), now())
+            request = self._build()
         except Exception as error:
             return self._result.set_exception(error)
+        return self._send(node, request)
+
+    def _send(self, node: Node, request: Request) -> None:
+        attempt = _Attempt(node, request, now())
         if len(self._in_flight) == _MAX_ATTEMPTS_IN_FLIGHT:
             # The oldest attempt stays open. Otherwise, no attempt would last long enough if all nodes were slow.
             self._in_flight.pop(list(self._in_flight)[1]).cancel()
         self._first, self._latest = self._first or attempt, attempt
         self._is_rate_limited = attempt.request.blocks > 0
-        self._ready_at[node] = now() + attempt.request.blocks + min(_SILENCE, self._max_delay)
+        self._ready_at[node] = attempt.sent_at + request.blocks + min(_SILENCE, self._max_delay)
         self._in_flight[attempt] = spawn(self._attempt(attempt))
-        return self._hedge_when_overdue()
+        self._at(attempt.sent_at + request.blocks + _MIN_HEDGE_DELAY, self._hedge_when_overdue)
 
     def _hedge_when_overdue(self) -> None:
         """Reads the shared delay again when the timer fires, so that one hedge postpones those of other requests."""
         assert self._latest is not None
         node, request = self._latest.node, self._latest.request
-        delay = max(self._nodes.hedge_delay, _SILENCE if request.blocks or len(self._nodes.directory.nodes) == 1 else 0)
+        delay = max(self._nodes.hedge_delay, _SILENCE if request.blocks or len(self._nodes.in_order()) == 1 else 0)
+        if (stream := self._nodes.stream) is not None:
+            delay = max(delay, stream.failover_cost)
         if (overdue_at := self._latest.sent_at + request.blocks + min(delay, self._max_delay)) > now() + 0.001:
             return self._at(overdue_at, self._hedge_when_overdue)
         if not request.blocks:
@@ -266,7 +317,7 @@ class _Call:
             response = await self._nodes.transport.send(attempt.node, attempt.request)
         except NoResponse as error:
             self._nodes.transport.reset(attempt.node)  # The idle connections have probably failed too.
-            self._failed(attempt, str(error))
+            self._failed(attempt, str(error), None)
         except Exception as error:  # For example, an argument cannot be encoded. A retry would not help.
             if not self._result.done():
                 self._result.set_exception(error)
@@ -278,7 +329,9 @@ class _Call:
     def _received(self, attempt: _Attempt, response: Response) -> None:
         if attempt.request.path == RENEW_MANY and response.status < 300:
             response = _summarize(attempt.request, response)
-        if response.status >= 500:  # Through a load balancer, only a new connection can reach another node.
+        is_superseded = response.status == 504 and attempt.request.blocks and attempt is not self._latest
+        # Through a load balancer, only a new connection can reach another node.
+        if response.status >= 500 and not is_superseded:
             self._nodes.transport.reset(attempt.node)
         # A 202 for an older attempt must not cancel the latest attempt, which holds the place in the queue.
         if self._result.done() or (response.status == 202 and attempt is not self._latest):
@@ -298,19 +351,30 @@ class _Call:
                     self._paused_until = now() + delay
             self._failed(attempt, f"{response.status} {response.body.get('detail', 'not a Holdfast response')}", delay)
 
-    def _failed(self, attempt: _Attempt, error: str, retry_after: float = 0) -> None:
+    def _failed(self, attempt: _Attempt, error: str, retry_after: float | None) -> None:
+        """`retry_after` is None if there was no response."""
         if self._result.done():
             return
         self._failures[attempt.node] += 1
         backoff = min(_FIRST_BACKOFF * 2.0 ** min(self._failures[attempt.node], 10), _MAX_BACKOFF, self._max_delay)
         backoff = random.uniform(0, backoff) + (_MIN_POLL_BACKOFF if attempt.request.blocks else 0)
-        self._ready_at[attempt.node] = now() + max(retry_after, backoff)
+        self._ready_at[attempt.node] = now() + max(retry_after or 0, backoff)
         self._record_error(attempt.node, error)
-        if attempt is self._latest:
+        if attempt is not self._latest:
+            return
+        if attempt.request.blocks and self._nodes.expects_stream(self._nodes.current):
+            # The waiters of a closed stream have only a short grace period, and the dialer has its own backoff.
+            self._at(now() + _MIN_POLL_BACKOFF if retry_after is None else self._ready_at[attempt.node], self._resume)
+        else:
             self._send_next()
 
+    def _resume(self) -> None:
+        """Resends a wait to the current node, so that all waits share one stream."""
+        self._ready_at[self._nodes.current] = -math.inf
+        self._send_next()
+
     def _record_error(self, node: Node, error: str) -> None:
-        self._errors[node] = error
+        self._errors[node.primary] = error
         self._nodes.directory.refresh(node.url, MAX_AGE_AFTER_FAILURE)
         self._warn_at = min(self._warn_at, now() + _WARN_AFTER)
         if now() >= max(self._warn_at, self._nodes.replied_at + _WARN_AFTER) and not self._nodes.has_warned:

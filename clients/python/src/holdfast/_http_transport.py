@@ -3,11 +3,15 @@
 import asyncio
 import ipaddress
 import json
+import math
+import os
 import re
 import socket
 import ssl
-from collections import deque
+import sys
+from collections import Counter, deque
 from contextlib import nullcontext, suppress
+from dataclasses import replace
 from functools import lru_cache, partial
 from typing import NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
@@ -15,16 +19,21 @@ from urllib.parse import quote, urlencode, urlsplit
 from ._credential_cache import CredentialCache
 from ._credentials import Credentials, Trust
 from ._host import original
-from ._http import ERRORS, Address, Connection
-from ._runtime import in_thread
-from ._transport import Node, NoResponse, Request, Response
+from ._http import ERRORS, MAX_MESSAGE_BYTES, Address, Connection
+from ._runtime import in_thread, now
+from ._transport import MIN_POLL, Node, NoResponse, Request, Response, poll_fields
 from ._types import Json, LockEvent
 
 _MAX_IDLE_CONNECTIONS = 64
 _IDLE_TIMEOUT = 30.0
 _MAX_HANDSHAKES = 16
 """How many connections to one node long polls may open at once. More handshakes would delay the renewals."""
-_MAX_MESSAGE_BYTES = 64 << 20
+_RESERVED_FILES = 256
+_MAX_SHORT_POLLS = 64
+_NO_CREDENTIALS = Credentials()
+
+_long_polls: Counter[int] = Counter()
+"""The long polls of all clients, by process ID."""
 
 
 class _Origin(NamedTuple):
@@ -48,24 +57,25 @@ class _Pool:
 
     def __init__(self, node: Node, contexts: list[ssl.SSLContext | None]) -> None:
         self.idle: list[Connection] = []
+        self.short_polls = asyncio.Semaphore(_MAX_SHORT_POLLS)
         self._node = node
         self._origin = _parse_url(node.url)
         self._contexts = contexts
         self._handshakes = asyncio.Semaphore(_MAX_HANDSHAKES)
 
-    async def take(self, is_long_poll: bool) -> Connection:
-        while self.idle:
+    async def take(self, is_long_poll: bool, reserved: int) -> Connection:
+        while len(self.idle) > reserved:
             if (connection := self.idle.pop()).reuse():
                 return connection
             connection.close()
         async with self._handshakes if is_long_poll else nullcontext():
-            return await self._connect()
+            return await self.connect()
 
     def clear(self) -> None:
         while self.idle:
             self.idle.pop().close()
 
-    async def _connect(self) -> Connection:
+    async def connect(self) -> Connection:
         """Tries each way of verifying the node, starting with the last one that worked."""
         assert self._node.address is not None
         errors = []
@@ -89,6 +99,7 @@ class HttpTransport:
         self._contexts: list[ssl.SSLContext] = []
         self._sweep_timer: asyncio.TimerHandle | None = None
         self._is_closed = False
+        self._polls = 0
 
     async def resolve(self, url: str) -> list[Address]:
         origin = _parse_url(url)
@@ -101,7 +112,7 @@ class HttpTransport:
 
     async def send(self, node: Node, request: Request) -> Response:
         if not _parse_url(node.url).is_tls:
-            return await self._send(node, request, Credentials())
+            return await self._send(node, request, _NO_CREDENTIALS)
         used = await self._credentials.get()
         try:
             response = await self._send(node, request, used)
@@ -129,19 +140,34 @@ class HttpTransport:
             pool.clear()
 
     async def _send(self, node: Node, request: Request, credentials: Credentials) -> Response:
-        origin = _parse_url(node.url)
-        target, body = origin.path + request.path, b""
-        headers = [("Host", origin.authority), ("Cache-Control", "no-cache, no-store")]
+        if not request.blocks:
+            return await self._exchange(node, request, credentials)
+        if _long_polls[pid := os.getpid()] >= (limit := _max_long_polls()):
+            # The remaining waiters take turns. A waiter keeps its place in the queue between its polls.
+            async with self._pool(node, credentials.trust).short_polls:
+                if _long_polls[pid] >= limit:
+                    return await self._exchange(node, _with_poll(request, MIN_POLL), credentials)
+            request = _with_poll(request, max(request.blocks, MIN_POLL))
+        _long_polls[pid] += 1
+        self._polls += 1
+        try:
+            return await self._exchange(node, request, credentials)
+        finally:
+            _long_polls[pid] -= 1
+            self._polls -= 1
+
+    async def _exchange(self, node: Node, request: Request, credentials: Credentials) -> Response:
+        target, headers = request_head(node, request.path, credentials)
+        body = b""
         if request.method == "GET":
             target += "?" + urlencode(request.body, quote_via=quote)
         else:
             body = json.dumps(request.body, ensure_ascii=False, separators=(",", ":")).encode()
             headers += [("Content-Type", "application/json"), ("Content-Length", str(len(body)))]
-        if credentials.key is not None:
-            headers.append(("Authorization", f"Bearer {credentials.key}"))
         try:
             pool = self._pool(node, credentials.trust)
-            connection = await pool.take(is_long_poll=request.blocks > 0)
+            # Several waiters leave the last idle connection to renewals and releases.
+            connection = await pool.take(request.blocks > 0, reserved=1 if request.blocks and self._polls > 1 else 0)
             try:
                 head = await connection.request(request.method, target, headers, body)
                 fields = dict(head.headers)
@@ -153,7 +179,7 @@ class HttpTransport:
                 )
                 if request.path == "/v1/events" and fields.get(b"content-type", b"").startswith(b"text/event-stream"):
                     return response({}, events=_ServerSentEvents(connection))
-                content = await _read_json(connection)
+                content = await read_json(connection)
             except BaseException:
                 connection.close()
                 raise
@@ -186,6 +212,26 @@ class HttpTransport:
         self._sweep_timer = asyncio.get_running_loop().call_later(_IDLE_TIMEOUT, self._sweep) if self._pools else None
 
 
+def request_head(node: Node, path: str, credentials: Credentials) -> tuple[str, list[tuple[str, str]]]:
+    """Returns the target of a request, and the headers that every request has."""
+    origin = _parse_url(node.url)
+    headers = [("Host", origin.authority), ("Cache-Control", "no-cache, no-store")]
+    if credentials.key is not None:
+        headers.append(("Authorization", f"Bearer {credentials.key}"))
+    return origin.path + path, headers
+
+
+def _with_poll(request: Request, poll: float) -> Request:
+    body = {name: value for name, value in request.body.items() if name != "pollMs"}
+    return replace(request, body=body | poll_fields(max(request.wait_until - now(), 0.001), poll))
+
+
+def _max_long_polls() -> float:
+    """Leaves file descriptors for renewals, releases and the application."""
+    files = 512 if sys.platform == "win32" else os.sysconf("SC_OPEN_MAX")  # On Windows, `select` sets the limit.
+    return math.inf if files < 0 else max(files / 2, files - max(_RESERVED_FILES, files / 4))
+
+
 def _is_ip_address(host: str) -> bool:
     try:
         ipaddress.ip_address(host)
@@ -198,12 +244,12 @@ def _integer(header: bytes | None) -> int:
     return int(header) if header and header.isdigit() and len(header) < 10 else 0
 
 
-async def _read_json(connection: Connection) -> Json:
+async def read_json(connection: Connection) -> Json:
     """Returns an empty object for a body that is not a JSON object, such as the error page of a proxy."""
     content = bytearray()
     while chunk := await connection.read():
         content += chunk
-        if len(content) > _MAX_MESSAGE_BYTES:
+        if len(content) > MAX_MESSAGE_BYTES:
             raise ConnectionError("the response is too large")
     with suppress(ValueError):
         if content and isinstance(body := json.loads(content), dict):
@@ -227,7 +273,7 @@ class _ServerSentEvents:
                     fields = {name: value.removeprefix(" ") for name, _, value in lines}
                     if fields.keys() >= {"id", "event", "data"}:
                         return LockEvent(fields["id"], fields["event"], json.loads(fields["data"]))
-                if len(self._rest) > _MAX_MESSAGE_BYTES or not (chunk := await self._connection.read()):
+                if len(self._rest) > MAX_MESSAGE_BYTES or not (chunk := await self._connection.read()):
                     raise NoResponse("the event stream has ended")
                 *messages, self._rest = re.split(rb"\r?\n\r?\n", self._rest + chunk)
                 self._messages.extend(messages)

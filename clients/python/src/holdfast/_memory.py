@@ -7,11 +7,10 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._failover import RENEW, RENEW_MANY
 from ._http import Address
 from ._latch import Latch
 from ._runtime import now
-from ._transport import Node, Request, Response
+from ._transport import RENEW, RENEW_MANY, Node, Request, Response
 from ._types import Json, LockEvent
 
 _API = 4
@@ -139,7 +138,8 @@ class MemoryServer:
             await session.decided.wait_async(body["pollMs" if "pollMs" in body else "waitMs"] / 1000)
         if session.token:
             left = max(0, session.hold_ends_at - now()) * 1000
-            return _success(200, token=session.token, **({} if left == math.inf else {"holdEndsInMs": left}))
+            hold = {} if left == math.inf else {"holdEndsInMs": left}
+            return _success(200, token=session.token, expiresInMs=session.ttl * 1000, **hold)
         if session.decided.value:
             return _problem(404, "session-expired")
         if "pollMs" in body:

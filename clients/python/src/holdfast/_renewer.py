@@ -8,11 +8,11 @@ import asyncio
 import math
 
 from ._errors import Rejected, SessionExpired, Unauthenticated, rejection
-from ._failover import RENEW, RENEW_MANY, Nodes, is_transient
+from ._failover import Nodes, is_transient
 from ._latch import Latch
 from ._runtime import now, spawn, unless, warn
 from ._session import Session
-from ._transport import Request
+from ._transport import RENEW, RENEW_MANY, Request
 from ._types import LossReason
 
 _TICK = 0.25
@@ -32,6 +32,7 @@ class Renewer:
     def __init__(self, nodes: Nodes) -> None:
         self.sessions: dict[Session, None] = {}
         """The sessions that the cluster may still have, in order of creation."""
+        self._by_id: dict[str, Session] = {}
         self._nodes = nodes
         self._renewing: set[Session] = set()
         self._batch_size = _MAX_BATCH
@@ -39,7 +40,7 @@ class Renewer:
         self._timer: asyncio.TimerHandle | None = None
 
     def add(self, session: Session) -> None:
-        self.sessions[session] = None
+        self.sessions[session], self._by_id[session.id] = None, session
         session.ended.subscribe(lambda: self._remove(session))
         self.scan_by(min(session.renew_at, now() + _MAX_SCAN_INTERVAL))
 
@@ -55,10 +56,32 @@ class Renewer:
     async def renew(self, sessions: list[Session]) -> None:
         """Renews the sessions. Returns when each has a result or no longer needs one."""
         size = self._batch_size if self._nodes.api >= _FIRST_API_WITH_BATCHES else 1
-        await asyncio.gather(*(self._renew_batch(sessions[i : i + size]) for i in range(0, len(sessions), size)))
+        groups = [sessions]
+        if self._nodes.stream is not None:  # A batch costs no extra request, so the holders need not wait for waiters.
+            groups = [[each for each in sessions if each.token], [each for each in sessions if not each.token]]
+        batches = [group[start : start + size] for group in groups for start in range(0, len(group), size)]
+        await asyncio.gather(*map(self._renew_batch, batches))
+
+    def renew_now(self, session: Session) -> None:
+        """Starts a renewal, even if another one is in flight."""
+        self._nodes.lifetime.spawn(lambda: self._renew_batch([session]))
+
+    def renew_holders(self) -> None:
+        """A stream receives notices only for the sessions that it has used."""
+        for session in self.sessions:
+            if session.token:
+                session.renew_at = now()
+        self.scan_by(now())
+
+    def fetch_notice(self, session_id: str) -> None:
+        if (session := self._by_id.get(session_id)) is not None:
+            session.is_reusable = False
+            self.renew_now(session)
 
     def _remove(self, session: Session) -> None:
         self.sessions.pop(session, None)
+        if self._by_id.get(session.id) is session:
+            del self._by_id[session.id]
         if not self.sessions and self._timer is not None:
             self._timer.cancel()
             self._timer = None
@@ -84,7 +107,7 @@ class Renewer:
                 if time < session.expires_at:
                     scan_at = min(scan_at, session.expires_at)
                 else:
-                    del self.sessions[session]
+                    self._remove(session)
             elif session in self._renewing:
                 scan_at = min(scan_at, session.deadline)
             elif session.is_stalled:
@@ -136,6 +159,9 @@ class Renewer:
     async def _fall_back(self, batch: list[Session], done: Latch[bool]) -> None:
         """Renews singly while a batch is overdue, because a proxy that blocks the route can look like an outage."""
         await asyncio.sleep(min(_MAX_FALLBACK_DELAY, *(session.remaining / 4 for session in batch)))
+        # On a stream, a batch already consists of single renewals.
+        while self._nodes.stream is not None:  # noqa: ASYNC110
+            await asyncio.sleep(_TICK)
         sessions = iter(batch)
         for probe in sessions:  # In a real outage, this adds one request to the batch, and not one per session.
             await self._renew_one(probe)

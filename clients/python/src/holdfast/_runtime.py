@@ -27,6 +27,8 @@ log = logging.getLogger("holdfast")
 
 _MAX_QUEUED_WARNINGS = 1000
 _RESTART_DELAY = 0.1
+_MIN_POLL_INTERVAL = 0.001
+_PACED_PER_ITERATION = 64
 _native_sleep: Callable[[float], None] = original("time", "sleep")
 _native_thread_id: Callable[[], int] = original("_thread", "get_ident")
 _native_poll: "Callable[[], select.poll] | None" = original("select", "poll")
@@ -38,6 +40,9 @@ class _PollSelector(selectors.SelectSelector):
     def __init__(self, poll: "select.poll") -> None:
         super().__init__()
         self._poll = poll
+        self._polled_at = -math.inf
+        self._events = {select.POLLIN: selectors.EVENT_READ, select.POLLOUT: selectors.EVENT_WRITE}
+        """Any other result, such as an error, wakes both the reader and the writer."""
 
     def register(self, fileobj: Any, events: int, data: Any = None) -> selectors.SelectorKey:
         key = super().register(fileobj, events, data)
@@ -51,9 +56,12 @@ class _PollSelector(selectors.SelectSelector):
         return key
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        # A request takes several iterations of the loop, and each system call hands the GIL to another thread.
+        if timeout == 0 and lease_clock() - self._polled_at < _MIN_POLL_INTERVAL:
+            return []
         ready = self._poll.poll(None if timeout is None else math.ceil(timeout * 1000))
-        # No socket is registered for reading and writing at once.
-        return [(key, key.events) for key in (self.get_key(fd) for fd, _ in ready)]
+        self._polled_at = lease_clock()
+        return [(key := self.get_key(fd), key.events & self._events.get(flags, key.events)) for fd, flags in ready]
 
 
 class _Loop(asyncio.SelectorEventLoop):
@@ -65,8 +73,12 @@ class _Loop(asyncio.SelectorEventLoop):
         self._warnings: deque[Callable[[], None]] = deque(maxlen=_MAX_QUEUED_WARNINGS)
         self._is_logging = False
 
-    def time(self) -> float:
-        return lease_clock()
+    time = staticmethod(lease_clock)
+
+    def _read_from_self(self) -> None:
+        """asyncio reads wakeups until none is left, so a thread that keeps starting acquires would stall renewals."""
+        with suppress(BlockingIOError):
+            self._ssock.recv(4096)  # type: ignore[attr-defined]
 
     def default_exception_handler(self, context: dict[str, Any]) -> None:
         self.log(partial(log.error, "internal error: %s", context["message"], exc_info=context.get("exception")))
@@ -187,8 +199,31 @@ def spawn(coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
     return task
 
 
+class Pacer:
+    """Spreads thousands of callbacks over many iterations of the loop, so that renewals run in between."""
+
+    def __init__(self) -> None:
+        self._queue: deque[Callable[[], object]] = deque()
+
+    def call(self, callback: Callable[[], object]) -> None:
+        if not self._queue:
+            asyncio.get_running_loop().call_soon(self._run)
+        self._queue.append(callback)
+
+    def _run(self) -> None:
+        loop = asyncio.get_running_loop()
+        for _ in range(min(len(self._queue), _PACED_PER_ITERATION)):
+            loop.call_soon(self._queue.popleft())
+        if self._queue:
+            loop.call_soon(self._run)
+
+
 def warn(message: str, *args: object) -> None:
     _loop().log(partial(log.warning, message, *args))
+
+
+def inform(message: str, *args: object) -> None:
+    _loop().log(partial(log.info, message, *args))
 
 
 async def unless(

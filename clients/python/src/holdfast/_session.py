@@ -3,6 +3,8 @@
 The lease starts when the last successful renewal was sent, and the client treats it as lost after 90% of the TTL. The
 holder is therefore notified before the cluster can grant the lock to another client. Every check reads the clock, so
 the holder does not depend on the I/O loop to detect a loss. A loss is permanent.
+
+If the cluster's session is reused, the next lock gets a new `Session`, so nothing of an earlier lock can affect it.
 """
 
 import asyncio
@@ -10,14 +12,14 @@ import math
 from collections.abc import Callable
 from contextlib import suppress
 
-from ._errors import HoldfastError, InvalidRequest
-from ._failover import RENEW, SURPLUS_GRACE, SURPLUS_TIMEOUT, Nodes, Reply
+from ._errors import HoldfastError, InvalidRequest, Rejected
+from ._failover import SURPLUS_GRACE, SURPLUS_TIMEOUT, Nodes, Reply
 from ._latch import Latch
 from ._runtime import now, unless, warn
-from ._transport import Request
+from ._session_pool import RENEW_AFTER, Lease, SessionPool, end_request
+from ._transport import RENEW, Request
 from ._types import Json, LossReason, Notice, millis
 
-_RENEW_AFTER = 1 / 3
 _LOST_AFTER = 0.9
 _MIN_TTL = 1.0
 RELEASE_TIMEOUT = 5.0
@@ -29,12 +31,15 @@ _MAX_OUTAGE = 3600.0
 class Session:
     """Any thread can use attributes, properties, `beat`, `lose` and `start_work`. The rest needs the I/O loop."""
 
-    def __init__(self, nodes: Nodes, name: str, ttl: float, opened: Reply) -> None:
-        self.id: str = opened.body["session"]
+    def __init__(self, nodes: Nodes, pool: SessionPool, name: str, lease: Lease) -> None:
+        self.id = lease.session
         self.name = name
-        self.ttl = ttl
+        self.ttl = lease.ttl
         self.token = 0
-        self.renew_at = opened.sent_at + ttl * _RENEW_AFTER
+        self.renew_at = lease.renew_at
+        self.seq = lease.seq + 1
+        """The sequence number of the acquire."""
+        self.is_reusable = True
         self.keep_until = -math.inf
         """The time at which the minimum hold (`at_least`) ends."""
         self.keeps = False
@@ -49,13 +54,15 @@ class Session:
         self.ending: Latch[asyncio.Task[None]] = Latch()
         self.ended: Latch[bool] = Latch()
         self._nodes = nodes
+        self._pool = pool
+        self._last_grant = lease.last_grant
         self._clock = asyncio.get_running_loop().time
         self._loss: dict[None, LossReason] = {}  # `setdefault` decides a race between threads without a mutex.
-        self._renewed_at = opened.sent_at
+        self._renewed_at = lease.renewed_at
         self._limit = math.inf, LossReason.FREED
         """The time and the reason of a loss that renewals cannot prevent."""
         self.progress = math.inf
-        self._beat_at = opened.sent_at
+        self._beat_at = lease.renewed_at
 
     @property
     def loss(self) -> LossReason | None:
@@ -113,14 +120,17 @@ class Session:
 
     def renewed(self, sent_at: float, result: Json) -> None:
         # The session has one lock, so a notice applies even if the response with the grant has not arrived yet.
-        notice = min(result.get("notices", []), key=lambda notice: notice["endsInMs"], default=None)
+        notices = [
+            each for each in result.get("notices", []) if (each.get("lock"), each.get("token")) != self._last_grant
+        ]
+        notice = min(notices, key=lambda notice: notice["endsInMs"], default=None)
         if self.loss is not None:
             return
         # The notice comes first, so that another thread never reads the longer lease without the revocation.
         if notice is not None:
             self._limit = min(self._limit, (sent_at + notice["endsInMs"] / 1000 * _LOST_AFTER, LossReason.FREED))
         self._renewed_at = max(self._renewed_at, sent_at)
-        self.renew_at = self._renewed_at + self.ttl * _RENEW_AFTER
+        self.renew_at = self._renewed_at + self.ttl * RENEW_AFTER
         if notice is not None:
             self.noticed.set(Notice(notice["by"], notice.get("reason"), max(0, self._limit[0] - self._clock())))
 
@@ -137,10 +147,14 @@ class Session:
 
     async def _end(self) -> None:
         deadline = max(self.expires_at, now()) + _MAX_OUTAGE
-        is_kept = self.keeps and self.loss is LossReason.RELEASED and self.noticed.value is None
+        is_ordinary = self.token and self.loss is LossReason.RELEASED and self.noticed.value is None
         try:
-            if not (is_kept and now() < self.keep_until and await self._leave(deadline)):
-                await self._nodes.call(_end_request(self.id), self.ttl, deadline)
+            if is_ordinary and self.keeps and now() < self.keep_until:
+                is_done = await self._leave(deadline)
+            else:
+                is_done = bool(is_ordinary) and self._can_reuse and await self._release(deadline)
+            if not is_done:
+                await self._nodes.call(end_request(self.id), self.ttl, deadline)
         except asyncio.CancelledError:
             self._warn_unreleased("the client is closed")
             raise
@@ -148,6 +162,29 @@ class Session:
             self._warn_unreleased(error)
         finally:
             self.ended.set(True)
+
+    @property
+    def _can_reuse(self) -> bool:
+        return self.is_reusable and self._pool.accepts(self.ttl)
+
+    async def _release(self, deadline: float) -> bool:
+        """Releases the lock, and returns the session to the pool. Returns False if the session must still be ended."""
+        fields = {"session": self.id, "name": self.name, "token": self.token, "seq": self.seq + 1, "seqDone": self.seq}
+        release = Request("/v1/locks/release", fields, expect="released")
+
+        def request() -> Request:
+            # Without a stream, this ends the session. That request may arrive late, so the decision is permanent.
+            self.is_reusable = self._can_reuse
+            return release if self.is_reusable else end_request(self.id)
+
+        try:
+            reply = await self._nodes.call(request, self.ttl, deadline)
+        except Rejected:
+            return False
+        if not self._can_reuse:
+            return reply.request is not release
+        self._pool.put(Lease(self.id, self.ttl, self._renewed_at, self.seq + 1, (self.name, self.token)))
+        return True
 
     def _warn_unreleased(self, cause: object) -> None:
         if self.token:
@@ -176,10 +213,6 @@ def end_surplus(nodes: Nodes, opened: Json) -> None:
     async def end() -> None:
         with suppress(HoldfastError):  # The session holds no lock, and expires by itself.
             async with nodes.undo_calls:
-                await nodes.call(_end_request(opened["session"]))
+                await nodes.call(end_request(opened["session"]))
 
     nodes.lifetime.spawn(lambda: unless((), end(), now() + SURPLUS_TIMEOUT), SURPLUS_GRACE)
-
-
-def _end_request(session: str) -> Request:
-    return Request("/v1/sessions/end", {"session": session}, expect=None)

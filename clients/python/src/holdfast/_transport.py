@@ -1,11 +1,16 @@
 """The interface between the client's core and the network: one request to one node. `_failover` adds retries."""
 
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol
 
 from ._http import Address
-from ._types import Json, LockEvent
+from ._types import Json, LockEvent, millis
+
+RENEW, RENEW_MANY = "/v1/sessions/renew", "/v1/sessions/renew-many"
+MIN_POLL = 1.0
+_FOREVER_MS = 10**12
 
 
 class Node(NamedTuple):
@@ -14,13 +19,19 @@ class Node(NamedTuple):
     url: str
     address: Address | None = None
     """None until the host name is resolved."""
+    is_spare: bool = False
+    """Marks a second stream to the address, which reaches another node if the address is a load balancer."""
+
+    @property
+    def primary(self) -> "Node":
+        return Node(self.url, self.address) if self.is_spare else self
 
     def __str__(self) -> str:
         host = "" if self.address is None else self.address.sockaddr[0]
         return self.url if host in self.url else f"{self.url} at {host}"
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Request:
     path: str
     body: Json
@@ -29,9 +40,18 @@ class Request:
     expect: str | None = "expiresInMs"
     """A field that every successful response has, or None if success is a 204 or an event stream."""
     blocks: float = 0
-    """The length of the long poll: how many seconds the node may wait before it responds."""
+    """How many seconds the node may wait before it responds. A stream has no polls, and raises this value."""
+    wait_until: float = math.inf
+    """When the whole wait ends."""
+    resume_after: float = math.inf
+    """After how many seconds the caller needs to resend the request, even on a stream."""
     undo: Callable[[Json], None] | None = None
     """For a request that is not idempotent: receives each successful response that the caller does not get."""
+
+
+def poll_fields(wait: float, poll: float) -> Json:
+    """The fields of an acquire that may wait for `wait` more seconds, and gets a response within `poll` seconds."""
+    return {"waitMs": _FOREVER_MS, "pollMs": millis(poll)} if wait > poll else {"waitMs": millis(wait)}
 
 
 class EventStream(Protocol):
@@ -41,7 +61,7 @@ class EventStream(Protocol):
     def close(self) -> None: ...
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Response:
     status: int
     body: Json

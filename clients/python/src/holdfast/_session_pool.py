@@ -1,0 +1,92 @@
+"""Idle sessions. Reusing one saves a commit per lock.
+
+A session enters the pool only after a confirmed, ordinary release. It is not renewed there, and is ended when its
+renewal would be due.
+"""
+
+import asyncio
+from contextlib import suppress
+from typing import NamedTuple
+
+from ._errors import HoldfastError
+from ._failover import REQUEST_TIMEOUT, SURPLUS_GRACE, Nodes
+from ._runtime import now
+from ._transport import Request
+
+RENEW_AFTER = 1 / 3
+_MAX_TTL = 60.0
+_MAX_SESSIONS = 1024
+_MIN_SWEEP_INTERVAL = 0.05
+
+
+class Lease(NamedTuple):
+    """All that a lock inherits from the previous lock of its session."""
+
+    session: str
+    ttl: float
+    renewed_at: float
+    seq: int = 0
+    last_grant: tuple[str, int] | None = None
+    """The name and the token."""
+
+    @property
+    def renew_at(self) -> float:
+        return self.renewed_at + self.ttl * RENEW_AFTER
+
+
+class SessionPool:
+    def __init__(self, nodes: Nodes) -> None:
+        self._nodes = nodes
+        self._idle: dict[str, Lease] = {}
+        self._timer: asyncio.TimerHandle | None = None
+
+    def accepts(self, ttl: float) -> bool:
+        stream = self._nodes.stream
+        is_allowed = stream is not None and not stream.has_session_limit and not self._nodes.lifetime.closed.value
+        return is_allowed and ttl <= _MAX_TTL and len(self._idle) < _MAX_SESSIONS
+
+    def put(self, lease: Lease) -> None:
+        self._idle[lease.session] = lease
+        self._sweep_by(lease.renew_at)
+
+    def take(self, ttl: float) -> Lease | None:
+        """Returns the most recently used session, so that the surplus after a burst is ended."""
+        if self._nodes.stream is not None:
+            for lease in reversed(self._idle.values()):
+                if lease.ttl == ttl and now() < lease.renew_at:
+                    return self._idle.pop(lease.session)
+        return None
+
+    def discard(self, session: str) -> None:
+        """Ends the session if it is idle."""
+
+        async def end() -> None:
+            with suppress(HoldfastError):  # The session holds no lock, and expires by itself.
+                await self._nodes.call(end_request(session), deadline=now() + REQUEST_TIMEOUT)
+
+        if self._idle.pop(session, None) is not None:
+            self._nodes.lifetime.spawn(end, SURPLUS_GRACE)
+
+    def clear(self) -> None:
+        for session in list(self._idle):
+            self.discard(session)
+        if self._timer is not None:
+            self._timer.cancel()
+            self._timer = None
+
+    def _sweep_by(self, when: float) -> None:
+        if self._timer is None or when < self._timer.when():
+            if self._timer is not None:
+                self._timer.cancel()
+            self._timer = asyncio.get_running_loop().call_at(when, self._sweep)
+
+    def _sweep(self) -> None:
+        self._timer = None
+        for lease in [lease for lease in self._idle.values() if lease.renew_at <= now() + _MIN_SWEEP_INTERVAL]:
+            self.discard(lease.session)
+        if self._idle:
+            self._sweep_by(min(lease.renew_at for lease in self._idle.values()))
+
+
+def end_request(session: str) -> Request:
+    return Request("/v1/sessions/end", {"session": session}, expect=None)
