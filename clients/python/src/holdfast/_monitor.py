@@ -59,8 +59,7 @@ class Monitor:
             return
         transport.close_idle_http()
         if stream is not self._stream:
-            if self._stream is not None or transport.dialers[current].http_works:
-                self._renewer.renew_holders()
+            self._renewer.renew_holders()
             self._stream = stream
         if needs_stream:
             self._run(self._keep_alive, _KEEPALIVE)
