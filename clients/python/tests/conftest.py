@@ -4,6 +4,7 @@ import pytest
 
 from holdfast.testing import FakeCluster
 
+from network import Network
 from simulation import Simulation
 
 
@@ -16,6 +17,11 @@ def _clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture
 def sim() -> Simulation:
     return Simulation()
+
+
+@pytest.fixture
+def net(monkeypatch: pytest.MonkeyPatch) -> Network:
+    return Network(monkeypatch)
 
 
 @pytest.fixture

@@ -110,10 +110,12 @@ class _SkippingSelector(selectors.SelectSelector):
     now = 0.0
 
     def select(self, timeout: float | None = None) -> list[Any]:
+        if ready := super().select(0):
+            return ready
         assert timeout is not None, "deadlock: no timer is pending"
         self.now += timeout
         assert self.now < 10_000, "the test does not end"
-        return super().select(0)
+        return []
 
 
 class _VirtualLoop(asyncio.SelectorEventLoop):

@@ -145,3 +145,26 @@ def test_client_can_be_pickled_after_it_was_used() -> None:
     client = Client(["https://a"], key=KEY)
     client.close()
     assert pickle.loads(pickle.dumps(client))._urls == ["https://a"]
+
+
+@pytest.mark.parametrize(
+    ("variable", "argument", "streams"),
+    [
+        ("", None, True),
+        ("false", None, False),
+        ("0", None, False),
+        ("0", True, True),
+        ("1", False, False),
+        ("no", None, True),
+    ],
+)
+def test_streaming_argument_overrides_the_variable_and_an_unknown_value_warns(
+    monkeypatch: pytest.MonkeyPatch,
+    caplog: pytest.LogCaptureFixture,
+    variable: str,
+    argument: bool | None,
+    streams: bool,
+) -> None:
+    monkeypatch.setenv("HOLDFAST_STREAMING", variable)
+    assert (Client(["http://a"], streaming=argument)._engine._nodes.streams is not None) == streams
+    assert ("HOLDFAST_STREAMING" in caplog.text) == (variable == "no")

@@ -225,3 +225,26 @@ def test_wait_and_sleep_end_under_freezegun() -> None:
                 print(lock.held)
     """
     assert output_of(PRELUDE, program) == ["True"]
+
+
+def test_forked_child_shares_no_connection_or_idle_session_with_its_parent() -> None:
+    program = """
+        import pytest
+        from network import Network
+        Network(pytest.MonkeyPatch())
+        client = Client(["http://a"], ttl=60)
+
+        def cycle():
+            with client.lock("a") as lock:
+                return lock._session.id
+
+        eventually(lambda: cycle() == cycle())
+        session, inherited = cycle(), client._engine._nodes.stream._socket._connection.socket
+        if (child := os.fork()) == 0:
+            print(inherited.fileno(), cycle() == session, flush=True)
+            client.close()
+            os._exit(0)
+        os.waitpid(child, 0)
+        print(cycle() == session)
+    """
+    assert output_of(PRELUDE, program) == ["-1", "False", "True"]

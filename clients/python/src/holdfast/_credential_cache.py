@@ -27,6 +27,12 @@ class CredentialCache:
         self._pending: asyncio.Task[Exception | None] | None = None
         self._has_warned = False
 
+    @property
+    def is_fresh(self) -> bool:
+        """Whether `get` would return `latest` without a reload."""
+        is_old = self.latest.is_token and self._clock() - self._started_at >= _TOKEN_MAX_AGE
+        return self._pending is None and not is_old
+
     async def get(self) -> Credentials:
         """Returns the credentials for the next request."""
         if self.latest.is_token:

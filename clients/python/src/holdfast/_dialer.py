@@ -25,7 +25,9 @@ _STAGGER = (0.25, 0.5, 1.0, 2.0)
 """How long a dial waits after each of its handshakes. Earlier handshakes continue meanwhile."""
 _FIRST_BACKOFF, _MAX_BACKOFF, _MAX_SEARCH_BACKOFF = 0.1, 1.0, 10.0
 _PROBE_INTERVAL = 60.0
-_DIAL_WAIT = 1.0
+_DIAL_WAIT, _LATE_HANDSHAKE = 1.0, 10.0
+_REFUSAL_AFTER = 3.0
+"""How long dials must fail, while HTTP works, to count as a refusal."""
 _MAX_INTERIM = 8
 
 
@@ -49,7 +51,7 @@ class Dialer:
         self.wait_until = -math.inf
         """Until this time, requests wait for the dial instead of using HTTP."""
         self.http_works = False
-        """Whether an HTTP request has succeeded since the dials began to fail."""
+        """Whether the latest HTTP request since the dials began to fail has succeeded."""
         self.interim_requests: dict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(_MAX_INTERIM))
         """By path: limits the HTTP requests while the stream is being reopened."""
         self._lifetime = lifetime
@@ -57,7 +59,7 @@ class Dialer:
         self._open_streams = open_streams
         self._is_dialing = False
         self._failures = self._searches = 0
-        self._dial_at = self._search_at = -math.inf
+        self._dial_at = self._first_dial_at = self._search_at = -math.inf
 
     @property
     def responsive_stream(self) -> NodeStream | None:
@@ -69,7 +71,7 @@ class Dialer:
         has_new_key = self.rejection is not None and self.rejection[0] != credentials
         if (is_due or has_new_key) and not (self._is_dialing or self._lifetime.closed.value):
             if self._failures == 0:
-                self.wait_until, self.http_works = now() + _DIAL_WAIT, False
+                self._first_dial_at, self.wait_until, self.http_works = now(), now() + _DIAL_WAIT, False
             self._is_dialing, self.rejection, self.finished = True, None, Latch()
             self._lifetime.spawn(lambda: self._dial(credentials))
 
@@ -90,15 +92,18 @@ class Dialer:
                 running.add(spawn(attempt()))
                 timeout = _STAGGER[0] if any(results) else delay
                 _, running = await asyncio.wait(running, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
-                if any(map(self._is_final, results)):
+                has_stream = any(isinstance(result, NodeStream) for result in results)
+                if any(map(self._is_final, results)) or (has_stream and now() < self._search_at):
                     break
             else:
-                if running and results and not any(isinstance(result, NodeStream) for result in results):
+                if running and results and not has_stream:
                     await asyncio.wait(running, timeout=_DIAL_WAIT)  # A quick failure must not end a slow success.
-            if streams := [result for result in results if isinstance(result, NodeStream) and result.error is None]:
-                self._adopt(max(streams, key=lambda stream: (stream.is_ready, self._is_final(stream))))
-            else:
+            if not self._adopt_best(results):
                 self._failed(credentials, next(filter(self._is_final, results), None), http_worked)
+                if self.refusal is not None and running:  # The handshakes may only be slow.
+                    self.wake_waiters()
+                    await asyncio.wait(running, timeout=_LATE_HANDSHAKE, return_when=asyncio.FIRST_COMPLETED)
+                    self._adopt_best(results)
         finally:
             for task in running:
                 task.cancel()
@@ -118,10 +123,18 @@ class Dialer:
             return result.is_healthy and result.node_id not in others
         return result is not None and result.status < 500 and result.status not in (408, 429)
 
+    def _adopt_best(self, results: list[Handshake]) -> bool:
+        if streams := [result for result in results if isinstance(result, NodeStream) and result.error is None]:
+            self._adopt(max(streams, key=lambda stream: (stream.is_ready, self._is_final(stream))))
+        return bool(streams)
+
     def _adopt(self, stream: NodeStream) -> None:
         is_distinct = self._is_final(stream)
-        self._searches = 0 if is_distinct else self._searches + 1
-        self._search_at = now() + _backoff(2 * self._searches, _MAX_SEARCH_BACKOFF)
+        if is_distinct:
+            self._searches, self._search_at = 0, -math.inf
+        elif now() >= self._search_at:  # The address may have only one node.
+            self._searches += 1
+            self._search_at = now() + _backoff(2 * self._searches, _MAX_SEARCH_BACKOFF)
         self._failures, self.refusal, self._dial_at = 0, None, now() + _FIRST_BACKOFF
         if self.responsive_stream is None or (is_distinct and not self._is_final(self.stream)):
             if self.stream is not None:
@@ -129,11 +142,12 @@ class Dialer:
             self.stream = stream
 
     def _failed(self, credentials: Credentials, response: Handshake, http_worked: bool) -> None:
+        is_blocked = http_worked and self.http_works and now() - self._first_dial_at >= _REFUSAL_AFTER
         if isinstance(response, Response) and response.status != 401:
             self.refusal = f"the upgrade got status {response.status}"
         elif isinstance(response, Response) and response.body.get("type") == "/problems/unauthenticated":
             self.rejection = credentials, response
-        elif http_worked and not any(stream.is_responsive for stream in self._open_streams()):
+        elif is_blocked and not any(stream.is_responsive for stream in self._open_streams()):
             self.refusal = "upgrades fail although other requests succeed"
         self._failures += 1
         self._dial_at = now() + (_PROBE_INTERVAL if self.refusal else _backoff(self._failures, _MAX_BACKOFF))

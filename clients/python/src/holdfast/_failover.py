@@ -11,9 +11,12 @@ import math
 import random
 from collections import defaultdict
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
 
-from ._directory import MAX_AGE_AFTER_FAILURE, Directory
+from ._directory import MAX_AGE, MAX_AGE_AFTER_FAILURE, Directory
 from ._errors import HoldfastError, Overloaded, Unavailable, rejection
 from ._latch import Latch
 from ._lifetime import Lifetime
@@ -77,7 +80,7 @@ class Nodes:
         self._slow_node, self._slow_until = self.current, -math.inf
         self._hedge_delay, self._hedged_at = _MIN_HEDGE_DELAY, 0.0
         self._resend_at = -math.inf
-        self._late_attempts: set[asyncio.Task[None]] = set()
+        self._late_attempts: set[asyncio.Future[Any]] = set()
         self._routes: dict[str, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(_MAX_CALLS_PER_ROUTE))
         self._streamed_routes: dict[str, asyncio.Semaphore] = defaultdict(
             lambda: asyncio.Semaphore(_MAX_STREAMED_CALLS_PER_ROUTE)
@@ -121,8 +124,10 @@ class Nodes:
             async with self._routes[request.path]:
                 if self.stream is None:
                     return await call.run()
-        async with self._streamed_routes[request.path]:
-            return await call.run()
+            return await self._admit(call, call.build())
+        is_queued = (limit := self._streamed_routes[request.path]).locked()
+        async with limit:
+            return await call.run(None if is_queued else request)
 
     def first(self) -> Node:
         return self.current if self.directory.has(self.current) else self.in_order()[0]
@@ -153,12 +158,17 @@ class Nodes:
             self._resend_at = turn
         return min(turn, latest)
 
-    def await_late_response(self, attempt: asyncio.Task[None]) -> None:
+    def await_late_response(self, attempt: asyncio.Future[Any]) -> None:
         """Keeps an attempt open after its call has ended, because only the response identifies what to undo."""
+
+        async def wait() -> None:
+            with suppress(NoResponse):
+                await unless((), attempt, now() + SURPLUS_TIMEOUT)
+
         if len(self._late_attempts) < _MAX_LATE_ATTEMPTS:
             self._late_attempts.add(attempt)
             attempt.add_done_callback(self._late_attempts.discard)
-            self.lifetime.spawn(lambda: unless((), attempt, now() + SURPLUS_TIMEOUT), SURPLUS_GRACE)
+            self.lifetime.spawn(wait, SURPLUS_GRACE)
         else:
             attempt.cancel()
 
@@ -187,11 +197,11 @@ class _Call:
 
     def __init__(self, nodes: Nodes, build: Callable[[], Request], max_delay: float, deadline: float) -> None:
         self._nodes = nodes
-        self._build = build
+        self.build = build
         self._max_delay = max_delay
         self._deadline = deadline
         self._result: asyncio.Future[Reply] = asyncio.get_running_loop().create_future()
-        self._in_flight: dict[_Attempt, asyncio.Task[None]] = {}
+        self._in_flight: dict[_Attempt, asyncio.Future[Any]] = {}
         self._first: _Attempt | None = None
         self._latest: _Attempt | None = None
         self._ready_at: dict[Node, float] = {}
@@ -212,7 +222,7 @@ class _Call:
         """`request` is the first attempt's, if it has just been built."""
         try:
             self._follow_current_node()
-            self._send(self._nodes.first(), request or self._build())
+            self._send(self._nodes.first(), request or self.build())
             return await self._result
         except BaseException:
             if self._result.done() and not self._result.cancelled() and self._result.exception() is None:
@@ -277,7 +287,7 @@ class _Call:
             self._paused_until = self._nodes.reserve_resend(self._deadline - _RESEND_MARGIN)
             return self._send_next()
         try:
-            request = self._build()
+            request = self.build()
         except Exception as error:
             return self._result.set_exception(error)
         return self._send(node, request)
@@ -290,7 +300,12 @@ class _Call:
         self._first, self._latest = self._first or attempt, attempt
         self._is_rate_limited = attempt.request.blocks > 0
         self._ready_at[node] = attempt.sent_at + request.blocks + min(_SILENCE, self._max_delay)
-        self._in_flight[attempt] = spawn(self._attempt(attempt))
+        if self._nodes.streams is not None and (response := self._nodes.streams.submit(node, request)) is not None:
+            self._in_flight[attempt] = response
+            response.add_done_callback(partial(self._on_streamed_response, attempt))
+            self._nodes.directory.refresh(node.url, MAX_AGE)
+        else:
+            self._in_flight[attempt] = spawn(self._attempt(attempt))
         self._at(attempt.sent_at + request.blocks + _MIN_HEDGE_DELAY, self._hedge_when_overdue)
 
     def _hedge_when_overdue(self) -> None:
@@ -300,7 +315,8 @@ class _Call:
         delay = max(self._nodes.hedge_delay, _SILENCE if request.blocks or len(self._nodes.in_order()) == 1 else 0)
         if (stream := self._nodes.stream) is not None:
             delay = max(delay, stream.failover_cost)
-        if (overdue_at := self._latest.sent_at + request.blocks + min(delay, self._max_delay)) > now() + 0.001:
+        due_at = max(self._latest.sent_at + request.blocks, request.responds_by)
+        if (overdue_at := due_at + min(delay, self._max_delay)) > now() + 0.001:
             return self._at(overdue_at, self._hedge_when_overdue)
         if not request.blocks:
             self._nodes.hedged()
@@ -325,6 +341,17 @@ class _Call:
             self._received(attempt, response)
         finally:
             self._in_flight.pop(attempt, None)
+
+    def _on_streamed_response(self, attempt: _Attempt, response: asyncio.Future[Response]) -> None:
+        self._in_flight.pop(attempt, None)
+        if response.cancelled():
+            return
+        if (error := response.exception()) is not None:
+            self._failed(attempt, str(error), None)
+        elif response.result().status != 401:
+            self._received(attempt, response.result())
+        elif not self._result.done():  # The transport reloads the credentials.
+            self._in_flight[attempt] = spawn(self._attempt(attempt))
 
     def _received(self, attempt: _Attempt, response: Response) -> None:
         if attempt.request.path == RENEW_MANY and response.status < 300:

@@ -145,6 +145,7 @@ class HttpTransport:
         if _long_polls[pid := os.getpid()] >= (limit := _max_long_polls()):
             # The remaining waiters take turns. A waiter keeps its place in the queue between its polls.
             async with self._pool(node, credentials.trust).short_polls:
+                request.responds_by = now() + request.blocks
                 if _long_polls[pid] >= limit:
                     return await self._exchange(node, _with_poll(request, MIN_POLL), credentials)
             request = _with_poll(request, max(request.blocks, MIN_POLL))

@@ -230,25 +230,32 @@ async def unless(
     latches: Iterable[Latch[Any]], work: Awaitable[T], deadline: float = math.inf, grace: float = 0
 ) -> T | None:
     """Awaits `work`. At the deadline, or `grace` seconds after a latch is set, cancels the work and returns None."""
+    task = asyncio.current_task()
+    assert task is not None
+    loop, earlier_cancellations, has_expired = task.get_loop(), task.cancelling(), False
+
+    # Works like `asyncio.timeout`, at a fraction of its cost: every lock passes through here four times.
+    def expire() -> None:
+        nonlocal has_expired
+        has_expired = has_expired or task.cancel()
 
     def stop() -> None:
-        if not scope.expired():
-            scope.reschedule(min(deadline, now() + grace))
+        cleanups.append((loop.call_later(grace, expire) if grace else loop.call_soon(expire)).cancel)
 
-    scope = asyncio.timeout_at(None if deadline == math.inf else deadline)
-    subscriptions = []
+    cleanups: list[Callable[[], object]] = [] if deadline == math.inf else [loop.call_at(deadline, expire).cancel]
     try:
-        async with scope:
-            for latch in latches:
-                subscriptions.append(latch.subscribe(stop))
-            return await work
-    except TimeoutError:
-        if not scope.expired():
-            raise
-        return None
+        for latch in latches:
+            cleanups.append(latch.subscribe(stop))
+        return await work
+    except asyncio.CancelledError:
+        if has_expired and task.cancelling() <= earlier_cancellations + 1:
+            return None
+        raise
     finally:
-        for unsubscribe in subscriptions:
-            unsubscribe()
+        if has_expired:
+            task.uncancel()
+        for cleanup in cleanups:
+            cleanup()
 
 
 async def in_thread(function: Callable[[], T]) -> T:

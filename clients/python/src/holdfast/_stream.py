@@ -88,7 +88,7 @@ class NodeStream:
         self._last_id += 1
         try:
             data = _encode({"id": self._last_id, "op": operation, **fields}).encode()
-        except ValueError as error:
+        except (TypeError, ValueError) as error:
             raise Unsendable from error
         if len(data) + 2 > self._max_bytes:
             raise Unsendable

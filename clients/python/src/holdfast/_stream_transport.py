@@ -61,6 +61,18 @@ class StreamTransport(HttpTransport):
     def is_refused(self, node: Node) -> bool:
         return node in self.dialers and self.dialers[node].refusal is not None and self.stream(node) is None
 
+    def submit(self, node: Node, request: Request) -> asyncio.Future[Response] | None:
+        """Sends a request without the cost of a task. After None or a 401, the caller must use `send`."""
+        if (stream := self.stream(node)) is None or request.path not in _OPERATIONS or request.path == RENEW_MANY:
+            return None
+        cache = self._credentials
+        if node.url.startswith("https:") and not (cache.is_fresh and cache.latest == stream.credentials):
+            return None
+        try:
+            return _submit(stream, request)
+        except Unsendable:
+            return None
+
     def reset(self, node: Node) -> None:
         """Also checks that the stream is alive, and replaces the other streams that are useless for a hedge."""
         super().reset(node)
@@ -100,7 +112,11 @@ class StreamTransport(HttpTransport):
 
     async def _send_over_http(self, node: Node, request: Request, credentials: Credentials) -> Response:
         dialer = self._dialer(node)
-        response = await super()._send(node, request, credentials)
+        try:
+            response = await super()._send(node, request, credentials)
+        except NoResponse:
+            dialer.http_works = False
+            raise
         dialer.http_works = response.status < 300 or response.status == 409
         if dialer.refusal is not None and dialer.http_works and not self._has_logged:
             self._has_logged = True
@@ -160,8 +176,6 @@ class StreamTransport(HttpTransport):
 
 async def _exchange(stream: NodeStream, request: Request) -> Response:
     """Sends an HTTP request as operations of a stream."""
-    if request.blocks:
-        return await _wait(stream, request)
     if request is PING:
         await stream.request("ping", {})
         return Response(200, {"ready": True}, API) if stream.is_ready else Response(503, {"detail": "not ready"}, API)
@@ -169,23 +183,22 @@ async def _exchange(stream: NodeStream, request: Request) -> Response:
         results = await asyncio.gather(*(stream.request("renew", item) for item in request.body["sessions"]))
         rejection = next((result for result in results if result.status == 401), None)
         return rejection or Response(200, {"results": [result.body for result in results]}, API)
-    return await stream.request(_OPERATIONS[request.path], request.body)
+    return await _submit(stream, request)
 
 
-async def _wait(stream: NodeStream, request: Request) -> Response:
-    """A stream has no polls. If the acquire must be resent, returns the 202 with which a poll would end."""
+def _submit(stream: NodeStream, request: Request) -> asyncio.Future[Response]:
+    """A stream has no polls. An acquire that must be resent gets the 202 with which a poll would end."""
+    if not request.blocks:
+        return stream.request(_OPERATIONS[request.path], request.body)
     left, resume_after = max(request.wait_until - now(), 0.001), min(request.resume_after, _RESUME_AFTER)
     fields = {**request.body, "waitMs": millis(min(left, _MAX_WAIT))}
     fields.pop("pollMs", None)
     response = stream.request("acquire", fields)
-    request.blocks = max(request.blocks, min(left, resume_after))
-    if left <= resume_after:
-        return await response
-    timer = asyncio.get_running_loop().call_later(resume_after, _end_poll, response)
-    try:
-        return await response
-    finally:
-        timer.cancel()
+    request.responds_by = now() + min(left, resume_after)
+    if left > resume_after:
+        timer = asyncio.get_running_loop().call_at(request.responds_by, _end_poll, response)
+        response.add_done_callback(lambda _: timer.cancel())
+    return response
 
 
 def _end_poll(response: asyncio.Future[Response]) -> None:

@@ -40,7 +40,9 @@ class Request:
     expect: str | None = "expiresInMs"
     """A field that every successful response has, or None if success is a 204 or an event stream."""
     blocks: float = 0
-    """How many seconds the node may wait before it responds. A stream has no polls, and raises this value."""
+    """The length of the long poll: how many seconds the node may wait before it responds."""
+    responds_by: float = -math.inf
+    """Set by a transport that expects the response later than `blocks` implies."""
     wait_until: float = math.inf
     """When the whole wait ends."""
     resume_after: float = math.inf

@@ -1,0 +1,103 @@
+"""When a session serves another lock, and what that lock inherits, in virtual time."""
+
+import asyncio
+
+import pytest
+
+from holdfast import LossReason
+from holdfast._runtime import now
+from holdfast._types import Json
+
+from network import Network, problem
+from simulation import simulated
+
+
+@simulated
+async def test_warm_cycle_takes_two_requests_and_an_old_handle_cannot_end_it(net: Network) -> None:
+    first = await net.release(await net.acquire())
+    await net.acquire()
+    await net.release(first)
+    requests = [(each["op"], each["seq"], each.get("seqDone")) for each in net.received[1:]]
+    assert requests == [("acquire", 1, None), ("release", 2, 1), ("acquire", 3, 2)]
+
+
+@pytest.mark.parametrize("is_renewed", [True, False])
+@simulated
+async def test_older_session_is_renewed_with_the_acquire_and_only_that_extends_its_lease(
+    net: Network, is_renewed: bool
+) -> None:
+    await net.release(await net.acquire())
+    await asyncio.sleep(2)
+    net.script = lambda request: None if is_renewed or request["op"] != "renew" else problem(503, "no-leader")
+    net.messages.clear()
+    session = await net.acquire()
+    await asyncio.sleep(0.01)
+    assert [request["op"] for request in net.messages[0]] == ["renew", "acquire"]
+    assert session.deadline == pytest.approx(29 if is_renewed else 27)
+
+
+@simulated
+async def test_idle_session_serves_only_its_ttl_and_ends_when_its_renewal_is_due(net: Network) -> None:
+    first, second = [await net.release(await net.acquire(ttl=ttl)) for ttl in (30, 15)]
+    for time, ended in (4.9, []), (5.1, [second.id]), (10.1, [second.id, first.id]):
+        await asyncio.sleep(time - now())
+        assert net.values("end", "session") == ended
+    assert net.values("renew", "session") == []
+
+
+@pytest.mark.parametrize("cause", ["limit", "long TTL", "HTTP", "loss", "notice", "idle notice", "failed release"])
+@simulated
+async def test_session_is_ended_instead_of_reused(net: Network, cause: str) -> None:
+    net.limits["sessions"] = 100 if cause == "limit" else None
+    net.upgrade = 404 if cause == "HTTP" else 101
+    session = await net.acquire(ttl=61 if cause == "long TTL" else 60)
+    if cause == "loss":
+        session.stop(LossReason.EXPIRED)
+    if cause == "failed release":
+        net.reject_once("release", problem(409, "not-holder"))
+    if cause == "idle notice":
+        await net.release(session)
+    if "notice" in cause:
+        net.peers[0].push({"event": "notice", "session": session.id})
+        await asyncio.sleep(0.01)
+    await net.release(session)
+    assert net.values("end", "session") == [session.id]
+
+
+@simulated
+async def test_minimum_hold_keeps_a_reused_session_out_of_the_pool(net: Network) -> None:
+    first = await net.release(await net.acquire())
+    kept = await net.acquire(at_least=100)
+    kept.keeps = True
+    await net.release(kept)
+    assert first.id == kept.id != (await net.acquire("other")).id
+    assert net.server.holders("lock") != []
+
+
+@simulated
+async def test_pool_is_bounded(net: Network, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("holdfast._session_pool._MAX_SESSIONS", 3)
+    await asyncio.gather(*map(net.release, [await net.acquire(name) for name in "vwxyz"]))
+    assert len(net.server._sessions) == 3
+
+
+@pytest.mark.parametrize(
+    "response",
+    [problem(404, "session-expired"), problem(403, "forbidden"), {"status": 200, "token": 7, "expiresInMs": 0}],
+    ids=["expired session", "previous account", "ended grant"],
+)
+@simulated
+async def test_acquire_continues_in_a_new_session(net: Network, response: Json) -> None:
+    first = await net.release(await net.acquire())
+    net.reject_once("acquire", response)
+    second = await net.acquire(wait=0)
+    assert (second.id != first.id, second.token) == (True, 2)
+
+
+@simulated
+async def test_notice_for_the_previous_grant_is_ignored(net: Network) -> None:
+    first = await net.release(await net.acquire())
+    second = await net.acquire()
+    for token, loss in (first.token, None), (second.token, LossReason.FREED):
+        second.renewed(now(), {"notices": [{"lock": "lock", "token": token, "endsInMs": 0, "by": "operator"}]})
+        assert second.loss is loss
