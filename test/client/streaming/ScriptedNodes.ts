@@ -44,6 +44,7 @@ export class ScriptedNodes {
   handshake: DialFailed["kind"] | "hangs" | "succeeds" = "succeeds"
   /** Called for each HTTP connection, which fails if the result is false. */
   onHttp = (): boolean => true
+  handshakeMillis = 0
   dials = 0
   #sessions = 0
 
@@ -77,7 +78,9 @@ export class ScriptedNodes {
   #respond({ id, name, op, waitMs }: Request & { readonly waitMs?: number }) {
     if (op === "open") return [{ id, status: 201, session: `session${++this.#sessions}` }]
     if (op === "check") return [{ id, status: 200, valid: true }]
-    if (op !== "acquire") return [{ id, status: 200 }]
+    if (op === "renew") return [{ id, status: 200, ttlMs: 5_000, expiresInMs: 5_000 }]
+    if (op === "release") return [{ id, status: 200, released: true }]
+    if (op !== "acquire") return [{ id, status: 204 }]
     return name === "busy" && waitMs !== 0 ? [] : [{ id, status: 200, token: id, expiresInMs: 5_000 }]
   }
 
@@ -85,6 +88,7 @@ export class ScriptedNodes {
     Effect.gen({ self: this }, function*() {
       const nodeId = address === "balancer" ? this.rotation[this.dials % this.rotation.length]! : address
       this.dials += 1
+      if (this.handshakeMillis > 0) yield* Effect.sleep(this.handshakeMillis)
       if (this.handshake === "hangs" || this.faults.get(nodeId) === "frozen") return yield* Effect.never
       if (this.handshake !== "succeeds") return yield* new DialFailed({ kind: this.handshake, why: "scripted" })
       const queue = yield* Queue.unbounded<string, Cause.Done>()

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { LockHeld } from "../../../src/api/Problems.ts"
-import { packMessages } from "../../../src/client/transport/streaming/Messages.ts"
+import { decodeResponse, packMessages } from "../../../src/client/transport/streaming/Messages.ts"
 import { pass, ScriptedNodes } from "./ScriptedNodes.ts"
 
 const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effect, { startImmediately: true })
@@ -63,6 +63,13 @@ describe("Messages of the streaming API", () => {
         assert.isUndefined(waiting.pollUnsafe())
         assert.deepStrictEqual(sent("acquire").map(({ seq }) => seq), [seq])
       })
+  )
+
+  it.each(["RenewSession", "Release", "EndSession"] as const)(
+    "a gateway's own 200 does not complete %s",
+    (operation) => {
+      assert.strictEqual(decodeResponse(operation, 1, { id: 1, status: 200, message: "OK" })._tag, "None")
+    }
   )
 
   it.effect("a notice renews only its own session", () =>
@@ -127,6 +134,16 @@ describe("Node selection", () => {
     Effect.gen(function*() {
       const { nodes } = yield* start(({ faults }) => faults.set("node1", "frozen"))
       assert.deepStrictEqual(nodes.connected, ["node2"])
+    }))
+
+  it.effect("a client returns to the node that it avoids if its other dials hang", () =>
+    Effect.gen(function*() {
+      const { nodes } = yield* start((nodes) => nodes.rotation = ["node1", "node1", ...Array(8).fill("node2")])
+      nodes.faults.set("node2", "frozen")
+      nodes.peer.close()
+      yield* pass(1_000)
+      assert.deepStrictEqual(nodes.connected, ["node1"])
+      assert.isNotEmpty(nodes.peer.messages)
     }))
 
   it.effect("a client stays with a single node that is not ready, and its dials back off", () =>
@@ -198,10 +215,17 @@ describe("The fallback to HTTP", () => {
       })
   )
 
+  it.effect("a handshake that takes 5 seconds does not count as a refusal", () =>
+    Effect.gen(function*() {
+      const { nodes } = yield* start((nodes) => nodes.handshakeMillis = 5_000)
+      yield* pass(8_000)
+      assert.deepStrictEqual([nodes.peers.size, nodes.logs], [1, []])
+    }))
+
   it.effect("upgrades that keep hanging while HTTP works count as a refusal", () =>
     Effect.gen(function*() {
       const { lock, nodes } = yield* start((nodes) => nodes.handshake = "hangs")
-      yield* pass(12_000)
+      yield* pass(26_000)
       const { dials } = nodes
       yield* pass(20_000)
       assert.deepStrictEqual([nodes.dials, nodes.logs.length], [dials, 1])

@@ -12,8 +12,8 @@ const httpOnlyMillis = 60_000
 const retryMillisMin = 1_000
 const nodeRetryMillisMax = 8_000
 
-/** After this many attempts to stream have failed while HTTP worked, a proxy presumably drops upgrades. */
-const failuresMax = 3
+/** After this many upgrades of a working HTTP connection have failed, a proxy presumably drops them. */
+const failuresMax = 2
 
 type Entry =
   /** Behind a load balancer, the next connection may reach another node. */
@@ -55,9 +55,9 @@ export class AddressBook {
   }
 
   /** Records that an address serves HTTP, but did not open a stream. */
-  failed(address: string, isDefinite: boolean): void {
+  failed(address: string, { isDefinite, isUpgrade }: { isDefinite: boolean; isUpgrade: boolean }): void {
     const entry = this.#entries.get(address)
-    const failures = 1 + (entry?._tag === "Http" ? entry.failures : 0)
+    const failures = Number(isUpgrade) + (entry?._tag === "Http" ? entry.failures : 0)
     const until = isDefinite || failures >= failuresMax ? this.#now() + httpOnlyMillis : -Infinity
     this.#entries.set(address, { _tag: "Http", failures, until })
   }

@@ -8,18 +8,25 @@ import { type Group, type Operation, Outcome, Problem } from "../../../api/rpc/S
 import { proxyRejection } from "../../ClientErrors.ts"
 import { isRetryableStatus } from "../HttpOperations.ts"
 
-/** The `op` of each operation, and the tag of its successful outcome. */
+/** A success needs its exact status and fields. Otherwise a gateway's own 200 could extend a lease. */
+const kind = (op: string, outcome: Outcome["_tag"], status: number, fields: Schema.Struct.Fields = {}) => ({
+  op,
+  outcome,
+  isSuccess: Schema.is(Schema.Struct({ status: Schema.Literal(status), ...fields }))
+})
+
+/** The `op` of each operation, and its successful response. The schema of the outcome checks the other fields. */
 const kinds = {
-  Ping: { op: "ping", outcome: "Pong" },
-  OpenSession: { op: "open", outcome: "SessionOpened" },
-  RenewSession: { op: "renew", outcome: "SessionRenewed" },
-  EndSession: { op: "end", outcome: "SessionEnded" },
-  Acquire: { op: "acquire", outcome: "Granted" },
-  Release: { op: "release", outcome: "Released" },
-  Look: { op: "get", outcome: "Seen" },
-  Check: { op: "check", outcome: "Checked" },
-  Free: { op: "free", outcome: "Freed" }
-} as const satisfies Record<Operation["_tag"], { op: string; outcome: Outcome["_tag"] }>
+  Ping: kind("ping", "Pong", 204),
+  OpenSession: kind("open", "SessionOpened", 201),
+  RenewSession: kind("renew", "SessionRenewed", 200, { expiresInMs: Schema.Natural }),
+  EndSession: kind("end", "SessionEnded", 204),
+  Acquire: kind("acquire", "Granted", 200),
+  Release: kind("release", "Released", 200, { released: Schema.Boolean }),
+  Look: kind("get", "Seen", 200),
+  Check: kind("check", "Checked", 200),
+  Free: kind("free", "Freed", 200)
+} satisfies Record<Operation["_tag"], unknown>
 
 export const encodeRequest = ({ seqDone, session }: Group, operation: Operation): string => {
   const request: Record<string, unknown> = { op: kinds[operation._tag].op }
@@ -76,11 +83,9 @@ const decodeProblem = Schema.decodeUnknownOption(Problem)
 /** Decodes the response to an operation. Returns none for a malformed response or an internal error of the node. */
 export const decodeResponse = (operation: Operation["_tag"], id: number, item: Item): Option.Option<Outcome> => {
   const { status } = item
-  if (typeof status !== "number") return Option.none()
-  if (status < 300) {
-    const _tag = kinds[operation].outcome
-    return decodeOutcome(_tag === "Seen" ? { _tag, id, lock: item } : { _tag, ...item })
-  }
+  const { isSuccess, outcome: _tag } = kinds[operation]
+  if (isSuccess(item)) return decodeOutcome(_tag === "Seen" ? { _tag, id, lock: item } : { _tag, ...item })
+  if (typeof status !== "number" || status < 400) return Option.none()
   return decodeProblem(item).pipe(
     Option.orElse(() => isRetryableStatus(status) ? Option.none() : Option.some(proxyRejection(status))),
     Option.map((problem) => ({ _tag: "Failed", id, problem }))

@@ -3,9 +3,9 @@
  * otherwise. Watches always use HTTP, and so does the diagnosis of an unreachable address.
  *
  * An address may be a load balancer, so it is dialed several times, with staggered starts, until a suitable node
- * responds.
+ * responds. The first connection to an avoided or unready node is kept as a standby, in case there is no other.
  */
-import { Clock, Effect, Exit, Scope } from "effect"
+import { Clock, Deferred, Duration, Effect, Exit, Scope } from "effect"
 import { NoAnswer } from "../../ClientErrors.ts"
 import { staggered } from "../../engine/Staggered.ts"
 import type { ClientTransport, Link, OnOutcomes, Preference } from "../ClientTransport.ts"
@@ -19,10 +19,16 @@ const dialsMax = 4
 const staggerMillis = 200
 const dialMillisMax = 3_000
 
+/** No call waits for the upgrade of an HTTP connection, and a slow handshake must not count as a refusal. */
+const upgradeMillisMax = 10_000
+
+/** How long the other dials may take after the standby has opened. */
+const standbyMillis = dialsMax * staggerMillis
+
 /** Until a client has streamed, HTTP starts after this many dials, because a proxy may ignore upgrades. */
 const dialsBeforeHttp = 2
 
-/** How long a client that has streamed keeps dialing an address at which HTTP works. */
+/** How long a client that has streamed keeps dialing an address at which HTTP works, plus twice the HTTP latency. */
 const confirmMillis = 1_000
 
 interface Shared {
@@ -47,10 +53,14 @@ export const withStreaming = (http: Transport, dial: DialSocket): Effect.Effect<
     }
   })
 
+interface Opened {
+  readonly link: Link
+  readonly scope: Scope.Closeable
+}
+
 type Connect<E> = Effect.Effect<Link, E, Scope.Scope>
 
 const timedOut = new DialFailed({ kind: "transient", why: "no response to the WebSocket handshake" })
-const unsuitable = new DialFailed({ kind: "transient", why: "reached only nodes that are slow or not ready" })
 
 class ConnectAttempt {
   readonly #shared: Shared
@@ -60,6 +70,8 @@ class ConnectAttempt {
   /** The latest failure of a dial. Any kind but `transient` is kept, and prevents further dials. */
   #failure = timedOut
   #httpError: NoAnswer | null = null
+  #hasReachedNode = false
+  #isUpgrade = false
 
   constructor(shared: Shared, address: string, onOutcomes: OnOutcomes, avoid: Preference["avoid"]) {
     this.#shared = shared
@@ -71,30 +83,34 @@ class ConnectAttempt {
   stream(): Connect<NoAnswer> {
     const { book } = this.#shared
     // A client that streams from another address cannot tell a proxy that drops upgrades from a node that is down.
-    const servesHttp = () => this.#failure.kind === "unsupported" || (book.usesHttp(this.#address) && !book.hasStreamed)
+    this.#isUpgrade = book.usesHttp(this.#address) && !book.hasStreamed
+    const servesHttp = () => this.#isUpgrade || this.#failure.kind === "unsupported"
     return Effect.tapError(this.#firstOf(this.#dials()), () => servesHttp() ? this.#recordFailure() : Effect.void)
   }
 
   streamOrHttp(): Connect<NoAnswer> {
     const { book } = this.#shared
     if (book.isHttpOnly(this.#address)) return this.#http()
-    const fallback = Effect.suspend(() => this.#fallback())
+    const fallback = Effect.suspend(() => this.#hasReachedNode ? Effect.fail(this.#error) : this.#fallback())
     return this.#firstOf(this.#dials().toSpliced(book.hasStreamed ? dialsMax : dialsBeforeHttp, 0, fallback))
   }
 
-  /** The last dial accepts any node, because the cluster may have no other. */
+  get #error(): NoAnswer {
+    return this.#httpError ?? new NoAnswer({ address: this.#address, why: this.#failure.why })
+  }
+
   #dials(): ReadonlyArray<Connect<DialFailed | NoAnswer>> {
     const dial = Effect.suspend(() => this.#failure.kind === "transient" ? this.#dial() : Effect.fail(this.#failure))
-    const isSuitable = ({ isReady, nodeId }: Link) => isReady === true && nodeId !== this.#avoid
-    return [...Effect.replicate(Effect.filterOrFail(dial, isSuitable, () => unsuitable), dialsMax - 1), dial]
+    return Effect.replicate(dial, dialsMax)
   }
 
   #dial(): Connect<DialFailed> {
     const address = this.#address
     const { book, dial } = this.#shared
+    const duration = this.#isUpgrade ? upgradeMillisMax : dialMillisMax
     return dial(address).pipe(
       Effect.flatMap((socket) => StreamingConnection.open(socket, this.#onOutcomes)),
-      Effect.timeoutOrElse({ duration: dialMillisMax, orElse: () => Effect.fail(timedOut) }),
+      Effect.timeoutOrElse({ duration, orElse: () => Effect.fail(timedOut) }),
       Effect.tapError((failure) =>
         Effect.sync(() => {
           if (this.#failure.kind === "transient") this.#failure = failure
@@ -102,6 +118,7 @@ class ConnectAttempt {
       ),
       Effect.map((connection): Link => {
         const { nodeId, ready } = connection.node
+        this.#hasReachedNode = true
         book.streamed(address, nodeId)
         return {
           address,
@@ -120,9 +137,10 @@ class ConnectAttempt {
     const { kind } = this.#failure
     if (!this.#shared.book.hasStreamed || kind === "unsupported" || kind === "unauthenticated") return http
     // The node may have returned since the dials failed. Over HTTP, each waiter would open its own connection.
-    return Effect.flatMap(Effect.scoped(this.#http()), () => {
+    return Effect.flatMap(Effect.timed(Effect.scoped(this.#http())), ([latency]) => {
+      const millis = confirmMillis + 2 * Duration.toMillis(latency)
       this.#failure = timedOut
-      return this.#firstOf(this.#dials()).pipe(Effect.timeout(confirmMillis), Effect.catch(() => http))
+      return this.#firstOf(this.#dials()).pipe(Effect.timeout(millis), Effect.catch(() => http))
     })
   }
 
@@ -139,33 +157,39 @@ class ConnectAttempt {
     const { kind, why } = this.#failure
     // The next connection may have a valid key.
     if (kind === "unauthenticated") return Effect.void
-    shared.book.failed(this.#address, kind === "unsupported")
+    shared.book.failed(this.#address, { isDefinite: kind === "unsupported", isUpgrade: this.#isUpgrade })
     if (shared.hasLoggedFallback || !shared.book.isHttpOnly(this.#address)) return Effect.void
     shared.hasLoggedFallback = true
     return Effect.logInfo(`the streaming API is not available at ${this.#address} (${why}); the client uses plain HTTP`)
   }
 
-  /** Returns the first connection that opens, and closes the others. */
+  #isSuitable({ isReady, nodeId }: Link): boolean {
+    return nodeId === undefined || (isReady === true && nodeId !== this.#avoid)
+  }
+
+  /** Returns the first suitable connection, or else the standby, and closes the others. */
   #firstOf(attempts: ReadonlyArray<Connect<DialFailed | NoAnswer>>): Connect<NoAnswer> {
     return Effect.flatMap(Effect.scope, (parent) => {
       const scopes = attempts.map(() => Scope.forkUnsafe(parent))
-      const scoped = scopes.map((scope, at) =>
-        Scope.provide(attempts[at]!, scope).pipe(
-          Effect.onError(() => close(scope)),
-          Effect.map((link) => ({ link, scope }))
-        )
+      const standby = Deferred.makeUnsafe<Opened>()
+      const candidates = scopes.map((scope, at) =>
+        Effect.gen({ self: this }, function*() {
+          const link = yield* Effect.onError(Scope.provide(attempts[at]!, scope), () => close(scope))
+          if (this.#isSuitable(link)) return { link, scope }
+          if (!(yield* Deferred.succeed(standby, { link, scope }))) yield* close(scope)
+          return yield* this.#error
+        })
       )
-      return staggered(scoped, staggerMillis).pipe(
+      return staggered(candidates, staggerMillis).pipe(
+        Effect.catch(() => Deferred.isDoneUnsafe(standby) ? Deferred.await(standby) : Effect.fail(this.#error)),
+        Effect.raceFirst(Effect.tap(Deferred.await(standby), Effect.sleep(standbyMillis))),
         Effect.onExit((exit) =>
           Effect.forEach(scopes.filter((scope) => Exit.isFailure(exit) || scope !== exit.value.scope), close)
         ),
-        Effect.mapBoth({
-          onSuccess: ({ link }) => link,
-          onFailure: () => this.#httpError ?? new NoAnswer({ address: this.#address, why: this.#failure.why })
-        })
+        Effect.map(({ link }) => link)
       )
     })
   }
 }
 
-const close = (scope: Scope.Closeable): Effect.Effect<void> => Scope.close(scope, Exit.void)
+const close = (scope: Scope.Closeable): Effect.Effect<void> => Effect.uninterruptible(Scope.close(scope, Exit.void))
