@@ -66,7 +66,7 @@ const makeTransport = (cluster: Cluster, faults: Faults, { tracing = () => null 
       }
       faults.connections += 1
       if (faults.silent.has(id)) {
-        yield* Effect.sleep(3000).pipe(Effect.andThen(new NoAnswer({ address, why: "silent" })))
+        return yield* Effect.sleep(3000).pipe(Effect.andThen(new NoAnswer({ address, why: "silent" })))
       }
       const { locks, node } = cluster.at(id)
       const context = yield* Layer.build(

@@ -52,7 +52,7 @@ describe("A closed client", () => {
       yield* fork(locks.get("a")),
       yield* fork(locks.check("a", 1))
     ]
-    const errors = yield* Effect.forEach(calls, (fiber) => errorOf(fiber as Fiber.Fiber<unknown, never>))
+    const errors = yield* Effect.forEach(calls, errorOf<unknown>)
     assert.deepStrictEqual(errors, calls.map(() => closedError))
     assert.deepStrictEqual((yield* look("a")).holders, [])
   })
@@ -67,7 +67,7 @@ describe("A closed client", () => {
       yield* fork(locks.check("a", 1))
     ]
     yield* close
-    const errors = yield* Effect.forEach(calls, (fiber) => errorOf(fiber as Fiber.Fiber<unknown, never>))
+    const errors = yield* Effect.forEach(calls, errorOf<unknown>)
     assert.deepStrictEqual(errors, calls.map(() => closedError))
   })
 

@@ -9,7 +9,7 @@ import { readFile } from "node:fs/promises"
 import * as AccessKeyFormat from "../../src/access/AccessKeyFormat.ts"
 import { Unauthenticated } from "../../src/api/ProblemsAfterFirstRelease.ts"
 import type { Operation, Outcome } from "../../src/api/rpc/StreamProtocol.ts"
-import { NoAnswer, NoNodeAnswers } from "../../src/client/ClientErrors.ts"
+import { type AskError, NoAnswer, NoNodeAnswers } from "../../src/client/ClientErrors.ts"
 import { LeaseClock } from "../../src/client/LeaseClock.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
 import { withEnvironmentKey } from "../../src/client/transport/AccessKeyFromEnv.ts"
@@ -73,11 +73,11 @@ const cluster = (address: string, isOpen: boolean) => {
   }
 }
 
-const read: Effect.Effect<void, unknown, LockClient> = Effect.flatMap(
+const read: Effect.Effect<void, AskError | NoNodeAnswers, LockClient> = Effect.flatMap(
   LockClient,
   (client) => Effect.asVoid(client.get("a"))
 )
-const watch: Effect.Effect<void, unknown, LockClient> = Effect.flatMap(
+const watch: Effect.Effect<void, AskError | NoNodeAnswers, LockClient> = Effect.flatMap(
   LockClient,
   (client) => Stream.runDrain(client.watch(""))
 )
@@ -95,7 +95,7 @@ describe("A client without a `key` option", () => {
         ]] as const
       ) {
         const { presented, client } = cluster(address, false)
-        yield* Effect.andThen(program, watch).pipe(Effect.provide(client), Effect.provide(withKey))
+        yield* Effect.andThen(program, watch).pipe(Effect.provide(Layer.provideMerge(client, withKey)))
         assert.deepStrictEqual([presented[0], new Set(presented.slice(1))], [null, new Set([key])])
       }
     }))
@@ -103,7 +103,7 @@ describe("A client without a `key` option", () => {
   it.effect("a client never sends HOLDFAST_KEY to a cluster that has authentication disabled", () =>
     Effect.gen(function*() {
       const { presented, client } = cluster("127.0.0.1:7081", true)
-      yield* Effect.andThen(read, watch).pipe(Effect.provide(client), Effect.provide(withKey))
+      yield* Effect.andThen(read, watch).pipe(Effect.provide(Layer.provideMerge(client, withKey)))
       assert.deepStrictEqual(new Set(presented), new Set([null]))
     }))
 
@@ -112,7 +112,7 @@ describe("A client without a `key` option", () => {
       for (const [address, variables] of [["127.0.0.1:7081", withNone], ["http://127.0.0.1:8081", withKey]] as const) {
         for (const program of [read, watch]) {
           const { presented, client } = cluster(address, false)
-          const error = yield* Effect.flip(program.pipe(Effect.provide(client), Effect.provide(variables)))
+          const error = yield* Effect.flip(program.pipe(Effect.provide(Layer.provideMerge(client, variables))))
           assert.strictEqual(error, rejection)
           assert.deepStrictEqual(new Set(presented), new Set([null]))
         }

@@ -34,7 +34,7 @@ const connectionError = (nodes: Layer.Layer<ClientTransport>, address: string) =
     Effect.provide(nodes)
   )
 
-const transports: Readonly<Record<string, (port: number) => Effect.Effect<string, unknown>>> = {
+const transports: Readonly<Record<string, (port: number) => Effect.Effect<string, object>>> = {
   "client RPC": (port) => connectionError(RpcTransport.layer([]), `localhost:${port}`),
   "the connection of an operator": (port) =>
     Effect.map(Effect.flip(statusOf({ host: "localhost", port })), ({ why }) => why),

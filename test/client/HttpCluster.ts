@@ -30,7 +30,7 @@ export interface HttpFaults {
   aborted: number
 }
 
-type Result = Effect.Effect<unknown, unknown>
+type Result = Effect.Effect<unknown, object>
 
 const sessionOf = (id: string) => Redacted.make(id) as SessionId
 
@@ -108,7 +108,7 @@ const makeFetch =
     const response = Effect.match(result, {
       onSuccess: (value) =>
         responseOf(value === undefined ? 204 : method === "POST" && path[2] === undefined ? 201 : 200, value),
-      onFailure: (error) => responseOf((error as { readonly status: number }).status, { ...(error as object) })
+      onFailure: (error) => responseOf((error as { readonly status: number }).status, { ...error })
     })
     const millis = method === "GET" ? 0 : faults.slowMillis.get(id) ?? 0
     const delayed = millis === 0 ? response : Effect.tap(response, () => Effect.sleep(millis))

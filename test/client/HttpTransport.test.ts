@@ -103,7 +103,7 @@ describe("The HTTP transport", () => {
       }).pipe(
         Effect.scoped,
         Effect.provide(HttpTransport.layer([{ url: "http://node", headers: Effect.succeed({}) }])),
-        Effect.provide(Layer.succeed(FetchHttpClient.Fetch, fetch as typeof globalThis.fetch))
+        Effect.provideService(FetchHttpClient.Fetch, fetch as typeof globalThis.fetch)
       )
     }))
 })

@@ -11,9 +11,6 @@ import { makeClientCluster } from "./ClientCluster.ts"
 /** Advances time in steps that are short compared with every lease here. */
 const pass = (millis: number) => Effect.replicateEffect(TestClock.adjust(10), millis / 10, { discard: true })
 
-const tagOf = (exit: Exit.Exit<unknown, { readonly _tag: string }>): string =>
-  Exit.isFailure(exit) ? Effect.runSync(Effect.flip(Effect.catchDefect(exit, Effect.die)))._tag : "Success"
-
 describe("A lock from LockClient", () => {
   clusterTest("a lock has one holder, and passes to the next waiter when its scope closes", function*() {
     const { client } = yield* makeClientCluster()
@@ -29,7 +26,7 @@ describe("A lock from LockClient", () => {
     assert.isUndefined(waiting.pollUnsafe())
     yield* during(Scope.close(scope, Exit.void))
     assert.isAbove(yield* during(Fiber.join(waiting)), token)
-    assert.strictEqual(tagOf(yield* Effect.exit(lock.assertHeld)), "LockLost")
+    assert.strictEqual((yield* Effect.flip(lock.assertHeld))._tag, "LockLost")
   })
 
   clusterTest("a lock stays held for many TTLs while its client renews the session", function*() {

@@ -15,7 +15,7 @@ const permissions = { "a revoked key": [], "a key for other locks": ["acquire:ot
 type Scenario = (
   locks: LockClient["Service"],
   restrict: Effect.Effect<void>
-) => Effect.Effect<unknown, unknown, Scope.Scope>
+) => Effect.Effect<unknown, object, Scope.Scope>
 
 const effectScenarios: Readonly<Record<string, Scenario>> = {
   "closing the scope of a lock": (locks, restrict) => Effect.andThen(locks.acquire("a"), restrict),

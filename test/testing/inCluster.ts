@@ -13,7 +13,7 @@ export const inCluster = <E, Y extends Effect.Effect<unknown, unknown, Given>>(
   body: () => Generator<Y, void, E>
 ) =>
   it.effect(name, () =>
-    (Effect.gen(body) as Effect.Effect<void, unknown, Given>).pipe(
+    (Effect.gen(body) as Effect.Effect<void, Effect.Error<Y>, Given>).pipe(
       Effect.scoped,
       Effect.provide(TestCluster.layer({ ttl: "10 seconds", label: "program" }))
     ))

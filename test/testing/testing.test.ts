@@ -2,13 +2,13 @@
  * `holdfast/testing` as a program's tests use it: the real client with an in-memory cluster, and each kind of fault.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Fiber, Stream } from "effect"
+import { Effect, Exit, Fiber, Layer, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { CurrentLock, LockClient } from "../../src/index.ts"
 import { loseAtEveryAwait, play, TestClient, TestCluster } from "../../src/testing.ts"
 import { inCluster } from "./inCluster.ts"
 
-const reasonOf = (exit: Exit.Exit<unknown, unknown>): string => {
+const reasonOf = <A, E>(exit: Exit.Exit<A, E>): string => {
   if (Exit.isSuccess(exit)) return "success"
   const error: unknown = Effect.runSync(Effect.flip(Effect.catchDefect(exit, Effect.die)))
   return typeof error === "object" && error !== null && "reason" in error ? String(error.reason) : String(error)
@@ -57,7 +57,7 @@ describe("TestCluster", () => {
       return yield* lock.state
     })
     const state = await Effect.runPromise(
-      program.pipe(Effect.scoped, Effect.provide(TestCluster.layer()), Effect.provide(TestClock.layer()))
+      program.pipe(Effect.scoped, Effect.provide(Layer.provideMerge(TestCluster.layer(), TestClock.layer())))
     )
     assert.strictEqual(state, "lost")
   })
