@@ -102,6 +102,8 @@ if (isSupported()) {
   if (process.argv[2] === "start") {
     // Files on a hung disk can occupy libuv's four threads, which DNS lookups and token checks need too.
     process.env["UV_THREADPOOL_SIZE"] ??= "16"
+    // glibc would give each thread its own arena, and rarely return the memory of any.
+    process.env["MALLOC_ARENA_MAX"] ??= "2"
     fitHeap()
   }
   suppressSqliteWarning()

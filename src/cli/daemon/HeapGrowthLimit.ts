@@ -1,9 +1,9 @@
 /**
  * Limits how far a node's heap grows between full garbage collections.
  *
- * By default, V8 lets the heap double between collections, which wastes a lot of memory when the heap is large. A large
- * heap is therefore limited to 25% growth, at the cost of a few more, mostly concurrent collections. A small heap keeps
- * the default, and so does a starting node, whose allocations are long-lived anyway.
+ * By default, V8 lets the heap grow up to fourfold between collections, which wastes a lot of memory. A small heap is
+ * limited to doubling and a large heap to 25% growth, at the cost of a few more, mostly concurrent collections. A
+ * starting node keeps the default, because its allocations are long-lived anyway.
  */
 import { Effect } from "effect"
 import { getHeapStatistics, setFlagsFromString } from "node:v8"
@@ -11,7 +11,7 @@ import * as CoalescedTimers from "../../time/CoalescedTimers.ts"
 
 export interface Heap {
   readonly usedBytes: () => number
-  /** Sets the allowed growth after a collection, in percent. 0 restores V8's default. */
+  /** Sets the allowed growth after a collection, in percent. */
   readonly allow: (percent: number) => void
 }
 
@@ -23,16 +23,16 @@ const processHeap: Heap = {
 
 /** Checks the heap size periodically. Never completes. */
 export const watch = (heap: Heap = processHeap): Effect.Effect<never> => {
-  let isLarge = false
+  let isLarge: boolean | undefined
   const check = Effect.sync(() => {
     const wasLarge = isLarge
     isLarge = heap.usedBytes() > (wasLarge ? smallBytes : largeBytes)
-    if (isLarge !== wasLarge) heap.allow(isLarge ? largeGrowthPercent : 0)
+    if (isLarge !== wasLarge) heap.allow(isLarge ? largeGrowthPercent : smallGrowthPercent)
   })
   return Effect.forever(Effect.andThen(check, CoalescedTimers.pause(pollMillis)))
 }
 
-/** The heap sizes at which the growth limit is turned on and off. The gap keeps ordinary garbage from toggling it. */
+/** The heap sizes at which the lower limit is turned on and off. The gap keeps ordinary garbage from toggling it. */
 const [largeBytes, smallBytes] = [256 * 2 ** 20, 128 * 2 ** 20]
-const largeGrowthPercent = 25
+const [largeGrowthPercent, smallGrowthPercent] = [25, 100]
 const pollMillis = 1_000

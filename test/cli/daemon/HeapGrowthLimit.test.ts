@@ -15,11 +15,11 @@ describe("Heap growth", () => {
         mebibytes = next
         return Effect.map(TestClock.adjust("1 second"), () => allowed.splice(0))
       }
-      assert.deepStrictEqual(yield* allowedAt(256), [])
+      assert.deepStrictEqual(yield* allowedAt(256), [100])
       assert.deepStrictEqual(yield* allowedAt(257), [25])
       assert.deepStrictEqual(yield* allowedAt(129), [])
       assert.deepStrictEqual(yield* allowedAt(300), [])
-      assert.deepStrictEqual(yield* allowedAt(128), [0])
+      assert.deepStrictEqual(yield* allowedAt(128), [100])
       assert.deepStrictEqual(yield* allowedAt(200), [])
     }))
 })
