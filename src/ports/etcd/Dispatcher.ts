@@ -87,7 +87,7 @@ export const make = Effect.fnUntraced(function*(pacer: Pacer) {
       const messageBytesMax = method?.kind === "public" ? publicMessageBytesMax : limits.bodyBytesMax
       const call = new Call(stream, { buffers: own.buffers, messageBytesMax, pacer })
       const client: Client = {
-        caller: { ...callerOf(identity, keyIn(headers)), needsKey: noUser },
+        caller: { needsKey: noUser, ...callerOf(identity, keyIn(headers)) },
         label: labelOf(headers["user-agent"], identity.from, limits.labelBytesMax),
         timeoutMillis: timeoutIn(headers["grpc-timeout"]),
         isEncrypted: identity.isEncrypted,

@@ -5,6 +5,7 @@
  * An operation that etcd would also reject fails the whole request. An operation that only Holdfast does not support
  * fails the request only if the transaction takes the branch that contains it.
  */
+import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import type { LockName } from "../../lock/Identifiers.ts"
 import type {
   KeyCompare,
@@ -51,8 +52,11 @@ export const toRange = (backend: Backend, client: Client, key: Buffer, rangeEnd:
   // Release 5a4fc2e shows a waiter the key `NAME/before-LEASE`.
   const segment = range.end === undefined ? splitKey(range.start)?.[1].replace(/^before-/, "") : undefined
   const lease = segment === undefined ? null : parseLease(segment)
-  const session = lease === null ? undefined : { session: leaseSession(backend, client, lease) }
-  return authorizeRange(backend, client, { ...range, ...session })
+  return authorizeRange(
+    backend,
+    client,
+    lease === null ? range : { start: range.start, session: leaseSession(backend, client, lease) }
+  )
 }
 
 const invalidName = (bytesMax: number) =>
@@ -101,17 +105,15 @@ const toGet = (backend: Backend, client: Client, request: Messages.RangeRequest)
     throw invalid("The range has an unknown sort target or order.")
   }
   const [sortTarget, sortOrder] = [sortTargets[request.sortTarget], sortOrders[request.sortOrder]]
-  return {
-    _tag: "Get",
-    range,
-    ...(limit > 0 && { limit }),
-    ...(revision > 0n && { revision: Number(revision) }),
-    ...(sortTarget !== undefined && { sortTarget }),
-    ...(sortOrder !== undefined && { sortOrder }),
-    ...(keysOnly && { keysOnly }),
-    ...(countOnly && { countOnly }),
-    ...Object.fromEntries(filters.filter((name) => request[name] !== 0n).map((name) => [name, Number(request[name])]))
-  }
+  const get: Mutable<KeyGet> = { _tag: "Get", range }
+  if (limit > 0) get.limit = limit
+  if (revision > 0n) get.revision = Number(revision)
+  if (sortTarget !== undefined) get.sortTarget = sortTarget
+  if (sortOrder !== undefined) get.sortOrder = sortOrder
+  if (keysOnly) get.keysOnly = true
+  if (countOnly) get.countOnly = true
+  for (const name of filters) if (request[name] !== 0n) get[name] = Number(request[name])
+  return get
 }
 
 const noBytes = Buffer.alloc(0)
@@ -132,7 +134,7 @@ const toPut = (backend: Backend, client: Client, put: Messages.PutRequest): KeyO
   if (put.ignoreLease) return { _tag: "Put", range, ...value }
   const session = isQueued ? range.session! : leaseSession(backend, client, put.lease)
   const lease = { id: String(put.lease), session, lock, owner: isQueued ? ownerOf(session) : plainOwnerOf(session) }
-  return { _tag: "Put", range, ...value, lease, ...(!mayAcquire(backend, client, lock) && { updateOnly: true }) }
+  return { _tag: "Put", range, lease, ...value, ...(!mayAcquire(backend, client, lock) && { updateOnly: true }) }
 }
 
 const checkLimits = ({ limits, locks }: Backend, lock: string, value: string | undefined): void => {

@@ -17,8 +17,16 @@ export const randomLease = (random: SecureRandom.SecureRandom["Service"]): Effec
 const marker = Buffer.from([0xff])
 
 /** Derives a lease's session hash. The hash includes the account, so other accounts cannot use the lease. */
-export const sessionOf = (lease: bigint, account: string | null): SessionHash =>
-  SessionHash.make(hash("sha256", Buffer.concat([marker, Buffer.from(`${account ?? ""}\0${lease}`)]), "base64url"))
+export const sessionOf = (lease: bigint, account: string | null): SessionHash => {
+  if (latest?.lease !== lease || latest.account !== account) {
+    const session = hash("sha256", Buffer.concat([marker, Buffer.from(`${account ?? ""}\0${lease}`)]), "base64url")
+    latest = { lease, account, session: SessionHash.make(session) }
+  }
+  return latest.session
+}
+
+/** The mutex recipe names its lease three times in one transaction. */
+let latest: { readonly lease: bigint; readonly account: string | null; readonly session: SessionHash } | undefined
 
 /** Derives the owner ID for a key in a lock's queue. The ID distinguishes leases without revealing the lease ID. */
 export const ownerOf = (session: SessionHash): string => `lease ${hash("sha256", session, "hex").slice(0, 8)}`

@@ -35,24 +35,30 @@ const makeAuthenticate = Effect.gen(function*() {
       key === null
         ? Effect.andThen(guard.catchUpFor({ ...unknown, key: cookie }), logins.keyOf(cookie))
         : Effect.succeed(key))
+  const identify = ({ headers, source }: HttpServerRequest.HttpServerRequest, credential: Credential | null) => {
+    const identity = identityOf((source as IncomingMessage).socket)
+    const protocol = credential === null || identity.isEncrypted ? "direct" : forwardedProtocol(headers)
+    const wasPlaintext = protocol === "plain" || (protocol === "unknown" && plainHttp === "strict")
+    const caller = callerOf(identity, credential, wasPlaintext)
+    if (caller.key === null) Object.assign(caller, messagesFor(headers["authorization"]))
+    const isUnconfirmed = protocol === "unknown" && plainHttp === "loopback" && caller.isPrivate
+    return Effect.flatMapEager(
+      guard.catchUpFor(caller),
+      () =>
+        isUnconfirmed && (caller.key !== null || tokenOf(caller) !== undefined)
+          ? Effect.as(warnOfProxy, caller)
+          : Effect.succeed(caller)
+    )
+  }
   return <A, E, R>(handle: Effect.Effect<A, E, R>) =>
-    Effect.gen(function*() {
-      const { cookies, headers, source } = yield* HttpServerRequest.HttpServerRequest
-      const { authorization, [keyHeader]: alternative } = headers
+    Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
+      const { authorization, cookie: cookies, [keyHeader]: alternative } = request.headers
       const sent = credentialOf(authorization, alternative)
-      const cookie = cookies[cookieName]
-      const credential = typeof sent === "string" || cookie === undefined ? sent : (yield* keyOf(cookie)) ?? sent
-      const identity = identityOf((source as IncomingMessage).socket)
-      const protocol = credential === null || identity.isEncrypted ? "direct" : forwardedProtocol(headers)
-      const wasPlaintext = protocol === "plain" || (protocol === "unknown" && plainHttp === "strict")
-      const base = callerOf(identity, credential, wasPlaintext)
-      const caller = base.key === null
-        ? { ...base, ...(authorization ? messagesFor(authorization) : noKeyMessages) }
-        : base
-      yield* guard.catchUpFor(caller)
-      const isUnconfirmed = protocol === "unknown" && plainHttp === "loopback" && caller.isPrivate
-      if (isUnconfirmed && (caller.key !== null || tokenOf(caller) !== undefined)) yield* warnOfProxy
-      return yield* Effect.provideService(handle, CurrentCaller, caller)
+      const cookie = typeof sent === "string" || cookies === undefined ? undefined : request.cookies[cookieName]
+      const identified = cookie === undefined
+        ? identify(request, sent)
+        : Effect.flatMap(keyOf(cookie), (key) => identify(request, key ?? sent))
+      return Effect.flatMapEager(identified, (caller) => Effect.provideService(handle, CurrentCaller, caller))
     })
 })
 
@@ -67,7 +73,7 @@ const credentialOf = (authorization: string | undefined, alternative: string | u
 const noKeyMessages = { needsKey: DenialMessages.noHeader, needsAdminKey: DenialMessages.noAdminHeader }
 
 /** Chooses the error message for an `Authorization` header with a garbled key, such as a truncated or quoted key. */
-const messagesFor = (authorization: string) => {
+const messagesFor = (authorization = "") => {
   const [text] = /hfk_[^\s"']*/.exec(authorization) ?? []
   if (text === undefined) return noKeyMessages
   const message = Result.match(parse(text), {

@@ -33,14 +33,22 @@ export const layer = Layer.effect(
     return (handle, route) => {
       const { endpoint } = route
       const unsetValues = unsetValuesByField([...endpoint.payload.values()].flatMap(({ schemas }) => schemas))
-      const body = endpoint.payload.size === 0 ? HttpServerRequest.HttpServerRequest : readBody(unsetValues)
-      const handleOrReject = Effect.matchEffect(Effect.zip(checkQuery(route), body), {
+      const unsetInQuery = unsetValuesByField(endpoint.query === undefined ? [] : [endpoint.query])
+      const withQuery = endpoint.query === undefined
+        ? handle
+        : Effect.updateService(
+          handle,
+          HttpServerRequest.ParsedSearchParams,
+          (query) => withoutUnset(query, unsetInQuery)
+        )
+      const withBody = endpoint.payload.size === 0 ? withQuery : Effect.matchEffect(readBody(unsetValues), {
         onFailure: rejectBody,
-        onSuccess: ([query, request]) =>
-          handle.pipe(
-            Effect.provideService(HttpServerRequest.ParsedSearchParams, query),
-            Effect.provideService(HttpServerRequest.HttpServerRequest, request)
-          )
+        onSuccess: (text) => text === null ? withQuery : withBodyText(withQuery, text)
+      })
+      const checkQuery = makeCheckQuery(route)
+      const handleOrReject = Effect.flatMap(HttpServerRequest.ParsedSearchParams, (query) => {
+        const problem = checkQuery(query)
+        return problem === null ? withBody : HttpServerRespondable.toResponse(problem)
       })
       return handleOrReject.pipe(
         Effect.catch((error): Response =>
@@ -60,13 +68,19 @@ type Response = Effect.Effect<
 
 type BodyError = InvalidRequest | TooLarge | Unreadable | UnsupportedMediaType
 
-type Body = Effect.Effect<
-  HttpServerRequest.HttpServerRequest,
-  BodyError,
-  HttpServerRequest.HttpServerRequest
->
+type Body = Effect.Effect<string | null, BodyError, HttpServerRequest.HttpServerRequest>
 
-/** Reads the body, and returns a request whose text is ready for decoding. */
+// The request class cannot replace its body, so override just that property.
+const withBodyText = <A, E, R>(handle: Effect.Effect<A, E, R>, text: string) =>
+  Effect.updateService(
+    handle,
+    HttpServerRequest.HttpServerRequest,
+    (request) => Object.create(request, { text: { value: Effect.succeed(text) } })
+  )
+
+const utf8 = new TextDecoder()
+
+/** Reads the body. Returns its text without the unset fields, or null if it has none. */
 const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sentences: Sentences) {
   const authenticate = yield* Authenticate
   const requireAuthentication = authenticate(allowed(yield* Guard, "whoAmI", undefined, Effect.void))
@@ -89,10 +103,9 @@ const makeReadBody = Effect.fnUntraced(function*({ bodyBytesMax }: Limits, sente
       )
       const fault = describeEncodingError(new Uint8Array(bytes))
       if (fault !== null) return yield* notUtf8(fault)
-      const sent = yield* Effect.orDie(request.text)
+      const sent = utf8.decode(bytes)
       const text = removeUnsetFromJson(sent, unsetValues)
-      // The request class cannot replace its body, so override just that property.
-      return text === sent ? request : Object.create(request, { text: { value: Effect.succeed(text) } })
+      return text === sent ? null : text
     })
 })
 
@@ -140,17 +153,15 @@ interface Route {
 }
 
 /**
- * Returns the query parameters that are set, and rejects unknown ones, except on health checks. Without this check,
+ * Rejects unknown query parameters, except on health checks. Without this check,
  * `POST /cluster/leader/transfer?to=node2` would ignore `to` and transfer leadership to an arbitrary node.
  */
-const checkQuery = ({ endpoint, group }: Route) => {
+const makeCheckQuery = ({ endpoint, group }: Route) => {
   const known = fieldsOf(endpoint)
-  const unsetValues = unsetValuesByField(endpoint.query === undefined ? [] : [endpoint.query])
-  return Effect.flatMap(HttpServerRequest.ParsedSearchParams, (query) => {
+  return (query: object): InvalidRequest | null => {
     const unknown = Object.keys(query).find((field) => !known.includes(field))
-    if (unknown !== undefined && group.identifier !== "health") return Effect.fail(unknownField(unknown, known))
-    return Effect.succeed(known.length === 0 ? query : withoutUnset(query, unsetValues))
-  })
+    return unknown === undefined || group.identifier === "health" ? null : unknownField(unknown, known)
+  }
 }
 
 const fieldsOf = ({ query }: HttpApiEndpoint.Top): ReadonlyArray<string> =>

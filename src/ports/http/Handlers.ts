@@ -26,11 +26,12 @@ import { nodeBehind } from "../../server/locks/ErrorMapping.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import * as SessionApi from "../../server/locks/SessionApi.ts"
 import { Metrics } from "../../server/metrics/Metrics.ts"
+import { withLocksOnly } from "./RequestContext.ts"
 
 export const layer = (api: Api) =>
   Layer.mergeAll(
-    sessionHandlers(api),
-    lockHandlers(api),
+    withLocksOnly(sessionHandlers(api)),
+    withLocksOnly(lockHandlers(api)),
     eventHandlers(api),
     clusterHandlers(api),
     accessHandlers(api),

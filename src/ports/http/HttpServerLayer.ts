@@ -17,6 +17,7 @@ import { cannotListen } from "../ListenError.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
 import { apiVersion } from "./ApiVersion.ts"
 import { Pipelining } from "./PipeliningThrottle.ts"
+import { withRuntimeOnly } from "./RequestContext.ts"
 import { closeIfRejected, UpgradableRequest, webSocketOptions } from "./streaming/WebSocketRoute.ts"
 
 export interface Options {
@@ -61,7 +62,7 @@ export const layer = (options: Options) =>
       Effect.sync(() => server.close()),
       limiter.drain(isDone, options.drainMillisMax ?? 2000)
     )
-    return Context.make(HttpServer.HttpServer, http).pipe(
+    return Context.make(HttpServer.HttpServer, withRuntimeOnly(http)).pipe(
       Context.add(HttpConnections, { drainConnections })
     )
   })).pipe(Layer.merge(NodeHttpServer.layerHttpServices))

@@ -166,7 +166,8 @@ const normalizeTarget = (target: string): string => {
     query.replace(/[^?&=]+/g, normalizePart)
 }
 
-const hasSpecialCharacter = /[%;#]/
+/** Percent-encoded ASCII, such as the slash in many lock names, is always well formed. */
+const hasSpecialCharacter = /[;#]|%(?![0-7][\da-f])/i
 
 const normalizePart = (encoded: string): string => {
   if (!encoded.includes("%")) return encoded

@@ -133,9 +133,9 @@ export class Locks extends Context.Service<
 >()("server/Locks") {}
 
 export const makeLocks = (primitives: LockPrimitives): Locks["Service"] => {
-  const execute: Locks["Service"]["execute"] = (operation, { seqDone, ...session }) =>
+  const execute: Locks["Service"]["execute"] = (operation, options) =>
     awaitReply((settle, parent, caller) => {
-      const cancel = primitives.perform(operation, { ...session, seqDone, parent, caller }, settle)
+      const cancel = primitives.perform(operation, { seqDone: undefined, parent, caller, ...options }, settle)
       return () => cancel("detached")
     })
   const openSession = Effect.fnUntraced(function*(request: OpenSession) {

@@ -21,13 +21,14 @@ import type {
   SessionExpired,
   WaitTimeout
 } from "../../api/Problems.ts"
+import type { Mutable } from "../../data/EmbeddedSchemaCodec.ts"
 import type { SessionHash } from "../../lock/Identifiers.ts"
 import type { Place } from "../../lock/LockView.ts"
 import { CurrentCaller } from "../access/Caller.ts"
 import type { Cancel, CancelReason } from "./Cancellation.ts"
 import { awaitReply } from "./Propose.ts"
 import type { NewSession, SessionOf } from "./SessionIds.ts"
-import type { Perform, SessionContext, SessionOperation } from "./SessionOperations.ts"
+import type { AcquireOperation, Perform, SessionContext, SessionOperation } from "./SessionOperations.ts"
 
 export interface AcquirePrimitives {
   /**
@@ -56,7 +57,7 @@ export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: A
     const { hashes, id: session } = isImplicit
       ? yield* newSession(caller)
       : { id: request.session, hashes: sessionOf(request.session, caller) }
-    const context: SessionContext = { ...hashes, seqDone, caller }
+    const context: SessionContext = { seqDone, caller, ...hashes }
     const position = Effect.suspend(() => findPosition((hash) => queuePosition(name, hash, owner), context))
     const poll = pollMs === undefined || waitMs === 0
       ? { waitMs, respondInMillis: null }
@@ -65,7 +66,7 @@ export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: A
     let cancel: Cancel | undefined
     const cancelAs = (reason: CancelReason) => () => Effect.sync(() => cancel?.(reason))
     const reply = awaitReply<"Acquire", AcquireError>((settle, parent) => {
-      cancel = perform(operation, { ...context, parent }, settle)
+      cancel = perform(operation, { parent, ...context }, settle)
       // The reason for an interruption is known only below.
       return () => {}
     })
@@ -82,11 +83,10 @@ export const makeAcquire = ({ newSession, perform, queuePosition, sessionOf }: A
   })
 
 const toOperation = (lock: string, request: Acquire, waitMs: number): SessionOperation => {
-  const { session: _, ...options } = request
-  const operation = { ...options, _tag: "Acquire", lock, waitMs } as const
-  return request.session === undefined
-    ? { ...operation, implicitSession: { ttlMs: request.ttlMs, label: request.label } }
-    : operation
+  const operation: Mutable<AcquireOperation> = { _tag: "Acquire", lock, ...request }
+  operation.waitMs = waitMs
+  if (request.session === undefined) operation.implicitSession = { ttlMs: request.ttlMs, label: request.label }
+  return operation
 }
 
 type Position = Effect.Effect<Place | null>

@@ -64,5 +64,5 @@ const run = <Tag extends OperationTag, E extends Problem = never>(
 ) =>
   Effect.flatMap(
     CurrentCaller,
-    (caller) => locks.execute<Tag, E>(operation, { ...locks.sessionOf(session, caller), seqDone })
+    (caller) => locks.execute<Tag, E>(operation, { seqDone, ...locks.sessionOf(session, caller) })
   )

@@ -237,9 +237,10 @@ const commandOf = (
     case "Acquire": {
       const acquire = acquireOf(request, session, operation, seqDone)
       const { implicitSession } = operation
-      return implicitSession === undefined
-        ? acquire
-        : { ...acquire, implicitSession: { ...implicitSession, ...sessionAccountOf(node, caller) } }
+      if (implicitSession !== undefined) {
+        acquire.implicitSession = { ...implicitSession, ...sessionAccountOf(node, caller) }
+      }
+      return acquire
     }
     case "SetValue": {
       const { lock, token, value } = operation
@@ -284,7 +285,7 @@ const acquireOf = (
   session: SessionHash,
   operation: AcquireOperation,
   seqDone: number | undefined
-): Acquire => {
+): Mutable<Acquire> => {
   const { lock, mayEnd, owner, seq, waitMs } = operation
   const params = acquireParamsOf(operation)
   const acquire: Mutable<Acquire> = { _tag: "Acquire", request, lock: lock as LockName, session, owner, params, waitMs }

@@ -1,0 +1,37 @@
+/**
+ * Keeps the Effect context of a request small. For every request, `HttpApi` copies the context of the server twice and
+ * that of the handler group once. With all of a node's services in both, that is a sixth of the request's cost.
+ *
+ * A handler must therefore obtain its services when its layer is built.
+ */
+import { Context, Effect, Layer, Scope } from "effect"
+import { HttpServer } from "effect/http"
+import { RequestCheck } from "../../api/Api.ts"
+import { Authentication } from "../../api/Authentication.ts"
+import { Locks } from "../../server/locks/Locks.ts"
+
+/** Effect's own services, such as the clock and the loggers, except those of the command line and the file system. */
+const isRuntimeService = (key: string): boolean =>
+  /^~?effect\//.test(key) && !/cli|process|Terminal|Stdio|FileSystem|Path|Etag|HttpPlatform|crypto/.test(key)
+
+/** Runs the server's requests with only Effect's runtime services. */
+export const withRuntimeOnly = ({ address, serve }: HttpServer.HttpServer["Service"]) =>
+  HttpServer.make({
+    address,
+    serve: (app, middleware) =>
+      Effect.updateContext(
+        middleware === undefined ? serve(app) : serve(app, middleware),
+        ({ mapUnsafe }: Context.Context<Scope.Scope>) =>
+          Context.makeUnsafe(new Map([...mapUnsafe].filter(([key]) => isRuntimeService(key))))
+      )
+  })
+
+type LockServices = Locks | Authentication | RequestCheck
+
+/** Builds a handler group that adds only the lock service and the middleware to its requests. */
+export const withLocksOnly = <A>(group: Layer.Layer<A, never, LockServices>) =>
+  Layer.effectContext(Effect.updateContext(
+    Layer.build(group),
+    (context: Context.Context<LockServices | Scope.Scope>) =>
+      context.pipe(Context.pick(Locks, Authentication, RequestCheck, Scope.Scope))
+  ))
