@@ -12,16 +12,14 @@ import { cost } from "./cost/Command.ts"
 import { encrypted } from "./encrypted/Command.ts"
 import { failover } from "./failover/Command.ts"
 import { gray, stability } from "./gray/Command.ts"
-import { http } from "./http/Command.ts"
 import { peers } from "./peers/Command.ts"
 import { scale } from "./scale/Command.ts"
-import { sweep } from "./sweep/Command.ts"
 import { throughput } from "./throughput/Command.ts"
 
 const benchmarks = throughput.pipe(
   Command.withSubcommands([
-    { group: "Compare", commands: [cost, encrypted, http, peers] },
-    { group: "Analyze", commands: [scale, stability, sweep] },
+    { group: "Compare", commands: [cost, encrypted, peers] },
+    { group: "Analyze", commands: [scale, stability] },
     { group: "Inject faults", commands: [failover, gray] },
     { group: "Write docs/performance/report.md", commands: [all, report] }
   ]),

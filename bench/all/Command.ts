@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- all` runs the benchmarks behind the generated sections of `docs/performance/report.md`, one after
- * another. It writes the figures to `figures.json`, and the plots and tables into `docs/`. It takes about 45 minutes on
+ * another. It writes the figures to `figures.json`, and the plots and tables into `docs/`. It takes about 3 hours on
  * an idle machine. A part that fails is reported and keeps its previous figures.
  */
 import { Cause, Console, Effect, type Scope } from "effect"
@@ -12,16 +12,13 @@ import * as Failover from "../failover/Failover.ts"
 import * as Gray from "../gray/Gray.ts"
 import * as Packages from "../gray/Packages.ts"
 import * as Stability from "../gray/Stability.ts"
-import * as Http from "../http/Http.ts"
 import * as Flags from "../lib/Flags.ts"
 import * as Machine from "../lib/Machine.ts"
+import * as Footprint from "../peers/Footprint.ts"
 import * as Peers from "../peers/Peers.ts"
 import * as Pipeline from "../peers/Pipeline.ts"
 import * as Page from "../report/Page.ts"
 import * as Scale from "../scale/Scale.ts"
-import * as Sweep from "../sweep/Sweep.ts"
-import { closedLoads, openLoads } from "../throughput/Load.ts"
-import { measure as throughput } from "../throughput/Throughput.ts"
 import * as Figures from "./Figures.ts"
 
 const flags = {
@@ -60,33 +57,26 @@ const faultNames = { kill: "Leader killed with SIGKILL", freeze: "Leader frozen"
 const outage = (event: string, runs: number, { max, p50 }: Distribution): Figures.Outage => ({ event, runs, p50, max })
 
 /** The parts that ignore `--runs`. */
-const fixedParts: ReadonlySet<Figures.Part> = new Set(["pipeline", "failover", "gray", "routes", "stability"])
+const fixedParts: ReadonlySet<Figures.Part> = new Set([
+  "footprint",
+  "pipeline",
+  "failover",
+  "gray",
+  "routes",
+  "stability"
+])
 
 const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
-  throughput: {
-    command: "npm run bench -- --seconds 3 --workers 1,32,256,1024",
-    seconds: 3,
-    measure: ({ runs }, seconds) =>
-      Effect.map(
-        throughput({
-          nodes: 3,
-          closed: closedLoads([1, 32, 256, 1024], "all"),
-          open: openLoads([25, 50, 75]),
-          seconds,
-          runs
-        }),
-        (measured) => [...measured].map(([load, paired]) => ({ load, ...paired }))
-      )
-  },
-  http: {
-    command: "npm run bench -- http --seconds 3",
-    seconds: 3,
-    measure: ({ runs }, seconds) => Http.measure({ connections: 32, seconds, runs })
-  },
   peers: {
-    command: `npm run bench -- peers --seconds 2 --load ${peerLoads.join(" --load ")}`,
-    seconds: 2,
-    measure: ({ runs }, seconds) => Peers.measure({ loads: peerLoads, roundTripMillis: 0, seconds, runs })
+    command: `npm run bench -- peers --standard --seconds 30 --load ${peerLoads.join(" --load ")}`,
+    seconds: 30,
+    measure: ({ runs }, seconds) =>
+      Peers.measure({ loads: peerLoads, standard: true, roundTripMillis: 0, seconds, runs })
+  },
+  footprint: {
+    command: "npm run bench -- all --part footprint",
+    seconds: Footprint.loadSeconds,
+    measure: () => Footprint.measure
   },
   pipeline: { command: "npm run bench -- all --part pipeline", seconds: 0, measure: () => Pipeline.measure },
   zones: {
@@ -112,11 +102,6 @@ const measurements: { readonly [P in Figures.Part]: Measurement<P> } = {
           outage("No fault (the same gap)", trials.length, usual)
         ])
       ])
-  },
-  sweep: {
-    command: "npm run bench -- sweep --seconds 1",
-    seconds: Sweep.defaults.seconds,
-    measure: ({ runs }, seconds) => Sweep.measure({ ...Sweep.defaults, seconds, runs })
   },
   gray: {
     command: "npm run bench -- gray",

@@ -6,12 +6,10 @@ import { readFileSync, writeFileSync } from "node:fs"
 import type * as Packages from "../gray/Packages.ts"
 import type { Stability } from "../gray/Stability.ts"
 import type * as Gray from "../gray/Targets.ts"
-import type * as Http from "../http/Http.ts"
 import type { Machine } from "../lib/Machine.ts"
+import type * as Footprint from "../peers/Footprint.ts"
 import type { Row } from "../peers/Peers.ts"
 import type * as Scale from "../scale/Scale.ts"
-import type { Point } from "../sweep/Sweep.ts"
-import type { PairedRuns } from "../throughput/Targets.ts"
 
 /** The time without writes after one kind of event, in milliseconds. */
 export interface Outage {
@@ -23,28 +21,24 @@ export interface Outage {
 
 /** The results by part. */
 export interface Results {
-  readonly throughput: ReadonlyArray<{ readonly load: string } & PairedRuns>
-  readonly http: Http.Results
   readonly peers: ReadonlyArray<Row>
+  readonly footprint: ReadonlyArray<Footprint.Row>
   readonly pipeline: { readonly commits: number }
   readonly failover: ReadonlyArray<Outage>
   readonly zones: ReadonlyArray<Row>
   readonly scale: Scale.Results
-  readonly sweep: ReadonlyArray<Point>
   readonly gray: ReadonlyArray<Gray.Row>
   readonly routes: ReadonlyArray<Packages.Row>
   readonly stability: ReadonlyArray<Stability>
 }
 
 export const parts = [
-  "throughput",
   "peers",
+  "footprint",
   "pipeline",
   "zones",
-  "http",
   "scale",
   "failover",
-  "sweep",
   "gray",
   "routes",
   "stability"

@@ -18,7 +18,9 @@ export const head = ["load", "per second", "(min to max)", "p50 ms", "p99 ms", "
 export const row = (name: string, { cpuMicros, errors, p50Ms, p999Ms, p99Ms, perSecond }: Summary) => [
   name,
   figure(perSecond, 0),
-  perSecond === null ? "" : `(${perSecond.min.toFixed(0)} to ${perSecond.max.toFixed(0)})`,
+  perSecond === null || perSecond.min === perSecond.max
+    ? ""
+    : `(${perSecond.min.toFixed(0)} to ${perSecond.max.toFixed(0)})`,
   figure(p50Ms, 2),
   figure(p99Ms, 2),
   figure(p999Ms, 2),

@@ -21,6 +21,10 @@ const flags = {
     Flag.withDescription("Run only this Holdfast client or other system; repeatable (default all)"),
     Flag.atLeast(0)
   ),
+  standard: Flag.Boolean("standard").pipe(
+    Flag.withDescription("Measure only the standard lock of each system, and not its cheaper variant"),
+    Flag.withDefault(false)
+  ),
   roundTripMillis: Flag.Int("round-trip").pipe(
     Flag.filter((millis) => millis >= 0 && millis <= 50, () => "milliseconds from 0 to 50"),
     Flag.withDescription("Add this many milliseconds to every round trip, with a relay (Linux only; default 0)"),
@@ -34,11 +38,11 @@ const flags = {
 export const peers = Command.make(
   "peers",
   flags,
-  ({ json, load, roundTripMillis, runs, seconds, system }) =>
+  ({ json, load, roundTripMillis, runs, seconds, standard, system }) =>
     Effect.gen(function*() {
       const loads = load.length === 0 ? loadKeys : load
       const systems = system.length === 0 ? systemKeys : system
-      const rows = yield* measure({ systems, loads, roundTripMillis, seconds, runs })
+      const rows = yield* measure({ systems, standard, loads, roundTripMillis, seconds, runs })
       const commits = systems.includes("ports") ? (yield* Pipeline.measure).commits : null
       const text = [
         Table.table([head, ...rows.map((row) => cellsOf(row, rows))]),

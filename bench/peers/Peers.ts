@@ -6,6 +6,7 @@ import { Console, Effect } from "effect"
 import { cpuMicrosOf } from "../../test/support/CpuTime.ts"
 import { Etcd } from "./etcd/Etcd.ts"
 import * as Holdfast from "./holdfast/Holdfast.ts"
+import { Secured } from "./holdfast/Secured.ts"
 import * as Network from "./Network.ts"
 import { Redlock } from "./redlock/Redlock.ts"
 import { type Figures, isInstalled, type RunRequest, type System, warmUpMillis } from "./System.ts"
@@ -24,13 +25,17 @@ export type LoadKey = keyof typeof loads
 
 export const loadKeys = Object.keys(loads) as Array<LoadKey>
 
-const peers = { etcd: Etcd, zookeeper: ZooKeeper, redlock: Redlock }
+const peers = { tls: Secured, etcd: Etcd, zookeeper: ZooKeeper, redlock: Redlock }
 
 export const systemKeys = [...Holdfast.clientKeys, ...Object.keys(peers)]
+
+const variants = new Set(["etcd, a transaction", "ZooKeeper, create and delete", "Redlock on one Redis"])
 
 export interface Options {
   /** Default: all of `systemKeys`. */
   readonly systems?: ReadonlyArray<string>
+  /** Omits the variants that offer less than the standard lock of their system. */
+  readonly standard?: boolean
   readonly loads: ReadonlyArray<LoadKey>
   /** The delay added to every round trip, between servers and from clients. */
   readonly roundTripMillis: number
@@ -57,7 +62,8 @@ const startSystems = Effect.fnUntraced(function*(network: Network.Network, selec
 
 export const measure = Effect.fnUntraced(function*(options: Options) {
   const { loads: keys, roundTripMillis, runs, seconds, systems: selected = systemKeys } = options
-  const systems = yield* startSystems(yield* Network.make(roundTripMillis), selected)
+  const started = yield* startSystems(yield* Network.make(roundTripMillis), selected)
+  const systems = started.filter(({ name }) => options.standard !== true || !variants.has(name))
   for (const { run } of systems) yield* run({ ...loads["small-fleet"], seconds: jitWarmUpSeconds })
   const rows = new Map<string, Row>()
   for (let run = 1; run <= runs; run++) {

@@ -2,6 +2,7 @@
  * Computes Holdfast's throughput relative to another system, round by round.
  */
 import { ratio, type Spread, spread } from "../lib/Measured.ts"
+import * as Markdown from "../report/Markdown.ts"
 import { own } from "./holdfast/Holdfast.ts"
 import type { Row } from "./Peers.ts"
 
@@ -31,10 +32,10 @@ export const cellsOf = (row: Row, rows: ReadonlyArray<Row>): ReadonlyArray<strin
   return [
     `${row.load}: ${row.system}`,
     median.toFixed(0),
-    `(${min.toFixed(0)} to ${max.toFixed(0)})`,
+    min === max ? "" : `(${min.toFixed(0)} to ${max.toFixed(0)})`,
     medianOf("p50Ms"),
     medianOf("p99Ms"),
     cpu.length === 0 ? "-" : spread(cpu).median.toFixed(0),
-    times === null ? "" : `${times.median.toFixed(1)} (${times.min.toFixed(1)} to ${times.max.toFixed(1)})`
+    times === null ? "" : Markdown.figure(times, 1)
   ]
 }

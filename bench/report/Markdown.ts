@@ -7,9 +7,9 @@ import type { Spread } from "../lib/Measured.ts"
 export const table = (head: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<string>>): string =>
   [head, head.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n")
 
-/** The median, followed by the range over all runs. */
+/** The median, followed by the range if there were several runs. */
 export const figure = ({ max, median, min }: Spread, digits: number): string =>
-  `${number(median, digits)} (${number(min, digits)} to ${number(max, digits)})`
+  min === max ? number(median, digits) : `${number(median, digits)} (${number(min, digits)} to ${number(max, digits)})`
 
 export const number = (value: number, digits: number): string =>
   value.toLocaleString("en-US", { minimumFractionDigits: digits, maximumFractionDigits: digits })

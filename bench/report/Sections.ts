@@ -5,8 +5,8 @@ import type { Figures, Results, Taken } from "../all/Figures.ts"
 import * as Packages from "../gray/Packages.ts"
 import * as Stability from "../gray/Stability.ts"
 import * as Gray from "../gray/Targets.ts"
-import { loads as httpLoads } from "../http/Http.ts"
-import { spread } from "../lib/Measured.ts"
+import { ratio, spread } from "../lib/Measured.ts"
+import * as Footprint from "../peers/Footprint.ts"
 import { own } from "../peers/holdfast/Holdfast.ts"
 import { versionsOf } from "../peers/Peers.ts"
 import { ratioTo } from "../peers/Ratios.ts"
@@ -17,45 +17,49 @@ import { figure, number, source, table } from "./Markdown.ts"
 /** The comparison on the summary page. */
 export const summary = ({ peers }: Figures): string => summaryTable(peers?.results ?? [])
 
-const summaryTable = (rows: Results["peers"]): string =>
-  table(
-    ["load", "cycles/s", "p50 ms", "p99 ms", ...others.map(([name]) => name)],
-    rows.filter(({ system }) => system === own).map(({ load, runs }) => [
-      load,
-      number(spread(runs.map(({ perSecond }) => perSecond)).median, 0),
-      number(spread(runs.map(({ p50Ms }) => p50Ms)).median, 1),
-      number(spread(runs.map(({ p99Ms }) => p99Ms)).median, 1),
-      ...others.map(([, system]) => relativeThroughput(rows, load, system))
-    ])
-  )
+const etcd = "etcd, concurrency.Mutex"
 
-/** The standard lock of each system's client. */
-const others = [
-  ["etcd", "etcd, concurrency.Mutex"],
-  ["ZooKeeper", "ZooKeeper, Curator's mutex"],
-  ["Redlock", "Redlock over 3 Redis"]
+/** Each client of Holdfast, with the system that its users would otherwise choose. */
+const clients = [
+  ["TypeScript", own, etcd],
+  ["TypeScript with TLS and an access key", "Holdfast, TLS and access key", etcd],
+  ["Go", "Holdfast, Go", etcd],
+  ["Java", "Holdfast, Java", "ZooKeeper, Curator's mutex"],
+  ["Python", "Holdfast, Python", etcd],
+  ["Go over plain HTTP", "Holdfast, Go over plain HTTP", etcd],
+  ["etcd's Go client", "concurrency.Mutex on Holdfast", etcd],
+  ["Redlock", "Redlock on Holdfast", "Redlock over 3 Redis"]
 ] as const
 
-const relativeThroughput = (rows: Results["peers"], load: string, system: string): string => {
-  const row = rows.find((one) => one.load === load && one.system === system)
-  const times = row === undefined ? null : ratioTo(row, rows)
-  return times === null ? "" : `${number(times.median, 1)}×`
+const summaryTable = (rows: Results["peers"]): string => {
+  const loads = [...new Set(rows.map(({ load }) => load))]
+  const ratesOf = (load: string, system: string) =>
+    rows.find((row) => row.load === load && row.system === system)?.runs.map(({ perSecond }) => perSecond)
+  const cellOf = (load: string, system: string, peer: string): string => {
+    const [ours, theirs] = [ratesOf(load, system), ratesOf(load, peer)]
+    if (ours === undefined) return ""
+    const rate = number(spread(ours).median, 0)
+    return theirs === undefined ? rate : `${rate} (${number(ratio(ours, theirs).median, 1)}×)`
+  }
+  return table(
+    ["client of Holdfast", "compared with", ...loads],
+    clients.filter(([, name]) => rows.some(({ system }) => system === name))
+      .map(([client, system, peer]) => [client, peer, ...loads.map((load) => cellOf(load, system, peer))])
+  )
 }
 
 /** The report sections that have measurements, keyed by marker name. */
 export const report = (figures: Figures): ReadonlyArray<readonly [name: string, section: string]> => [
-  ...section("throughput", figures.throughput, throughput),
-  ...section("http", figures.http, http),
   ...section("peers", figures.peers, peers),
   ...section(
     "targets",
     figures.pipeline,
     ({ commits }) => table(PeerTargets.head, PeerTargets.cellsOf(figures.peers?.results ?? [], commits))
   ),
+  ...section("footprint", figures.footprint, (rows) => table(Footprint.head, rows.map(Footprint.cellsOf))),
   ...section("zones", figures.zones, peersTable),
   ...section("failover", figures.failover, failover),
   ...section("scale", figures.scale, scale),
-  ...section("sweep", figures.sweep, sweep),
   ...section("gray", figures.gray, (rows) => table(Gray.head, rows.map(Gray.cellsOf))),
   ...section(
     "routes",
@@ -108,33 +112,6 @@ const cells = (runs: ReadonlyArray<Run>): ReadonlyArray<string> => {
 
 const picture = (name: string, shows: string) => `![${shows}](${name}.svg)`
 
-// The throughput, HTTP and sweep sections include their headings, so the report can omit them while unmeasured.
-const throughput = (loads: Results["throughput"]): string =>
-  [
-    "## Throughput and latency",
-    "All workers share one client. The *floor* is raw TCP and `fdatasync` between three processes, per operation.",
-    "An *open* load starts cycles on a random schedule, at a percentage of the highest closed-loop throughput.\n" +
-    "Latency is measured from the scheduled start, which avoids coordinated omission.",
-    throughputTable(loads),
-    picture("open", "Acquire latency percentiles under open-loop load")
-  ].join("\n\n")
-
-const throughputTable = (loads: Results["throughput"]): string =>
-  table(
-    ["load", ...head],
-    loads.flatMap(({ floor, load, runs }) => [
-      [load, ...cells(runs)],
-      ...(floor.length === 0 ? [] : [["floor for that load", ...cells(floor)]])
-    ])
-  )
-
-const http = (results: Results["http"]): string =>
-  [
-    "## HTTP",
-    "The load is 32 keep-alive connections. The reference is a single-process echo server on the same HTTP library.",
-    table(["requests to", ...head], httpLoads.map((name) => [name, ...cells(results[name])]))
-  ].join("\n\n")
-
 const peers = (rows: Results["peers"]): string =>
   [picture("peers", "Throughput of Holdfast, etcd, ZooKeeper and Redlock"), peersTable(rows)].join("\n\n")
 
@@ -144,23 +121,5 @@ const peersTable = (rows: Results["peers"]): string =>
     rows.map((row) => {
       const times = ratioTo(row, rows)
       return [row.load, row.system, ...cells(row.runs), times === null ? "" : figure(times, 1)]
-    })
-  )
-
-const sweep = (points: Results["sweep"]): string =>
-  [
-    "## Cluster size and concurrency",
-    picture("cycles", "Throughput by number of workers, for 3, 5 and 7 nodes"),
-    picture("latency", "Median acquire latency by number of workers, for 3, 5 and 7 nodes and the floor"),
-    picture("cpu", "CPU time per cycle by number of workers, for 3, 5 and 7 nodes"),
-    sweepTable(points)
-  ].join("\n\n")
-
-const sweepTable = (points: Results["sweep"]): string =>
-  table(
-    ["nodes", "workers", ...head, "CPU µs per node"],
-    points.map(({ nodes, runs, workers }) => {
-      const micros = runs.map(({ cpuMicros }) => (cpuMicros ?? Number.NaN) / nodes)
-      return [`${nodes}`, number(workers, 0), ...cells(runs), number(spread(micros).median, 1)]
     })
   )

@@ -128,7 +128,7 @@ const crowdRows = (of: NonNullable<Results["crowds"]>[number]): ReadonlyArray<Ro
 }
 
 const figure = ({ max, median, min }: Spread, digits: number): string =>
-  `${median.toFixed(digits)} (${min.toFixed(digits)} to ${max.toFixed(digits)})`
+  min === max ? median.toFixed(digits) : `${median.toFixed(digits)} (${min.toFixed(digits)} to ${max.toFixed(digits)})`
 
 const startText = ({ cpuMillis, millis }: Start): string =>
   `${(millis / 1000).toFixed(2)} s (${(cpuMillis / 1000).toFixed(2)} s of CPU)`

@@ -3,7 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { evaluate } from "../../bench/lib/Verdict.ts"
-import * as Lines from "../../bench/plot/Lines.ts"
+import * as Bars from "../../bench/plot/Bars.ts"
 import { logarithmic } from "../../bench/plot/Scale.ts"
 import { replaced } from "../../bench/report/Page.ts"
 
@@ -43,19 +43,13 @@ describe("a logarithmic axis", () => {
   it("a log axis handles a single value", () => assert.strictEqual(logarithmic([10], 5, 6).at(10), 5))
 })
 
-describe("a line chart", () => {
-  it("a line chart draws a point and a whisker for each median, and escapes names", () => {
-    const point = { median: 20, min: 10, max: 50 }
-    const svg = Lines.draw({
-      title: "a < b",
-      x: "x",
-      y: "y",
-      lines: [{ name: "one & two", points: [[1, point], [4, point]] }]
-    })
+describe("a bar chart", () => {
+  it("a bar chart draws a bar for each median, and escapes names", () => {
+    const bars = [{ name: "one & two", value: { median: 20, min: 10, max: 50 } }]
+    const svg = Bars.draw({ title: "a < b", unit: "x", groups: [{ name: "a", bars }, { name: "b", bars }] })
     assert.include(svg, "a &lt; b")
     assert.include(svg, "one &amp; two")
-    assert.strictEqual(svg.match(/<circle/g)?.length, 2)
-    assert.strictEqual(svg.match(/class="spread c0"/g)?.length, 2)
+    assert.strictEqual(svg.match(/<rect class="c0"/g)?.length, 2)
     assert.notInclude(svg, "NaN")
   })
 })

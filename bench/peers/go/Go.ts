@@ -10,6 +10,11 @@ export const Go: Package = {
   hint: "install Go",
   drivers: Effect.map(
     compile(new URL("load.go", import.meta.url)),
-    (program) => [{ name: "Holdfast, Go", command: [program] }]
+    (
+      program
+    ) => [{ name: "Holdfast, Go", command: [program] }, {
+      name: "Holdfast, Go over plain HTTP",
+      command: ["env", "HOLDFAST_STREAMING=false", program]
+    }]
   )
 }

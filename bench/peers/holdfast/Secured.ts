@@ -1,0 +1,34 @@
+/**
+ * A Holdfast cluster as in production: TLS on every connection, and TypeScript clients with an access key.
+ */
+import { Effect } from "effect"
+import { writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
+import { format } from "../../../src/net/ClusterKeyFile.ts"
+import * as Cluster from "../../../test/support/Cluster.ts"
+import { tempDir } from "../../../test/support/TempDir.ts"
+import * as Child from "../../lib/Child.ts"
+import type { Figures, Peer, System } from "../System.ts"
+
+const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
+  const keyFile = join(yield* tempDir, "cluster.pem")
+  writeFileSync(keyFile, format([newKey([])]), { mode: 0o600 })
+  const site = { ...Cluster.loopback, advertisedHost: host }
+  const nodes = yield* Cluster.make([site, site, site], [`--cluster-key-file=${keyFile}`])
+  yield* expose(nodes.flatMap(({ raftPort, rpcPort }) => [raftPort, rpcPort]))
+  const { leader } = yield* Cluster.caughtUp(nodes)
+  const { body } = yield* leader.request("POST", "/access/keys", { account: "bench", may: ["acquire:bench/*"] })
+  const addresses = nodes.map(({ rpcPort }) => `${host}:${rpcPort}`)
+  const generator = yield* Child.make(new URL("main.ts", import.meta.url), addresses, {
+    HOLDFAST_KEY: String(body["key"])
+  })
+  const system: System = {
+    name: "Holdfast, TLS and access key",
+    pids: Cluster.pidsOf(nodes),
+    run: (request) => generator.ask<Figures>(request)
+  }
+  return [system]
+}, Effect.orDie)
+
+export const Secured: Peer = { needs: [], hint: "", make }
