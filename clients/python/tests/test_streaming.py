@@ -175,6 +175,21 @@ async def test_without_upgrades_the_client_uses_http_logs_once_and_probes_every_
 
 
 @simulated
+async def test_waiter_uses_a_stream_that_recovers_while_dials_fail(net: Network) -> None:
+    net.connect("a")
+    await net.acquire(ttl=3000)
+    await net.enqueue(1, ttl=3000)
+    net.upgrade, net.script = 503, lambda request: problem(503, "no-leader") if request["op"] is None else None
+    (peer := net.peers[0]).transport.pause_reading()
+    await asyncio.sleep(3)
+    waiter = asyncio.create_task(net.acquire("free"))
+    await asyncio.sleep(0.01)
+    assert (net.values("open", "via")[-1], waiter.done()) == ("http", False)
+    peer.transport.resume_reading()
+    await asyncio.wait_for(waiter, 0.5)
+
+
+@simulated
 async def test_slow_handshake_is_used_when_it_completes(net: Network) -> None:
     net.connect("a")
     net.upgrade_delay = 6

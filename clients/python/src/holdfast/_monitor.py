@@ -79,10 +79,11 @@ class Monitor:
             if now() - stream.used_at >= timeout and not stream.is_busy:
                 stream.close()
         for node, dialer in list(self._transport.dialers.items()):
-            if node != current:
+            if node != current or dialer.responsive_stream is not None:  # A stream can recover without a dial.
                 dialer.wake_waiters()
-                if dialer.finished.value and dialer.stream not in streams and not self._nodes.directory.has(node):
-                    del self._transport.dialers[node]
+            is_unused = node != current and dialer.finished.value and dialer.stream not in streams
+            if is_unused and not self._nodes.directory.has(node):
+                del self._transport.dialers[node]
 
     def _run(self, job: Callable[[], Awaitable[None]], interval: float) -> None:
         """Starts a job, unless it is running or has ended within the interval."""
