@@ -29,7 +29,7 @@ const long: Readonly<Record<string, string>> = {
   history: "node test/spec/history/main.ts",
   identity: system("identity"),
   java: system("java"),
-  kubernetes: "node scripts/kubernetes/main.ts",
+  kubernetes: system("kubernetes"),
   mutants: system("mutants"),
   package: system("package"),
   quota: system("quota"),

@@ -2,10 +2,10 @@
  * The generated files in deploy/: the plain manifests, which are rendered from the chart, the chart's README, and its
  * copy of the alert rules, because a chart cannot read files outside its directory.
  */
+import { execFileSync } from "node:child_process"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { chart, root, run } from "./Commands.ts"
-import { chartReadme } from "./ValuesTable.ts"
+import { chart, chartReadme, root } from "./ValuesTable.ts"
 
 export const regenerate = "node scripts/kubernetes/manifests/main.ts"
 
@@ -27,9 +27,9 @@ const values = [
   "metrics.enabled=true"
 ]
 
-const render = async (template: string): Promise<string> => {
+const render = (template: string): string => {
   const flags = ["--show-only", `templates/${template}`, "--set", values.join()]
-  const rendered = await run("helm", ["template", "holdfast", chart, ...flags])
+  const rendered = execFileSync("helm", ["template", "holdfast", chart, ...flags], { encoding: "utf8" })
   // The kustomization sets the namespace.
   const documents = rendered.replace(/^ {2}namespace: .*\n/gm, "").split(/^---\n# Source: .*\n/m).slice(1).map((
     document
@@ -38,8 +38,8 @@ const render = async (template: string): Promise<string> => {
 }
 
 /** The path and the expected content of each generated file. */
-export const generatedFiles = async (): Promise<ReadonlyArray<readonly [string, string]>> => [
+export const generatedFiles = (): ReadonlyArray<readonly [string, string]> => [
   ...Object.entries(copies).map(([path, source]) => [path, readFileSync(join(root, source), "utf8")] as const),
   ["deploy/helm/holdfast/README.md", chartReadme(regenerate)],
-  ...await Promise.all(templates.map(async (name) => [`deploy/kubernetes/${name}`, await render(name)] as const))
+  ...templates.map((name) => [`deploy/kubernetes/${name}`, render(name)] as const)
 ]

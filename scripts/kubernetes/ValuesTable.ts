@@ -2,7 +2,10 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { isMap, isNode, isScalar, parseDocument, type YAMLMap } from "yaml"
-import { chart } from "./Commands.ts"
+
+export const root = join(import.meta.dirname, "../..")
+
+export const chart = join(root, "deploy/helm/holdfast")
 
 const code = (text: string): string => `\`${text}\``
 

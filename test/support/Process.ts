@@ -180,7 +180,7 @@ export const serve = Effect.fnUntraced(function*<E>(
   // Unlike SIGKILL, SIGQUIT lets a server stop its worker processes.
   const server = yield* start([program, ...args], { cwd: "/", stopSignal: "SIGQUIT", ...options })
   yield* keepOnFailure(basename(program), () => server.stdout() + server.stderr())
-  yield* Effect.orDie(untilOrExit(server, `${program} responds`, Effect.map(isUp, (up) => up || null)))
+  yield* Effect.orDie(untilOrExit(server, `${program} responds`, Effect.map(isUp, (up) => up || null), 180_000))
   return server
 })
 

@@ -13,6 +13,7 @@ export const suites = {
   etcd: { sequences: text, seed: text },
   identity: {},
   java: {},
+  kubernetes: {},
   mutants: {},
   package: { node: text },
   quota: { minutes: text, heap: text },

@@ -27,3 +27,12 @@ runs:
         mkdir -p /usr/lib/jvm
         ln -s "${{ steps.newest-java.outputs.path }}" /usr/lib/jvm/temurin-25-jdk
         git config --system --add safe.directory "$GITHUB_WORKSPACE"
+    # The kubelet needs controllers, which a cgroup v2 group can pass to its children only while it has no processes.
+    - shell: bash
+      run: |
+        cd /sys/fs/cgroup
+        [ -e cgroup.controllers ] || exit 0
+        mkdir -p job
+        mapfile -t pids <cgroup.procs
+        for pid in "${pids[@]}"; do echo "$pid" >job/cgroup.procs || true; done
+        for name in $(<cgroup.controllers); do echo "+$name" >cgroup.subtree_control; done

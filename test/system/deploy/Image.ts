@@ -15,9 +15,12 @@ const project = join(import.meta.dirname, "../../..")
 
 export const image = "localhost/holdfast"
 
-const base = "localhost/holdfast-test-base"
+/** Its command never exits, so a kubelet can use it as the pause image. */
+export const base = "localhost/holdfast-test-base"
 
-const programs = "cat env find getent grep gzip id install ln mkdir mv rm sed seq sleep tar timeout touch wc".split(" ")
+const programs =
+  "cat date echo env find getent grep gzip id install ln ls mkdir mv rm sed seq sleep tar timeout touch true wc"
+    .split(" ")
 
 const makeBase = Effect.gen(function*() {
   const directory = yield* tempDir
@@ -30,7 +33,7 @@ const makeBase = Effect.gen(function*() {
   mkdirSync(join(root, "usr/local/bin"), { recursive: true })
   cpSync(process.execPath, join(root, "usr/local/bin/node"))
   yield* outputOf(["tar", "-C", root, "-cf", join(directory, "base.tar"), "."])
-  yield* podman("import", join(directory, "base.tar"), base)
+  yield* podman("import", `--change=CMD ["/usr/bin/sleep", "infinity"]`, join(directory, "base.tar"), base)
 }).pipe(Effect.scoped)
 
 const build = Effect.gen(function*() {

@@ -1,10 +1,10 @@
 /** Workload identity with the service-account tokens of a real Kubernetes API server. */
 import { assert, describe, layer } from "@effect/vitest"
 import { Effect } from "effect"
-import { newSigningKey } from "../../../scripts/kubernetes/ApiServer.ts"
 import * as MockIssuer from "../../server/identity/MockIssuer.ts"
 import { has } from "../../support/Prerequisite.ts"
 import { finish, runIn } from "../../support/Process.ts"
+import { newSigningKey } from "../../support/servers/KubernetesApi.ts"
 import { contend, startProgram } from "./Contest.ts"
 import { Setup, untilResponds } from "./Setup.ts"
 
@@ -86,7 +86,7 @@ describe.runIf(has("kube-apiserver", "etcd", "etcdctl", "redis-cli"))("Workload 
         mock.keys = [MockIssuer.newKeyPair(), ...mock.keys]
         yield* assertAtAll(yield* mockToken("fix"), /^200 .*billing/, "a prefix maps another branch to the account")
         const [newIssuer, rotatedKey] = ["https://issuer.example.com", newSigningKey()]
-        yield* Effect.promise(() => apiServer.restart([rotatedKey, signingKey], [newIssuer, apiServer.issuer]))
+        yield* apiServer.restart([rotatedKey, signingKey], [newIssuer, apiServer.url])
         yield* renewNodeToken
         const [shortLived, longLived] = [yield* workerToken(), yield* workerToken(7_200)]
         yield* assertAtAll(shortLived, accepted, "a token of the new URL and key is accepted")
@@ -95,7 +95,7 @@ describe.runIf(has("kube-apiserver", "etcd", "etcdctl", "redis-cli"))("Workload 
 
         // The clients reconnect during the restart, and then use this token.
         write("pod", shortLived)
-        yield* Effect.promise(apiServer.interrupt)
+        yield* apiServer.stop
         mock.override = (response) => response.writeHead(503).end()
         for (const at of [0, 1, 2]) yield* Effect.andThen(cluster.restart(at), assertReady(at))
         yield* assertAtAll(longLived, accepted, "after the restart, a token is accepted at its first use")
@@ -106,7 +106,7 @@ describe.runIf(has("kube-apiserver", "etcd", "etcdctl", "redis-cli"))("Workload 
         yield* untilResponds(cluster.nodes[2]!, "/readyz", unready)
 
         mock.override = null
-        yield* Effect.promise(() => apiServer.restart([newSigningKey(), rotatedKey], [newIssuer]))
+        yield* apiServer.restart([newSigningKey(), rotatedKey], [newIssuer])
         yield* assertAtAll(yield* workerToken(), accepted, "after the outage, all nodes accept a token of a new key")
         yield* assertAtAll(first, /^401/, "a token of the withdrawn signing key and URL is rejected")
         yield* assertUndisturbed("a node without keys, and the withdrawal of the former signing key")
@@ -122,7 +122,7 @@ describe.runIf(has("kube-apiserver", "etcd", "etcdctl", "redis-cli"))("Workload 
     it.effect("if no node has keys, all nodes are ready", () =>
       Effect.gen(function*() {
         const { apiServer, cluster } = yield* Setup
-        yield* Effect.promise(apiServer.interrupt)
+        yield* apiServer.stop
         yield* Effect.forEach([0, 1, 2], (at) => cluster.restart(at, { losesKeys: true }), { concurrency: 3 })
         yield* Effect.forEach([0, 1, 2], assertReady)
       }))

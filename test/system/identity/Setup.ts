@@ -6,11 +6,11 @@ import { assert } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { copyFileSync, renameSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { newSigningKey, startApiServer, type TokenOptions } from "../../../scripts/kubernetes/ApiServer.ts"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../../src/net/ClusterKeyFile.ts"
 import * as MockIssuer from "../../server/identity/MockIssuer.ts"
 import { runToEnd } from "../../support/Holdfast.ts"
+import { newSigningKey, startApiServer, type TokenOptions } from "../../support/servers/KubernetesApi.ts"
 import { tempDir } from "../../support/TempDir.ts"
 import { until } from "../../support/Until.ts"
 import { startCluster } from "./Cluster.ts"
@@ -48,10 +48,7 @@ const make = Effect.gen(function*() {
     renameSync(join(directory, "next"), join(directory, name))
     return join(directory, name)
   }
-  const apiServer = yield* Effect.acquireRelease(
-    Effect.promise(() => startApiServer({ signingKeys: [signingKey] })),
-    ({ stop }) => Effect.promise(stop)
-  )
+  const apiServer = yield* startApiServer(signingKey)
   const issue = (namespace: string, account: string, options?: TokenOptions) =>
     Effect.promise(() => apiServer.token(namespace, account, { expirationSeconds: 3_600, ...options }))
   const mock = yield* MockIssuer.start

@@ -1,14 +1,15 @@
-/** Runs the guide's restore commands with failures, retries and lost volumes. Starts with five running nodes. */
+/** Runs the guide's restore commands with failures, retries and lost volumes. */
 import assert from "node:assert/strict"
 import { globSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Status } from "../../../src/api/ClusterEndpoints.ts"
-import { eventually } from "../Commands.ts"
-import { type Cluster, kubectl } from "./Cluster.ts"
+import type { Cluster } from "./Cluster.ts"
+import { eventually, kubectl } from "./Commands.ts"
 import { codeBlock, shell } from "./Guide.ts"
-import { accountNames, asOperator, awaitVoters, timeout } from "./Release.ts"
-import { claimDirectory, createClaim } from "./Sandbox.ts"
-import { step } from "./Step.ts"
+import { awaitGrants } from "./Holders.ts"
+import { accountNames, asOperator, awaitVoters, basicValues, helm, httpAddress, scale, timeout } from "./Release.ts"
+import type { Step } from "./Step.ts"
+import { claimDirectory, createClaim } from "./Volumes.ts"
 
 const fromBackup = codeBlock("kubernetes.md", "Restore a backup").trim()
 const fromVolumes = codeBlock("kubernetes.md", "Recover from lost volumes").trim()
@@ -46,28 +47,35 @@ const awaitReplication = (cluster: Cluster): Promise<void> => {
 const generation = (): Promise<string> =>
   kubectl("get", "statefulset/holdfast", "--namespace=locks", "--output=jsonpath={.metadata.generation}")
 
-const scale = (replicas: number): Promise<string> =>
-  kubectl("scale", "statefulset/holdfast", "--namespace=locks", `--replicas=${replicas}`)
-
-const loseVolumes = async (...ordinals: ReadonlyArray<number>): Promise<void> => {
-  await scale(0)
-  await kubectl("wait", "pods", "--selector=app=holdfast", "--for=delete", "--namespace=locks", timeout)
+const loseVolumes = async (cluster: Cluster, ...ordinals: ReadonlyArray<number>): Promise<void> => {
+  await scale(cluster, 0)
   await kubectl("delete", "pvc", ...ordinals.map((ordinal) => `data-holdfast-${ordinal}`), "--namespace=locks", timeout)
 }
 
-export const checkRestore = async (cluster: Cluster): Promise<void> => {
-  const accounts = await accountNames(cluster)
+/** Requires the running holders, and the backup of the CronJob. */
+export const checkRestoreWithHolders = (step: Step<Cluster>): void => {
+  step("after restoring the CronJob's backup, every holder loses its lock and gets a higher token", async (cluster) => {
+    await restore(cluster, `${fromBackup} --grant-now`)
+    await awaitVoters(cluster, 3)
+    assert.deepEqual((await awaitGrants(cluster)).map(({ token }) => Math.floor(token / 2 ** 40)), [1, 1, 1, 1])
+  })
+}
+
+export const checkRestore = (step: Step<Cluster>): void => {
+  let accounts: ReadonlyArray<string>
   let clusterId = ""
-  const expectRejected = async (expected: RegExp) => {
+  const expectRejected = async (cluster: Cluster, expected: RegExp) => {
     const before = await generation()
     await assert.rejects(restore(cluster, fromBackup), expected)
     assert.equal(await generation(), before)
   }
-  await step("a restore of a corrupt backup stops no node", async () => {
+  step("a restore of a corrupt backup stops no node", async (cluster) => {
+    await helm("install", { ...basicValues, replicas: 5 }, "--wait", timeout)
+    accounts = await accountNames(cluster)
     writeFileSync(join(cluster.directory, "backup"), "truncated")
-    await expectRejected(/is corrupt/)
+    await expectRejected(cluster, /is corrupt/)
   })
-  await step("a restore that fails while it deletes the old data has exported all volumes, and resumes", async () => {
+  step("a restore that fails while it deletes the old data has exported all volumes, and resumes", async (cluster) => {
     await eventually(() => shell(cluster, `${inPod} holdfast snapshot save /tmp/backup`))
     await shell(cluster, `${inPod} cat /tmp/backup >backup`)
     await createAccount(cluster, "later")
@@ -78,25 +86,28 @@ export const checkRestore = async (cluster: Cluster): Promise<void> => {
     await awaitVoters(cluster, 5)
     assert.deepEqual([await accountNames(cluster), await tokenRange(cluster)], [accounts, 1])
   })
-  await step("repeating a completed restore stops no node", () => expectRejected(new RegExp(`--replace ${clusterId}`)))
-  await step("a restore from the only intact volume keeps its data, and needs a flag for a corrupt one", async () => {
+  step(
+    "repeating a completed restore stops no node",
+    (cluster) => expectRejected(cluster, new RegExp(`--replace ${clusterId}`))
+  )
+  step("a restore from the only intact volume keeps its data, and needs a flag for a corrupt one", async (cluster) => {
     await createAccount(cluster, "survivor")
     await awaitReplication(cluster)
-    await loseVolumes(1, 3, 4)
-    const corrupt = await claimDirectory(cluster, "locks", "data-holdfast-0")
+    await loseVolumes(cluster, 1, 3, 4)
+    const corrupt = await claimDirectory(cluster, "data-holdfast-0")
     for (const file of globSync(join(corrupt, "restored/log.*"))) writeFileSync(file, "corrupt")
-    await scale(3)
-    await eventually(() => fetch(`http://${cluster.kubelet.address("holdfast-1")}:8081/healthz`))
+    await scale(cluster, 3)
+    await eventually(async () => fetch(`http://${await httpAddress(cluster, 1)}/healthz`))
     const command = `${fromVolumes} --grant-now --replace ${clusterId}`
     await assert.rejects(restore(cluster, command), /add --discard data-holdfast-0/)
     clusterId = await restore(cluster, `${command} --discard data-holdfast-0`)
     await awaitVoters(cluster, 3)
     assert.deepEqual([await accountNames(cluster), await tokenRange(cluster)], [[...accounts, "survivor"], 2])
   })
-  await step("restoring the same backup again after the loss of all volumes issues higher tokens", async () => {
-    await loseVolumes(0, 1, 2)
+  step("restoring the same backup again after the loss of all volumes issues higher tokens", async (cluster) => {
+    await loseVolumes(cluster, 0, 1, 2)
     // A claim that remains from five replicas is mounted too.
-    await createClaim(cluster, "locks", "data-holdfast-4")
+    await createClaim(cluster, "data-holdfast-4")
     await restore(cluster, `${fromBackup} --grant-now --replace ${clusterId}`)
     await awaitVoters(cluster, 3)
     assert.deepEqual([await accountNames(cluster), await tokenRange(cluster)], [accounts, 3])

@@ -1,4 +1,4 @@
-/** The Helm release under test, and the pods of an application that uses it. */
+/** The Helm release under test. */
 import assert from "node:assert/strict"
 import { once } from "node:events"
 import { request } from "node:https"
@@ -7,19 +7,22 @@ import { parse } from "yaml"
 import type { Accounts } from "../../../src/api/AccessEndpoints.ts"
 import type { Members } from "../../../src/api/ClusterEndpoints.ts"
 import { operatorProtocols } from "../../../src/net/TlsClientHelloHints.ts"
-import { chart, eventually, run, timeoutSeconds } from "../Commands.ts"
-import { type Cluster, kubectl } from "./Cluster.ts"
+import { image } from "../deploy/Image.ts"
+import type { Cluster } from "./Cluster.ts"
+import { chart, eventually, kubectl, run, timeoutSeconds } from "./Commands.ts"
+import type { ControlPlane } from "./ControlPlane.ts"
 import { codeBlock } from "./Guide.ts"
-import { readData } from "./Sandbox.ts"
+import { type List, type Pod, readData } from "./Objects.ts"
 
 /** The account in the guide's example. */
 const billing: object = parse(codeBlock("kubernetes.md", "Install", "yaml")).accounts.billing
 
 const wholeNamespace = { issuer: "kubernetes", subjectPrefix: "system:serviceaccount:billing:" }
 
-/** The defaults, with accounts, and with election timeouts long enough for a busy machine. */
+/** The defaults for one machine, with accounts, and with election timeouts long enough for a busy machine. */
 export const basicValues = {
-  image: { repository: "holdfast" },
+  image: { repository: image, tag: "latest", pullPolicy: "Never" },
+  antiAffinity: "preferred",
   settings: { heartbeatMillis: 250, electionMillisMin: 3000, electionMillisMax: 4000 },
   clusterKey: { extraHosts: ["locks.example.com"] },
   accounts: { billing, retired: { permissions: ["see"] } }
@@ -55,61 +58,41 @@ export const awaitVoters = async (cluster: Cluster, count: number): Promise<void
   })
 }
 
-export const secret = ({ api }: Cluster, name: string): Promise<Readonly<Record<string, string>>> =>
+export const secret = ({ api }: ControlPlane, name: string): Promise<Readonly<Record<string, string>>> =>
   readData(api, "locks", "secrets", name)
 
-/** On a busy machine, a command may time out while it connects, and exit with 69. */
-const retryWhileUnavailable = `holdfast() {
-  until command holdfast "$@"; do code=$?; [ $code = 69 ] || return $code; done
-}`
+export const nodePods = async ({ api }: Cluster): Promise<ReadonlyArray<Pod>> =>
+  (await api.request<List<Pod>>("GET", "/api/v1/namespaces/locks/pods?labelSelector=app=holdfast")).items
 
-interface Template {
-  readonly metadata: object
-  readonly spec: { containers: [{ volumeMounts: Array<object> }]; volumes: Array<object> }
+export const podUids = async (cluster: Cluster): Promise<ReadonlyArray<string>> =>
+  (await nodePods(cluster)).map(({ metadata }) => metadata.uid)
+
+export const scale = async (cluster: Cluster, replicas: number): Promise<void> => {
+  await kubectl("scale", "statefulset/holdfast", "--namespace=locks", `--replicas=${replicas}`)
+  await eventually(async () => assert.equal((await nodePods(cluster)).length, replicas))
 }
 
-/**
- * Starts an application pod from the template in docs/operate/kubernetes.md: with only its token and the cluster's
- * certificate. A claim is mounted at its own name.
- */
-export const startClient = async ({ api }: Cluster, name: string, script: string, claim?: string): Promise<void> => {
-  const { metadata, spec }: Template = parse(codeBlock("kubernetes.md", "Connect a pod", "yaml"))
-  const [container] = spec.containers
-  if (claim !== undefined) {
-    container.volumeMounts.push({ name: claim, mountPath: `/${claim}` })
-    spec.volumes.push({ name: claim, persistentVolumeClaim: { claimName: claim } })
-  }
-  await api.request("POST", "/api/v1/namespaces/billing/pods", {
-    metadata: { ...metadata, name },
-    spec: {
-      ...spec,
-      restartPolicy: "Never",
-      automountServiceAccountToken: false,
-      securityContext: { runAsNonRoot: true, runAsUser: 1000, seccompProfile: { type: "RuntimeDefault" } },
-      containers: [{
-        ...container,
-        name,
-        image: "holdfast",
-        command: ["sh", "-ec", `${retryWhileUnavailable}\n${script}`],
-        securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } }
-      }]
-    }
-  })
+/** Scales to zero without a graceful shutdown, as when the machines lose power. */
+export const killNodes = async (cluster: Cluster): Promise<void> => {
+  const kill = [`--address=${cluster.directory}/containerd.sock`, "--namespace=k8s.io", "task", "kill", "--signal=9"]
+  const ids = (await nodePods(cluster)).map(({ status }) => status.containerStatuses![0].containerID.split("//")[1]!)
+  await Promise.all(ids.map((id) => run("ctr", [...kill, id])))
+  await scale(cluster, 0)
 }
 
-/** Waits until the pod has exited, and returns its exit code and log. */
-export const outcome = ({ kubelet }: Cluster, name: string): Promise<{ readonly code: number; readonly log: string }> =>
-  eventually(async () => ({
-    code: kubelet.exitCode(name) ?? assert.fail(`${name} is running`),
-    log: kubelet.log(name)
-  }))
+/** A loopback address that leads to the HTTP port of a node's current pod. */
+export const httpAddress = async ({ api, forward }: Cluster, ordinal = 0): Promise<string> => {
+  const { status } = await api.request<Pod>("GET", `/api/v1/namespaces/locks/pods/holdfast-${ordinal}`)
+  return `127.0.0.1:${await forward(`${status.podIP ?? assert.fail("the pod has no address")}:8081`)}`
+}
 
 /** Sends a request to a node's HTTP port with the cluster key, and returns the JSON response. */
 export const asOperator = async <A>(cluster: Cluster, method: string, path: string, body?: object): Promise<A> => {
   const { "cluster.pem": pem = "" } = await secret(cluster, "holdfast-cluster-key")
   const tls = { key: pem, cert: pem, ca: pem, servername: "holdfast", ALPNProtocols: operatorProtocols }
   const headers = { "content-type": "application/json" }
-  const sent = request({ ...tls, host: cluster.kubelet.address("holdfast-0"), port: 8081, method, path, headers })
+  const signal = AbortSignal.timeout(20_000)
+  const sent = request(`https://${await httpAddress(cluster)}${path}`, { ...tls, method, headers, signal })
   const [response] = await once(sent.end(JSON.stringify(body)), "response")
   const content = await text(response)
   assert.ok(response.statusCode < 300, `${method} ${path}: ${content}`)

@@ -1,9 +1,10 @@
-/** Reads and runs the code blocks of the manual, so that the check follows the same steps as a user. */
+/** Reads and runs the code blocks of the manual, so that the tests follow the same steps as a user. */
 import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import { chart, root, run, timeoutSeconds } from "../Commands.ts"
+import { launcher } from "../../support/Program.ts"
 import type { Cluster } from "./Cluster.ts"
+import { chart, root, run, timeoutSeconds } from "./Commands.ts"
 
 export const readPage = (page: string): string => readFileSync(join(root, "docs/operate", page), "utf8")
 
@@ -15,10 +16,10 @@ export const codeBlock = (page: string, heading: string, language = "sh"): strin
   return block ?? assert.fail(`${page} has no ${language} block under "${heading}"`)
 }
 
-/** `bin` contains a substitute for `kubectl exec`. */
+/** `bin` contains a `kubectl` that can inject failures. */
 const prelude = `cd "$0"
 PATH=${join(import.meta.dirname, "bin")}:$PATH
-holdfast() { "${process.execPath}" package/bin/holdfast.js "$@"; }`
+holdfast() { "${process.execPath}" "${launcher}" "$@"; }`
 
 /** Runs commands in the scenario's directory, and returns their output. */
 export const shell = ({ directory }: Cluster, commands: string): Promise<string> => {

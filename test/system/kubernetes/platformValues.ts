@@ -3,10 +3,10 @@ import assert from "node:assert/strict"
 import { cpSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { parseAllDocuments } from "yaml"
-import { chart, run } from "../Commands.ts"
-import type { Cluster } from "./Cluster.ts"
+import { chart, run } from "./Commands.ts"
+import type { ControlPlane } from "./ControlPlane.ts"
 import { fullValues, helm } from "./Release.ts"
-import { step } from "./Step.ts"
+import type { Step } from "./Step.ts"
 
 const digest = `sha256:${"0".repeat(64)}`
 const noSidecar = { "sidecar.istio.io/inject": "false" }
@@ -89,7 +89,7 @@ const checkSubchart = async (parent: string): Promise<void> => {
   assert.equal((await render(false)).trim(), "")
 }
 
-export const checkPlatformValues = async ({ directory }: Cluster): Promise<void> => {
-  await step("the values for names, placement, Services, Ingress, meshes and OpenShift take effect", checkValues)
-  await step("the chart works as a conditional subchart", () => checkSubchart(join(directory, "parent")))
+export const checkPlatformValues = (step: Step<ControlPlane>): void => {
+  step("the values for names, placement, Services, Ingress, meshes and OpenShift take effect", checkValues)
+  step("the chart works as a conditional subchart", (cluster) => checkSubchart(join(cluster.directory, "parent")))
 }

@@ -3,11 +3,12 @@ import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { parseAllDocuments } from "yaml"
-import { schemaErrors } from "../../../test/deploy/Schemas.ts"
-import { chart, root, run } from "../Commands.ts"
-import { generatedFiles, regenerate } from "../GeneratedFiles.ts"
+import { generatedFiles, regenerate } from "../../../scripts/kubernetes/GeneratedFiles.ts"
+import { schemaErrors } from "../../deploy/Schemas.ts"
+import { chart, root, run } from "./Commands.ts"
+import type { ControlPlane } from "./ControlPlane.ts"
 import { basicValues, fullValues, helm } from "./Release.ts"
-import { step } from "./Step.ts"
+import type { Step } from "./Step.ts"
 
 const withIdentity = (issuer: string, subject: string, field = "subject") => ({
   accounts: { billing: { permissions: ["see"], identities: [{ issuer, [field]: subject }] } }
@@ -57,7 +58,7 @@ const otherValues = {
   },
   networkPolicy: { extraIngress: [{ ports: [{ port: "http" }] }] },
   persistence: { storageClass: "fast" },
-  antiAffinity: "preferred",
+  antiAffinity: "required",
   nodeSelector: { disk: "ssd" },
   tolerations: [{ operator: "Exists" }],
   podLabels: { team: "platform" },
@@ -87,19 +88,19 @@ const checkOtherValues = async (): Promise<void> => {
   assert.equal(rule("HoldfastNodeDown").annotations.runbook_url, "https://example.com/runbook#holdfastnodedown")
 }
 
-export const checkRendering = async (): Promise<void> => {
-  await step("the chart passes helm lint", () => run("helm", ["lint", "--strict", chart, "--set=image.repository=x"]))
-  await step("the plain manifests and the README are generated from the current chart", async () => {
-    for (const [path, content] of await generatedFiles()) {
+export const checkRendering = (step: Step<ControlPlane>): void => {
+  step("the chart passes helm lint", () => run("helm", ["lint", "--strict", chart, "--set=image.repository=x"]))
+  step("the plain manifests and the README are generated from the current chart", async () => {
+    for (const [path, content] of generatedFiles()) {
       assert.equal(readFileSync(join(root, path), "utf8"), content, `${path} is outdated: run ${regenerate}`)
     }
   })
-  await step("invalid values are rejected with their cause", () =>
+  step("invalid values are rejected with their cause", () =>
     Promise.all(
       invalidValues.map(([values, cause]) => assert.rejects(helm("template", { ...basicValues, ...values }), cause))
     ))
-  await step("dashboardUrl may be null, as in 0.2.0", async () => {
+  step("dashboardUrl may be null, as in 0.2.0", async () => {
     assert.doesNotMatch(await helm("template", { ...basicValues, dashboardUrl: null }), /HOLDFAST_OWN_ORIGINS/)
   })
-  await step("with an existing Secret and other values, the output is valid and reproducible", checkOtherValues)
+  step("with an existing Secret and other values, the output is valid and reproducible", checkOtherValues)
 }

@@ -1,11 +1,11 @@
-/** Applies the plain manifests over those of the last release. Their pods are tested by `npm run check -- deploy`. */
+/** Applies the plain manifests over those of an early release. Their pods are tested by `npm run check -- deploy`. */
 import assert from "node:assert/strict"
 import { join } from "node:path"
-import { released } from "../../../test/support/Release.ts"
-import { root, run } from "../Commands.ts"
-import { type Cluster, kubectl } from "./Cluster.ts"
+import { released, unpack } from "../../support/Release.ts"
+import { kubectl, root } from "./Commands.ts"
+import type { ControlPlane } from "./ControlPlane.ts"
 import type { List } from "./Objects.ts"
-import { step } from "./Step.ts"
+import type { Step } from "./Step.ts"
 
 const apply = async (project: string): Promise<void> => {
   const manifests = join(project, "deploy/kubernetes")
@@ -25,18 +25,11 @@ const identities = async (): Promise<ReadonlyArray<object>> => {
   })
 }
 
-export const checkPlainManifests = async ({ directory }: Cluster): Promise<void> => {
-  const { commit, version } = released.third
-  const archive = join(directory, "released.tar")
-  const hasRelease = await run("git", ["-C", root, "archive", "--output", archive, commit, "deploy/kubernetes"])
-    .then(() => true, () => false)
-  if (!hasRelease) {
-    console.log(`Not checked: the update from ${version}, because this clone lacks that commit.`)
-    return await step("the plain manifests apply", () => apply(root))
-  }
-  await step(`the plain manifests apply over ${version}, and keep its objects, selectors and claims`, async () => {
-    await run("tar", ["-xf", archive, "-C", directory])
-    await apply(directory)
+export const checkPlainManifests = (step: Step<ControlPlane>): void => {
+  const { version } = released.third
+  step(`the plain manifests apply over ${version}, and keep its objects, selectors and claims`, async (cluster) => {
+    unpack(released.third, cluster.directory, "deploy/kubernetes")
+    await apply(cluster.directory)
     const before = await identities()
     assert.equal(before.length, 6)
     await apply(root)

@@ -1,0 +1,18 @@
+/** The Helm chart and the plain manifests against a real API server. These tests run no pods, and need no root. */
+import { describe } from "vitest"
+import { has } from "../../support/Prerequisite.ts"
+import { commitOf, released } from "../../support/Release.ts"
+import { startControlPlane } from "./ControlPlane.ts"
+import { checkKeyProtection } from "./keyProtection.ts"
+import { checkPlainManifests } from "./plainManifests.ts"
+import { checkPlatformValues } from "./platformValues.ts"
+import { checkRendering } from "./rendering.ts"
+import { stepsOn } from "./Step.ts"
+
+describe.runIf(has("etcd", "helm", "kube-apiserver", "kubectl", commitOf(released.third)))("rendering", () => {
+  const step = stepsOn(startControlPlane)
+  checkRendering(step)
+  checkPlatformValues(step)
+  checkPlainManifests(step)
+  checkKeyProtection(step)
+})
