@@ -43,12 +43,12 @@ func concurrently(count int, work func(index int)) {
 
 func run(nodes []string, workers, connections int, seconds float64, isHot bool) map[string]float64 {
 	clients := make([]*holdfast.Client, connections)
-	concurrently(connections, func(index int) {
+	for index := range clients {
 		client, err := holdfast.New(holdfast.Config{Nodes: nodes})
 		must(err)
 		cycle(client, fmt.Sprint("bench/", index)) // Connects before the measurement.
 		clients[index] = client
-	})
+	}
 	defer concurrently(connections, func(index int) { must(clients[index].Close(context.Background())) })
 	from := time.Now().Add(warmUp)
 	until := from.Add(time.Duration(seconds * float64(time.Second)))
