@@ -1,6 +1,6 @@
 /**
  * Three scripted nodes for the streaming transport, in memory and on the test clock. Each has its own address, and
- * `balancer` reaches them in turn. They grant every lock at once, except that acquires of `busy` keep waiting.
+ * `balancer` reaches them in turn. They respond at once, except to `free` and to a wait for the lock `busy`.
  */
 import { type Cause, Context, Effect, Layer, Logger, Option, Queue, Stream } from "effect"
 import { TestClock } from "effect/testing"
@@ -77,6 +77,7 @@ export class ScriptedNodes {
 
   #respond({ id, name, op, waitMs }: Request & { readonly waitMs?: number }) {
     if (op === "open") return [{ id, status: 201, session: `session${++this.#sessions}` }]
+    if (op === "free") return []
     if (op === "check") return [{ id, status: 200, valid: true }]
     if (op === "renew") return [{ id, status: 200, ttlMs: 5_000, expiresInMs: 5_000 }]
     if (op === "release") return [{ id, status: 200, released: true }]

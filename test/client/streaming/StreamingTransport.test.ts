@@ -168,6 +168,20 @@ describe("Node selection", () => {
       }
     }))
 
+  it.effect("a move to the leader waits for a force-release, whose retry would fail", () =>
+    Effect.gen(function*() {
+      const { client, nodes, sent } = yield* start(undefined, all)
+      const freeing = yield* fork(client.free("b", { token: 1 }))
+      yield* pass(50)
+      const [{ push }, [request]] = [nodes.peer, sent("free")]
+      nodes.leaderId = "node2"
+      nodes.announce()
+      yield* pass(400)
+      push({ id: request!.id, status: 200, endsInMs: 0, alsoEnds: [] })
+      yield* pass(100)
+      assert.deepStrictEqual([freeing.pollUnsafe()?._tag, nodes.connected, sent("free")], ["Success", ["node2"], []])
+    }))
+
   it.effect("a client without the leader's address dials each of its addresses once", () =>
     Effect.gen(function*() {
       const { nodes } = yield* start(undefined, ["node2", "node3"])
