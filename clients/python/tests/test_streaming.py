@@ -32,6 +32,20 @@ async def test_waiters_share_one_connection_and_resume_within_the_grace_period(n
     assert len(net.peers) == 1
 
 
+@simulated
+async def test_many_waiters_stay_after_a_lost_hedge_until_their_node_freezes(net: Network) -> None:
+    await net.acquire()
+    await net.enqueue(600)
+    net.received.clear()
+    net.delays = {"a": 1}
+    await net.engine.holders("lock")
+    await asyncio.sleep(1)
+    assert (net.values("get", "node"), net.values("acquire", "node")) == (["a", "b"], [])
+    net.frozen = {"a"}
+    await asyncio.sleep(2.5)
+    assert net.values("acquire", "node") == ["b"] * 600
+
+
 @pytest.mark.parametrize("limit", [{"messageRequests": 10}, {"messageBytes": 1500}])
 @simulated
 async def test_backlog_respects_the_limits_and_a_renewal_overtakes_it(net: Network, limit: dict[str, int]) -> None:

@@ -180,6 +180,15 @@ class Nodes:
             self._slow_node, self._slow_until = self.current, now() + _AVOID_SLOW_NODE
             self.move(node)
 
+    def should_follow(self, node: Node, request: Request) -> bool:
+        """Whether an unanswered request at this node is resent after a move."""
+        if not request.blocks:
+            return self.has_just_failed_over
+        # In an overloaded cluster, any node can lose a hedge, and resending thousands of waits would cause the next
+        # move. Those waits stay until `_monitor` finds their stream unhealthy.
+        stream = None if self.streams is None else self.streams.stream(node)
+        return stream is None or stream.failover_cost < _MIN_HEDGE_DELAY
+
     def move(self, node: Node) -> None:
         self.current, moved, self.moved = node, self.moved, Latch()
         moved.set(node)
@@ -254,7 +263,7 @@ class _Call:
         def moved() -> None:
             self._follow_current_node()
             if self._latest in self._in_flight and self._latest.node != self._nodes.current:
-                if self._latest.request.blocks or self._nodes.has_just_failed_over:
+                if self._nodes.should_follow(self._latest.node, self._latest.request):
                     self._ready_at[self._nodes.current] = -math.inf
                     is_poll = self._latest.request.blocks and not self._nodes.expects_stream(self._nodes.current)
                     self._at(now() + (random.uniform(0, self._max_delay / 10) if is_poll else 0), self._send_next)

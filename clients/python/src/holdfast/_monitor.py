@@ -68,13 +68,14 @@ class Monitor:
 
     def _sweep(self, needs_stream: bool) -> None:
         streams, current = self._transport.open_streams(), self._nodes.current
+        spares = sorted((each for each in streams if streams[each] != current), key=lambda each: -each.failover_cost)
         for stream, node in streams.items():
             stream.tick()
             if node == current:
                 timeout = math.inf if needs_stream else _IDLE_TIMEOUT
             else:
                 timeout = _SPARE_TIMEOUT if len(streams) <= _MAX_STREAMS else TICK
-                if not stream.is_healthy:
+                if not stream.is_healthy or stream in spares[_MAX_STREAMS - 1 :]:
                     stream.abandon_acquires()
             if now() - stream.used_at >= timeout and not stream.is_busy:
                 stream.close()
