@@ -1,6 +1,6 @@
 /**
- * The preambles and frames of a client RPC connection. One port carries two protocols, and the client's preamble
- * selects one:
+ * The preambles and frames of a client RPC connection. One port carries two protocols. The client writes first, and its
+ * preamble selects one:
  *
  *     node     "hold-rp" 1                    then frames of the selected protocol
  *     client   [key preamble] "hold-rp" 1     then `effect/rpc` frames

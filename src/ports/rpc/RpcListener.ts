@@ -16,6 +16,7 @@ import { type Caller, credentialIn, noCredentials } from "../../server/access/Ca
 import { Traffic } from "../../server/metrics/TrafficCounters.ts"
 import * as ListenerSetup from "../ListenerSetup.ts"
 import { ClientStreams } from "./ClientStreams.ts"
+import * as HttpHint from "./HttpHint.ts"
 import { type ConnectionLimits, RpcConnection, type RpcConnectionOptions } from "./RpcConnection.ts"
 
 export interface Options extends Partial<ConnectionLimits> {
@@ -120,10 +121,11 @@ type Handle = Parameters<Parameters<typeof RpcServer.Protocol.make>[0]>[0]
 const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handle: Handle) {
   const { guard, limiter } = listener
   const reader = new FrameReader(yield* readSocket(net))
-  net.write(Wire.preamble)
   const { connection, id } = yield* register(listener, net)
   yield* Effect.forkScoped(connection.closeWhenIdle())
-  const key = Wire.decodeKey(yield* limiter.idle.during(net, reader.next(Wire.keyPreambleFormat)))
+  const keyFrame = yield* limiter.idle.during(net, exchangePreambles(net, reader))
+  if (keyFrame === null) return
+  const key = Wire.decodeKey(keyFrame)
   if (key !== null) connection.setCredential(yield* Effect.fromNullishOr(credentialIn(key)))
   const { caller } = connection
   yield* Effect.tapError(guard.catchUpFor(caller), (error) => {
@@ -145,6 +147,16 @@ const serve = Effect.fnUntraced(function*(listener: Listener, net: Socket, handl
   // A rejected identity token is verified again only on a new connection, and may have been mapped by then.
   const whileRejected = caller.token === undefined ? Effect.never : Effect.sleep("5 seconds")
   yield* Effect.raceFirst(served, isUnauthorized ? whileRejected : failWhenDenied(guard, caller, "whoAmI"))
+})
+
+/**
+ * Responds to a client's first bytes, and returns the frame of its key preamble, or null if the client sent HTTP.
+ * Clients of all releases write first, so the node's preamble can wait until the protocol is known.
+ */
+const exchangePreambles = Effect.fnUntraced(function*<E>(net: Socket, reader: FrameReader<E>) {
+  const isHttp = (yield* reader.next(HttpHint.methodFormat)).length > 0
+  net.write(isHttp ? HttpHint.response : Wire.preamble)
+  return isHttp ? null : yield* reader.next(Wire.keyPreambleFormat)
 })
 
 /** Registers a connection until its socket closes. Closing the scope closes the connection. */

@@ -7,6 +7,7 @@ import { Context, Effect, Exit, Fiber, Layer } from "effect"
 import { TestClock } from "effect/testing"
 import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import { AdminClient } from "../../../src/client/AdminClient.ts"
+import { request } from "../../support/Http.ts"
 import { until } from "../http/RawHttp.ts"
 import { open, openAsClient } from "./RawRpc.ts"
 import * as RpcTestServer from "./RpcTestServer.ts"
@@ -27,7 +28,7 @@ const assertServed = Effect.gen(function*() {
 const endless = Uint8Array.of(0xff, 0xff, 0xff, 0x7f, 1, 2, 3)
 
 const violations: ReadonlyArray<readonly [what: string, bytes: Uint8Array]> = [
-  ["HTTP", Buffer.from("GET / HTTP/1.1\r\nhost: x\r\n\r\n")],
+  ["the peer protocol", Buffer.from("HOLDFAST")],
   ["another protocol version", Uint8Array.of(...preamble.subarray(0, 7), 99)],
   ["a malformed frame", Uint8Array.of(...preamble, ...Buffer.from("\x04nope"))],
   ["an oversized frame", Uint8Array.of(...preamble, ...endless)],
@@ -50,6 +51,18 @@ layer(RpcTestServer.layer(), live)("The RPC port", (it) => {
         assert.deepEqual(received.subarray(0, preamble.length), preamble)
         if (!Buffer.from(bytes).includes("hold-cv")) assert.lengthOf(received, preamble.length)
         assert.strictEqual((yield* before.members).leaderId, "node2")
+        yield* assertServed
+      })
+  )
+
+  it.effect.each(["GET", "POST"])(
+    "the RPC port responds to an HTTP %s with a hint",
+    (method) =>
+      Effect.gen(function*() {
+        const url = `http://127.0.0.1:${yield* RpcTestServer.port}/v1/sessions`
+        const { body, status } = yield* request(method, url, method === "POST" ? { ttlMs: 15_000 } : undefined)
+        assert.strictEqual(status, 505)
+        assert.match(String(body["text"]), /^This is the RPC port .* 8081 by default/)
         yield* assertServed
       })
   )
@@ -87,7 +100,8 @@ describe("The RPC port with low limits", () => {
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const clients = [yield* open(port), yield* openAsClient(port)]
-      yield* TestClock.withLive(until(() => clients.every(({ received }) => received().length > 0)))
+      // The node accepts connections in order, and sends nothing to a silent client.
+      yield* TestClock.withLive(until(() => clients[1]!.received().length > 0))
       yield* TestClock.adjust("99 millis")
       yield* assertServed
       assert.isFalse(clients.some(({ isEnded }) => isEnded()))
