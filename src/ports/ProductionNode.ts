@@ -18,6 +18,7 @@ import { ClusterAdmin } from "../server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../server/cluster/ClusterStatus.ts"
 import { DashboardOverview } from "../server/cluster/DashboardOverview.ts"
 import { PeerHttp } from "../server/cluster/PeerHttp.ts"
+import * as StatusHints from "../server/cluster/StatusHints.ts"
 import { Events } from "../server/events/Events.ts"
 import * as IssuerReadiness from "../server/identity/IssuerReadiness.ts"
 import * as JwtVerifier from "../server/identity/JwtVerifier.ts"
@@ -29,6 +30,7 @@ import { layerTraffic } from "../server/metrics/TrafficCounters.ts"
 import * as LogStoreSqlite from "../storage/log/LogStoreSqlite.ts"
 import * as PeerVersionStoreFile from "../storage/PeerVersionStoreFile.ts"
 import * as SnapshotStoreFile from "../storage/snapshots/SnapshotStoreFile.ts"
+import { StoreOrigin } from "../storage/StoreOrigin.ts"
 import * as ClusterKeys from "../transport/keys/ClusterKeys.ts"
 import * as OperatorCertificate from "../transport/keys/OperatorCertificate.ts"
 import { FileStates } from "../transport/keys/WatchedKeyFiles.ts"
@@ -63,7 +65,9 @@ const http = fromConfig(({ host, httpPort, keepAliveMillis, ownOrigins }) =>
   )
 )
 
-const rpc = fromConfig(({ host, rpcPort }) => RpcServerLayer.layer({ host, port: rpcPort }))
+const rpc = fromConfig(({ host, rpcPort }) => RpcServerLayer.layer({ host, port: rpcPort })).pipe(
+  Layer.provide(StatusHints.layer)
+)
 
 const redis = fromConfig(({ host, redisPort }) =>
   redisPort === null
@@ -78,6 +82,7 @@ const etcd = fromConfig(({ etcdPort, host }) =>
 )
 
 const node = RaftNode.layer.pipe(
+  Layer.provideMerge(fromConfig(StoreOrigin.layer)),
   Layer.provide([LockStore.layer, Layer.provideMerge(stores, logStore), transport])
 )
 

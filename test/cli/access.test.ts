@@ -78,8 +78,10 @@ layer(node, { excludeTestServices: true, timeout: 60_000 })("holdfast auth", (it
         const [{ at }] = JSON.parse((yield* asOperator(...status.slice(0, 1), "log", "--json")).stdout).acts
         assert.include(log.stdout, `\n${localTime(Date.parse(at))} `)
         assert.strictEqual((yield* asOperator(...disable)).code, 0)
-        assert.strictEqual((yield* anonymously("status")).code, 0)
+        const open = yield* anonymously("status")
+        assert.deepStrictEqual([open.code, open.stdout.includes("Authentication is disabled")], [0, true])
         assert.strictEqual((yield* asOperator(...enable, "--now")).code, 0)
+        assert.notInclude((yield* asOperator("status")).stdout, "Authentication is disabled")
       })
   )
 

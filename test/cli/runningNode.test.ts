@@ -3,6 +3,7 @@
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
+import { rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { createClient } from "../../src/promise.ts"
 import { tempDir } from "../support/TempDir.ts"
@@ -28,6 +29,24 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A single-
       const { nodes: [{ address, status }] } = yield* json("status")
       assert.strictEqual(address, rpc)
       assert.deepInclude(status, { nodeId: "solo", state: "LEADER", leaderId: "solo", members: [member] })
+      assert.notProperty(status, "hints")
+      assert.include((yield* call("status")).stdout, "\n\nAuthentication is disabled")
+    }))
+
+  it.effect("status mentions a downgrade only if another release has created the data directory", () =>
+    Effect.gen(function*() {
+      const dataDir = yield* directory
+      const mentionsDowngrade = Effect.scoped(Effect.gen(function*() {
+        const { rpc } = yield* RealNode.start(dataDir)
+        const { stdout } = yield* holdfast("status", `--nodes=${rpc}`)
+        assert.include(stdout, "LEADER")
+        return stdout.includes("can be downgraded")
+      }))
+      assert.deepStrictEqual([yield* mentionsDowngrade, yield* mentionsDowngrade], [false, false])
+      writeFileSync(join(dataDir, "created-by"), "0.3.9\n")
+      assert.isTrue(yield* mentionsDowngrade)
+      rmSync(join(dataDir, "created-by"))
+      assert.deepStrictEqual([yield* mentionsDowngrade, yield* mentionsDowngrade], [true, true])
     }))
 
   it.effect("members list shows the advertised IPv6 addresses in brackets", () =>

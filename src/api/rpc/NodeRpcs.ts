@@ -26,9 +26,16 @@ import { SessionPage } from "../SessionEndpoints.ts"
 
 const changeErrors = [ChangeInProgress, ChangeRefused, NoLeader, OutcomeUnknown, Overloaded] as const
 
+const RpcStatus = Schema.Struct({
+  ...Status.fields,
+  /** Selects the notices of `holdfast status`. Absent before release 0.4.0. */
+  hints: Schema.optionalKey(Schema.Struct({ wasUpgraded: Schema.Boolean, isAuthenticationDisabled: Schema.Boolean }))
+})
+export type RpcStatus = typeof RpcStatus.Type
+
 /** The cluster administration RPCs, equivalent to the HTTP endpoints under `/cluster`. */
 export class AdminRpcs extends RpcGroup.make(
-  Rpc.make("status", { success: Status }),
+  Rpc.make("status", { success: RpcStatus }),
   // The oldest release to which the cluster can be downgraded, or null. Nodes of the first release lack this request.
   Rpc.make("goesBackTo", { success: Schema.NullOr(Schema.String) }),
   Rpc.make("members", { success: Members }),

@@ -2,10 +2,11 @@
  * `holdfast status`: shows the state of each given node, or why it is unreachable. It also queries the members that
  * those nodes report, so one address is enough to see the whole cluster.
  */
-import { Effect, Option, Result } from "effect"
+import { Effect, Option, Result, Struct } from "effect"
 import { Command } from "effect/cli"
 import { formatAddress, type HostAndPort, parseAddress } from "../../api/Address.ts"
 import { earlierReleases, type Status } from "../../api/ClusterEndpoints.ts"
+import type { RpcStatus } from "../../api/rpc/NodeRpcs.ts"
 import { type NodeStatusReport, statusReportOf } from "../../client/AdminClient.ts"
 import { type NoAnswer, unreachableError } from "../../client/ClientErrors.ts"
 import { expandNodes } from "../../client/transport/DnsDiscovery.ts"
@@ -27,20 +28,15 @@ export const status = Command.make(
         const failures = given.flatMap(({ status }) => Result.isFailure(status) ? [status.failure] : [])
         if (failures.length === given.length) return yield* unreachableError(failures)
         const responses = [...given, ...(yield* queryAll(othersOf(given)))]
-        yield* show(
-          json,
-          { nodes: responses.map(entryOf) },
-          `${statusTable(responses)}${diagnosesOf(responses)}${waitingOf(responses)}${restoreDelayOf(responses)}${
-            memoryOf(responses)
-          }${downgradeOf(responses)}`
-        )
+        const sections = [statusTable, diagnosesOf, waitingOf, restoreDelayOf, memoryOf, authenticationOf, downgradeOf]
+        yield* show(json, { nodes: responses.map(entryOf) }, sections.map((section) => section(responses)).join(""))
       })
     )
 ).pipe(Command.withDescription("Show the state of each node"))
 
 interface NodeResponse extends Pick<NodeStatusReport, "goesBackTo"> {
   readonly address: string
-  readonly status: Result.Result<Status, NoAnswer>
+  readonly status: Result.Result<RpcStatus, NoAnswer>
 }
 
 const queryAll = (nodes: ReadonlyArray<HostAndPort>) => Effect.forEach(nodes, query, { concurrency: "unbounded" })
@@ -53,8 +49,12 @@ const othersOf = (given: ReadonlyArray<NodeResponse>): ReadonlyArray<HostAndPort
   return [...new Set(rpcs)].filter((rpc) => !queried.has(rpc)).flatMap((rpc) => Option.toArray(parseAddress(rpc)))
 }
 
-const statusesOf = (responses: ReadonlyArray<NodeResponse>): ReadonlyArray<Status> =>
+const statusesOf = (responses: ReadonlyArray<NodeResponse>): ReadonlyArray<RpcStatus> =>
   responses.flatMap(({ status }) => Result.isSuccess(status) ? [status.success] : [])
+
+/** The status of the node that has applied the most entries. */
+const latestOf = (responses: ReadonlyArray<NodeResponse>): RpcStatus | undefined =>
+  statusesOf(responses).toSorted((a, b) => b.lastApplied - a.lastApplied)[0]
 
 const membersOf = (responses: ReadonlyArray<NodeResponse>) => statusesOf(responses).flatMap(({ members }) => members)
 
@@ -67,7 +67,7 @@ const query = (node: HostAndPort): Effect.Effect<NodeResponse> =>
 
 const entryOf = ({ address, status, ...more }: NodeResponse) =>
   Result.isSuccess(status)
-    ? { address, status: status.success, ...more }
+    ? { address, status: Struct.omit(status.success, ["hints"]), ...more }
     : { address, status: null, error: status.failure.why }
 
 /** Formats a warning if lock memory is nearly full. All nodes store the same locks, so the fullest node is reported. */
@@ -108,21 +108,30 @@ const waitingOf = (responses: ReadonlyArray<NodeResponse>): string =>
     ""
   )
 
-/** Reports the time until a restored cluster grants locks, according to the node that has applied the most entries. */
+/** Reports the time until a restored cluster grants locks. */
 const restoreDelayOf = (responses: ReadonlyArray<NodeResponse>): string => {
-  const [latest] = statusesOf(responses).toSorted((a, b) => b.lastApplied - a.lastApplied)
+  const latest = latestOf(responses)
   return latest?.grantsInMs === undefined
     ? ""
     : `\n\nThe cluster was restored from a backup and grants no locks for another ${duration(latest.grantsInMs)}.`
 }
 
-/** Reports the oldest release to which all nodes can be downgraded. The node with the newest data format decides. */
+const authenticationOf = (responses: ReadonlyArray<NodeResponse>): string =>
+  latestOf(responses)?.hints?.isAuthenticationDisabled
+    ? "\n\nAuthentication is disabled: anyone who can reach the nodes can use the locks."
+    : ""
+
+/**
+ * Reports the oldest release to which all nodes can be downgraded, unless no node was upgraded. The node with the
+ * newest data format decides.
+ */
 const downgradeOf = (responses: ReadonlyArray<NodeResponse>): string => {
+  if (statusesOf(responses).every(({ hints }) => hints?.wasUpgraded === false)) return ""
   const reported = responses.flatMap(({ goesBackTo }) => goesBackTo === undefined ? [] : [goesBackTo])
   if (reported.length === 0) return ""
   if (reported.includes(null)) return "\n\nThe nodes cannot be downgraded: no earlier release reads their data."
   // An unknown release name must be newer than every release that this program knows.
-  const names = earlierReleases.map(({ name }) => name)
+  const names = earlierReleases.map(({ name }): string => name)
   const release = reported.find((name) => !names.includes(name!)) ?? names.findLast((name) => reported.includes(name))
   const nodes = statusesOf(responses).length < responses.length ? "The nodes that responded" : "The nodes"
   return `\n\n${nodes} can be downgraded to release ${release} or later.`

@@ -15,6 +15,7 @@ import { makeLegacyRejection } from "../../older/server/LegacyPermissionErrors.t
 import { CurrentCaller } from "../../server/access/Caller.ts"
 import { ClusterAdmin } from "../../server/cluster/ClusterAdmin.ts"
 import { ClusterStatus } from "../../server/cluster/ClusterStatus.ts"
+import { StatusHints } from "../../server/cluster/StatusHints.ts"
 import { Events, eventsIn } from "../../server/events/Events.ts"
 import { Locks } from "../../server/locks/Locks.ts"
 import { ClientStreams } from "./ClientStreams.ts"
@@ -61,8 +62,9 @@ const authentication = Layer.effect(
 const adminHandlers = AdminRpcs.toLayer(Effect.gen(function*() {
   const admin = yield* ClusterAdmin
   const { goesBackTo, status } = yield* ClusterStatus
+  const hints = yield* StatusHints
   return AdminRpcs.of({
-    status: () => status,
+    status: () => Effect.zipWith(status, hints.read, (common, extra) => ({ ...common, ...extra })),
     goesBackTo: () => goesBackTo,
     members: () => admin.members,
     addMember: (member) => admin.addMember(member),
