@@ -23,7 +23,8 @@ in the file counts as unset. An invalid value prevents the node from starting, a
 value, its source and the allowed values. The file may be encoded in UTF-8 or UTF-16.
 
 Use the same values on all nodes of a cluster, except for names, addresses and directories. Separate environment
-variables enable [tracing](../operate/monitoring.md#traces).
+variables enable [tracing](../operate/monitoring.md#traces) and
+[joining](../operate/membership.md#add-replace-and-remove-a-node) (\`HOLDFAST_JOIN\`).
 `
 
 const tail = `

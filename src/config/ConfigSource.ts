@@ -5,6 +5,7 @@
 import { Effect, FileSystem, Schema } from "effect"
 import * as ConfigFile from "./ConfigFile.ts"
 import { describeFileError } from "./FileErrors.ts"
+import * as JoinVariable from "./JoinVariable.ts"
 import { flagName, variableName } from "./SettingDefinition.ts"
 import { keys } from "./Settings.ts"
 import { SettingsError, shown, unknownSetting } from "./SettingsError.ts"
@@ -32,10 +33,10 @@ export const preset = (name: string, values: Readonly<Record<string, unknown>>):
 })
 
 /**
- * `HOLDFAST_` variables that are not node settings. They belong to clients, `holdfast run`, `holdfast dev` or the
- * launcher.
+ * `HOLDFAST_` variables that are not node settings. They belong to clients, to single commands or to the launcher.
  */
 const otherVariables = new Set([
+  JoinVariable.name,
   "HOLDFAST_NODES",
   "HOLDFAST_KEY",
   "HOLDFAST_KEY_FILE",

@@ -128,6 +128,13 @@ describe("A node that cannot start", { concurrent: true }, () => {
       })
     }).pipe(Effect.scoped))
 
+  it.live("with HOLDFAST_JOIN=true, a node does not bootstrap a cluster of its own", () =>
+    Effect.gen(function*() {
+      const [node] = yield* makeNodes(1)
+      const { stderr } = yield* runToEnd(argsOf(node!), { env: { HOLDFAST_JOIN: "true" }, timeoutMillis: 60_000 })
+      assert.include(stderr, "must list a member of the cluster to join")
+    }))
+
   it.live("a node reports all invalid settings at once, from any source", () =>
     Effect.gen(function*() {
       const directory = yield* tempDir

@@ -5,6 +5,7 @@
 import { Console, Context, Effect, Layer, Option, Stdio, Stream } from "effect"
 import { Command, Flag } from "effect/cli"
 import { environment, file, flags as flagSource } from "../../config/ConfigSource.ts"
+import * as JoinVariable from "../../config/JoinVariable.ts"
 import { profile, profileNames } from "../../config/LocalNodeProfiles.ts"
 import { NodeConfig, ProcessConfig } from "../../config/NodeConfig.ts"
 import { flagName, type Setting } from "../../config/SettingDefinition.ts"
@@ -60,7 +61,8 @@ const flags = {
   ),
   join: Flag.Boolean("join").pipe(
     Flag.withDescription(
-      "Join a running cluster if the data directory is empty or corrupt; --peers must list at least one of its nodes"
+      "Join a running cluster if the data directory is empty or corrupt (also HOLDFAST_JOIN=true); " +
+        "--peers must list at least one of its nodes"
     ),
     Flag.withDefault(false)
   ),
@@ -88,17 +90,22 @@ export const start = Command.make(
         ...Option.isSome(config) ? [yield* file(config.value)] : [],
         ...Option.toArray(Option.map(profileName, profile))
       ]
-      const configLayer = NodeConfig.layer(sources, { joins: join || rejoin, listenHost })
-      yield* Effect.provide(startNode(rejoin, untilStdinEnds), configLayer)
+      const variable = JoinVariable.read(process.env)
+      const configLayer = NodeConfig.layer(sources, { joins: join || rejoin || variable.joins, listenHost })
+      yield* Effect.provide(startNode(rejoin, untilStdinEnds, variable.warnings), configLayer)
     })
 ).pipe(Command.withDescription("Start one node"))
 
-const startNode = Effect.fnUntraced(function*(rejoin: boolean, untilStdinEnds: boolean) {
+const startNode = Effect.fnUntraced(function*(
+  rejoin: boolean,
+  untilStdinEnds: boolean,
+  joinWarnings: ReadonlyArray<string>
+) {
   const config = yield* NodeConfig
   const { logging, warnings } = yield* ProcessConfig
   const traces = TraceSettings.read(process.env)
   const prepare = rejoin ? setAsideOnce(config.dataDir) : Effect.void
-  yield* Effect.andThen(prepare, serve([...warnings, ...traces.warnings], untilStdinEnds)).pipe(
+  yield* Effect.andThen(prepare, serve([...warnings, ...joinWarnings, ...traces.warnings], untilStdinEnds)).pipe(
     Effect.provideService(MemoryLimit, LockStateMemoryLimit.forThisProcess(config)),
     Effect.provide(Layer.provideMerge(Otlp.layer(traces.settings, config.nodeId), LogOutput.layer(logging))),
     Effect.annotateLogs({ node: config.nodeId })

@@ -7,6 +7,7 @@
  */
 import { Deferred, Effect, Fiber, type PlatformError, Stream } from "effect"
 import { ChildProcess } from "effect/process"
+import * as JoinVariable from "../../config/JoinVariable.ts"
 import { isReadyLine } from "../daemon/ReadyLine.ts"
 import type { PlannedNode } from "./NodeArguments.ts"
 
@@ -41,7 +42,8 @@ export const spawn = Effect.fnUntraced(function*({ env, node, onLine }: SpawnOpt
     process.execPath,
     [process.argv[1] ?? "", ...node.args, "--until-stdin-ends"],
     {
-      env,
+      // If all nodes waited to join, none would bootstrap the cluster.
+      env: { ...env, [JoinVariable.name]: "false" },
       extendEnv: true,
       forceKillAfter: killMillis
     }
