@@ -1,7 +1,7 @@
-# A tag such as v0.2.0 publishes that version: the package to npm, the image to GitHub's registry, and the notes.
+# Pushing a tag such as v0.2.0 publishes the npm package, the container image and the release notes of that version.
 #
-# Register this workflow as a trusted publisher of the package (npmjs.com, Settings, Trusted Publisher). It needs no
-# secret.
+# Register this workflow as a trusted publisher of the package (npmjs.com, Settings, Trusted Publisher). The workflow
+# then needs no npm token.
 #
 # Publish the first version manually, because npm can trust a workflow only for an existing package: run
 # `npm run release` and `npm publish release/*.tgz --access public`, register the publisher, and push the version's tag.
