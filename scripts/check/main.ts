@@ -30,6 +30,7 @@ const long: Readonly<Record<string, string>> = {
   identity: system("identity"),
   java: system("java"),
   kubernetes: system("kubernetes"),
+  manual: system("manual"),
   mutants: system("mutants"),
   package: system("package"),
   quota: system("quota"),

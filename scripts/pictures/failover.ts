@@ -1,6 +1,6 @@
 /**
  * A ten-second animated SVG: the leader dies and the lock survives the failover; then a stalled holder loses the lock
- * and its late write is rejected. It uses no script, so README.md can embed it.
+ * and its late write is rejected. It uses no script, so the manual can embed it.
  */
 
 /** An animation track: CSS styles, each with the time in seconds from which it applies. */

@@ -14,6 +14,7 @@ export const suites = {
   identity: {},
   java: {},
   kubernetes: {},
+  manual: {},
   mutants: {},
   package: { node: text },
   quota: { minutes: text, heap: text },

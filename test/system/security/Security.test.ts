@@ -1,7 +1,7 @@
 /**
- * Sets up a secure cluster with the commands in README.md, "On your own machines". Three nodes run in their own network
- * namespaces, and a fourth host has one client's key. That client must be able to acquire only the locks that it has
- * permission for. Without a key, no port may reveal a lock name, label, address or member.
+ * Sets up a secure cluster with the commands of the deployment guide. Three nodes run in their own network namespaces,
+ * and a fourth host has one client's key. That client must be able to acquire only the locks that it has permission
+ * for. Without a key, no port may reveal a lock name, label, address or member.
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
@@ -13,19 +13,19 @@ import { until } from "../../support/Until.ts"
 import { type Host, makeHosts } from "./Hosts.ts"
 import { probeUnauthenticated } from "./unauthenticated.ts"
 
-const readme = readFileSync(join(import.meta.dirname, "../../../README.md"), "utf8")
-const section = readme.split("## On your own machines")[1]?.split("\n## ")[0] ?? ""
+const guide = readFileSync(join(import.meta.dirname, "../../../docs/operate/deploy.md"), "utf8")
+const section = guide.split("## On your own machines")[1]?.split("\n## ")[0] ?? ""
 
 const untilSucceeds = (what: string, host: Host, script: string) =>
   until(what, Effect.filterOrFail(host.run(script), ({ code }) => code === 0, ({ output }) => output))
 
-const followReadme = Effect.gen(function*() {
+const followGuide = Effect.gen(function*() {
   const hosts = yield* makeHosts(4)
   const [operator, client] = [hosts[0]!, hosts[3]!]
   const net = operator.address.replace(/1$/, "")
   const blocks = section.replaceAll("10.0.0.", net).matchAll(/```sh\n([^]*?)```/g)
   const [makeClusterKey, startNode, makeKey, runReport] = Array.from(blocks, ([, commands]) => commands)
-  assert(makeClusterKey && startNode && makeKey && runReport, "the section of README.md has four shell blocks")
+  assert(makeClusterKey && startNode && makeKey && runReport, "the section of the guide has four shell blocks")
   const { code, output } = yield* operator.run(makeClusterKey)
   assert.strictEqual(code, 0, output)
   for (const [at, host] of hosts.slice(0, 3).entries()) {
@@ -38,10 +38,10 @@ const followReadme = Effect.gen(function*() {
   return { client, net, operator, operatorSettings: makeKey.split("\n")[0], runReport }
 })
 
-class Setup extends Context.Service<Setup, Effect.Success<typeof followReadme>>()("test/security/Setup") {}
+class Setup extends Context.Service<Setup, Effect.Success<typeof followGuide>>()("test/security/Setup") {}
 
-describe.runIf(has(Namespaces.obstacle, "curl"))("The secure cluster of the README", () => {
-  layer(Layer.effect(Setup, followReadme), { excludeTestServices: true })((it) => {
+describe.runIf(has(Namespaces.obstacle, "curl"))("The secure cluster of the deployment guide", () => {
+  layer(Layer.effect(Setup, followGuide), { excludeTestServices: true })((it) => {
     it.effect("the client acquires a permitted lock", () =>
       Effect.gen(function*() {
         const { client, runReport } = yield* Setup
