@@ -6,6 +6,7 @@
  */
 import { Schema } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, HttpApiSchema, OpenApi } from "effect/http-api"
+import { earlierReleases } from "../data/Releases.ts"
 import { Diagnosis, NodePast, NodeView, Overview, Past, raftState } from "./ClusterOverview.ts"
 import type { Fields } from "./FieldSchemas.ts"
 import {
@@ -51,20 +52,14 @@ export type Status = typeof Status.Type
 /** The version number of the first three releases, which can be distinguished only by their commit hashes. */
 export const firstRelease = "0.1.0"
 
-/** Earlier releases, oldest first, each with the latest lock snapshot format that it reads. */
-export const earlierReleases: ReadonlyArray<{ readonly name: string; readonly format: number }> = [
-  { name: `${firstRelease}+3bde2ce`, format: 2 },
-  { name: `${firstRelease}+fbe002c`, format: 3 },
-  { name: `${firstRelease}+5a4fc2e`, format: 4 },
-  { name: "0.2.0", format: 5 }
-]
+export { earlierReleases }
 
 /**
  * Returns the oldest release that can read data in this snapshot format, or null if only the current release can. A
  * node does not write a new format until a feature that needs the format is first used.
  */
 export const oldestReleaseFor = (format: number): string | null =>
-  earlierReleases.find((release) => release.format >= format)?.name ?? null
+  earlierReleases.find(({ lockSnapshot }) => lockSnapshot >= format)?.name ?? null
 
 export const Members = Schema.Struct({
   leaderId: Schema.NullOr(Schema.String),

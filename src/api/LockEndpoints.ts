@@ -4,8 +4,9 @@
  * An acquire either names an existing session in `session`, or omits `session` to open an implicit session. Fields that
  * have a default are always present after decoding.
  */
-import { Schema } from "effect"
+import { Schema, Struct } from "effect"
 import { HttpApiEndpoint, HttpApiGroup, OpenApi } from "effect/http-api"
+import { newerParamNames } from "../lock/AcquireParams.ts"
 import { Explanation, History, waitingOn } from "./ExplainAndHistorySchemas.ts"
 import { type Fields, LockMode, orElse, SessionId } from "./FieldSchemas.ts"
 import { makeSearchOptions } from "./LockListQuery.ts"
@@ -40,10 +41,7 @@ const acquireFields = (fields: Fields) => ({
   lockDelayMs: orElse(fields.lockDelayMs, 0),
   maxHoldMs: Schema.optionalKey(fields.maxHoldMs),
   value: Schema.optionalKey(fields.value),
-  take: Schema.optionalKey(fields.take),
-  resize: Schema.optionalKey(fields.resize),
-  takeBackMs: Schema.optionalKey(fields.takeBackMs),
-  holding: Schema.optionalKey(fields.holding),
+  ...Struct.map(Struct.pick(fields, newerParamNames), Schema.optionalKey),
   ...sequenceFields(fields)
 })
 

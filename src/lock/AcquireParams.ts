@@ -2,9 +2,10 @@
  * The parameters of an acquire, apart from the caller's identity and the wait time.
  *
  * The parameters are passed as one value from the client's request to the lock table. To add a field, add it to
- * `later`. The compiler then requires its default value below, and its format in `LockCommand.ts`.
+ * `later`. The compiler then requires its format and its default value below.
  */
 import { Schema } from "effect"
+import type { LockSnapshotFormat } from "../data/Releases.ts"
 import { Count, LockMode, Ms, msWithWireName } from "./Identifiers.ts"
 
 /** The acquire parameters of the first release. Only these fit the compact binary encoding. */
@@ -37,6 +38,15 @@ export const later = {
   takeBackMs: Schema.optionalKey(Ms),
   holding: Schema.optionalKey(Schema.Array(HeldLockRef))
 }
+
+/**
+ * The format that introduced each newer acquire parameter. An older node silently skips an unknown field, so a new
+ * field needs a format that no release has used.
+ */
+export const paramFormats = { take: 3, resize: 3, takeBackMs: 3, holding: 3 } as const satisfies Record<
+  keyof typeof later,
+  LockSnapshotFormat
+>
 
 export const AcquireParams = Schema.Struct({ ...originalFields, ...later })
 export type AcquireParams = typeof AcquireParams.Type

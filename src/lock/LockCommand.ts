@@ -6,7 +6,7 @@
  */
 import { Schema } from "effect"
 import { withWireName } from "../data/WireName.ts"
-import { AcquireParams, acquireParamsOf, newerParamNames, plain } from "./AcquireParams.ts"
+import { AcquireParams, acquireParamsOf, newerParamNames, paramFormats, plain } from "./AcquireParams.ts"
 import { FencingToken, LockName, Ms, msWithWireName, Owner, RequestId, Seq, SessionHash } from "./Identifiers.ts"
 import { KeyTxn } from "./keys/EtcdTxnSchemas.ts"
 import { type FormatVersion, newerFormat } from "./snapshot/Format.ts"
@@ -239,15 +239,6 @@ export const formatFor = (command: LockCommand): FormatVersion => {
       return 2
   }
 }
-
-/**
- * The format that introduced each newer acquire parameter. An older node silently skips an unknown field, so a new
- * field needs a format that no release has used.
- */
-const paramFormats = { take: 3, resize: 3, takeBackMs: 3, holding: 3 } as const satisfies Record<
-  (typeof newerParamNames)[number],
-  FormatVersion
->
 
 const formatForParams = (params: AcquireParams): FormatVersion => {
   let format: FormatVersion = 2

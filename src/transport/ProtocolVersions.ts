@@ -8,6 +8,7 @@
 import { Schema, Struct } from "effect"
 import { SchemaBinary } from "effect/encoding"
 import { Buffer } from "node:buffer"
+import { currentRelease } from "../data/Releases.ts"
 import type { Layout } from "../net/SchemaValidatedCodec.ts"
 import { RaftMessage } from "../raft/RaftMessage.ts"
 import * as AppendEntriesCodec from "./AppendEntriesCodec.ts"
@@ -89,17 +90,18 @@ const makeVersion = (bodies: BodyLayouts, tags: ReadonlySet<string> = tagsBefore
   supports: (message) => tags.has(messageTag(message))
 })
 
-const versions: ReadonlyMap<number, Version> = new Map([
+/**
+ * The versions that changed the bytes. Any other version has the bytes of its predecessor, and only signals support for
+ * new log entries and queries.
+ */
+const definitions: ReadonlyArray<readonly [since: number, Version]> = [
   [2, makeVersion(version2)],
   [3, makeVersion(version3)],
   [4, makeVersion(version4)],
-  // The same bytes as version 4. It signals support for entry format 8 and the queries that were added with it.
-  [5, makeVersion(version4)],
-  // Adds the messages in `tagsSince6`, and signals support for entry format 9 and lock snapshot format 6.
   [6, makeVersion(version4, messageTags)]
-])
+]
 
-export const ourVersions: Versions = { oldest: 2, newest: 6 }
+export const ourVersions: Versions = { oldest: 2, newest: currentRelease.peerProtocol }
 
 /** The first version that supports cluster keys and encryption. */
 export const oldestWithKeys = 3
@@ -112,7 +114,8 @@ export const oldestWithComparison = 6
 
 /** Returns the codec for a protocol version. Throws if the version is outside `ourVersions`. */
 export const versionOf = (number: number): Version => {
-  const version = versions.get(number)
-  if (version === undefined) throw new Error(`broken invariant: unsupported protocol version ${number}`)
-  return version
+  if (number < ourVersions.oldest || number > ourVersions.newest) {
+    throw new Error(`broken invariant: unsupported protocol version ${number}`)
+  }
+  return definitions.findLast(([since]) => since <= number)![1]
 }

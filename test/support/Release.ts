@@ -3,6 +3,7 @@ import { Effect, Semaphore } from "effect"
 import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs"
 import { homedir } from "node:os"
 import { join } from "node:path"
+import { earlierReleases } from "../../src/data/Releases.ts"
 import { succeeds } from "./Prerequisite.ts"
 import { outputSync, runIn } from "./Process.ts"
 import { launcher } from "./Program.ts"
@@ -19,39 +20,15 @@ export interface Released {
 /** Builds a release like the published package, which bundles its dependencies and has no `src/`. */
 const buildPackage = "npm ci --ignore-scripts --prefer-offline && npm run build && rm -r src node_modules"
 
-/** The released versions, oldest first. Add each new release here. */
-export const released = {
-  first: {
-    version: "0.1.0 of 3bde2ce",
-    commit: "3bde2ce8d346a815617e5aa2d5850d33424d4818",
-    make: "npm ci --omit=dev --prefer-offline",
-    library: "src/promise.ts"
-  },
-  second: {
-    version: "0.1.0 of fbe002c",
-    commit: "fbe002cc1844c48cf48481c95eb46bad74407a58",
-    make: buildPackage,
-    library: "dist/promise.js"
-  },
-  third: {
-    version: "0.1.0 of 5a4fc2e",
-    commit: "5a4fc2ef0466607ddd6fd3574683ee198d6c178b",
-    make: buildPackage,
-    library: "dist/promise.js"
-  },
-  fourth: {
-    version: "0.2.0",
-    commit: "1a36456c00a08dbf36ce480c3654841658f98e6e",
-    make: buildPackage,
-    library: "dist/promise.js"
-  },
-  fifth: {
-    version: "0.3.0",
-    commit: "9abcee2cb610f508665053651fcce422ae938e47",
-    make: buildPackage,
-    library: "dist/promise.js"
-  }
-} satisfies Readonly<Record<string, Released>>
+const bundled = { make: buildPackage, library: "dist/promise.js" }
+
+/** The first release runs from its source. */
+const unbundled = { make: "npm ci --omit=dev --prefer-offline", library: "src/promise.ts" }
+
+/** The released versions by name, oldest first. */
+export const released = Object.fromEntries<Released>(
+  earlierReleases.map(({ commit, name }, at) => [name, { version: name, commit, ...at === 0 ? unbundled : bundled }])
+) as Readonly<Record<typeof earlierReleases[number]["name"], Released>>
 
 const root = join(import.meta.dirname, "../..")
 

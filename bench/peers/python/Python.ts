@@ -27,7 +27,7 @@ const drivers = Effect.gen(function*() {
     return yield* Effect.as(Console.error(`Skipped, missing Python modules: ${hint}`), [])
   }
   const reference = yield* tempDir
-  unpack(released.fifth, reference, sources)
+  unpack(released["0.3.0"], reference, sources)
   return [driver("Holdfast, Python", root), driver("Holdfast, Python 0.3.0", reference)]
 })
 

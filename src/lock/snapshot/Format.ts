@@ -14,6 +14,7 @@ import { Schema } from "effect"
 import type { ByteReader } from "../../data/ByteReader.ts"
 import type { ByteWriter } from "../../data/ByteWriter.ts"
 import { bySchema } from "../../data/EmbeddedSchemaCodec.ts"
+import { type LockSnapshotFormat, releases } from "../../data/Releases.ts"
 import { withWireName } from "../../data/WireName.ts"
 import { AcquireParams } from "../AcquireParams.ts"
 import type { Phase } from "../Claim.ts"
@@ -28,10 +29,12 @@ import type { Outcome } from "../SessionDedup.ts"
  * - Format 3 supports the features added after the first release.
  * - Format 4 adds changeable TTLs, grants without expiry, and sessions in their minimum hold.
  * - Format 5 adds etcd revisions and keys.
- * - Format 6 has the layout of format 5, and marks the use of entry format 9.
+ * - Later formats have the layout of format 5, and mark the use of a newer entry format.
  */
-export type FormatVersion = 2 | 3 | 4 | 5 | 6
-export const formatVersions: ReadonlyArray<FormatVersion> = [2, 3, 4, 5, 6]
+export type FormatVersion = LockSnapshotFormat
+export const formatVersions: ReadonlyArray<FormatVersion> = [
+  ...new Set(releases.map(({ lockSnapshot }) => lockSnapshot))
+]
 
 export const newerFormat = (a: FormatVersion, b: FormatVersion): FormatVersion => a > b ? a : b
 

@@ -16,6 +16,7 @@ import {
 import { AccessState } from "../../access/AccessState.ts"
 import { ByteReader } from "../../data/ByteReader.ts"
 import { ByteWriter } from "../../data/ByteWriter.ts"
+import { currentRelease, firstReleaseWith } from "../../data/Releases.ts"
 import type { Note } from "../../lock/EventRecorder.ts"
 import { FlatCommand, formatFor, gather, type LockCommand } from "../../lock/LockCommand.ts"
 import { LockQuery, LockQueryResult } from "../../lock/LockQuery.ts"
@@ -71,7 +72,7 @@ export const accessState = make(AccessState)
  * - Formats 6 and 7 are formats 4 and 5 with commands introduced with lock snapshot format 4. Earlier releases must
  *   reject them.
  * - Format 8 is format 7 with commands introduced with lock snapshot format 5. Its access section may have length 0.
- * - Format 9 is format 8 with commands and fields introduced with lock snapshot format 6.
+ * - Each later format is format 8 with the commands and fields of a later lock snapshot format (see `Releases.ts`).
  * - Format 1 is read-only: schema-encoded commands. Only the first release wrote it.
  */
 export const batch = {
@@ -101,17 +102,14 @@ export const batch = {
 export const hasAccess = (bytes: Uint8Array): boolean =>
   bytes[0]! >= 8 ? readHead(new ByteReader(bytes, 1), bytes[0]!).accessLength > 0 : bytes[0] === 5 || bytes[0] === 7
 
-/** For each lock snapshot format, the entry formats that carry its commands without and with access table commands. */
-const entryFormats = { 2: [3, 5], 3: [4, 5], 4: [6, 7], 5: [8, 8], 6: [9, 9] } as const satisfies Record<
-  FormatVersion,
-  readonly [number, number]
->
-const latestEntryFormat = Math.max(...Object.values(entryFormats).flat())
+const latestEntryFormat = currentRelease.entries.at(-1)!
 
 const formatOf = (commands: Batch["commands"], access: Batch["access"]): number => {
   const needed = commands.reduce<FormatVersion>((latest, command) => newerFormat(latest, formatFor(command)), 2)
-  if (access === undefined) return entryFormats[needed][0]
-  return entryFormats[access.map(accessFormatFor).reduce<FormatVersion>(newerFormat, needed)][1]
+  if (access === undefined) return firstReleaseWith[needed].entries[0]
+  // The first release has no entry format with an access section.
+  const withAccess = access.map(accessFormatFor).reduce<FormatVersion>(newerFormat, newerFormat(needed, 3))
+  return firstReleaseWith[withAccess].entries.at(-1)!
 }
 
 const writer = new ByteWriter()

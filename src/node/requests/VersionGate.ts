@@ -3,6 +3,7 @@
  * The same applies to new permission types: an older member would reject an account that has an unknown permission.
  */
 import { accessFormatFor } from "../../access/AccessCommand.ts"
+import { firstReleaseWith } from "../../data/Releases.ts"
 import { acquireParamsOf } from "../../lock/AcquireParams.ts"
 import { formatFor } from "../../lock/LockCommand.ts"
 import type { FormatVersion } from "../../lock/snapshot/Format.ts"
@@ -25,16 +26,14 @@ export const accessProtocolVersionMin = 3
 /** The first protocol version that supports the permission to download a backup. */
 const oldestWithBackup = 4
 
-/** For each lock snapshot format, the first protocol version that can read the format and its new log entries. */
-const oldestByFormat = { 2: 0, 3: accessProtocolVersionMin, 4: 4, 5: 5, 6: 6 } as const satisfies Readonly<
-  Record<FormatVersion, number>
->
+/** Returns the first protocol version that can read a lock snapshot format and its log entries, or 0 if all can. */
+const oldestReading = (format: FormatVersion): number => format === 2 ? 0 : firstReleaseWith[format].peerProtocol
 
 /** Returns the oldest protocol version that supports the command, or 0 if every version does. */
 const oldestFor = (command: Command): number => {
-  if (!isAccess(command)) return oldestByFormat[formatFor(command)]
+  if (!isAccess(command)) return oldestReading(formatFor(command))
   const grantsBackup = "may" in command && command.may?.includes("backup")
-  return Math.max(oldestByFormat[accessFormatFor(command)], grantsBackup ? oldestWithBackup : 0)
+  return Math.max(oldestReading(accessFormatFor(command)), grantsBackup ? oldestWithBackup : 0)
 }
 
 /** The first protocol version that supports each query. */
@@ -93,7 +92,7 @@ export const rejectionOf = (
     if (protocol === undefined) unknown ??= member.nodeId
     else if (protocol < oldest) return { _tag: "NodeTooOld", node: member.nodeId }
   }
-  if (unknown === undefined || oldestByFormat[cluster.lockStore.format()] >= oldest) return null
+  if (unknown === undefined || oldestReading(cluster.lockStore.format()) >= oldest) return null
   return { _tag: "NodeTooOld", node: unknown, versionUnknown: true }
 }
 

@@ -3,6 +3,7 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { crc32 } from "../../../src/data/Checksum.ts"
+import { currentRelease } from "../../../src/data/Releases.ts"
 import { makeLockTable, restoreLockTable } from "../../../src/lock/LockTable.ts"
 import { MalformedSnapshot } from "../../../src/lock/snapshot/MalformedSnapshot.ts"
 import { acquire, open, queue, release } from "../support/commands.ts"
@@ -113,9 +114,10 @@ describe("Snapshot format 2", () => {
 
 describe("A corrupt lock snapshot", () => {
   it("restoring a snapshot rejects an unknown format", () => {
-    assert.strictEqual(
-      faultOf(withByte(golden.bytes, 4, 7)),
-      "snapshot format 7 is not supported; this release supports 2, 3, 4, 5 and 6"
+    const newest = currentRelease.lockSnapshot
+    assert.match(
+      faultOf(withByte(golden.bytes, 4, newest + 1)) ?? "",
+      new RegExp(`^snapshot format ${newest + 1} is not supported; this release supports 2, 3, 4, 5.* and ${newest}$`)
     )
     assert.strictEqual(faultOf(Buffer.from("SQLite format 3")), "the header is not that of a lock snapshot")
   })

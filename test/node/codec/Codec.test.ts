@@ -1,5 +1,6 @@
 /** Tests the encoding of log entries. `test/golden/` covers the entries of earlier releases. */
 import { assert, describe, it } from "@effect/vitest"
+import { currentRelease } from "../../../src/data/Releases.ts"
 import { plain } from "../../../src/lock/AcquireParams.ts"
 import { FencingToken, LockName, RequestId, SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { Acquire, LockCommand } from "../../../src/lock/LockCommand.ts"
@@ -130,7 +131,8 @@ describe("The log entry codec", () => {
     }
     assert.throws(() => Codec.batch.decode(bytes.subarray(0, -1)), /^truncated record$/)
     assert.throws(() => Codec.batch.decode(Uint8Array.of(...bytes, 0)), /unexpected bytes after its commands/)
-    assert.throws(() => Codec.batch.decode(Uint8Array.of(10, 0)), /format 10 is not supported/)
+    const unknown = currentRelease.entries.at(-1)! + 1
+    assert.throws(() => Codec.batch.decode(Uint8Array.of(unknown, 0)), `format ${unknown} is not supported`)
     assert.throws(() => Codec.batch.decode(Uint8Array.of(3, 0, 0, 1, 3, 9)), /does not contain/)
   })
 })

@@ -3,6 +3,7 @@ import { assert, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { defaults } from "../../../src/api/Limits.ts"
 import { problems, type Slug } from "../../../src/api/Problems.ts"
+import { currentRelease } from "../../../src/data/Releases.ts"
 import { OwnOrigins } from "../../../src/ports/http/CrossOriginCheck.ts"
 import { knownSession } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
@@ -90,7 +91,7 @@ const assertResponse = ([, request, expected]: Row) =>
     assert.strictEqual(response.headers["x-content-type-options"], "nosniff")
     const isPage = request.target === "/"
     assert.strictEqual(response.headers["cache-control"], isPage ? "no-cache" : "no-store")
-    assert.strictEqual(response.headers["holdfast-api"], "5")
+    assert.strictEqual(response.headers["holdfast-api"], String(currentRelease.httpApi))
     if (request.method === "HEAD") assert.strictEqual(response.body, "")
   })
 
@@ -198,7 +199,7 @@ layer(server, live)("The server", (it) => {
         assert.strictEqual(response.status, 400)
         assert.strictEqual(response.headers["content-length"], String(response.body.length))
         assert.include(json(response), { type: "/problems/invalid-request", field: "request" })
-        assert.strictEqual(response.headers["holdfast-api"], "5")
+        assert.strictEqual(response.headers["holdfast-api"], String(currentRelease.httpApi))
       }
       const endless = yield* exchange(port, Buffer.from(`GET /${"x".repeat(40_000)} HTTP/1.1\r\n`))
       assert.strictEqual(parse(endless).status, 431)

@@ -1,7 +1,7 @@
 /** What a node reports about itself: its readiness, and the oldest release to which it can be downgraded. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { formatVersions } from "../../../src/lock/snapshot/Format.ts"
+import { earlierReleases } from "../../../src/data/Releases.ts"
 import type { NodeStatus } from "../../../src/node/NodeStatus.ts"
 import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
@@ -23,11 +23,13 @@ it.effect("goesBackTo is the oldest release that can read the node's state forma
       const status = Layer.provide(ClusterStatus.layer, Layer.succeed(RaftNode, node))
       return Effect.provide(Effect.flatMap(ClusterStatus, ({ goesBackTo }) => goesBackTo), Layer.fresh(status))
     }
-    assert.deepStrictEqual(yield* Effect.forEach(formatVersions, releaseWith), [
+    const unreleased = earlierReleases.at(-1)!.lockSnapshot + 1
+    assert.deepStrictEqual(yield* Effect.forEach([2, 3, 4, 5, 6, unreleased], releaseWith), [
       "0.1.0+3bde2ce",
       "0.1.0+fbe002c",
       "0.1.0+5a4fc2e",
       "0.2.0",
+      "0.3.0",
       null
     ])
   }))

@@ -26,7 +26,7 @@ describe.runIf(has(...clusterPrerequisites, ...holderPrerequisites, ...clients))
 })
 
 nightly(() => {
-  describe.runIf(has(...clusterPrerequisites, ...holderPrerequisites, commitOf(released.fourth)))("operations", () => {
+  describe.runIf(has(...clusterPrerequisites, ...holderPrerequisites, commitOf(released["0.2.0"])))("operations", () => {
     checkOperations(stepsOn(startCluster))
   })
 

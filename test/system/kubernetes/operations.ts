@@ -28,7 +28,7 @@ type ExpectIntact = (voters: number) => Promise<void>
 
 /** The chart of 0.2.0 runs the current image: `npm run check -- upgrade` covers the nodes of older releases. */
 const installPrevious = async (cluster: Cluster): Promise<ExpectIntact> => {
-  unpack(released.fourth, cluster.directory, "deploy/helm")
+  unpack(released["0.2.0"], cluster.directory, "deploy/helm")
   const source = join(cluster.directory, "deploy/helm/holdfast")
   const flags = ["--namespace=locks", "--values=-", "--wait", timeout]
   await run("helm", ["install", "holdfast", source, ...flags], JSON.stringify(basicValues))

@@ -26,9 +26,9 @@ const identities = async (): Promise<ReadonlyArray<object>> => {
 }
 
 export const checkPlainManifests = (step: Step<ControlPlane>): void => {
-  const { version } = released.third
+  const { version } = released["0.1.0+5a4fc2e"]
   step(`the plain manifests apply over ${version}, and keep its objects, selectors and claims`, async (cluster) => {
-    unpack(released.third, cluster.directory, "deploy/kubernetes")
+    unpack(released["0.1.0+5a4fc2e"], cluster.directory, "deploy/kubernetes")
     await apply(cluster.directory)
     const before = await identities()
     assert.equal(before.length, 6)

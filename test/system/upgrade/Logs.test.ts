@@ -23,7 +23,7 @@ const assertComparison = Effect.fnUntraced(function*(release: Released, expectat
 for (const release of earlierReleases) {
   const test = it.live.runIf(has(commitOf(release)))
   test(`${release.version} applies logs with the same results and states`, () => assertComparison(release, "equal"))
-  if (release === released.fourth) {
+  if (release === released["0.2.0"]) {
     test(`the logs reveal the known difference from ${release.version}`, () => assertComparison(release, "differs"))
   }
 }

@@ -14,15 +14,15 @@ const reworded = [
 ]
 
 export const outdatedTests: ReadonlyMap<Released, ReadonlyArray<string>> = new Map([
-  [released.first, [
+  [released["0.1.0+3bde2ce"], [
     ...reworded,
     // Since fbe002c, the token of a released lock stays readable.
     "releases as often as it is asked to, and holds no more then",
     // Since fbe002c, the fencing middleware waits for a handler whose client has disconnected, as it may still write.
     "counts a client that has gone as done"
   ]],
-  [released.second, reworded],
-  [released.third, [
+  [released["0.1.0+fbe002c"], reworded],
+  [released["0.1.0+5a4fc2e"], [
     ...reworded,
     // These three compare text too.
     "is not taken back, and the error names it",

@@ -9,7 +9,11 @@ import { join } from "node:path"
 import { type Released, released } from "../../../support/Release.ts"
 
 /** The first release has no deadlock detection, and therefore no such acquire. */
-const affected: ReadonlySet<Released> = new Set([released.second, released.third, released.fourth])
+const affected: ReadonlySet<Released> = new Set([
+  released["0.1.0+fbe002c"],
+  released["0.1.0+5a4fc2e"],
+  released["0.2.0"]
+])
 
 const before = "claim.wish = { ...claim.wish, holding }"
 const after = "claim.wish = { ...claim.wish, holding, permits: claim.lock.permits }"
