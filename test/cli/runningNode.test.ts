@@ -35,7 +35,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A single-
 
   it.effect("status mentions a downgrade only if another release has created the data directory", () =>
     Effect.gen(function*() {
-      const dataDir = yield* directory
+      const dataDir = yield* tempDir
       const mentionsDowngrade = Effect.scoped(Effect.gen(function*() {
         const { rpc } = yield* RealNode.start(dataDir)
         const { stdout } = yield* holdfast("status", `--nodes=${rpc}`)

@@ -91,7 +91,7 @@ const postgresql = () => isInstalled ? null : "PostgreSQL is not installed"
 
 describe.runIf(has(postgresql, "psql", ...languages.flatMap(({ needs }) => needs)))("The use cases", () => {
   const servers = Layer.provide(Layer.effect(Servers, makeServers), PostgreSqlServer.layer)
-  layer(servers, { excludeTestServices: true })((it) => {
+  layer(servers, { excludeTestServices: true })("on one node", (it) => {
     for (const language of languages) {
       it.layer(Layer.effect(Built, build(language)))(`in ${language.name}`, (it) => {
         it.effect("a scheduled job stops on a loss and on SIGTERM, and only a finished job is not repeated", () =>
