@@ -9,10 +9,13 @@ import { checkPlatformValues } from "./platformValues.ts"
 import { checkRendering } from "./rendering.ts"
 import { stepsOn } from "./Step.ts"
 
-describe.runIf(has("etcd", "helm", "kube-apiserver", "kubectl", commitOf(released["0.1.0+5a4fc2e"])))("rendering", () => {
-  const step = stepsOn(startControlPlane)
-  checkRendering(step)
-  checkPlatformValues(step)
-  checkPlainManifests(step)
-  checkKeyProtection(step)
-})
+describe.runIf(has("etcd", "helm", "kube-apiserver", "kubectl", commitOf(released["0.1.0+5a4fc2e"])))(
+  "rendering",
+  () => {
+    const step = stepsOn(startControlPlane)
+    checkRendering(step)
+    checkPlatformValues(step)
+    checkPlainManifests(step)
+    checkKeyProtection(step)
+  }
+)

@@ -26,9 +26,12 @@ describe.runIf(has(...clusterPrerequisites, ...holderPrerequisites, ...clients))
 })
 
 nightly(() => {
-  describe.runIf(has(...clusterPrerequisites, ...holderPrerequisites, commitOf(released["0.2.0"])))("operations", () => {
-    checkOperations(stepsOn(startCluster))
-  })
+  describe.runIf(has(...clusterPrerequisites, ...holderPrerequisites, commitOf(released["0.2.0"])))(
+    "operations",
+    () => {
+      checkOperations(stepsOn(startCluster))
+    }
+  )
 
   describe.runIf(has(...clusterPrerequisites))("restore", () => {
     checkRestore(stepsOn(startCluster))
