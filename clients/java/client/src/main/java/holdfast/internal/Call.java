@@ -53,6 +53,9 @@ final class Call {
     private Timer nextAttempt = Timer.NONE;
     private Timer overdue = Timer.NONE;
 
+    /** Whether the latest attempt got its first 504, as it does if a slow node commits an older attempt last. */
+    private boolean wasSuperseded;
+
     private int attempts;
     private Node target;
     /** The preferred node, as last seen. */
@@ -199,10 +202,12 @@ final class Call {
         retry(nextNode());
     }
 
-    /** Waiters return to the preferred stream, so that they do not keep a connection to every node open. */
+    /** Only the preferred node is watched for slowness, so a waiter leaves its stream only if that node has failed it. */
     private Node nextNode() {
-        boolean returns = isLongPoll && !target.equals(origin) && cluster.transport.isStreaming();
-        return returns || staleThrough == attempts ? origin : nodes.after(target);
+        Node next = nodes.after(target);
+        boolean mayLeave = target.equals(origin) && !wasSuperseded && !nodes.isAvoided(next);
+        boolean staysOnStream = isLongPoll && !mayLeave && cluster.transport.isStreaming();
+        return staysOnStream || staleThrough == attempts ? origin : next;
     }
 
     private boolean needsPacing(Node node) {
@@ -313,6 +318,7 @@ final class Call {
             recordFailure(attempt.node, error == null ? "status " + status.strip() : describe(error), response);
         }
         if (isLatest) {
+            wasSuperseded = !wasSuperseded && response != null && response.is("outcome-unknown");
             backOff(response);
         }
     }

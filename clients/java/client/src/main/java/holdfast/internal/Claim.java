@@ -46,10 +46,16 @@ record Claim(String name, LockOptions options, long ttl, long maxWait, List<Sess
                 .with("name", name)
                 .with("session", session)
                 .with("seq", seq)
-                .with("seqDone", seq - 1)
-                .with("value", options.value())
-                .with("permits", options.permits())
-                .with("lockDelayMs", Millis.of(options.lockDelay()));
+                .with("seqDone", seq - 1);
+        if (!options.value().isEmpty()) {
+            body.with("value", options.value());
+        }
+        if (options.permits() > 1) {
+            body.with("permits", options.permits());
+        }
+        if (!options.lockDelay().isZero()) {
+            body.with("lockDelayMs", Millis.of(options.lockDelay()));
+        }
         if (options.isShared()) {
             body.with("mode", "shared");
         }

@@ -1,7 +1,6 @@
 package holdfast.internal;
 
 import holdfast.internal.Scheduler.Timer;
-import java.util.Comparator;
 import java.util.Queue;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -24,16 +23,23 @@ import org.jspecify.annotations.Nullable;
 final class EventLoop {
     static final long PAUSE_AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
+    /** A busy loop polls for new and canceled timers at this interval, because a wake-up for each is expensive. */
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+
     private final ThreadFactory threads;
     private final Consumer<Throwable> onFailure;
     private final long origin = System.nanoTime();
     private final AtomicLong submitted = new AtomicLong();
     private final AtomicReference<@Nullable Thread> thread = new AtomicReference<>();
-    /** Tasks that are new or were canceled. */
+    /** The tasks without a delay, which need no sorting. */
+    private final Queue<Task> ready = new ConcurrentLinkedQueue<>();
+    /** Timers that are new or were canceled. */
     private final Queue<Task> changes = new ConcurrentLinkedQueue<>();
     /** Only the loop's thread uses this set. */
-    private final TreeSet<Task> tasks =
-            new TreeSet<>(Comparator.<Task>comparingLong(task -> task.dueAt).thenComparingLong(task -> task.number));
+    private final TreeSet<Task> timers = new TreeSet<>(Task::compare);
+
+    /** When the loop next polls {@link #changes}, or 0 if it needs a wake-up. */
+    private volatile long pollAt;
 
     private volatile long idleNanos;
     private volatile @Nullable Throwable failure;
@@ -58,7 +64,7 @@ final class EventLoop {
     Timer schedule(long delay, Runnable action) {
         long nanos = TimeUnit.MILLISECONDS.toNanos(Math.max(0, Math.min(delay, Millis.FOREVER)));
         var task = new Task(elapsed() + nanos, submitted.incrementAndGet(), action);
-        announce(task);
+        announce(nanos == 0 ? ready : changes, task);
         return task;
     }
 
@@ -66,11 +72,14 @@ final class EventLoop {
         return System.nanoTime() - origin;
     }
 
-    private void announce(Task task) {
-        changes.add(task);
+    private void announce(Queue<Task> queue, Task task) {
+        queue.add(task);
         Thread current = thread.get();
         if (current != null) {
-            LockSupport.unpark(current);
+            long nextPoll = pollAt;
+            if (!current.equals(Thread.currentThread()) && (nextPoll == 0 || task.dueAt < nextPoll)) {
+                LockSupport.unpark(current);
+            }
             return;
         }
         Thread fresh = threads.newThread(this::run);
@@ -94,7 +103,8 @@ final class EventLoop {
                 continue;
             }
             thread.set(null);
-            if ((changes.isEmpty() && failure == null) || !thread.compareAndSet(null, Thread.currentThread())) {
+            boolean isIdle = ready.isEmpty() && changes.isEmpty() && failure == null;
+            if (isIdle || !thread.compareAndSet(null, Thread.currentThread())) {
                 return;
             }
         }
@@ -108,29 +118,49 @@ final class EventLoop {
                 failure = null;
                 onFailure.accept(error);
             }
-            // A task leaves the queue last, because adding it to the set can run out of memory.
-            for (Task task = changes.peek(); task != null; task = changes.peek()) {
-                if (task.isOver) {
-                    tasks.remove(task);
-                } else {
-                    tasks.add(task);
+            boolean hasChanged = applyChanges();
+            Task next = ready.peek();
+            if (next != null && (timers.isEmpty() || Task.compare(next, timers.first()) < 0)) {
+                ready.remove();
+            } else {
+                long wait = (timers.isEmpty() ? busyAt + idleNanos : timers.first().dueAt) - elapsed();
+                if (wait > 0) {
+                    park(wait, hasChanged);
+                    continue;
                 }
-                changes.remove();
+                next = timers.pollFirst();
             }
-            long wait = (tasks.isEmpty() ? busyAt + idleNanos : tasks.first().dueAt) - elapsed();
-            if (wait > 0) {
-                Thread.interrupted(); // A stray interrupt would make every park return at once.
-                LockSupport.parkNanos(this, wait);
-                continue;
-            }
-            Task due = tasks.pollFirst();
-            if (due == null) {
+            if (next == null) {
                 return;
             }
-            due.isOver = true;
-            due.action.run();
+            if (!next.isOver) {
+                next.isOver = true;
+                next.action.run();
+            }
             busyAt = elapsed();
         }
+    }
+
+    /** A timer leaves the queue last, because adding it to the set can run out of memory. */
+    private boolean applyChanges() {
+        boolean hasChanged = false;
+        for (Task task = changes.peek(); task != null; task = changes.peek()) {
+            if (task.isOver) {
+                timers.remove(task);
+            } else {
+                timers.add(task);
+            }
+            changes.remove();
+            hasChanged = true;
+        }
+        return hasChanged;
+    }
+
+    private void park(long nanos, boolean isBusy) {
+        Thread.interrupted(); // A stray interrupt would make every park return at once.
+        pollAt = isBusy ? elapsed() + POLL_NANOS : 0;
+        LockSupport.parkNanos(this, isBusy ? Math.min(nanos, POLL_NANOS) : nanos);
+        pollAt = 0;
     }
 
     private final class Task implements Timer {
@@ -145,11 +175,15 @@ final class EventLoop {
             this.action = action;
         }
 
+        static int compare(Task a, Task b) {
+            return a.dueAt != b.dueAt ? Long.compare(a.dueAt, b.dueAt) : Long.compare(a.number, b.number);
+        }
+
         @Override
         public void cancel() {
             if (!isOver) {
                 isOver = true;
-                announce(this);
+                announce(changes, this);
             }
         }
     }

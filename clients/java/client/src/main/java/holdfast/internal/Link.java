@@ -25,8 +25,14 @@ final class Link implements NodeStream.Owner {
     /** The first handshake of a JVM is slow, and concurrent handshakes would slow it further. */
     private static final long FIRST_STAGGER = 1_000;
 
+    private static final long DIAL_TIMEOUT = 5_000;
+    /** The oldest dial stays for longer, so that a stream can open however slow the handshakes are. */
+    private static final long OLDEST_DIAL_TIMEOUT = 30_000;
+
     private static final long OVERDUE_AFTER = 500;
+    /** For how long HTTP must have worked before waiters use it. After an outage, a stream opens in this time. */
     private static final long WAITS_OVERDUE_AFTER = 1_000;
+
     private static final int MAX_BLOCKED_DIALS = 4;
     private static final long MAX_DIAL_BACKOFF = 1_000;
     private static final long MAX_SEARCH_BACKOFF = 30_000;
@@ -56,6 +62,7 @@ final class Link implements NodeStream.Owner {
     private final Pacer pacer;
 
     private long dialingFor;
+    private long httpWorksFor;
     private int failedDials;
     /** The dials that have failed although HTTP worked. */
     private int blockedDials;
@@ -182,17 +189,46 @@ final class Link implements NodeStream.Owner {
         long backoff = Math.min(50L << Math.min(failedDials++, 10), MAX_DIAL_BACKOFF);
         dialAt = scheduler.now() + backoff - Millis.jitter(backoff / 2);
         blockedDials = didHttpWork && doesHttpWork && !transport.hasAnyStream() ? blockedDials + 1 : 0;
-        if (cause instanceof Dialer.UnsupportedException || blockedDials >= MAX_BLOCKED_DIALS) {
-            isHttpOnly = true;
-            dialAt = scheduler.now() + HTTP_ONLY_FOR;
-            cancelDials();
-            transport.logFallback(node, cause);
+        if (cause instanceof Dialer.UnsupportedException) {
+            fallBack(Call.describe(cause));
         }
         List.copyOf(pending).forEach(Exchange::divertIfOverdue);
     }
 
+    /** Dials count as blocked only if HTTP has worked both before and after them, which rules out an outage. */
+    private void onHttpResult(boolean isSuccess) {
+        if (stream != null || isHttpOnly) {
+            return;
+        }
+        if (isSuccess && !doesHttpWork) {
+            httpWorksFor = 0;
+            failedDials = Math.min(failedDials, 1);
+            blockedDials = 0;
+            dialAt = 0;
+        }
+        doesHttpWork = isSuccess;
+        if (isSuccess && blockedDials >= MAX_BLOCKED_DIALS) {
+            fallBack("handshakes fail although HTTP works");
+        }
+    }
+
+    /** A dial in progress can still end the fallback. */
+    private void fallBack(String reason) {
+        isHttpOnly = true;
+        dialAt = scheduler.now() + HTTP_ONLY_FOR;
+        transport.logFallback(node, reason);
+    }
+
     void tick() {
-        List.copyOf(dials.keySet()).forEach(NodeStream::tick);
+        long timeout = OLDEST_DIAL_TIMEOUT;
+        for (NodeStream dial : List.copyOf(dials.keySet())) {
+            dial.tick();
+            if (dial.age() >= timeout) {
+                dial.close("no response");
+            }
+            timeout = DIAL_TIMEOUT;
+        }
+        httpWorksFor += NodeStream.TICK;
         if (stream != null) {
             stream.tick();
         } else if (isActive()) {
@@ -283,7 +319,7 @@ final class Link implements NodeStream.Owner {
                 }
             } else if (!isOnHttp && isFailing() && transport.isStreaming()) {
                 result.completeExceptionally(new IOException("cannot connect")); // The preferred node is available.
-            } else if (doesHttpWork && dialingFor >= WAITS_OVERDUE_AFTER) {
+            } else if (doesHttpWork && httpWorksFor >= WAITS_OVERDUE_AFTER) {
                 queueForHttp();
             }
         }
@@ -308,8 +344,7 @@ final class Link implements NodeStream.Owner {
             scheduler.when(result, (response, error) -> sent.cancel(false));
             scheduler.whenOnLoop(sent, (response, error) -> {
                 if (!sent.isCancelled()) {
-                    doesHttpWork =
-                            stream == null && error == null && (response.status() < 300 || response.status() == 409);
+                    onHttpResult(error == null && (response.status() < 300 || response.status() == 409));
                 }
                 if (error != null) {
                     result.completeExceptionally(error);

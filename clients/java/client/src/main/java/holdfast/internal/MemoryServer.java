@@ -251,7 +251,7 @@ final class MemoryServer implements Transport {
             Json claim = queue.get(i).claim;
             taken += Math.max(1, claim.number("take"));
             areAllShared &= claim.string("mode").equals("shared");
-            if (!areAllShared && taken > claim.number("permits")) {
+            if (!areAllShared && taken > Math.max(1, claim.number("permits"))) {
                 return queue.subList(0, i);
             }
         }

@@ -21,7 +21,6 @@ import java.util.function.Consumer;
 final class NodeStream {
     static final long TICK = 250;
 
-    private static final long DIAL_TIMEOUT = 5_000;
     private static final long PING_AFTER = 1_000;
     private static final long UNRESPONSIVE_AFTER = 1_500;
     private static final long DEAD_AFTER = 10_000;
@@ -85,6 +84,10 @@ final class NodeStream {
 
     boolean isHealthy() {
         return state.isTrue("ready") && silentFor < UNRESPONSIVE_AFTER;
+    }
+
+    long age() {
+        return age;
     }
 
     long unusedFor() {
@@ -255,9 +258,6 @@ final class NodeStream {
     void tick() {
         age += TICK;
         if (nodeId().isEmpty()) {
-            if (age >= DIAL_TIMEOUT) {
-                close("no response");
-            }
             return;
         }
         silentFor = unanswered.isEmpty() ? 0 : silentFor + TICK;

@@ -37,7 +37,7 @@ record Response(
     }
 
     boolean is(String problem) {
-        return body.string("type").equals(PROBLEMS + problem);
+        return isProblem() && body.string("type").equals(PROBLEMS + problem);
     }
 
     boolean isRejection() {

@@ -143,11 +143,10 @@ final class StreamTransport implements Transport {
         subscribed = null;
     }
 
-    void logFallback(Node node, Throwable cause) {
+    void logFallback(Node node, String reason) {
         if (!hasLoggedFallback) {
             hasLoggedFallback = true;
-            scheduler.info("using HTTP, because the streaming API is not available at " + node + " ("
-                    + Call.describe(cause) + ")");
+            scheduler.info("using HTTP, because the streaming API is not available at " + node + " (" + reason + ")");
         }
     }
 
@@ -253,9 +252,11 @@ final class StreamTransport implements Transport {
             return;
         }
         long idleTimeout = !isPreferred(link) ? SPARE_IDLE_TIMEOUT : hasSessions() ? Millis.FOREVER : IDLE_TIMEOUT;
+        // The waiters of a node that the client has just left keep their places there until they have moved.
+        boolean mayStrandWaiters = !stream.isHealthy() && isStreaming() && !cluster.nodes.isAvoided(link.node);
         if (stream.unusedFor() >= idleTimeout) {
             stream.close("the connection was idle");
-        } else if (!stream.isHealthy() && isStreaming() && stream.hasAcquires()) {
+        } else if (mayStrandWaiters && stream.hasAcquires()) {
             stream.close("the node is unresponsive or not ready"); // Its waiters then retry at the preferred node.
         }
     }

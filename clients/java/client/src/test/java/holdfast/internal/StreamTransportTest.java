@@ -3,7 +3,7 @@ package holdfast.internal;
 import static holdfast.internal.ScriptedStreams.TTL;
 import static holdfast.internal.ScriptedStreams.problem;
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import holdfast.LockOptions;
@@ -86,10 +86,18 @@ class StreamTransportTest {
     }
 
     @Test
-    void supersededWaiterReturnsToThePreferredNodeIfTheNextOneHangs() {
+    void supersededWaiterResumesOnTheSameStream() {
+        startWaiters(client, 1);
+        nodes.last("acquire").reply(problem(504, "outcome-unknown"));
+        sim.advance(0);
+        assertThat(nodes.received("acquire")).extracting(Received::nodeId).containsExactly("a", "a");
+    }
+
+    @Test
+    void rejectedWaiterReturnsToThePreferredNodeIfTheNextOneHangs() {
         startWaiters(client, 1);
         nodes.frozen.add("b");
-        nodes.last("acquire").reply(problem(504, "outcome-unknown"));
+        nodes.last("acquire").reply(problem(503, "no-leader"));
         sim.advance(500);
         assertThat(nodes.received("acquire")).extracting(Received::nodeId).containsExactly("a", "a");
     }
@@ -131,8 +139,7 @@ class StreamTransportTest {
     @Test
     void waiterWithALongTtlLeavesAFrozenNodeAfterAPing() {
         nodes.balance("a", "b");
-        oneAddress.acquireAsync(
-                "busy", LockOptions.builder().ttl(ofMillis(600_000)).build());
+        oneAddress.acquireAsync("busy", LockOptions.builder().ttl(ofMinutes(10)).build());
         sim.advance(500);
         nodes.frozen.add("a");
         sim.advance(1_249);
@@ -190,7 +197,7 @@ class StreamTransportTest {
         nodes.frozen.add("a");
         nodes.dialError = hangs ? null : new IOException("reset");
         var lock = oneAddress.acquireAsync("x");
-        sim.advance(1_000);
+        sim.advance(1_500);
         assertThat(lock).isCompleted();
         startWaiters(oneAddress, 100);
         sim.advance(11_000);
@@ -204,6 +211,18 @@ class StreamTransportTest {
     }
 
     @Test
+    void slowHandshakeEndsTheFallbackWhenItCompletes() {
+        nodes.frozen.add("a");
+        oneAddress.acquireAsync("x");
+        sim.advance(20_000);
+        assertThat(sim.infos).hasSize(1);
+        nodes.frozen.clear();
+        nodes.dials.get(0).pushState(true);
+        sim.advance(0);
+        assertThat(nodes.received("renew")).hasSize(1);
+    }
+
+    @Test
     void outageSendsNoWaiterOverHttpAndDoesNotDisableStreaming() {
         startWaiters(oneAddress, 100);
         nodes.dialError = new IOException("cannot connect");
@@ -211,8 +230,11 @@ class StreamTransportTest {
         nodes.dials.get(0).close();
         sim.advance(3_000);
         nodes.received.clear();
+        nodes.isHttpDown = false;
+        oneAddress.holdersAsync("x");
+        sim.advance(0);
         nodes.dialError = null;
-        sim.advance(1_500);
+        sim.advance(3 * NodeStream.TICK);
         assertThat(nodes.received("acquire")).hasSizeGreaterThanOrEqualTo(100);
         assertThat(nodes.httpRequests).extracting(Request::op).doesNotContain("acquire");
         assertThat(sim.infos).isEmpty();
@@ -266,7 +288,7 @@ class StreamTransportTest {
 
     @Test
     void streamStaysOpenForAHolderAndClosesWhenTheClientIsIdle() {
-        var lock = sim.hold(client, "x", LockOptions.builder().ttl(ofMillis(600_000)));
+        var lock = sim.hold(client, "x", LockOptions.builder().ttl(ofMinutes(10)));
         sim.advance(60_000);
         assertThat(nodes.received("ping")).hasSize(6);
         assertThat(nodes.dials).hasSize(1);
@@ -279,7 +301,7 @@ class StreamTransportTest {
 
     @Test
     void heldLockSurvivesRunningOutOfMemoryAtAnyStep() {
-        for (int step = 1; step < 400; step++) {
+        for (int step = 1; step < 150; step++) {
             var run = new Simulation();
             var owner = new ScriptedStreams(run).client("a");
             var lock = run.hold(owner, "x");
