@@ -6,6 +6,7 @@ import * as Cluster from "../../../test/support/Cluster.ts"
 import * as Child from "../../lib/Child.ts"
 import { clientNeeds, mutexOn } from "../etcd/Etcd.ts"
 import { Go } from "../go/Go.ts"
+import { Java } from "../java/Java.ts"
 import type { Network } from "../Network.ts"
 import { systemsOf } from "../Package.ts"
 import { Python } from "../python/Python.ts"
@@ -15,7 +16,7 @@ import { type Figures, isInstalled, leaderFirst, missing, type System } from "..
 /** The name of Holdfast with its TypeScript client. */
 export const own = "Holdfast"
 
-const packages = { go: Go, python: Python }
+const packages = { go: Go, java: Java, python: Python }
 
 /** The clients that can drive the cluster. `ports` selects the Redis and etcd clients. */
 export const clientKeys = ["typescript", ...Object.keys(packages), "ports"]

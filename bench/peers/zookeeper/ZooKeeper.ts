@@ -9,6 +9,7 @@ import { fileURLToPath } from "node:url"
 import { freePorts } from "../../../test/support/FreePorts.ts"
 import { start } from "../../../test/support/Process.ts"
 import { tempDir } from "../../../test/support/TempDir.ts"
+import { compileLoad } from "../java/Java.ts"
 import { bindHost } from "../Network.ts"
 import { decodeFigures, lineServer, output, type Peer, type System } from "../System.ts"
 
@@ -63,13 +64,8 @@ const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
     const { pid } = yield* start(["java", "-Dzookeeper.jmx.log4j.disable=true", "-cp", jars, main, config])
     pids.push(pid)
   }
-  const load = fileURLToPath(new URL("Load.java", import.meta.url))
-  const request = yield* lineServer("java", [
-    "-cp",
-    jars,
-    load,
-    servers.map(({ client }) => `${host}:${client}`).join(",")
-  ])
+  const load = yield* compileLoad(import.meta.dirname, jars)
+  const request = yield* lineServer("java", [...load, servers.map(({ client }) => `${host}:${client}`).join(",")])
   const system = (kind: "recipe" | "node", name: string): System => ({
     name,
     version: `ZooKeeper ${jarVersion(libraries, "zookeeper")} with Curator ${jarVersion(libraries, "curator-recipes")}`,

@@ -56,6 +56,8 @@ export const goAdapter = Effect.fnUntraced(function*(bug: Bug | null) {
   return program
 }, Effect.orDie)
 
+export const javaClientJar = Effect.orDie(Effect.flatMap(tempDir, (path) => buildClientJar(copyJavaSources(path))))
+
 export const javaAdapter = Effect.gen(function*() {
   const directory = yield* tempDir
   const jar = yield* buildClientJar(copyJavaSources(directory))
