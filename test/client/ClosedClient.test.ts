@@ -11,8 +11,8 @@ import { inCluster } from "../testing/inCluster.ts"
 const fork = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.forkChild(effect, { startImmediately: true })
 
 /** Returns the effect's error, which must arrive without the clock advancing. */
-const errorOf = <A>(fiber: Fiber.Fiber<A, { readonly _tag: string; readonly message: string }>) =>
-  Effect.map(Effect.flip(Fiber.join(fiber)), ({ _tag, message }) => [_tag, message])
+const errorOf = (fiber: Fiber.Fiber<unknown, { readonly _tag: string; readonly message: string }>) =>
+  Effect.match(Fiber.join(fiber), { onSuccess: () => ["success"], onFailure: ({ _tag, message }) => [_tag, message] })
 
 const closedError = ["Unavailable", "the client has been closed"]
 
@@ -52,7 +52,7 @@ describe("A closed client", () => {
       yield* fork(locks.get("a")),
       yield* fork(locks.check("a", 1))
     ]
-    const errors = yield* Effect.forEach(calls, errorOf<unknown>)
+    const errors = yield* Effect.forEach(calls, errorOf)
     assert.deepStrictEqual(errors, calls.map(() => closedError))
     assert.deepStrictEqual((yield* look("a")).holders, [])
   })
@@ -67,7 +67,7 @@ describe("A closed client", () => {
       yield* fork(locks.check("a", 1))
     ]
     yield* close
-    const errors = yield* Effect.forEach(calls, errorOf<unknown>)
+    const errors = yield* Effect.forEach(calls, errorOf)
     assert.deepStrictEqual(errors, calls.map(() => closedError))
   })
 

@@ -136,6 +136,14 @@ describe("Node selection", () => {
       assert.deepStrictEqual(nodes.connected, ["node2"])
     }))
 
+  it.effect("after a connection has closed, a client dials until it reaches another node", () =>
+    Effect.gen(function*() {
+      const { nodes } = yield* start((nodes) => nodes.rotation = ["node1", "node1", "node1", "node2"])
+      nodes.peer.close()
+      yield* pass(200)
+      assert.deepStrictEqual(nodes.connected, ["node2"])
+    }))
+
   it.effect("a client returns to the node that it avoids if its other dials hang", () =>
     Effect.gen(function*() {
       const { nodes } = yield* start((nodes) => nodes.rotation = ["node1", "node1", ...Array(8).fill("node2")])
