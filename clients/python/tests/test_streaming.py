@@ -324,14 +324,30 @@ async def test_close_at_any_step_leaves_no_connection_session_or_task(net: Netwo
 @simulated
 async def test_http_waiters_beyond_the_file_limit_take_turns(net: Network, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("holdfast._http_transport._long_polls", Counter())
-    monkeypatch.setattr("holdfast._http_transport._MAX_SHORT_POLLS", 5)
-    monkeypatch.setattr("os.sysconf", lambda _: 20)
+    monkeypatch.setattr("os.sysconf", lambda _: 36)
     net.connect("a", transport=HttpTransport)
     holder = await net.acquire()
     waiters = [waiter for _ in range(30) for waiter in await net.enqueue(1)]
     await asyncio.sleep(5)
     assert (net.server.waiters("lock"), net.handshakes) == (30, 0)
-    assert 10 + 5 < len(net.peers) < 20
+    assert 24 + 2 < len(net.peers) < 30
     for waiter in waiters:
         await net.release(holder)
         holder = await asyncio.wait_for(waiter, 5)
+
+
+@simulated
+async def test_http_failover_of_many_waiters_stays_below_the_file_limit(
+    net: Network, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("holdfast._http_transport._long_polls", Counter())
+    monkeypatch.setattr("os.sysconf", lambda _: 100)
+    net.connect("a", "b", "c", transport=HttpTransport)
+    holder = await net.acquire(ttl=5)
+    await net.enqueue(60, ttl=15)
+    net.frozen = {"a"}
+    for _ in range(100):
+        await asyncio.sleep(0.25)
+        assert len(net.peers) < 100
+    assert holder.loss is None
+    assert len({each["session"] for each in net.received if (each["op"], each["node"]) == ("acquire", "b")}) == 60

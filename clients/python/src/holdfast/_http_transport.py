@@ -28,8 +28,9 @@ _MAX_IDLE_CONNECTIONS = 64
 _IDLE_TIMEOUT = 30.0
 _MAX_HANDSHAKES = 16
 """How many connections to one node long polls may open at once. More handshakes would delay the renewals."""
-_RESERVED_FILES = 256
-_MAX_SHORT_POLLS = 64
+_LONG_POLL_SHARE, _NODE_SHARE = 2 / 3, 1 / 32
+"""Shares of the open-file limit: for all long polls, and for a node's short polls, opens or idle connections."""
+_MAX_TURN_WAIT = 60.0
 _NO_CREDENTIALS = Credentials()
 
 _long_polls: Counter[int] = Counter()
@@ -57,7 +58,9 @@ class _Pool:
 
     def __init__(self, node: Node, contexts: list[ssl.SSLContext | None]) -> None:
         self.idle: list[Connection] = []
-        self.short_polls = asyncio.Semaphore(_MAX_SHORT_POLLS)
+        self.short_polls = asyncio.Semaphore(_files(_NODE_SHARE))
+        self.opens = asyncio.Semaphore(_files(_NODE_SHARE))
+        self.max_idle = min(_MAX_IDLE_CONNECTIONS, _files(_NODE_SHARE))
         self._node = node
         self._origin = _parse_url(node.url)
         self._contexts = contexts
@@ -140,10 +143,14 @@ class HttpTransport:
             pool.clear()
 
     async def _send(self, node: Node, request: Request, credentials: Credentials) -> Response:
+        if request.path == "/v1/sessions" and self._polls >= _files(_NODE_SHARE):
+            async with self._pool(node, credentials.trust).opens:
+                return await self._exchange(node, request, credentials)
         if not request.blocks:
             return await self._exchange(node, request, credentials)
-        if _long_polls[pid := os.getpid()] >= (limit := _max_long_polls()):
+        if _long_polls[pid := os.getpid()] >= (limit := _files(_LONG_POLL_SHARE)):
             # The remaining waiters take turns. A waiter keeps its place in the queue between its polls.
+            request.responds_by = min(request.wait_until, now() + _MAX_TURN_WAIT)
             async with self._pool(node, credentials.trust).short_polls:
                 request.responds_by = now() + request.blocks
                 if _long_polls[pid] >= limit:
@@ -186,7 +193,7 @@ class HttpTransport:
                 raise
         except ERRORS as error:
             raise NoResponse(str(error) or type(error).__name__) from error
-        if self._is_closed or self._pools.get(node) is not pool or len(pool.idle) >= _MAX_IDLE_CONNECTIONS:
+        if self._is_closed or self._pools.get(node) is not pool or len(pool.idle) >= pool.max_idle:
             connection.close()
         else:
             pool.idle.append(connection)
@@ -227,10 +234,9 @@ def _with_poll(request: Request, poll: float) -> Request:
     return replace(request, body=body | poll_fields(max(request.wait_until - now(), 0.001), poll))
 
 
-def _max_long_polls() -> float:
-    """Leaves file descriptors for renewals, releases and the application."""
-    files = 512 if sys.platform == "win32" else os.sysconf("SC_OPEN_MAX")  # On Windows, `select` sets the limit.
-    return math.inf if files < 0 else max(files / 2, files - max(_RESERVED_FILES, files / 4))
+def _files(share: float) -> int:
+    limit = 512 if sys.platform == "win32" else os.sysconf("SC_OPEN_MAX")  # On Windows, `select` sets the limit.
+    return sys.maxsize if limit < 0 else math.ceil(limit * share)
 
 
 def _is_ip_address(host: str) -> bool:
