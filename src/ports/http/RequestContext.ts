@@ -5,7 +5,7 @@
  * A handler must therefore obtain its services when its layer is built.
  */
 import { Context, Effect, Layer, Scope } from "effect"
-import { HttpServer } from "effect/http"
+import { type HttpMiddleware, HttpServer, type HttpServerRequest, type HttpServerResponse } from "effect/http"
 import { RequestCheck } from "../../api/Api.ts"
 import { Authentication } from "../../api/Authentication.ts"
 import { Locks } from "../../server/locks/Locks.ts"
@@ -14,11 +14,13 @@ import { Locks } from "../../server/locks/Locks.ts"
 const isRuntimeService = (key: string): boolean =>
   /^~?effect\//.test(key) && !/cli|process|Terminal|Stdio|FileSystem|Path|Etag|HttpPlatform|crypto/.test(key)
 
+type App<E> = Effect.Effect<HttpServerResponse.HttpServerResponse, E, HttpServerRequest.HttpServerRequest | Scope.Scope>
+
 /** Runs the server's requests with only Effect's runtime services. */
 export const withRuntimeOnly = ({ address, serve }: HttpServer.HttpServer["Service"]) =>
   HttpServer.make({
     address,
-    serve: (app, middleware) =>
+    serve: <E>(app: App<E>, middleware?: HttpMiddleware.HttpMiddleware) =>
       Effect.updateContext(
         middleware === undefined ? serve(app) : serve(app, middleware),
         ({ mapUnsafe }: Context.Context<Scope.Scope>) =>
