@@ -22,6 +22,8 @@ export const withRuntimeOnly = ({ address, serve }: HttpServer.HttpServer["Servi
     address,
     serve: <E>(app: App<E>, middleware?: HttpMiddleware.HttpMiddleware) =>
       Effect.updateContext(
+        // Effect declares the requirements of a middleware as `any`.
+        // @effect-diagnostics-next-line anyUnknownInErrorContext:off
         middleware === undefined ? serve(app) : serve(app, middleware),
         ({ mapUnsafe }: Context.Context<Scope.Scope>) =>
           Context.makeUnsafe(new Map([...mapUnsafe].filter(([key]) => isRuntimeService(key))))
