@@ -6,7 +6,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 
 /** Where `build.ts` has put the program for this test run. */
-export const built = process.env["HOLDFAST_TEST_PROGRAM"]
+const built = process.env["HOLDFAST_TEST_PROGRAM"]
 
 /** This clone's launcher, which runs `src/` directly, as `npm start` does. */
 export const sourceLauncher = join(import.meta.dirname, "../../bin/holdfast.js")

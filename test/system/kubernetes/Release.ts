@@ -61,7 +61,7 @@ export const awaitVoters = async (cluster: Cluster, count: number): Promise<void
 export const secret = ({ api }: ControlPlane, name: string): Promise<Readonly<Record<string, string>>> =>
   readData(api, "locks", "secrets", name)
 
-export const nodePods = async ({ api }: Cluster): Promise<ReadonlyArray<Pod>> =>
+const nodePods = async ({ api }: Cluster): Promise<ReadonlyArray<Pod>> =>
   (await api.request<List<Pod>>("GET", "/api/v1/namespaces/locks/pods?labelSelector=app=holdfast")).items
 
 export const podUids = async (cluster: Cluster): Promise<ReadonlyArray<string>> =>
