@@ -89,7 +89,7 @@ final class Release {
                 .with("seq", seq)
                 .with("seqDone", seq - 1);
         Function<Node, Request> request = node -> {
-            mayReuse &= cluster.transport.hasStream(node);
+            mayReuse &= !cluster.transport.isHttpOnly(node);
             return mayReuse ? Request.post(Request.RELEASE, body, "released") : Request.end(session.id);
         };
         send(new Call(cluster, request, session.claim.attemptTimeout(), Millis.FOREVER), response -> {

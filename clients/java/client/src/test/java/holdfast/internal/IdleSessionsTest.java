@@ -116,12 +116,24 @@ class IdleSessionsTest {
     }
 
     @Test
+    void releaseThatWasHedgedOnANewStreamAllowsReuse() {
+        var lock = sim.hold(client, "x");
+        nodes.slow.add("a");
+        lock.releaseAsync();
+        sim.advance(Hedger.MIN_DELAY);
+        sim.hold(client, "next");
+        assertThat(nodes.last("acquire").session()).isEqualTo("s1");
+    }
+
+    @Test
     void releaseThatWasHedgedWithAnEndPreventsReuse() {
         var lock = sim.hold(client, "x");
         nodes.withheld.addAll(List.of("release", "end"));
+        nodes.dialError = new Dialer.UnsupportedException(404);
+        nodes.isHttpDown = true;
         lock.releaseAsync();
-        sim.advance(Hedger.MIN_DELAY);
-        assertThat(nodes.last("end").nodeId()).isEqualTo("b");
+        sim.advance(1_500);
+        assertThat(nodes.httpRequests).extracting(Request::op).contains("end");
         nodes.last("release").reply(nodes.success("release"));
         assertNotReused();
     }
