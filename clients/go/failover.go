@@ -12,8 +12,8 @@ import (
 
 const (
 	maxAttemptsInFlight = 6
-	maxConcurrentCalls  = 64  // For each of: opening, renewing and ending sessions over HTTP.
-	maxStreamOpens      = 512 // In a larger burst, opens would time out, and their retries would open surplus sessions.
+	maxConcurrentCalls  = 64  // For each of: opening, renewing and ending sessions. On a stream, only single renewals.
+	maxStreamOpens      = 128 // A failover repeats each open that is in flight, which leaves a surplus session.
 	maxAttemptTimeout   = 4 * time.Second
 	firstBackoff        = 50 * time.Millisecond
 	minPollBackoff      = 100 * time.Millisecond
@@ -39,7 +39,8 @@ type cluster struct {
 	logf      func(format string, args ...any)
 	hasWarned atomic.Bool
 	responses atomic.Uint64 // The number of calls that have received a definite response.
-	probedAt  atomic.Int64  // When a waiter last sent a probe, on the monotonic clock.
+
+	probes, duplicates throttle
 
 	// Each kind of request has its own limit, so that a burst of acquires delays no renewal and no release.
 	opens, streamOpens, renewals, ends, surplusEnds limiter
@@ -304,6 +305,11 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 				return nil, next
 			case left <= 0 && c.latest.resumes:
 				return nil, target
+			case blocks == 0 && c.defersDuplicate(target):
+				if left = earliest(left, minHedgeDelay); left <= 0 {
+					c.recordFailure(target, "no response", nil)
+					left = earliest(c.timeout, c.deadline-c.now())
+				}
 			case left <= 0:
 				c.recordSilence(ctx, sentAt, blocks == 0 && c.attempts >= count)
 				return nil, next
@@ -351,10 +357,16 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 	}
 }
 
+// defersDuplicate reports whether an overdue request keeps waiting, because another has just become overdue on the same
+// stream. If that one succeeds elsewhere, all follow it. Duplicating a whole burst would only add to an overload.
+func (c *call) defersDuplicate(target *node) bool {
+	return c.stream != nil && !c.isUrgent && target == c.origin && c.now() < c.deadline &&
+		!c.duplicates.admits(minHedgeDelay/2)
+}
+
 // probeIfSilent sends a probe if the number of responses has not changed. Waiters that are overdue together share one.
 func (c *call) probeIfSilent(responses uint64) {
-	last, now := c.probedAt.Load(), int64(monotonicClock())
-	if c.responses.Load() == responses && now-last >= int64(probeAfter/2) && c.probedAt.CompareAndSwap(last, now) {
+	if c.responses.Load() == responses && c.probes.admits(probeAfter/2) {
 		c.probe()
 	}
 }

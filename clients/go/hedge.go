@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -15,6 +16,14 @@ const (
 // nodes in time.
 func attemptTimeout(ttl time.Duration) time.Duration {
 	return latest(earliest(ttl/6, maxHedgeDelay), minHedgeDelay)
+}
+
+// A throttle admits one event per interval.
+type throttle struct{ nextAt atomic.Int64 }
+
+func (t *throttle) admits(interval time.Duration) bool {
+	nextAt, now := t.nextAt.Load(), monotonicClock()
+	return int64(now) >= nextAt && t.nextAt.CompareAndSwap(nextAt, int64(now+interval))
 }
 
 // A hedger decides when a request is overdue, and is also sent to the next node. Each hedge doubles the delay for all

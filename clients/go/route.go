@@ -41,11 +41,13 @@ func (c *call) streamTo(n *node) *stream {
 }
 
 // bypasses reports whether to use HTTP because the stream may be broken. A wait never does, because each waiter would
-// need its own connection.
+// need its own connection. Only a renewal bypasses a stream that is merely slow, because HTTP costs the node more.
 func (c *call) bypasses(s *stream) bool {
 	switch {
 	case c.probe != nil:
 		return false
+	case !c.isUrgent:
+		return s.hasFailed()
 	case s.isOpen():
 		return len(c.failures) > 0 && s.silentTicks.Load() >= suspectAfterTicks
 	}

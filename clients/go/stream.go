@@ -98,6 +98,12 @@ func (s *stream) isConnecting() bool {
 	return s.state.Load() == nil && s.err == nil && time.Since(s.dialedAt) < 2*tick
 }
 
+func (s *stream) hasFailed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.err != nil
+}
+
 func (s *stream) hasPending() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,7 +19,7 @@ const (
 	suspectAfterTicks = 2
 	pingAfterTicks    = 4
 	leaveAfterTicks   = 7
-	closeAfterTicks   = 20
+	closeAfterTicks   = 40
 	replaceAfterTicks = 8 // Doubles with each replacement in a row, up to maxDoublings times.
 	maxDoublings      = 4
 	maxSpareIdleTicks = 20

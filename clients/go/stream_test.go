@@ -52,13 +52,17 @@ func TestWaitersShareOneConnectionAndResumeOnAStreamWithTheirSequenceNumbers(t *
 }
 
 func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
-	s := newScript(t).start("a")
-	s.cycle("first")
+	s := newScript(t)
+	var refuses atomic.Bool // The unanswered pings must not make the client replace the stream.
+	s.handshake = func(http.ResponseWriter, *http.Request, string) bool { return refuses.Load() }
+	s.limits["messageBytes"] = 1 << 13
+	s.start("a").cycle("first")
+	refuses.Store(true)
 	s.on(func(r *received) bool { return r.Op == "ping" })
 	stream := s.cluster.streams.preferred()
 	var last *exchange
 	for i := 0; i < 2*maxUnreadAcquires-10; i++ {
-		last = stream.enqueue("acquire", fields{"name": strings.Repeat("x", 2*i)}) // Reaches both message limits.
+		last = stream.enqueue("acquire", fields{"name": strings.Repeat("x", i/8)}) // Reaches both message limits.
 	}
 	stream.flush()
 	s.await("ping", at("a"))
@@ -69,6 +73,20 @@ func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
 	}
 	receive(t, last.done)
 	wantError(t, last.err, nil)
+}
+
+func TestOverdueRequestIsNotDuplicatedWhileThrottledButFollowsARenewal(t *testing.T) {
+	s := newScript(t).start("a", "b")
+	s.cluster.duplicates.nextAt.Store(int64(forever))
+	lock := s.acquire("x", WithWait(0))
+	s.on(func(r *received) bool { return r.node == "a" && r.Op != "ping" })
+	granted := s.wait(background, "y", WithTTL(ttl))
+	s.await("ping", at("a")) // By now, the open has exceeded its timeout several times.
+	for _, open := range s.all("open") {
+		wantEqual(t, "node of the open", open.node, "a")
+	}
+	wantError(t, lock.Renew(background), nil)
+	wantError(t, receive(t, granted), nil)
 }
 
 func TestOversizedRequestUsesHTTPWithItsSequenceNumberAndKeepsTheStream(t *testing.T) {
