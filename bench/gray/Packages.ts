@@ -77,7 +77,7 @@ const startLoad = Effect.fnUntraced(
     let isRunning = true
     const cycle = Effect.fnUntraced(function*(client: Adapter.Client) {
       const run = yield* client.run({ name, ttlMs })
-      yield* run.events.next("granted")
+      yield* run.events.next("granted").pipe(Effect.tapDefect(() => Console.error(`${name} was not granted`)))
       grantTimes.push(nowMillis())
       yield* Effect.sleep(holdMillis)
       if ((yield* run.finish) === "lock-lost") lost += 1
