@@ -23,7 +23,13 @@ const etcd = {
 } as const
 
 export const externalClients: ReadonlyArray<ExternalClient> = [
-  { kind: "typescript", protocol: "http", needs: [], program: Effect.succeed(typescriptAdapter) },
+  {
+    kind: "typescript",
+    protocol: "http",
+    needs: [],
+    outageErrors: ["no-leader", "outcome-unknown", "session-expired"],
+    program: Effect.succeed(typescriptAdapter)
+  },
   { kind: "python", ...python, program: pythonAdapter("threads") },
   { kind: "asyncio", ...python, program: pythonAdapter("tasks") },
   { kind: "go", protocol: "http", needs: [Toolchains.go], program: goAdapter(null) },

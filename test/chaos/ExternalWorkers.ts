@@ -25,6 +25,8 @@ export interface ExternalClient {
   readonly kind: string
   readonly protocol: keyof Endpoints
   readonly needs: ReadonlyArray<Prerequisite>
+  /** The errors with which the library reports an outage, in addition to those of all libraries. */
+  readonly outageErrors?: ReadonlyArray<string | null>
   /** Builds the adapter. */
   readonly program: Effect.Effect<Program, never, Scope.Scope>
   /**
@@ -50,11 +52,11 @@ export const externalWorker = Effect.fnUntraced(function*(
   context: ChaosContext,
   client: string,
   library: Client,
-  { ownerOf }: ExternalClient
+  external: ExternalClient
 ) {
   for (let count = 1; !context.isOver; count += 1) {
     const name = yield* oneOf(contended)
-    yield* holdOnce(context.recorder, library, { client, name, owner: `${client}/${count}` }, ownerOf)
+    yield* holdOnce(context.recorder, library, { client, name, owner: `${client}/${count}` }, external)
     yield* Effect.sleep(yield* Random.nextIntBetween(0, holdMillisMax))
   }
 })
@@ -63,7 +65,7 @@ const holdOnce = Effect.fnUntraced(function*(
   recorder: Recorder,
   library: Client,
   requested: Identity,
-  ownerOf: ExternalClient["ownerOf"]
+  { outageErrors = [], ownerOf }: ExternalClient
 ) {
   const waitMs = (yield* Random.nextBoolean) ? 0 : yield* Random.nextIntBetween(1, waitMillisMax)
   const start = recorder.now()
@@ -81,7 +83,7 @@ const holdOnce = Effect.fnUntraced(function*(
   for (let attempt = 0; attempt < attempts; attempt += 1) recorder.note({ ...acquire, result: "unknown" })
   if (outcome.event === "done") {
     if (outcome.error === "lock-held") recorder.note({ ...acquire, result: "held" })
-    else if (!expectedErrors.has(outcome.error)) {
+    else if (!expectedErrors.has(outcome.error) && !outageErrors.includes(outcome.error)) {
       recorder.fault("unexpected answer", `acquire by ${identity.client}: ${outcome.error}`)
     }
     return
