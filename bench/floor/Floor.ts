@@ -26,8 +26,6 @@ export interface Figures {
   readonly p999: number
 }
 
-export const processes = 3
-
 export interface Floor {
   readonly run: (request: RunRequest) => Effect.Effect<Measured>
 }

@@ -44,8 +44,6 @@ const listOf = (text: string, most: number): Option.Option<ReadonlyArray<number>
 export const workers = (defaultValue: ReadonlyArray<number>) =>
   list("workers", 100_000, defaultValue, "Numbers of concurrent workers")
 
-export const nodeCounts = (defaultValue: ReadonlyArray<number>) => list("nodes", 9, defaultValue, "Cluster sizes")
-
 export const percents = (defaultValue: ReadonlyArray<number>) =>
   list("open", 200, defaultValue, "Open-loop rates, in percent of the peak closed-loop throughput")
 

@@ -3,6 +3,7 @@ import { WebSocketServer } from "@effect/platform-node/NodeWS"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Fiber, Latch, Layer, Logger, Option, Queue, Stream } from "effect"
 import { FetchHttpClient } from "effect/http"
+import { TestClock } from "effect/testing"
 import { once } from "node:events"
 import { createServer, type IncomingMessage, type Server } from "node:http"
 import { createServer as createTlsServer } from "node:https"
@@ -83,7 +84,9 @@ describe("A WebSocket to a node", () => {
     Effect.gen(function*() {
       const { at, requests } = yield* listen(null)
       const dialing = yield* Effect.forkChild(Effect.scoped(dial(`http://${at}`)))
-      const closed = once((yield* Queue.take(requests)).socket, "close")
+      const { socket } = yield* Queue.take(requests)
+      const closed = once(socket, "close")
+      assert.isFalse(socket.destroyed)
       yield* Fiber.interrupt(dialing)
       yield* Effect.promise(() => closed)
     }))
@@ -93,7 +96,7 @@ describe("A WebSocket to a node", () => {
       const socket = yield* dial(`http://${(yield* listen(101)).at}`)
       const idle = yield* Latch.make()
       socket.onIdle(1, () => idle.openUnsafe())
-      yield* idle.await
+      assert.isTrue(Option.isSome(yield* TestClock.withLive(Effect.timeoutOption(idle.await, "30 seconds"))))
     }))
 
   it.effect("a custom `Fetch` service or dispatcher is not bypassed", () =>
