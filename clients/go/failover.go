@@ -304,6 +304,7 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 			case isBackingOff:
 				return nil, next
 			case left <= 0 && c.latest.resumes:
+				c.wasUnauthorized = false
 				return nil, target
 			case blocks == 0 && c.defersDuplicate(target):
 				if left = earliest(left, minHedgeDelay); left <= 0 {

@@ -228,6 +228,18 @@ async def test_outage_does_not_move_waiters_to_http(net: Network, upgrade: int |
 
 
 @simulated
+async def test_waiter_leaves_a_silent_stream_when_upgrades_are_refused(net: Network) -> None:
+    net.connect("a")
+    await net.acquire()
+    [waiter] = await net.enqueue(1)
+    net.upgrade, net.peers[0].is_silent = 404, True
+    await asyncio.sleep(5)
+    assert net.values("acquire", "via")[-1] == "http"
+    net.server.expire("lock")
+    await asyncio.wait_for(waiter, 0.01)
+
+
+@simulated
 async def test_waiter_moves_to_http_with_the_same_seq_when_upgrades_are_refused(net: Network) -> None:
     await net.acquire()
     await net.release(await net.acquire("other"))

@@ -73,6 +73,8 @@ class Monitor:
             stream.tick()
             if node == current:
                 timeout = math.inf if needs_stream else _IDLE_TIMEOUT
+                if self._transport.is_refused(node):  # No new stream will take over the waits of this silent one.
+                    stream.abandon_acquires()
             else:
                 timeout = _SPARE_TIMEOUT if len(streams) <= _MAX_STREAMS else TICK
                 if not stream.is_healthy or stream in spares[_MAX_STREAMS - 1 :]:

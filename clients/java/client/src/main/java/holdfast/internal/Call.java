@@ -257,7 +257,8 @@ final class Call {
 
     /** Follows another call's failover. This moves a waiter, whose long poll is always slow, off a frozen node. */
     private void onFailover() {
-        if (result.isDone() || (overloaded != null && !isUrgent)) {
+        boolean isBackingOff = inFlight.stream().noneMatch(attempt -> attempt.number == attempts);
+        if (result.isDone() || (overloaded != null && !isUrgent && isBackingOff)) {
             return; // An account's limit applies at every node.
         }
         origin = nodes.preferred();
