@@ -1,7 +1,7 @@
 /** A program in each client language that holds a lock, configured only by the environment of the guide's pod. */
 import { Effect } from "effect"
 import assert from "node:assert/strict"
-import { cpSync, globSync, realpathSync } from "node:fs"
+import { cpSync, globSync, mkdirSync, realpathSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { buildClientJar, jvmOptions, temporaryProject } from "../../../scripts/packages/maven.ts"
 import { findPython, goPackage, pythonPackage } from "../../../scripts/packages/tools.ts"
@@ -20,6 +20,9 @@ export const buildHolders = (cluster: Cluster): Promise<void> =>
     const directory = directoryOf(cluster)
     const run = runIn(directory)
     cpSync(join(import.meta.dirname, "holders"), directory, { recursive: true })
+    // The link leads to the package in the pod's image.
+    mkdirSync(join(directory, "node_modules"))
+    symlinkSync("/opt/holdfast", join(directory, "node_modules/holdfast"))
     yield* run("go", "build", "-C", goPackage, "-o", join(directory, "holder"), join(directory, "holder.go"))
     yield* run(findPython("pip") ?? "python3", "-m", "pip", "install", "--no-compile", "--target=.", pythonPackage)
     cpSync(yield* buildClientJar(yield* temporaryProject), join(directory, "client.jar"))

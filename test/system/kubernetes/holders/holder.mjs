@@ -1,7 +1,7 @@
 // Holds a lock until it is lost.
-import { createClient } from "/opt/holdfast/dist/promise.js"
+import { createClient } from "holdfast/promise"
 
-const client = await createClient({ nodes: [process.env.HOLDFAST_NODES] })
+const client = await createClient({ nodes: [process.env["HOLDFAST_NODES"] ?? ""] })
 const lock = await client.acquire("billing/typescript", { ttl: "30 seconds" })
 console.log(`acquired ${lock.token}`)
 setInterval(() => lock.assertHeld(), 1000)
