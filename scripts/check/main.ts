@@ -26,6 +26,7 @@ const long: Readonly<Record<string, string>> = {
   effect: "npx --yes --package @effect/tsgo@0.45.0 effect-tsgo diagnostics --project tsconfig.json --strict " +
     "--severity error,warning --format text",
   etcd: system("etcd"),
+  explorer: system("explorer"),
   history: "node test/spec/history/main.ts",
   identity: system("identity"),
   java: system("java"),

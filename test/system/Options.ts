@@ -11,6 +11,7 @@ export const suites = {
   conformance: { client: text, transport: text, release: text, waiters: text },
   deploy: {},
   etcd: { sequences: text, seed: text },
+  explorer: {},
   identity: {},
   java: {},
   kubernetes: {},
