@@ -24,7 +24,7 @@ const withProcesses = [
 const smoke = ["test/e2e/Cluster.test.ts"]
 
 /** The long suites that need no `holdfast` command. */
-const simulations = ["test/system/{mutants,sim}/*.test.ts"]
+const simulations = ["test/system/{explorer,mutants,sim}/*.test.ts"]
 
 /** The conformance suite mostly waits, so the checks of the client packages run at the same time. */
 const clients = ["test/system/conformance/*.test.ts", "test/system/clients/Packages.test.ts"]
@@ -60,17 +60,14 @@ const longest = [
   "cluster/RandomFaults",
   "lock/LockTable.model",
   "sim/nodes",
-  "sim/slowNode",
   "sim/shrinking",
   "client/promise",
   "transport/TransportTcp",
   "launcher",
   "client/Faults",
-  "sim/corruption",
   "cluster/Members",
   "cli/key",
   "sim/mutants",
-  "sim/divergence",
   "cluster/Leases",
   "cli/run/Supervisor",
   // With `holdfast` processes.

@@ -26,9 +26,9 @@ export const faultKinds = [
 
 export type FaultKind = (typeof faultKinds)[number]
 
-export interface Fault {
+export interface Fault<Kind extends string = FaultKind> {
   readonly atMillis: number
-  readonly kind: FaultKind
+  readonly kind: Kind
   /** The affected node, and the second node of a link fault, as fractions from 0 to 1. */
   readonly node: number
   readonly other: number
@@ -37,11 +37,11 @@ export interface Fault {
 }
 
 /** Generates faults at random intervals until `untilMillis`. */
-export const drawFaults = (
+export const drawFaults = <Kind extends string>(
   rng: Rng,
-  options: { readonly kinds: ReadonlyArray<FaultKind>; readonly gapMillisMax: number; readonly untilMillis: number }
-): ReadonlyArray<Fault> => {
-  const faults: Array<Fault> = []
+  options: { readonly kinds: ReadonlyArray<Kind>; readonly gapMillisMax: number; readonly untilMillis: number }
+): ReadonlyArray<Fault<Kind>> => {
+  const faults: Array<Fault<Kind>> = []
   let atMillis = 0
   while (true) {
     atMillis += Math.ceil(rng.next() * options.gapMillisMax)
@@ -63,7 +63,7 @@ export const pickAt = <A>(from: ReadonlyArray<A>, at: number): A => {
 }
 
 /** Assigns each of `count` nodes to one side of a partition. */
-export const sideOf = (count: number, { node, other }: Fault): ReadonlyArray<boolean> => {
+export const sideOf = (count: number, { node, other }: Fault<string>): ReadonlyArray<boolean> => {
   const bits = Math.floor(node * 1000) ^ (Math.floor(other * 1000) << 3)
   return Array.from({ length: count }, (_, at) => ((bits >> at) & 1) === 1)
 }

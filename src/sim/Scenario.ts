@@ -57,8 +57,6 @@ export interface Scenario {
   readonly killRate: number
   /** The probability that a node restarts at a new address. Running nodes are not notified. */
   readonly moveRate?: number
-  /** The pause between the scrubs of a complete node. Default: no scrubs. */
-  readonly scrubIntervalMillis?: number
   /** The number of renewals that a node accepts before it starts pacing them. */
   readonly unpacedMax: number
   /** Clock drift: with 0.3, clocks run at 0.7 to 1.3 times real time; with 1, at half to twice real time. */

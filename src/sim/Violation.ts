@@ -4,15 +4,13 @@
 import type { Scenario } from "./Scenario.ts"
 
 export class Violation extends Error {
-  readonly scenario: Scenario
   readonly atMillis: number
   readonly rule: string
 
-  constructor(scenario: Scenario, atMillis: number, cause: unknown) {
+  constructor(scenario: Pick<Scenario, "seed">, atMillis: number, cause: unknown) {
     const rule = cause instanceof Error ? cause.message : String(cause)
     super(`seed ${scenario.seed} at ${Math.round(atMillis)} ms: ${rule}`, { cause })
     this.name = "Violation"
-    this.scenario = scenario
     this.atMillis = atMillis
     this.rule = rule
   }

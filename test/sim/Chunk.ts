@@ -3,7 +3,7 @@
  * threads.
  */
 
-export const harnesses = ["core", "node", "slow-node", "divergence", "corruption"] as const
+export const harnesses = ["core", "node"] as const
 export type Harness = typeof harnesses[number]
 
 export const isHarness = (name: string): name is Harness => harnesses.some((harness) => harness === name)

@@ -5,18 +5,21 @@
 import { Effect } from "effect"
 import { unpacedMax } from "../../src/node/requests/RenewalBatcher.ts"
 import type { Fault } from "../../src/sim/FaultSchedule.ts"
-import type { Scenario } from "../../src/sim/Scenario.ts"
+import type * as Core from "../../src/sim/Scenario.ts"
+
+/** A scenario of either harness. */
+type Scenario = Omit<Core.Scenario, "faults"> & { readonly faults: ReadonlyArray<Fault<string>> }
 
 /** Returns the violation that a scenario causes, or null. */
-export type Breaks = (scenario: Scenario) => Effect.Effect<string | null>
+export type Breaks<S = Core.Scenario> = (scenario: S) => Effect.Effect<string | null>
 
 /** The smallest failing scenario that `triesMax` runs find. */
-export const shrink = Effect.fnUntraced(function*(scenario: Scenario, breaks: Breaks, triesMax = 400) {
+export const shrink = Effect.fnUntraced(function*<S extends Scenario>(scenario: S, breaks: Breaks<S>, triesMax = 400) {
   const rule = yield* breaks(scenario)
   if (rule === null) return scenario
   const kind = kindOf(rule)
   let left = triesMax
-  const isSame: IsSame = (smaller) => {
+  const isSame: IsSame<S> = (smaller) => {
     if (left === 0) return Effect.succeed(false)
     left -= 1
     return Effect.map(breaks(smaller), (broken) => broken !== null && kindOf(broken) === kind)
@@ -36,7 +39,7 @@ export const shrink = Effect.fnUntraced(function*(scenario: Scenario, breaks: Br
  */
 const kindOf = (rule: string): string => (rule.split(":")[0] ?? rule).replaceAll(/\d+/g, "N")
 
-type IsSame = (smaller: Scenario) => Effect.Effect<boolean>
+type IsSame<S> = (smaller: S) => Effect.Effect<boolean>
 
 type Step = (scenario: Scenario) => Partial<Scenario>
 
@@ -72,7 +75,7 @@ const steps: ReadonlyArray<Step> = [
   ({ faultyMillis }) => ({ faultyMillis: Math.ceil(faultyMillis * 0.8) })
 ]
 
-const calmer = Effect.fnUntraced(function*(scenario: Scenario, isSame: IsSame) {
+const calmer = Effect.fnUntraced(function*<S extends Scenario>(scenario: S, isSame: IsSame<S>) {
   let best = scenario
   for (const step of steps) {
     const smaller = within({ ...best, ...step(best) })
@@ -83,17 +86,17 @@ const calmer = Effect.fnUntraced(function*(scenario: Scenario, isSame: IsSame) {
 })
 
 /** Drops faults scheduled after the fault phase, which have no effect. */
-const within = (scenario: Scenario): Scenario => ({
+const within = <S extends Scenario>(scenario: S): S => ({
   ...scenario,
   faults: scenario.faults.filter(({ atMillis }) => atMillis < scenario.faultyMillis)
 })
 
 /** Removes ever smaller groups of faults, down to single ones. */
-const fewerFaults = Effect.fnUntraced(function*(scenario: Scenario, isSame: IsSame) {
+const fewerFaults = Effect.fnUntraced(function*<S extends Scenario>(scenario: S, isSame: IsSame<S>) {
   let best = scenario
   for (let size = Math.ceil(best.faults.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let from = 0; from < best.faults.length;) {
-      const faults: ReadonlyArray<Fault> = [...best.faults.slice(0, from), ...best.faults.slice(from + size)]
+      const faults = [...best.faults.slice(0, from), ...best.faults.slice(from + size)]
       const smaller = { ...best, faults }
       if ((yield* isSame(smaller))) best = smaller
       else from += size

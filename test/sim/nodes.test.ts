@@ -3,35 +3,63 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { draw } from "../../src/sim/Scenario.ts"
+import { drawNodeScenario, type NodeFaultKind, type NodeScenario, withSingleFault } from "./nodes/NodeScenario.ts"
 import { simulateNodes } from "./nodes/NodeSimulation.ts"
-import { NodeStats } from "./nodes/NodeStats.ts"
+import type { NodeStats } from "./nodes/NodeStats.ts"
 
-/** Short runs that together cover all kinds of faults. */
-const seeds = [1, 6, 8, 11, 30, 37]
+const timeoutMillis = 300_000
 
-describe("The node harness with all kinds of faults", () => {
-  it.live("the node simulation violates no invariant and always recovers", () =>
+/** Runs the scenarios, and asserts that each of these counts is positive in one of them. */
+const assertReaches = Effect.fnUntraced(
+  function*(scenarios: ReadonlyArray<NodeScenario>, names: ReadonlyArray<keyof NodeStats>) {
+    const runs = yield* Effect.forEach(scenarios, (scenario) => simulateNodes(scenario))
+    assert.deepStrictEqual(names.filter((name) => runs.every(({ counts }) => counts[name] === 0)), [])
+  }
+)
+
+/** A run in which only the leader has a fault. `other` selects its severity. */
+const onLeader = (kind: NodeFaultKind, other = 0, isIdle = false): NodeScenario => {
+  const scenario = withSingleFault(1, kind)
+  const faults = scenario.faults.map((fault) => Object.assign(fault, { other }))
+  return { ...scenario, voters: 3, includesLeader: true, isIdle, faults }
+}
+
+describe("A simulated cluster of complete nodes", () => {
+  it.live("is safe while all nodes have faults, and recovers", () =>
+    assertReaches([6, 37, 47].map(drawNodeScenario), [
+      ...["rpcMessages", "streamMessages", "httpRequests", "closedClients", "lateRequests"] as const,
+      ...["sessionless", "redisLocks", "etcdLocks", "grantsByKey", "changes"] as const,
+      ...["fault crash", "fault pause", "snapshotFetches"] as const
+    ]), timeoutMillis)
+
+  it.live(
+    "serves its clients and rejects revoked keys while the leader's disk stays full",
+    () => assertReaches([drawNodeScenario(46)], ["fault full-disk", "stale: behind", "revokedKeyUses"]),
+    timeoutMillis
+  )
+
+  it.live.each([["hung-disk", 0], ["starve", 0.999], ["lossy-links", 0]] as const)(
+    "keeps every lock, keeps granting and names the cause when its leader has the fault %j",
+    ([kind, severity]) => assertReaches([onLeader(kind, severity)], [`fault ${kind}`]),
+    timeoutMillis
+  )
+
+  it.live("repairs corrupt disks and a diverged state", () =>
+    assertReaches(
+      [onLeader("corrupt", 0, true), onLeader("corrupt-all", 0, true), onLeader("diverge")],
+      ["interruptedRepairs", "repairedMajorities", "logRewrites", "snapshotRewrites", "divergenceRepairs"]
+    ), timeoutMillis)
+
+  it.live("has identical events and counts for the same seed", () =>
     Effect.gen(function*() {
-      const sum: Record<string, number> = {}
-      for (const seed of seeds) {
-        const stats = yield* simulateNodes({ ...draw(seed), faultyMillis: 2500 })
-        for (const [name, count] of Object.entries(stats)) sum[name] = (sum[name] ?? 0) + count
-      }
-      assert.deepStrictEqual(Object.keys(new NodeStats()).filter((name) => sum[name] === 0 && name !== "losses"), [])
-    }), 120_000)
-
-  it.live("the node simulation records identical events for the same seed", () =>
-    Effect.gen(function*() {
-      const record = Effect.fnUntraced(function*(seed: number) {
+      const record = Effect.gen(function*() {
         const lines: Array<string> = []
         const note = (now: () => number) => (kind: string, text: string) => void lines.push(`${now()} ${kind} ${text}`)
-        const scenario = { ...draw(seed), faultyMillis: 1500 }
-        yield* simulateNodes(scenario, (now) => ({ isEnabled: true, note: note(now) }))
-        return lines
+        const scenario = { ...drawNodeScenario(12), faultyMillis: 3_000 }
+        return { ...yield* simulateNodes(scenario, (now) => ({ isEnabled: true, note: note(now) })), lines }
       })
-      const first = yield* record(59)
-      assert.isAbove(first.length, 10)
-      assert.deepStrictEqual(yield* record(59), first)
-    }), 120_000)
+      const first = yield* record
+      assert.isAbove(first.lines.length, 10)
+      assert.deepStrictEqual(yield* record, first)
+    }), timeoutMillis)
 })

@@ -46,8 +46,8 @@ const keptOfNodes = join(import.meta.dirname, "regressions", "node")
 
 const names = (directory: string) => readdirSync(directory).map((file) => file.replace(/\.json$/, ""))
 
-const scenarioOf = (directory: string, name: string) =>
-  JSON.parse(readFileSync(join(directory, `${name}.json`), "utf8")) as Scenario
+const scenarioOf = <S = Scenario>(directory: string, name: string) =>
+  JSON.parse(readFileSync(join(directory, `${name}.json`), "utf8")) as S
 
 describe("A stored regression", () => {
   it.each(names(kept))("a stored regression passes in the core harness: %s", (name) => {
@@ -58,7 +58,7 @@ describe("A stored regression", () => {
     "a stored regression passes in the node harness: %s",
     (name) =>
       Effect.gen(function*() {
-        const { elections } = yield* simulateNodes(scenarioOf(keptOfNodes, name))
+        const { counts: { elections } } = yield* simulateNodes(scenarioOf(keptOfNodes, name))
         assert.isAbove(elections, 0)
       }),
     120_000

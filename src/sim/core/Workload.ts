@@ -19,7 +19,11 @@ export interface AcquireSpec {
   readonly takeBackMs?: number
 }
 
-export const drawAcquire = (rng: Rng, { clients, seed }: Scenario, acquireNumber: number): AcquireSpec => {
+export const drawAcquire = (
+  rng: Rng,
+  { clients, seed }: Pick<Scenario, "clients" | "seed">,
+  acquireNumber: number
+): AcquireSpec => {
   const lockIndex = rng.between(0, clients.locks - 1)
   const kind = kinds[(lockIndex + seed) % kinds.length]!
   return {

@@ -5,6 +5,8 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import type { Harness } from "../Chunk.ts"
+import type { ScenarioName } from "../explorer/Scenarios.ts"
+import type { NodeFaultKind, NodeScenario } from "../nodes/NodeScenario.ts"
 
 export interface Mutant {
   /** A description of the bug. */
@@ -16,6 +18,10 @@ export interface Mutant {
   readonly to: string
   /** The harness that runs this file. The default is the core harness. */
   readonly drive?: Harness
+  /** Selects the runs of the node harness that can detect the bug. Default: those in which all nodes have faults. */
+  readonly runs?: (scenario: NodeScenario) => boolean
+  /** The scenario in which the explorer detects the bug, instead of a harness. */
+  readonly explored?: ScenarioName
   /** Whether the bug is detectable only in runs whose clients have accounts. */
   readonly needsAccounts?: true
   /** Whether the bug is detectable only in runs with Redis clients. */
@@ -27,6 +33,12 @@ export interface Mutant {
   /** The test file that detects the bug, for bugs that the simulator cannot detect. */
   readonly test?: string
 }
+
+/** Selects the runs whose only fault is of one of these kinds. */
+export const withOnly = (...kinds: ReadonlyArray<NodeFaultKind>): Pick<Mutant, "drive" | "runs"> => ({
+  drive: "node",
+  runs: ({ faults, scope }) => scope === "single" && kinds.includes(faults[0]!.kind)
+})
 
 export const sources = join(import.meta.dirname, "../../../src")
 

@@ -10,7 +10,7 @@ import { type Mutant, mutatedFile } from "./Mutant.ts"
 
 export interface MutantResult {
   readonly mutant: Mutant
-  /** The first seed that detects the bug (0 for a test) and the violation, or null if the mutant survived. */
+  /** The first seed that detects the bug (0 if none is used) and the violation, or null if it survived. */
   readonly found: { readonly seed: number; readonly message: string } | null
   readonly millis: number
 }
@@ -22,11 +22,7 @@ export const runMutant = async (mutant: Mutant, millisMax: number): Promise<Muta
   if (mutant.test !== undefined) return runWithTest(mutant, mutant.test)
   const env = { ...process.env, HOLDFAST_MUTANT: mutant.name, HOLDFAST_MUTANT_MILLIS: String(millisMax) }
   const options = { env, timeout: 2 * millisMax + 30_000 }
-  // A deadlocked run prints its result, but exits with one of Node's own exit codes.
-  const { stdout } = await run(process.execPath, [program], options).catch((error: { readonly stdout?: string }) => {
-    if (error.stdout?.startsWith("{") === true) return { stdout: error.stdout }
-    throw error
-  })
+  const { stdout } = await run(process.execPath, [program], options)
   return { mutant, ...JSON.parse(stdout) }
 }
 

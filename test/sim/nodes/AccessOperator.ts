@@ -12,21 +12,25 @@ import type { ClusterKey } from "../../../src/net/ClusterKeyFile.ts"
 import { enableAuthentication } from "../../../src/server/access/EnableAuthentication.ts"
 import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
-import { isDriftBounded, type Scenario } from "../../../src/sim/Scenario.ts"
+import { isDriftBounded } from "../../../src/sim/Scenario.ts"
 import { bootstrapsWithKey, isSecure, type Keyring } from "./ClientAuth.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost, Running } from "./NodeHost.ts"
+import type { NodeScenario } from "./NodeScenario.ts"
 import type { NodeStats } from "./NodeStats.ts"
 
 /** Whether clients in this run only rotate their keys and keep their permissions, which must not disrupt them. */
-const onlyKeysChange = ({ seed }: Scenario): boolean => seed % 16 === 10
+const onlyKeysChange = ({ seed }: NodeScenario): boolean => seed % 16 === 10
 
 export const accounts = ["ann", "bob", "cy"] as const
+
+/** The account of the steady clients, which never changes. */
+export const steadyAccount = "steady"
 
 interface Context {
   readonly cluster: NodeCluster
   readonly keyring: Keyring
-  readonly scenario: Scenario
+  readonly scenario: NodeScenario
   readonly stats: NodeStats
   readonly rng: Rng
 }
@@ -44,7 +48,7 @@ export class AccessOperator {
 
   constructor(context: Context) {
     const { cluster: { hosts }, rng, scenario } = this.#context = context
-    this.#isEnabled = scenario.seed % 2 === 0
+    this.#isEnabled = scenario.seed % 2 === 0 && scenario.scope !== "single"
     this.#keyFiles = isSecure(scenario) ? new KeyFiles(hosts, rng.fork()) : null
     if (bootstrapsWithKey(scenario)) this.#keyFiles?.copyToNew()
   }
@@ -60,9 +64,11 @@ export class AccessOperator {
   /** Advances the administrator's timer by `millis`. */
   advance(millis: number): Effect.Effect<void> {
     this.#waitMillis -= millis
-    const { cluster: { isOver, up }, rng } = this.#context
+    const { cluster: { isOver, up }, keyring, rng, scenario } = this.#context
     if (!this.#isEnabled || isOver || up.length === 0 || this.#waitMillis > 0) return Effect.void
-    this.#waitMillis = pauseMillis * (0.5 + rng.next())
+    // Frequent changes would end every wait, and make every node fetch the access table.
+    const isCalm = scenario.scope === "minority" && keyring.has(steadyAccount)
+    this.#waitMillis = (isCalm ? 5 : 1) * pauseMillis * (0.5 + rng.next())
     const running = pickAt(up, rng.next())
     return this.#keyFiles === null ? this.#submit(running, this.#draw()) : this.#manageKeys(running, this.#keyFiles)
   }
@@ -77,9 +83,9 @@ export class AccessOperator {
       const { host, isNew } = keyFiles.copy()
       stats.keyRotations = keyFiles.rotations
       // A node that started without the file must be restarted.
-      return isNew ? cluster.crash(host) : Effect.void
+      return isNew ? Effect.asVoid(cluster.crash(host)) : Effect.void
     }
-    const keyless = accounts.find((account) => !keyring.has(account))
+    const keyless = [...accounts, steadyAccount].find((account) => !keyring.has(account))
     if (keyless !== undefined) return this.#makeKey(running, keyless)
     if (this.#outdated !== undefined) return this.#revoke(running, this.#outdated)
     if (onlyKeysChange(scenario) || rng.chance(0.25)) return this.#makeKey(running, rng.pick(accounts))

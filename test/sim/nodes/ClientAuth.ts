@@ -8,22 +8,22 @@ import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import * as GuardedLocks from "../../../src/server/access/GuardedLocks.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
-import type { Scenario } from "../../../src/sim/Scenario.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import * as AuthorizationOracle from "./AuthorizationOracle.ts"
+import type { ProgramContext } from "./NodeHarness.ts"
+import type { NodeScenario } from "./NodeScenario.ts"
 import type { NodeStats } from "./NodeStats.ts"
 import type { Oracle } from "./Oracle.ts"
 import type { ViolationLog } from "./ViolationLog.ts"
 
 /** Whether the cluster has a key, and its clients have accounts. */
-export const isSecure = ({ seed }: Pick<Scenario, "seed">): boolean => seed % 4 === 2
+export const isSecure = ({ scope, seed }: NodeScenario): boolean => seed % 4 === 2 && scope !== "single"
 
 /**
- * Whether the cluster is bootstrapped with its key. Half of the secure clusters are; the others receive the key while
- * running.
+ * Whether the cluster is bootstrapped with its key. Otherwise, every node restarts to receive the key.
  */
-export const bootstrapsWithKey = (scenario: Pick<Scenario, "seed">): boolean =>
-  isSecure(scenario) && scenario.seed % 8 === 2
+export const bootstrapsWithKey = (scenario: NodeScenario): boolean =>
+  isSecure(scenario) && (scenario.seed % 8 === 2 || scenario.scope !== "all")
 
 export class ClientAuth extends Context.Service<ClientAuth, {
   /** The lock service as exposed to clients. */
@@ -66,7 +66,7 @@ export const guarded = ({ id, oracle: { accountModel }, violations, stats }: Gua
           : withTimeout(Effect.map(Effect.exit(guard.catchUpFor(caller)), Exit.isSuccess))
       return { locks, guard, authenticate }
     })
-  ).pipe(Layer.provide(Guard.layer))
+  )
 
 const pollMillis = 50
 
@@ -78,6 +78,12 @@ const authMillisMax = 3000
 
 /** The current key of each account's client. */
 export type Keyring = Map<string, string>
+
+/** A program with an account starts once it has its key. */
+export const awaitKey = Effect.fnUntraced(function*({ host: { account }, isClosing, keyring }: ProgramContext) {
+  const hasKey = () => account === null || keyring.has(account)
+  while (!hasKey() && !isClosing()) yield* Effect.sleep(100)
+})
 
 export const callerOf = (
   keyring: Keyring,

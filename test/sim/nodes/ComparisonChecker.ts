@@ -2,22 +2,29 @@
  * Checks that the replica comparison raises no false alarm: all nodes send the same hash for the same entry, whether
  * their state comes from the log or from a snapshot, and no healthy node considers itself diverged.
  */
+import { SessionHash } from "../../../src/lock/Identifiers.ts"
 import type { NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
 import type { PeerMessage } from "../../../src/transport/PeerMessage.ts"
+import { phantom } from "../../support/PhantomSession.ts"
+import type { NodeHost } from "./NodeHost.ts"
+
+/** Whether the node's state contains the injected alteration. */
+export const isAltered = ({ running }: NodeHost): boolean =>
+  running?.node.hasSession(SessionHash.make(phantom)) === true
 
 export class ComparisonChecker {
-  /** The node into which the run has injected a divergence, if any. */
-  diverging: NodeId | null = null
-  /** Whether that node has requested a snapshot, by which time it must have recorded its divergence durably. */
-  hasRequestedRepair = false
+  /** The injected divergence. Before its node requests a snapshot, it must have recorded the divergence durably. */
+  diverging: { readonly id: NodeId; hasRequestedRepair: boolean } | null = null
+  /** Whether the node has sent its altered state to a follower before the detection. Any node may then differ. */
+  hasSpread = false
   /** The number of hashes that matched the hash of another node. */
   matches = 0
   readonly #first = new Map<number, { readonly from: NodeId; readonly hash: string }>()
 
   sends(from: NodeId, message: PeerMessage): void {
-    if (message._tag === "RepairWanted") this.hasRequestedRepair = true
-    if (message._tag !== "StateHash" || from === this.diverging) return
+    if (from === this.diverging?.id) this.diverging.hasRequestedRepair ||= message._tag === "RepairWanted"
+    if (message._tag !== "StateHash" || this.#mayDiffer(from)) return
     const { hash, index } = message
     const first = this.#first.get(index)
     if (first === undefined) this.#first.set(index, { from, hash })
@@ -27,7 +34,11 @@ export class ComparisonChecker {
 
   turned({ isDiverged, role, self }: RaftState): void {
     if (!isDiverged) return
-    if (self !== this.diverging) throw new Error(`${self} is healthy, but considers itself diverged`)
+    if (!this.#mayDiffer(self)) throw new Error(`${self} is healthy, but considers itself diverged`)
     if (role._tag !== "Follower") throw new Error(`${self} has diverged, but is ${role._tag}`)
+  }
+
+  #mayDiffer(id: NodeId): boolean {
+    return this.hasSpread || id === this.diverging?.id
   }
 }

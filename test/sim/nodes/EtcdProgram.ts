@@ -2,7 +2,7 @@
  * A simulated client of etcd's mutex recipe. Each call may go to a different node. It polls where a real client would
  * watch its predecessor.
  */
-import { Clock, Effect, Option } from "effect"
+import { Effect, Option } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { LockName } from "../../../src/lock/Identifiers.ts"
 import { type Backend, type Client, makeBackend } from "../../../src/ports/etcd/Backend.ts"
@@ -15,23 +15,23 @@ import { localNodeOf } from "../../../src/server/LocalNodeState.ts"
 import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Holding } from "../../../src/sim/MutualExclusionChecker.ts"
 import { callerOf } from "./ClientAuth.ts"
+import type { ProgramContext } from "./NodeHarness.ts"
 import { bytesFrom, limits } from "./NodeHost.ts"
-import type { SessionlessContext } from "./SessionlessClient.ts"
 
 const lock = "etcd/a"
 const ttlSeconds = 2
 
 /** Acquires and releases the lock until the run ends. */
-export const runMutex = (context: SessionlessContext): Effect.Effect<void> =>
+export const runMutex = (context: ProgramContext): Effect.Effect<void> =>
   Effect.gen(function*() {
     const { isClosing, rng, scenario: { clients } } = context
     while (!isClosing()) {
       yield* Effect.sleep(Math.ceil(rng.next() * clients.thinkMillisMax) + 10)
       yield* holdOnce(context)
     }
-  }).pipe(Effect.provideService(Clock.Clock, context.host.clock.clock))
+  })
 
-const holdOnce = Effect.fnUntraced(function*(context: SessionlessContext) {
+const holdOnce = Effect.fnUntraced(function*(context: ProgramContext) {
   const { holdings, host, now, rng, violations, scenario: { clients }, stats } = context
   const deadline = (sentAt: number) => sentAt + 0.9 * ttlSeconds * 1000 / host.clock.rate
   let until = deadline(now())
@@ -69,7 +69,7 @@ const queue = {
 }
 
 /** Queues for the lock, and returns the token once no other key is ahead. Returns null if the client gives up. */
-const acquire = Effect.fnUntraced(function*(context: SessionlessContext, lease: bigint, renew: Effect.Effect<boolean>) {
+const acquire = Effect.fnUntraced(function*(context: ProgramContext, lease: bigint, renew: Effect.Effect<boolean>) {
   const key = queueKey(lock, lease)
   const enqueue = Messages.TxnRequest.make({
     compare: [{ key, target: compareTargets.create }],
@@ -95,7 +95,7 @@ const acquire = Effect.fnUntraced(function*(context: SessionlessContext, lease: 
 
 /** Sends a call to a random running node. Returns null if the call fails or times out. */
 const callAnyNode = Effect.fnUntraced(function*<A>(
-  context: SessionlessContext,
+  context: ProgramContext,
   call: (backend: Backend, client: Client) => Effect.Effect<A, GrpcError>
 ) {
   const { cluster: { up }, host, keyring, rng, scenario: { clients } } = context

@@ -3,74 +3,64 @@
  * cancels, reads, pauses, or is partitioned. The locks that it considers held are checked against those of other
  * clients and against the committed state.
  */
-import { Clock, Context, Effect, Layer, Option, Scope } from "effect"
-import { LeaseClock, MachineUptime } from "../../../src/client/LeaseClock.ts"
+import { Effect, Option, Scope } from "effect"
 import type { Lock } from "../../../src/client/Lock.ts"
-import { LockClient } from "../../../src/client/LockClient.ts"
-import { ClientTransport } from "../../../src/client/transport/ClientTransport.ts"
+import type { LockClient } from "../../../src/client/LockClient.ts"
 import { type AcquireSpec, drawAcquire } from "../../../src/sim/core/Workload.ts"
-import type { Holding, Holdings } from "../../../src/sim/MutualExclusionChecker.ts"
-import type { Rng } from "../../../src/sim/Rng.ts"
-import { type Scenario, takesAtOnce } from "../../../src/sim/Scenario.ts"
-import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
-import type { Keyring } from "./ClientAuth.ts"
-import type { ClientHost, ClientLinks } from "./ClientLinks.ts"
-import type { LeaseChecker } from "./LeaseChecker.ts"
-import type { NodeStats } from "./NodeStats.ts"
-import type { Oracle } from "./Oracle.ts"
-import type { ViolationLog } from "./ViolationLog.ts"
+import type { Holding } from "../../../src/sim/MutualExclusionChecker.ts"
+import { takesAtOnce } from "../../../src/sim/Scenario.ts"
+import { awaitKey } from "./ClientAuth.ts"
+import { openClient, routes } from "./ClientTransports.ts"
+import type { ProgramContext } from "./NodeHarness.ts"
 
-export interface ProgramContext {
-  readonly host: ClientHost
-  readonly scenario: Scenario
-  readonly rng: Rng
-  readonly keyring: Keyring
-  readonly links: ClientLinks
-  readonly holdings: Holdings
-  readonly leases: LeaseChecker
-  readonly oracle: Oracle
-  readonly violations: ViolationLog
-  readonly recorder: SimRecorder
-  readonly stats: NodeStats
-  readonly isClosing: () => boolean
-  /** Returns the simulation's true time, unaffected by any machine's clock drift. */
-  readonly now: () => number
-}
-
-/** Uses locks until the run closes, then ends its session. Runs on the client's own clock. */
-export const runLibraryClient = (context: ProgramContext): Effect.Effect<void> =>
-  Effect.scoped(Effect.gen(function*() {
-    const { host, isClosing, keyring, links, rng, scenario: { clients } } = context
-    // The program starts once it has its key.
-    while (host.account !== null && !keyring.has(host.account) && !isClosing()) yield* Effect.sleep(clients.ttlMillis)
-    const layer = LockClient.layer({ ttl: clients.ttlMillis, label: host.name }).pipe(
-      Layer.provide([Layer.succeed(ClientTransport, links.transportOf(host)), LeaseClock.layer]),
-      Layer.provide(Layer.succeed(MachineUptime, () => 0))
+/** Opens one client after another until the run closes. A closed client must leave no connection and no timer. */
+export const runLibraryClient = Effect.fnUntraced(function*(context: ProgramContext) {
+  const { grants, host, isClosing, network, recorder, rng, scenario: { clients }, stats, violations } = context
+  grants.watch(host.name, clients.ttlMillis)
+  yield* awaitKey(context)
+  while (!isClosing()) {
+    const route = rng.chance(0.3) ? "rpc" : rng.pick(routes)
+    const lifeMillis = rng.chance(0.3) ? Infinity : rng.between(1, rng.pick([50, 1_000, 8_000]))
+    recorder.note("client", `${host.name} opens a client (${route})`)
+    yield* openClient(context, route, clients.ttlMillis).pipe(
+      Effect.flatMap((locks) => Effect.timeoutOption(useLocks(context, locks), lifeMillis)),
+      Effect.scoped
     )
-    const locks = Context.get(yield* Effect.orDie(Layer.build(Layer.fresh(layer))), LockClient)
-    for (let visits = 1; !isClosing(); visits++) {
-      yield* Effect.sleep(Math.ceil(rng.next() * clients.thinkMillisMax))
-      const params = drawAcquire(rng, context.scenario, visits)
-      if (takesAtOnce(context.scenario) && rng.chance(0.2)) {
-        yield* Effect.ignore(locks.free(params.lock, { within: 0 }))
-      }
-      yield* rng.chance(0.15) ? readLock(context, locks, params) : acquireAndHold(context, locks, params)
-    }
-  })).pipe(Effect.provideService(Clock.Clock, context.host.clock.clock))
+    yield* Effect.sleep(closeMillisMax)
+    stats.closedClients += 1
+    const [connections, { timers }] = [network.connectionsOf(host), host.clock]
+    if (connections + timers === 0) continue
+    violations.report(
+      `a closed client is not idle: ${host.name} (${route}) has ${connections} connections and ${timers} timers`
+    )
+  }
+})
+
+const closeMillisMax = 10
+
+const useLocks = Effect.fnUntraced(function*(context: ProgramContext, locks: LockClient["Service"]) {
+  const { isClosing, rng, scenario } = context
+  for (let visits = 1; !isClosing(); visits++) {
+    const params = drawAcquire(rng, scenario, visits)
+    if (takesAtOnce(scenario) && rng.chance(0.2)) yield* Effect.ignore(locks.free(params.lock, { within: 0 }))
+    yield* rng.chance(0.15) ? readLock(context, locks, params) : acquireAndHold(context, locks, params)
+    yield* Effect.sleep(Math.ceil(rng.next() * scenario.clients.thinkMillisMax))
+  }
+})
 
 /** Occasionally pauses or partitions the client, during or after a hold. */
-const injectClientFault = ({ recorder, host, isClosing, links, rng, scenario: { clients }, stats }: ProgramContext) =>
-  Effect.suspend(() => {
-    const millis = Math.ceil(rng.next() * 1.8 * clients.ttlMillis)
-    if (isClosing() || !rng.chance(clients.pauseRate + 0.2)) return Effect.void
-    const isPause = rng.chance(clients.pauseRate / (clients.pauseRate + 0.2))
-    const after = Math.ceil(rng.next() * clients.holdMillisMax)
-    if (isPause) stats.pauses += 1
-    const text = isPause ? "pauses" : "is partitioned"
-    const work = isPause ? Effect.sync(() => host.clock.pause(millis)) : links.partition(host, millis)
-    const recorded = Effect.sync(() => recorder.note("client", `${host.name} ${text} for ${millis} ms`))
-    return Effect.forkChild(Effect.delay(Effect.andThen(recorded, work), after))
+const injectClientFault = (context: ProgramContext): void => {
+  const { host, isClosing, network, recorder, rng, scenario: { clients }, stats, time } = context
+  const millis = Math.ceil(rng.next() * 1.8 * clients.ttlMillis)
+  if (isClosing() || !rng.chance(clients.pauseRate + 0.2)) return
+  const isPause = rng.chance(clients.pauseRate / (clients.pauseRate + 0.2))
+  time.after(rng.next() * clients.holdMillisMax, () => {
+    recorder.note("client", `${host.name} ${isPause ? "pauses" : "is partitioned"} for ${millis} ms`)
+    if (!isPause) return network.partition(host, millis)
+    stats.pauses += 1
+    return host.clock.pause(millis)
   })
+}
 
 const acquireAndHold = (
   context: ProgramContext,
@@ -114,15 +104,20 @@ const hold = Effect.fnUntraced(function*(context: ProgramContext, lock: Lock, pa
   violations.check("mutual exclusion", () => holdings.begin(holding))
   const isHeld = () => until() > 0
   const end = leases.begin({ client: name, lock: params.lock, token, ttlMillis: clients.ttlMillis, rate, isHeld })
+  yield* context.grants.use(token)
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => {
+      holding.isOver = true
+      end()
+    })
+  )
   stats.visits += 1
   if (recorder.isEnabled) recorder.note("grant", `${name} acquires ${params.lock} with token ${token}`)
   // Some clients hold the lock for much longer than the TTL, unless it is force-released.
   const isLong = !isClosing() && rng.chance(0.3)
-  yield* injectClientFault(context)
+  injectClientFault(context)
   yield* Effect.sleep(Math.ceil(rng.next() * (isLong ? 2.5 * clients.ttlMillis : clients.holdMillisMax)))
   if (until() === 0) stats.losses += 1
-  holding.isOver = true
-  end()
 })
 
 const readLock = Effect.fnUntraced(

@@ -2,37 +2,31 @@
  * The nodes of a run and their life cycle. A node whose disk fails stops by itself, and is restarted once the disk is
  * repaired.
  */
-import { Cause, type Clock, Effect, Exit, type Scope } from "effect"
+import { Cause, type Context, Effect } from "effect"
 import { NodeId } from "../../../src/raft/Membership.ts"
 import { hasAllStores, mayLose } from "../../../src/sim/DiskLossPolicy.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
-import { drawRate, type Scenario } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
-import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
+import type { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
+import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
 import { NodeDisk } from "./NodeDisk.ts"
-import { NodeHost, type Running } from "./NodeHost.ts"
+import { type HostContext, NodeHost, type Running } from "./NodeHost.ts"
+import type { NodeScenario } from "./NodeScenario.ts"
 import type { NodeStats } from "./NodeStats.ts"
 import type { NodeWorld } from "./NodeWorld.ts"
-import type { Oracle } from "./Oracle.ts"
-import { drawWallOff, SimClock } from "./SimClock.ts"
-import type { TurnObserver } from "./TurnObserver.ts"
+import { SimClock } from "./SimClock.ts"
 import type { ViolationLog } from "./ViolationLog.ts"
 
 export class NodeCluster {
   readonly hosts: ReadonlyArray<NodeHost>
   readonly network: MemoryNetwork["Service"]
-  crashes = 0
-  kills = 0
-  brokenDisks = 0
-  lostDisks = 0
-  corruptDisks = 0
-  readonly #scenario: Scenario
+  readonly #stats: NodeStats
+  readonly #scenario: NodeScenario
   readonly #rng: Rng
   readonly #delays: Rng
   readonly #kills: Rng
   readonly #recorder: SimRecorder
-  /** Starts a fiber that ends with the run. */
-  readonly #fork: <A>(effect: Effect.Effect<A>) => Effect.Effect<unknown>
+  readonly #services: Context.Context<never>
   /** Whether the fault phase is over: all faults are healed, and no new ones are injected. */
   isOver = false
   readonly #violations: ViolationLog
@@ -41,47 +35,33 @@ export class NodeCluster {
   /** A requested removal may still take effect until this time. */
   #removingUntil = -Infinity
 
-  constructor(
-    context: {
-      readonly network: MemoryNetwork["Service"]
-      readonly scenario: Scenario
-      readonly oracle: Oracle
-      readonly turnObserver: TurnObserver
-      readonly world: NodeWorld
-      readonly clock: Clock.Clock
-      readonly violations: ViolationLog
-      readonly stats: NodeStats
-      readonly rng: Rng
-      readonly recorder: SimRecorder
-      readonly scope: Scope.Scope
-    }
-  ) {
-    const { recorder, clock, network, oracle, rng, violations, scenario, scope, stats, turnObserver, world } = context
+  constructor(context: Omit<HostContext, "mayLose" | "peers">, services: Context.Context<never>) {
+    const { network, recorder, rng, scenario, stats, time, violations, world } = context
+    this.#stats = stats
     this.network = network
     this.#delays = rng.fork()
     this.#kills = new Rng(scenario.seed).fork()
-    this.#now = () => clock.currentTimeMillisUnsafe()
+    this.#now = time.now
     this.#world = world
     this.#scenario = scenario
     this.#violations = violations
     this.#rng = rng
     this.#recorder = recorder
-    this.#fork = (effect) => Effect.forkIn(effect, scope)
+    this.#services = services
     const ids = Array.from({ length: scenario.voters + sparesOf(scenario) }, (_, at) => NodeId.make(`node${at + 1}`))
     const isInitialVoter = (at: number) => at < scenario.voters
     const peers = new Map(
       ids.map((id, at) => [id, { host: "127.0.0.1", port: 9081 + at, isInitialVoter: isInitialVoter(at) }])
     )
     this.hosts = ids.map((id, at) => {
-      const own = rng.fork()
       const place = {
         id,
         at,
         joins: !isInitialVoter(at) && !scenario.hasLongLists,
         disk: new NodeDisk(id, rng.fork(), scenario.syncMillisMax),
-        clock: new SimClock(clock, drawRate(scenario, own), drawWallOff(own))
+        clock: SimClock.draw(time, scenario, rng)
       }
-      return new NodeHost(place, { network, peers, oracle, turnObserver, violations, stats, scenario, rng: rng.fork() })
+      return new NodeHost(place, { ...context, peers, mayLose: (host) => this.#mayLose(host), rng: rng.fork() })
     })
     world.nodes = this.hosts
   }
@@ -90,39 +70,59 @@ export class NodeCluster {
     return this.hosts.flatMap(({ running }) => running ? [running] : [])
   }
 
-  get leader(): Effect.Effect<NodeHost | undefined> {
-    const statusOf = (host: NodeHost) => Effect.suspend(() => host.running?.node.status ?? Effect.undefined)
-    return Effect.map(
-      Effect.all(this.hosts.map((host) => Effect.map(statusOf(host), (status) => [host, status] as const))),
-      (all) =>
-        all.filter(([, status]) => status?.role === "Leader")
-          .toSorted(([, a], [, b]) => (b?.term ?? 0) - (a?.term ?? 0))[0]?.[0]
-    )
+  /** The leader of the highest term. */
+  get leader(): NodeHost | undefined {
+    const leaders = this.hosts.filter(({ running, state }) => running && state?.role._tag === "Leader")
+    return leaders.toSorted((a, b) => b.state!.term - a.state!.term)[0]
   }
 
-  /** Forks an effect into a fiber that ends with the run. */
-  background(effect: Effect.Effect<void>): Effect.Effect<void> {
-    return Effect.asVoid(this.#fork(effect))
+  peersOf(host: NodeHost): ReadonlyArray<NodeHost> {
+    return this.hosts.filter((other) => other !== host)
   }
 
-  /** Starts the node in the background, because that takes a while on a slow disk. */
+  /** Starts a fiber outside of all machines, so that no pause or crash affects it. */
+  background(effect: Effect.Effect<unknown>): Effect.Effect<void> {
+    const fork = Effect.runForkWith(this.#services)
+    return Effect.sync(() => void fork(Effect.andThen(Effect.yieldNow, effect)).addObserver(this.#violations.observe))
+  }
+
+  /** Starts the node in the background, unless it is running or must stay down. */
   start(host: NodeHost): Effect.Effect<void> {
     return this.background(Effect.gen({ self: this }, function*() {
-      const { incarnation } = host
-      yield* host.start
-      if (host.incarnation !== incarnation) return
-      if (!host.running) return yield* this.#tryAgain(host)
-      yield* this.#ended(host, incarnation, yield* Effect.exit(host.running.node.join))
+      if (!host.isDown || host.stoppedUntil > this.#now()) return
+      if (host.incarnation > 0) this.#recorder.note("start", `${host.id} restarts`, host.at)
+      host.joins ||= host.disk.isCorrupt && this.#rng.chance(0.7)
+      const cause = yield* host.run
+      if (cause !== null) yield* this.#ended(host, cause)
     }))
   }
 
-  crash(host: NodeHost): Effect.Effect<void> {
-    if (host.isDown) return Effect.void
-    const isKill = this.#kills.chance(this.#scenario.killRate)
-    this.crashes += 1
-    if (isKill) this.kills += 1
-    this.#recorder.note("crash", `${host.id} ${isKill ? "is killed" : "crashes"}`, host.at)
-    return Effect.andThen(host.crash(isKill ? "killed" : "power"), this.#startLater(host))
+  /** Crashes the node, and restarts it later. Returns false if the node is down. */
+  crash(host: NodeHost): Effect.Effect<boolean> {
+    return Effect.gen({ self: this }, function*() {
+      if (host.isDown) return false
+      const isKill = this.#kills.chance(this.#scenario.killRate)
+      if (isKill) this.#stats.kills += 1
+      this.#recorder.note("crash", `${host.id} ${isKill ? "is killed" : "crashes"}`, host.at)
+      yield* this.background(Effect.andThen(host.crash(isKill ? "killed" : "power"), this.#startLater(host)))
+      return yield* Effect.as(Effect.yieldNow, true)
+    })
+  }
+
+  /** Crashes the node now, or at one of its next disk operations. Returns whether the node has crashed. */
+  fail(host: NodeHost): Effect.Effect<boolean> {
+    return Effect.suspend(() => {
+      if (host.isDown || this.isOver || this.#rng.chance(0.6)) return this.crash(host)
+      host.disk.breakAfter(this.#rng.between(0, 12))
+      return Effect.succeed(false)
+    })
+  }
+
+  /** Restarts the node with the current protocol version. Returns false if it has that version already. */
+  upgrade(host: NodeHost): Effect.Effect<boolean> {
+    if (host.version === ourVersions.newest) return Effect.succeed(false)
+    host.version = ourVersions.newest
+    return Effect.as(this.crash(host), true)
   }
 
   /** Heals all faults, and starts all nodes that are down. */
@@ -133,8 +133,9 @@ export class NodeCluster {
       for (const { disk } of this.hosts) disk.restore()
       yield* this.repairAll()
       for (const host of this.hosts) {
-        if (yield* this.#isLost(host)) yield* host.crash("killed")
-        if (host.isDown) yield* this.start(host)
+        if (yield* this.#isLost(host)) yield* this.crash(host)
+        yield* this.upgrade(host)
+        yield* this.start(host)
       }
     })
   }
@@ -164,14 +165,13 @@ export class NodeCluster {
     return this.isOver ? 0 : Math.floor(this.#delays.next() * this.#scenario.delayMillisMax / 2)
   }
 
-  // Called when a node stops. If the simulation stopped it, its incarnation has already ended.
-  #ended(host: NodeHost, incarnation: number, exit: Exit.Exit<never, unknown>): Effect.Effect<void> {
-    if (host.incarnation !== incarnation || Exit.isSuccess(exit)) return Effect.void
-    this.brokenDisks += 1
-    host.lastError = Cause.pretty(exit.cause).split("\n")[0] ?? ""
+  /** Called when a node fails to start, or stops by itself. */
+  #ended(host: NodeHost, cause: Cause.Cause<unknown>): Effect.Effect<void> {
+    host.lastError = Cause.pretty(cause).split("\n")[0] ?? ""
+    if (host.lastError.includes(diskFailure)) this.#stats.brokenDisks += 1
     // A node handles all expected failures, so a defect is a bug. So is an error about a different cluster or a stale
     // store: all nodes belong to one cluster, and no data directory is rolled back.
-    const isDefect = exit.cause.reasons.some(({ _tag }) => _tag === "Die")
+    const isDefect = Cause.hasDies(cause)
     const isImpossible = impossible.test(host.lastError)
     if (isDefect || isImpossible) this.#violations.report(`${host.id} stopped unexpectedly: ${host.lastError}`)
     this.#recorder.note("disk", `${host.id} stops: ${host.lastError}`, host.at)
@@ -196,53 +196,54 @@ export class NodeCluster {
 
   /** No disk may be lost before the bootstrap is committed, because its empty replacement could not know of it. */
   #mayLose(host: NodeHost): boolean {
-    return this.#isBootstrapped && mayLose(this.#world, host)
+    return this.#isBootstrapped && this.#removingUntil <= this.#now() && mayLose(this.#world, host)
   }
 
-  /** Crashes the node, and wipes or corrupts its disk. */
-  loseDisk(host: NodeHost): Effect.Effect<void> {
-    if (this.#removingUntil > this.#now() || host.disk.isCorrupt || !this.#mayLose(host)) return Effect.void
-    const isLost = this.#rng.chance(0.5)
-    if (isLost) this.lostDisks += 1
-    else this.corruptDisks += 1
-    this.#recorder.note("wipe", `${host.id} ${isLost ? "loses its disk" : "has a corrupt disk"}`, host.at)
-    const done = Effect.sync(() => isLost ? this.#replaceDisk(host) : host.disk.corrupt())
-    return Effect.andThen(host.crash(), Effect.andThen(done, this.#startLater(host)))
+  /** Crashes the node, and wipes or corrupts its disk. Returns false if the cluster might not survive that. */
+  loseDisk(host: NodeHost): Effect.Effect<boolean> {
+    const isAllowed = () => !host.disk.isCorrupt && this.#mayLose(host)
+    return Effect.gen({ self: this }, function*() {
+      if (!isAllowed()) return false
+      yield* host.crash()
+      yield* this.#startLater(host)
+      if (!host.isDown || !isAllowed()) return false
+      const isLost = this.#rng.chance(0.5)
+      this.#stats[isLost ? "lostDisks" : "corruptDisks"] += 1
+      this.#recorder.note("wipe", `${host.id} ${isLost ? "loses its disk" : "has a corrupt disk"}`, host.at)
+      if (isLost) host.replaceDisk()
+      else host.disk.corrupt()
+      return true
+    })
   }
 
   /** Restarts a node, first replacing its disk if only that can fix the failure. */
   #tryAgain(host: NodeHost): Effect.Effect<void> {
     return Effect.suspend(() => {
       const needsEmptyDisk = host.disk.isCorrupt || outside.test(host.lastError)
-      if (needsEmptyDisk && this.#mayLose(host)) this.#replaceDisk(host)
-      return this.#startLater(host)
+      if (needsEmptyDisk && host.isDown && this.#isBootstrapped && mayLose(this.#world, host)) host.replaceDisk()
+      const failsAgain = host.lastError !== "" && !host.lastError.includes(diskFailure)
+      return Effect.delay(this.#startLater(host), failsAgain ? backoffMillis : 0)
     })
-  }
-
-  #replaceDisk(host: NodeHost): void {
-    host.disk.wipe()
-    host.joins = true
-    host.lastError = ""
   }
 
   #startLater(host: NodeHost): Effect.Effect<void> {
     const millis = this.isOver ? 10 : this.#rng.between(1, this.#scenario.restartMillisMax)
-    const start = Effect.suspend(() => {
-      if (!host.isDown) return Effect.void
-      this.#recorder.note("start", `${host.id} restarts`, host.at)
-      return this.start(host)
-    })
-    return Effect.asVoid(this.#fork(Effect.delay(start, millis)))
+    return this.background(Effect.delay(this.start(host), millis))
   }
 }
 
-/** Matches the errors of a node that is no longer a member. */
-const outside = /was removed from its cluster|is not a member of the cluster/
+/** Matches the errors of a node that is no longer a member, or has rejoined too often. */
+const outside = /was removed from its cluster|is not a member of the cluster|so replace its disk/
+
+const diskFailure = "has failed"
+
+/** Limits the restarts of a node that cannot start, because they take most of a run's real time. */
+const backoffMillis = 300
 
 const impossible = /has the data of cluster|has a stale data directory/
 
 /** Nodes that join the cluster later, in runs with an operator. More than seven nodes take too long to simulate. */
-const sparesOf = ({ changeMillis, spares, voters }: Scenario): number =>
+const sparesOf = ({ changeMillis, spares, voters }: NodeScenario): number =>
   changeMillis === 0 ? 0 : Math.min(spares, 7 - voters)
 
 /** The longest time that a removal request may wait in the inbox of a paused leader. */

@@ -17,6 +17,11 @@ import { partName } from "../../../src/storage/snapshots/DiskSnapshotStore.ts"
 import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import { SnapshotStore, SnapshotStoreError } from "../../../src/storage/SnapshotStore.ts"
 
+export interface DiskImage {
+  readonly log: Recovered
+  readonly snapshots: ReadonlyMap<string, Uint8Array>
+}
+
 export class NodeDisk implements Disk {
   readonly #logDisk = LogStoreMemory.makeDisk()
   readonly #snapshots = SnapshotStoreMemory.makeDisk()
@@ -31,10 +36,13 @@ export class NodeDisk implements Disk {
   #operationsLeft = -1
   #hasPower = true
   isPerfect = false
+  stalledWrites = 0
+  rejectedWrites = 0
   /** Whether some data is corrupt, which the node must detect when it starts. */
   isCorrupt = false
   /** The snapshot file that became corrupt while its node was running. */
   #rottenFile: unknown
+  #restoreFile = () => {}
   /** The action for a step of the next repair. The steps are counted once a scrub has found corruption. */
   #repairFault: { stepsLeft: number; isCounting: boolean; readonly action: Effect.Effect<void> } | null = null
   #wipes = 0
@@ -49,7 +57,11 @@ export class NodeDisk implements Disk {
     this.#rng = rng
     this.#syncMillisMax = syncMillisMax
     this.#makeEmpty()
-    this.#logDisk.beforeWrite = Effect.suspend(() => this.#isFull ? Effect.fail(this.#error("full")) : Effect.void)
+    this.#logDisk.beforeWrite = Effect.suspend(() => {
+      if (!this.#isFull) return Effect.void
+      this.rejectedWrites += 1
+      return Effect.fail(this.#error("full"))
+    })
     this.#logDisk.sync = Effect.suspend(() => this.#shouldFail() ? Effect.fail(this.#error("io")) : this.#wait())
     this.#logDisk.kept = Effect.suspend(() => this.#wait())
     this.#snapshots.trouble = Effect.suspend(() => this.#beforeSnapshot())
@@ -76,12 +88,18 @@ export class NodeDisk implements Disk {
     return newest === 0 ? null : { snapshot: { index: LogIndex.make(newest) } }
   }
 
-  get contents(): Recovered {
-    return this.#logDisk.contents!
+  get image(): DiskImage {
+    const files = [...this.#snapshots.files].map(([name, { bytes, length }]) => [name, bytes.slice(0, length)] as const)
+    return { log: this.#logDisk.contents!, snapshots: new Map(files) }
   }
 
   get logLayer(): Layer.Layer<LogStore, LogStoreError> {
-    const watched = Effect.map(LogStore, (store) => ({ ...store, scrub: this.#watched(store.scrub) }))
+    const watched = Effect.map(LogStore, (store) =>
+      LogStore.of({
+        ...store,
+        scrub: this.#watched(store.scrub),
+        write: (batch) => batch.isRewrite ? this.#checkRewrite(store.write(batch)) : store.write(batch)
+      }))
     const layer = LogStoreMemory.layer({ nodeId: this.#nodeId, disk: this.#logDisk })
     return Layer.provide(Layer.effect(LogStore, watched), layer)
   }
@@ -105,9 +123,18 @@ export class NodeDisk implements Disk {
     const file = this.#newestSnapshot()!
     if (store === "log") this.#logDisk.isCorrupt = true
     else {
+      const intact = file.bytes.slice()
+      this.#restoreFile = () => file.bytes.set(intact)
       this.#rottenFile = file
       flipBit(file.bytes, this.#rng.between(0, file.length - 1), this.#rng)
     }
+  }
+
+  /** Undoes the corruption of a running node, as if only its reads had been faulty. */
+  undoRot(): void {
+    this.#logDisk.isCorrupt = false
+    this.#restoreFile()
+    this.#rottenFile = undefined
   }
 
   /** Runs the action before this disk operation of the next repair, counted from 0. */
@@ -200,6 +227,17 @@ export class NodeDisk implements Disk {
         }))
   }
 
+  #checkRewrite(rewrite: Effect.Effect<void, LogStoreError>): Effect.Effect<void, LogStoreError> {
+    const { boots, peers, storeId } = this.#logDisk.contents!
+    return Effect.map(rewrite, () => {
+      const now = this.#logDisk.contents!
+      const hasMarks = [...peers].every(([peer, { matchIndex }]) =>
+        (now.peers.get(peer)?.matchIndex ?? -1) >= matchIndex
+      )
+      if (now.storeId !== storeId || now.boots < boots || !hasMarks) throw new Error("the rewrite of the log lost data")
+    })
+  }
+
   #makeEmpty(): void {
     const storeId = StoreId.make(`store-${this.#wipes}-of-${this.#nodeId}`)
     this.#logDisk.contents = LogStoreMemory.emptyContents(this.#nodeId, storeId)
@@ -235,6 +273,7 @@ export class NodeDisk implements Disk {
   }
 
   #wait(): Effect.Effect<void> {
+    if (this.#stallMillis > 0) this.stalledWrites += 1
     const millis = this.#stallMillis + (this.isPerfect ? 0 : Math.floor(this.#rng.next() * this.#syncMillisMax))
     this.#stallMillis = 0
     const fault = this.#repairFault

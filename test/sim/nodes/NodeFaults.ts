@@ -1,51 +1,57 @@
 /**
- * Injects the scenario's faults into complete nodes, from the same schedule as the core harness. A single node cannot
- * be paused within this process, so its disk stalls instead, which blocks its turns.
+ * Injects the scenario's faults into complete nodes, and counts those that take effect.
  */
 import { Effect } from "effect"
-import { type Fault, pickAt, sideOf } from "../../../src/sim/FaultSchedule.ts"
-import type { Rng } from "../../../src/sim/Rng.ts"
-import type { Scenario } from "../../../src/sim/Scenario.ts"
-import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
-import type { NodeCluster } from "./NodeCluster.ts"
+import { pickAt, sideOf } from "../../../src/sim/FaultSchedule.ts"
+import { isOnDisk } from "../../../src/sim/World.ts"
+import type { ExportedDisk } from "./BackupChecker.ts"
+import type { FaultContext } from "./NodeHarness.ts"
 import type { NodeHost } from "./NodeHost.ts"
+import { type NodeFault, slowCauses } from "./NodeScenario.ts"
+import { corrupt, corruptAll, diverge } from "./RepairFaults.ts"
+import { checkAdaptation, raises, slowFaults, sustain } from "./SlowFaults.ts"
+
+type Hosts = ReadonlyArray<NodeHost>
+
+/** An injected fault, which returns whether it took effect. */
+type Injection = Effect.Effect<boolean>
 
 export class NodeFaults {
-  cuts = 0
-  diskFaults = 0
-  clockSteps = 0
-  readonly #cluster: NodeCluster
-  readonly #scenario: Scenario
-  readonly #rng: Rng
-  readonly #recorder: SimRecorder
+  readonly exported: Array<ExportedDisk> = []
+  readonly #context: FaultContext
+  /** The nodes that may be faulty. A minority is selected at the first fault. */
+  #targets: Hosts | undefined
 
-  constructor(cluster: NodeCluster, scenario: Scenario, rng: Rng, recorder: SimRecorder) {
-    this.#cluster = cluster
-    this.#scenario = scenario
-    this.#rng = rng
-    this.#recorder = recorder
-    for (const host of cluster.hosts) host.disk.beginsSnapshot = Effect.suspend(() => this.#beginsSnapshot(host))
+  constructor(context: FaultContext) {
+    this.#context = context
+    for (const host of context.cluster.hosts) {
+      host.disk.beginsSnapshot = Effect.suspend(() => this.#beginsSnapshot(host))
+    }
   }
 
-  inject(fault: Fault): Effect.Effect<void> {
-    return Effect.flatMap(this.#cluster.leader, (leader) => this.#apply(fault, leader))
+  /** Injects a fault, which lasts at most until the end of the fault phase. Completes when it is over. */
+  inject({ kind, ...fault }: NodeFault): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      const { cluster, now, recorder, scenario, stats } = this.#context
+      const targets = this.#targets ??= this.#selectTargets()
+      const host = kind.endsWith("-leader") ? cluster.leader : pickAt(targets, fault.node)
+      if (host === undefined || !targets.includes(host)) return
+      const millis = Math.min(fault.millis, scenario.faultyMillis - now())
+      recorder.note(kind === "heal" ? "heal" : "cut", `fault: ${kind} (${host.id}, ${millis} ms)`)
+      if (yield* this.#apply({ ...fault, kind, millis }, host, targets)) stats[`fault ${kind}`] += 1
+    })
   }
 
   /**
    * May crash or partition a newly elected leader, which leaves its entries on only a few disks. The very first leader
    * then leaves a bootstrap entry that no other node has seen.
    */
-  elected(host: NodeHost, isFirst: boolean): Effect.Effect<void> {
-    const { delayMillisMax, huntsLeaders, syncMillisMax } = this.#scenario
-    if (!huntsLeaders || !this.#rng.chance(isFirst ? 0.8 : 0.4)) return Effect.void
-    const others = this.#cluster.hosts.filter((other) => other !== host)
-    if (isFirst) {
-      const crash = Effect.delay(this.#cluster.crash(host), this.#rng.between(0, 2 * syncMillisMax))
-      return Effect.andThen(this.#cut([host], others), crash)
-    }
-    const fault = this.#rng.chance(0.7) ? this.#crash(host) : this.#cut([host], others)
-    const inject = Effect.suspend(() => this.#cluster.isOver ? Effect.void : fault)
-    return Effect.delay(inject, Math.floor(this.#rng.next() * delayMillisMax))
+  elected(host: NodeHost, isFirst: boolean): Effect.Effect<unknown> {
+    const { cluster, rng, scenario: { delayMillisMax, huntsLeaders, syncMillisMax } } = this.#context
+    if (!huntsLeaders || !rng.chance(isFirst ? 0.8 : 0.4)) return Effect.void
+    const isolate = this.#cut([host], cluster.hosts)
+    if (isFirst) return Effect.andThen(isolate, this.#after(rng.between(0, 2 * syncMillisMax), cluster.crash(host)))
+    return this.#after(Math.floor(rng.next() * delayMillisMax), rng.chance(0.7) ? cluster.fail(host) : isolate)
   }
 
   /**
@@ -53,98 +59,156 @@ export class NodeFaults {
    * it finishes, and crashes it at that moment. Returns how long the disk stalls.
    */
   #beginsSnapshot(host: NodeHost): Effect.Effect<number> {
-    if (this.#cluster.isOver || !this.#rng.chance(this.#scenario.installCrashRate / 2)) return Effect.succeed(0)
-    const millis = this.#rng.between(200, 3000)
-    const others = this.#cluster.hosts.filter((other) => other !== host)
-    const back = Effect.forEach(others, ({ id }) => this.#cluster.network.repair(host.id, id), { discard: true })
-    const crash = Effect.suspend(() => this.#cluster.isOver ? Effect.void : this.#cluster.crash(host))
-    return this.#cut([host], others).pipe(
-      Effect.andThen(this.#cluster.background(Effect.delay(back, millis * 0.4))),
-      Effect.andThen(this.#cluster.background(Effect.delay(crash, millis + this.#rng.between(0, 60)))),
+    const { cluster, rng, scenario } = this.#context
+    if (cluster.isOver || !rng.chance(scenario.installCrashRate / 2)) return Effect.succeed(0)
+    const millis = rng.between(200, 3000)
+    return this.#cut([host], cluster.hosts).pipe(
+      Effect.andThen(this.#after(millis * 0.4, this.#reconnect(host))),
+      Effect.andThen(this.#after(millis + rng.between(0, 60), cluster.crash(host))),
       Effect.as(millis)
     )
   }
 
-  #apply(fault: Fault, leader: NodeHost | undefined): Effect.Effect<void> {
-    const { hosts } = this.#cluster
-    const one = pickAt(hosts, fault.node)
-    const other = pickAt(hosts, fault.other)
-    const sides = sideOf(hosts.length, fault)
-    switch (fault.kind) {
+  #after(millis: number, fault: Effect.Effect<unknown>): Effect.Effect<void> {
+    const { cluster } = this.#context
+    return cluster.background(Effect.delay(Effect.suspend(() => cluster.isOver ? Effect.void : fault), millis))
+  }
+
+  #selectTargets(): Hosts {
+    const { cluster, scenario: { includesLeader, scope, voters } } = this.#context
+    if (scope === "all") return cluster.hosts
+    const { leader } = cluster
+    if (leader === undefined) throw new Error("the healthy cluster has no leader")
+    const candidates = [...includesLeader ? [leader] : [], ...cluster.peersOf(leader)]
+    return candidates.slice(0, scope === "single" ? 1 : (voters - 1) / 2)
+  }
+
+  #apply(fault: NodeFault, host: NodeHost, targets: Hosts): Injection {
+    const context = this.#context
+    const { cluster, network, scenario, stats } = context
+    const { kind, millis } = fault
+    const other = pickAt(cluster.hosts, fault.other)
+    const thenWait = (start: () => void) => Effect.andThen(Effect.sync(start), Effect.sleep(millis))
+    switch (kind) {
       case "crash":
-        return this.#crash(one)
       case "crash-leader":
-        return leader ? this.#crash(leader) : Effect.void
+        return cluster.fail(host)
       case "crash-all":
-        return Effect.forEach(hosts, (host) => this.#cluster.crash(host), { discard: true })
+        return onAny(targets, (one) => cluster.crash(one))
+      case "stop":
+      case "outage":
+        return onAny(kind === "stop" ? [host] : cluster.hosts, (one) => this.#stop(one, millis))
       case "partition":
-        return this.#cut(hosts.filter(({ at }) => sides[at]), hosts.filter(({ at }) => !sides[at]))
+        return this.#cut(targets.filter(({ at }) => sideOf(cluster.hosts.length, fault)[at]), cluster.hosts)
       case "isolate-leader":
-        return leader ? this.#cut([leader], hosts.filter((host) => host !== leader)) : Effect.void
+        return this.#cut([host], cluster.hosts)
+      case "isolate":
+        return this.#isolate(host, millis)
       case "cut-link":
+        return this.#cut([host], [other])
       case "flap":
-        return this.#cut([one], [other])
+        return Effect.tap(this.#cut([host], [other]), this.#after(millis, cluster.network.repair(host.id, other.id)))
       case "cut-one-way":
-        return this.#cutOneWay(one, other)
+        return Effect.as(cluster.network.hold(host.id, other.id), isLinked(host, other))
       case "heal":
-        this.#recorder.note("heal", "all links are restored")
-        return this.#cluster.repairAll()
-      case "pause-leader":
-        return leader ? this.#stall(leader, fault.millis) : Effect.void
+        return Effect.as(cluster.repairAll(), cluster.peersOf(host).some((peer) => !isLinked(host, peer)))
       case "pause":
+      case "pause-leader":
+        return this.#pause(host, millis)
       case "slow-disk":
-        return this.#stall(one, fault.millis)
-      case "full-disk":
-        return this.#fill(one, fault.millis)
+        return raises(() => host.disk.stalledWrites, thenWait(() => host.disk.stall(millis)))
       case "clock-back":
-        return this.#setBack(one, fault.millis)
+        return Effect.as(Effect.sync(() => host.clock.setBack(millis)), host.running !== undefined)
       case "wipe":
-        return this.#cluster.loseDisk(one)
+        return cluster.loseDisk(host)
+      case "corrupt":
+        return corrupt(context, host)
+      case "corrupt-all":
+        return corruptAll(context)
+      case "diverge":
+        return diverge(context, host)
+      case "overload":
+        return this.#overload(host, millis)
+      case "gateway":
+        return raises(() => stats.gatewayRejections, thenWait(() => network.reconfigureBalancer(millis)))
+      case "upgrade":
+        return cluster.upgrade(host)
+      case "export":
+        return Effect.sync(() => this.#export(host))
+      default: {
+        const check = scenario.scope === "single"
+          ? checkAdaptation(context, host, slowCauses[kind], millis)
+          : Effect.void
+        return Effect.andThen(cluster.background(check), slowFaults[kind](context, host, fault))
+      }
     }
   }
 
-  /** Crashes the node now, or at one of its next disk operations. */
-  #crash(host: NodeHost): Effect.Effect<void> {
-    if (host.isDown || this.#rng.chance(0.6)) return this.#cluster.crash(host)
-    host.disk.breakAfter(this.#rng.between(0, 12))
-    return Effect.void
+  #stop(host: NodeHost, millis: number): Injection {
+    const { cluster, now } = this.#context
+    host.stoppedUntil = Math.max(host.stoppedUntil, now() + millis)
+    return Effect.tap(cluster.crash(host), this.#after(millis, cluster.start(host)))
   }
 
-  #stall({ at, disk, id }: NodeHost, millis: number): Effect.Effect<void> {
-    this.diskFaults += 1
-    this.#recorder.note("disk", `the disk of ${id} hangs for ${millis} ms`, at)
-    disk.stall(millis)
-    return Effect.void
+  /** A pause has taken effect if a running node has sent nothing, although it had work to do. */
+  #pause(host: NodeHost, millis: number): Injection {
+    const { clock, running, sentMessages } = host
+    clock.pause(millis)
+    const wasSilent = () => running !== undefined && host.sentMessages === sentMessages
+    return Effect.map(raises(() => clock.delayedTasks, Effect.sleep(millis - 1)), (hadWork) => hadWork && wasSilent())
   }
 
-  #setBack({ at, clock, id }: NodeHost, millis: number): Effect.Effect<void> {
-    this.clockSteps += 1
-    this.#recorder.note("clock", `the clock of ${id} jumps back by ${millis} ms`, at)
-    clock.setBack(millis)
-    return Effect.void
+  #isolate(host: NodeHost, millis: number): Injection {
+    const cut = this.#cut([host], this.#context.cluster.hosts)
+    return Effect.tap(cut, Effect.andThen(sustain(this.#context, millis, () => cut, 50), this.#reconnect(host)))
   }
 
-  #fill({ at, disk, id }: NodeHost, millis: number): Effect.Effect<void> {
-    this.diskFaults += 1
-    this.#recorder.note("disk", `the disk of ${id} is full for ${millis} ms`, at)
-    disk.fill(true)
-    return Effect.delay(Effect.sync(() => disk.fill(false)), millis)
+  /** Partitions some nodes from the rest of `all`. */
+  #cut(some: Hosts, all: Hosts): Injection {
+    const { cluster, rng, scenario } = this.#context
+    const silent = rng.chance(scenario.halfOpenRate)
+    const others = all.filter((host) => !some.includes(host))
+    const cut = (a: NodeHost, b: NodeHost) =>
+      Effect.as(cluster.network.partition(a.id, b.id, { silent }), isLinked(a, b))
+    return onAny(some, (a) => onAny(others, (b) => cut(a, b)))
   }
 
-  #cut(some: ReadonlyArray<NodeHost>, others: ReadonlyArray<NodeHost>): Effect.Effect<void> {
-    const silent = this.#rng.chance(this.#scenario.halfOpenRate)
-    const pairs = some.flatMap((a) => others.filter((b) => a !== b).map((b) => [a, b] as const))
-    this.cuts += pairs.length
-    if (pairs.length > 0) this.#recorder.note("cut", `${namesOf(some)} partitioned from ${namesOf(others)}`)
-    return Effect.forEach(pairs, ([a, b]) => this.#cluster.network.partition(a.id, b.id, { silent }), { discard: true })
+  #reconnect(host: NodeHost): Effect.Effect<void> {
+    const { cluster } = this.#context
+    return Effect.forEach(cluster.peersOf(host), ({ id }) => cluster.network.repair(host.id, id), { discard: true })
   }
 
-  #cutOneWay(from: NodeHost, to: NodeHost): Effect.Effect<void> {
-    if (from === to) return Effect.void
-    this.cuts += 1
-    this.#recorder.note("cut", `${from.id} cannot reach ${to.id}`)
-    return this.#cluster.network.hold(from.id, to.id)
+  /** Keeps a node's CPU busy, and sends it bursts of large acquires. Takes effect if the cluster sheds some of them. */
+  #overload(host: NodeHost, millis: number): Injection {
+    const options = { owner: "", mode: "exclusive", permits: 1, waitMs: 0, lockDelayMs: 0, ttlMs: 200 } as const
+    const request = { ...options, label: "overload", value: "v".repeat(1_000) }
+    let [sent, shed] = [0, 0]
+    const count = ({ _tag }: { readonly _tag: string }) => void (shed += Number(_tag === "Overloaded"))
+    const burst = () => {
+      const { running } = host
+      host.cpuMillis += burstMillis
+      for (let left = burstRequests; left > 0; left--) {
+        running?.fork(
+          Effect.match(running.locks.acquire(`overload/${sent++}`, request), { onSuccess: () => {}, onFailure: count })
+        )
+      }
+    }
+    return raises(() => shed, sustain(this.#context, millis, burst, burstMillis))
+  }
+
+  /** Keeps an image of the disk for `BackupChecker.ts`. An export refuses a disk that is empty, corrupt or diverged. */
+  #export({ disk }: NodeHost): boolean {
+    const { comparisons, world } = this.#context
+    const committedIndex = world.committed.findLast((entry) => isOnDisk(world, disk, entry))?.index
+    if (committedIndex === undefined || disk.isCorrupt || disk.isRotten || comparisons.diverging !== null) return false
+    this.exported.push({ ...disk.image, committedIndex })
+    return true
   }
 }
 
-const namesOf = (hosts: ReadonlyArray<NodeHost>): string => hosts.map(({ id }) => id).join(" ")
+const [burstRequests, burstMillis] = [20, 150]
+
+const isLinked = ({ state }: NodeHost, { id }: NodeHost): boolean => state?.links.has(id) === true
+
+const onAny = (hosts: Hosts, inject: (host: NodeHost) => Injection): Injection =>
+  Effect.map(Effect.forEach(hosts, inject), (results) => results.includes(true))

@@ -1,84 +1,102 @@
 /**
- * Assembles the components of the node harness: nodes, fault injectors, clients with their links, and checkers. Each
+ * Assembles the components of the node harness: nodes, fault injectors, clients with their network, and checkers. Each
  * component has its own random number generator.
  */
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import { permitsMax } from "../../../src/sim/core/Workload.ts"
 import { checkerOf } from "../../../src/sim/invariants/all.ts"
 import * as ReplicatedClock from "../../../src/sim/invariants/ReplicatedClock.ts"
 import { Holdings } from "../../../src/sim/MutualExclusionChecker.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
-import { drawRate, isReliable, type Scenario } from "../../../src/sim/Scenario.ts"
+import { isReliable } from "../../../src/sim/Scenario.ts"
 import type { SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
-import { AccessOperator, accounts } from "./AccessOperator.ts"
+import { AccessOperator, accounts, steadyAccount } from "./AccessOperator.ts"
 import { isSecure, type Keyring } from "./ClientAuth.ts"
-import { ClientLinks } from "./ClientLinks.ts"
+import { type ClientHost, ClientNetwork } from "./ClientNetwork.ts"
+import { routes } from "./ClientTransports.ts"
+import type { ComparisonChecker } from "./ComparisonChecker.ts"
+import { runMutex } from "./EtcdProgram.ts"
+import { GrantChecker } from "./GrantChecker.ts"
 import { LeaseChecker } from "./LeaseChecker.ts"
+import { runLibraryClient } from "./LibraryClient.ts"
 import { NodeCluster } from "./NodeCluster.ts"
 import { NodeFaults } from "./NodeFaults.ts"
 import { NodeOperator } from "./NodeOperator.ts"
-import { NodeStats } from "./NodeStats.ts"
+import type { NodeScenario } from "./NodeScenario.ts"
+import type { NodeStats } from "./NodeStats.ts"
 import { NodeWorld } from "./NodeWorld.ts"
 import { Oracle } from "./Oracle.ts"
 import { Readers } from "./Readers.ts"
+import { runPolling, runProgram } from "./RedisProgram.ts"
 import { ReplicaAgreement } from "./ReplicaAgreement.ts"
-import type { SessionlessContext } from "./SessionlessClient.ts"
-import { drawWallOff, SimClock } from "./SimClock.ts"
+import { runRevokedKeys } from "./RevokedKeyClient.ts"
+import { type LeakedSession, runSessionless } from "./SessionlessClient.ts"
+import { SimClock } from "./SimClock.ts"
+import { runHolder, runWaiter, runWorker } from "./SteadyClients.ts"
 import { TurnObserver } from "./TurnObserver.ts"
-import { ViolationLog } from "./ViolationLog.ts"
+import type { ViolationLog } from "./ViolationLog.ts"
+import type { VirtualTime } from "./VirtualTime.ts"
+
+export interface Run {
+  readonly scenario: NodeScenario
+  readonly time: VirtualTime
+  readonly recorder: SimRecorder
+  readonly stats: NodeStats
+  readonly violations: ViolationLog
+  /** A path for real files, which is removed after the run. */
+  readonly directory: string
+}
+
+export interface Checkers {
+  readonly world: NodeWorld
+  readonly turnObserver: TurnObserver
+  readonly comparisons: ComparisonChecker
+  readonly holdings: Holdings
+  readonly leases: LeaseChecker
+  readonly oracle: Oracle
+  readonly grants: GrantChecker
+}
+
+export interface FaultContext extends Run, Checkers {
+  readonly cluster: NodeCluster
+  readonly network: ClientNetwork
+  readonly keyring: Keyring
+  readonly now: VirtualTime["now"]
+  readonly rng: Rng
+}
+
+export interface ProgramContext extends FaultContext {
+  readonly host: ClientHost
+  /** Sessions that have leaked to other clients. */
+  readonly leaked: Array<LeakedSession>
+  readonly isClosing: () => boolean
+}
 
 export type NodeHarness = Effect.Success<ReturnType<typeof setUp>>
 
-export const setUp = Effect.fnUntraced(function*(scenario: Scenario, recorder: SimRecorder) {
+export const setUp = Effect.fnUntraced(function*(run: Run) {
+  const { scenario, stats, time: { now }, violations } = run
   const rng = new Rng(scenario.seed)
-  const clock = yield* Clock.Clock
-  const now = () => clock.currentTimeMillisUnsafe()
-  const watching = watch(scenario, now, recorder)
-  const { leases, oracle, violations, stats, turnObserver } = watching
-  const context = { ...watching, scenario, recorder, clock, now }
-  const keyring: Keyring = new Map()
-  const cluster = new NodeCluster({
-    ...context,
-    network: yield* MemoryNetwork,
-    rng: rng.fork(),
-    scope: yield* Effect.scope
-  })
-  const links = new ClientLinks(cluster, keyring, scenario, rng.fork())
-  let isClosing = false
-  const operator = new NodeOperator(cluster, scenario, stats, rng.fork())
-  const faults = new NodeFaults(cluster, scenario, rng.fork(), recorder)
-  const readers = new Readers(cluster, oracle, scenario, stats, rng.fork())
-  const shared = { ...context, cluster, keyring, links, leaked: [], isClosing: () => isClosing }
-  const libraryClients = clientsOf(shared, ["client", Math.max(3, scenario.clients.count)], rng)
-  const sessionless = clientsOf(shared, ["sessionless", scenario.clients.count > 2 ? 2 : 0], rng)
-  const administrator = new AccessOperator({ cluster, keyring, scenario, stats, rng: rng.fork() })
-  const redisPrograms = clientsOf(shared, ["redis", hasRedis(scenario) ? 2 : 0], rng)
-  const etcdPrograms = clientsOf(shared, ["etcd", hasEtcd(scenario) ? 3 : 0], rng)
-  const redisPollers = clientsOf(shared, ["poller", hasRedis(scenario) ? 2 : 0], rng)
-  const close = () => {
-    isClosing = true
-  }
-  const agreement = new ReplicaAgreement(cluster, violations)
-  const watchers = { agreement, leases, violations, oracle, stats, turnObserver, readers }
+  const checkers = checkersOf(run)
+  const cluster = new NodeCluster(
+    { ...run, ...checkers, network: yield* MemoryNetwork, rng: rng.fork() },
+    yield* Effect.context()
+  )
+  const network = new ClientNetwork({ ...run, cluster, rng: rng.fork() })
+  const context: FaultContext = { ...run, ...checkers, cluster, network, keyring: new Map(), now, rng }
   return {
-    ...watchers,
-    cluster,
-    links,
-    faults,
-    operator,
-    administrator,
-    libraryClients,
-    sessionless,
-    redisPrograms,
-    redisPollers,
-    etcdPrograms,
-    close
+    ...context,
+    operator: new NodeOperator(cluster, scenario, stats, rng.fork()),
+    faults: new NodeFaults({ ...context, rng: rng.fork() }),
+    readers: new Readers(cluster, checkers.oracle, scenario, stats, rng.fork()),
+    administrator: new AccessOperator({ ...context, rng: rng.fork() }),
+    agreement: new ReplicaAgreement(cluster, violations),
+    programs: scenario.isIdle ? [] : programsOf(context)
   }
 })
 
-const watch = (scenario: Scenario, now: () => number, recorder: SimRecorder) => {
-  const violations = new ViolationLog()
+const checkersOf = ({ recorder, scenario, time: { now }, violations }: Run): Checkers => {
   const world = new NodeWorld(now)
   // A leader continues from a clock value that is a little old.
   const clock = ReplicatedClock.make(world, scenario.clockSpread, 2)
@@ -86,30 +104,42 @@ const watch = (scenario: Scenario, now: () => number, recorder: SimRecorder) => 
   const holdings = new Holdings(now, isReliable(scenario), scenario.clients.powerRate > 0 ? permitsMax : 1)
   const leases = new LeaseChecker(violations, now)
   const oracle = new Oracle({ violations, holdings, leases, clock, world })
-  return { violations, turnObserver, world, holdings, leases, oracle, stats: new NodeStats() }
+  const grants = new GrantChecker(oracle, violations)
+  return { world, turnObserver, comparisons: turnObserver.comparisons, holdings, leases, oracle, grants }
 }
 
-/** Whether this run includes Redis clients. */
-const hasRedis = ({ seed }: Scenario): boolean => seed % 4 === 1
+type Program = (context: ProgramContext) => Effect.Effect<void>
 
-/** Whether this run includes etcd clients. */
-const hasEtcd = ({ seed }: Scenario): boolean => seed % 4 === 3
+const times = (count: number, program: Program): ReadonlyArray<Program> => Array.from({ length: count }, () => program)
 
-/** Returns a client's account, or null for a client without a key, which gets the permissions of `anonymous`. */
-const accountFor = (scenario: Scenario, at: number): string | null =>
-  isSecure(scenario) ? accounts[at % (accounts.length + 1)] ?? null : null
-
-const clientsOf = (
-  shared: Omit<SessionlessContext, "host" | "rng"> & { readonly clock: Clock.Clock },
-  [kind, count]: readonly [string, number],
-  rng: Rng
-): ReadonlyArray<SessionlessContext> =>
-  Array.from({ length: count }, (_, at) => {
-    const own = rng.fork()
-    const clock = new SimClock(shared.clock, drawRate(shared.scenario, own), drawWallOff(own))
-    return {
-      ...shared,
-      host: { name: `${kind}${at + 1}`, clock, account: accountFor(shared.scenario, at), isPartitioned: false },
-      rng: own
-    }
-  })
+/** Returns the client programs of a run, each on its own machine. */
+const programsOf = (context: FaultContext) => {
+  const { cluster, rng, scenario, time } = context
+  const { clients: { count }, scope, seed } = scenario
+  const shared = { ...context, leaked: [], isClosing: () => cluster.isOver }
+  const group = (kind: string, programs: ReadonlyArray<Program>, isHealthy = false) =>
+    programs.map((program, at) => {
+      const [name, clock] = [`${kind}${at + 1}`, SimClock.draw(time, scenario, rng)]
+      // A client without an account has the permissions of `anonymous`.
+      const account = !isSecure(scenario) ? null : isHealthy ? steadyAccount : accounts[at % 4] ?? null
+      const host = { name, clock, account, isHealthy, isPartitioned: false }
+      return { name, run: Effect.provideContext(program({ ...shared, host, rng: rng.fork() }), clock.context) }
+    })
+  const holders = (...ttls: ReadonlyArray<number>) => ttls.map((ttl) => runHolder(rng.pick(routes.slice(0, 3)), ttl))
+  if (scope === "single") {
+    return [
+      ...group("holder", holders(5_000, 5_000, 5_000, 5_000, 10_000, 10_000, 10_000, 15_000), true),
+      ...group("worker", [runWorker("rpc"), runWorker("stream")], true)
+    ]
+  }
+  const balanced = [runHolder("balanced http", 3_000), runHolder("balanced stream", 3_000)]
+  return [
+    ...group("client", times(Math.max(3, count), runLibraryClient)),
+    ...group("sessionless", times(count > 2 ? 2 : 0, runSessionless)),
+    ...group("redis", seed % 4 === 1 ? [runProgram, runProgram, runPolling, runPolling] : []),
+    ...group("etcd", times(seed % 4 === 3 ? 3 : 0, runMutex)),
+    ...group("holder", scope === "minority" ? [...holders(5_000, 10_000), ...balanced] : [], true),
+    ...group("waiter", scope === "minority" ? cluster.hosts.map(runWaiter) : [], true),
+    ...group("revoked", scope === "minority" && isSecure(scenario) ? [runRevokedKeys] : [])
+  ]
+}

@@ -2,35 +2,42 @@
  * The machine of one complete node, which uses the production layers except for the network and the disk. The node
  * starts from its disk, stops on a crash or disk failure, and can be restarted.
  */
-import { Cause, Clock, Context, Deferred, Effect, Exit, Fiber, Layer, Scope } from "effect"
+import { type Cause, Context, Deferred, Effect, Exit, Fiber, FiberSet, Layer, Scope } from "effect"
 import { SecureRandom } from "effect/crypto"
+import { existsSync, rmSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
 import { defaults, Limits } from "../../../src/api/Limits.ts"
 import { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { noTls } from "../../../src/config/TlsSettings.ts"
 import type { ClusterKey } from "../../../src/net/ClusterKeyFile.ts"
-import { RaftNode } from "../../../src/node/RaftNode.ts"
+import { CpuMillis } from "../../../src/node/health/Measurements.ts"
+import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
+import { RaftNode, RaftSettings } from "../../../src/node/RaftNode.ts"
 import * as RenewalBatcher from "../../../src/node/requests/RenewalBatcher.ts"
+import * as AutomaticRejoin from "../../../src/ports/AutomaticRejoin.ts"
+import { StreamingApi } from "../../../src/ports/http/streaming/StreamingApi.ts"
 import { ClientStreams } from "../../../src/ports/rpc/ClientStreams.ts"
 import type { Member, NodeId } from "../../../src/raft/Membership.ts"
 import type { RaftState } from "../../../src/raft/RaftState.ts"
+import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { ClusterStatus } from "../../../src/server/cluster/ClusterStatus.ts"
+import { LocalNode } from "../../../src/server/LocalNodeState.ts"
 import * as ClusterLocks from "../../../src/server/locks/ClusterLocks.ts"
 import { Locks } from "../../../src/server/locks/Locks.ts"
 import { layerTraffic } from "../../../src/server/metrics/TrafficCounters.ts"
 import { Rng } from "../../../src/sim/Rng.ts"
-import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { ObservedNode } from "../../../src/sim/World.ts"
+import * as RejoinDirectory from "../../../src/storage/log/RejoinDirectory.ts"
+import { LogStoreError } from "../../../src/storage/LogStore.ts"
 import type { OpenWire } from "../../../src/transport/ByteTransport.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import { MemoryNetwork } from "../../../src/transport/MemoryNetwork.ts"
+import { ourVersions } from "../../../src/transport/ProtocolVersions.ts"
 import * as TransportMemory from "../../../src/transport/TransportMemory.ts"
 import { ClientAuth, guarded, isSecure, open } from "./ClientAuth.ts"
 import type { NodeDisk } from "./NodeDisk.ts"
-import type { NodeStats } from "./NodeStats.ts"
-import type { Oracle } from "./Oracle.ts"
+import type { Checkers, Run } from "./NodeHarness.ts"
 import type { SimClock } from "./SimClock.ts"
-import type { TurnObserver } from "./TurnObserver.ts"
-import type { ViolationLog } from "./ViolationLog.ts"
 
 /** The services of a node that is up. */
 export interface Running {
@@ -38,41 +45,54 @@ export interface Running {
   readonly locks: Locks["Service"]
   readonly clientStreams: ClientStreams["Service"]
   readonly auth: ClientAuth["Service"]
-  readonly scope: Scope.Closeable
+  readonly streamingApi: StreamingApi["Service"]
+  readonly clusterStatus: ClusterStatus["Service"]
+  /** Starts a fiber in the node's process. */
+  readonly fork: (effect: Effect.Effect<void>) => Fiber.Fiber<void>
+  readonly stopped: Effect.Effect<void>
 }
 
-export interface HostContext {
+export interface HostContext extends Run, Checkers {
   readonly network: MemoryNetwork["Service"]
   /** The current or last address of each node. A node reads this when it starts. */
   readonly peers: Map<NodeId, { readonly host: string; readonly port: number; readonly isInitialVoter: boolean }>
-  readonly oracle: Oracle
-  readonly turnObserver: TurnObserver
-  readonly violations: ViolationLog
-  readonly stats: NodeStats
-  readonly scenario: Scenario
+  /** Whether the cluster would survive the loss of this node's disk. */
+  readonly mayLose: (host: NodeHost) => boolean
   readonly rng: Rng
 }
 
 export class NodeHost implements ObservedNode {
   readonly id: NodeId
   readonly at: number
+  readonly httpPort: number
+  readonly rpcPort: number
   readonly disk: NodeDisk
   readonly clock: SimClock
   running: Running | undefined
   /** The Raft state after the latest iteration of the node's main loop. */
   state: RaftState | undefined
-  /** The incarnation number, which increases with each crash. */
+  /** The incarnation number, which changes with each start and crash. */
   incarnation = 0
   /** The error of the latest failure. */
   lastError = ""
   /** The cluster key file on this machine, or null. A node that starts without the file does not watch for it. */
   keys: ReadonlyArray<ClusterKey> | null = null
-  /** The node starts on an empty disk to join an existing cluster, and never bootstraps one. */
+  /** Whether the node starts with `--join`. It then never bootstraps a cluster, and rejoins if its data is corrupt. */
   joins: boolean
+  /** The newest peer protocol version that the node offers from its next start on. */
+  version: number
+  /** While the node's links are slow, draws the delay of a message. `linkMillisMax` is the longest delay so far. */
+  drawLinkDelay: (() => number) | null = null
+  linkMillisMax = 0
+  /** The node does not restart before this time. */
+  stoppedUntil = 0
+  cpuMillis = 0
+  sentMessages = 0
   readonly #context: HostContext
   readonly #moves: Rng
-  /** The scope of a start in progress. */
-  #starting: Scope.Closeable | undefined
+  /** The real directory in which an automatic rejoin keeps its markers. The stores are in memory. */
+  readonly #dataDir: string
+  #process: Scope.Closeable | undefined
   /** Set while the node is crashing. */
   #crashing: Deferred.Deferred<void> | undefined
 
@@ -82,6 +102,10 @@ export class NodeHost implements ObservedNode {
     this.disk = place.disk
     this.clock = place.clock
     this.joins = place.joins
+    this.httpPort = 8081 + place.at
+    this.rpcPort = 7081 + place.at
+    this.version = context.scenario.oldVersions[place.at] ?? ourVersions.newest
+    this.#dataDir = join(context.directory, place.id)
     this.#context = context
     this.#moves = new Rng(context.scenario.seed + place.at).fork()
   }
@@ -92,27 +116,49 @@ export class NodeHost implements ObservedNode {
 
   /** Whether the node is fully stopped. False while it is starting or crashing. */
   get isDown(): boolean {
-    return this.running === undefined && this.#starting === undefined && this.#crashing === undefined
+    return this.#process === undefined && this.#crashing === undefined
   }
 
-  /** Starts the node if it is down. On a faulty disk the start may fail, and is retried later. */
-  readonly start: Effect.Effect<void> = Effect.suspend(() => this.isDown ? this.#start() : Effect.void)
+  /** Runs the node, which must be down. Returns why it has failed to start or has stopped, or null after a crash. */
+  readonly run: Effect.Effect<Cause.Cause<unknown> | null> = Effect.gen({ self: this }, function*() {
+    this.#move()
+    const scope = this.#process = Scope.makeUnsafe()
+    const exit = yield* AutomaticRejoin.start(this.#build()).pipe(
+      Effect.flatMap((node) => node.join),
+      Effect.ensuring(Effect.sync(() => this.#context.time.awaitingIo.delete(this))),
+      Scope.provide(Scope.forkUnsafe(scope)),
+      Effect.provideService(NodeConfig, this.#config()),
+      Effect.provideContext(this.clock.context),
+      Effect.forkIn(scope),
+      Effect.flatMap(Fiber.await)
+    )
+    return this.#process === scope && Exit.isFailure(exit) ? exit.cause : null
+  })
+
+  replaceDisk(): void {
+    rmSync(this.#dataDir, { recursive: true, force: true })
+    this.disk.wipe()
+    this.joins = true
+    this.lastError = ""
+  }
 
   /** Cuts the machine's power, or kills only the process. The node may still be starting. */
   readonly crash = (how: "killed" | "power" = "power"): Effect.Effect<void> =>
     Effect.suspend(() => {
-      const scope = this.running?.scope ?? this.#starting
+      const scope = this.#process
       if (!scope) return this.#crashing ? Deferred.await(this.#crashing) : Effect.void
       const crashed = this.#crashing = Deferred.makeUnsafe<void>()
+      this.#process = undefined
       this.running = undefined
-      this.state = undefined
-      this.#starting = undefined
-      this.incarnation += 1
       this.disk.cutPower()
       const loses = this.#context.rng.chance(0.5) && how === "power"
       return this.#context.network.crash(this.id, { loses }).pipe(
+        Effect.map(() => this.clock.resume()),
         Effect.andThen(Scope.close(scope, Exit.void)),
         Effect.andThen(Effect.sync(() => {
+          // Until its fibers have ended, the node may still commit entries, which the invariants must observe.
+          this.#endIncarnation()
+          if (this.disk.isRotten && !this.#context.mayLose(this)) this.disk.undoRot()
           if (how === "power") this.disk.crash()
           else this.disk.kill()
           this.#crashing = undefined
@@ -132,32 +178,55 @@ export class NodeHost implements ObservedNode {
     if (place.isInitialVoter && this.#moves.chance(moveRate)) peers.set(this.id, { ...place, port: place.port + 100 })
   }
 
-  #start(): Effect.Effect<void> {
+  #endIncarnation(): void {
+    this.running = undefined
+    this.state = undefined
+    this.incarnation += 1
+  }
+
+  /** Builds the node's services. An automatic rejoin does that several times in one process. */
+  #build() {
+    const { time, violations } = this.#context
     return Effect.gen({ self: this }, function*() {
-      this.#move()
-      const scope = yield* Scope.make()
-      this.#starting = scope
-      const build = Scope.provide(Layer.build(Layer.fresh(this.#layer())), scope)
-      const built = yield* Effect.flatMap(Effect.forkIn(build, scope), Fiber.await)
-      if (this.#starting !== scope) return undefined
-      this.#starting = undefined
-      if (Exit.isSuccess(built) && this.disk.isCorrupt) {
-        this.#context.violations.report(`${this.id} started from a corrupt disk`)
+      const process = this.#process
+      time.awaitingIo.delete(this)
+      this.#endIncarnation()
+      yield* this.#selectStore((yield* NodeConfig).dataDir)
+      const services = yield* Layer.build(Layer.fresh(this.#layer()))
+      if (this.disk.isCorrupt) violations.report(`${this.id} started from a corrupt disk`)
+      const [fork, stopped] = [yield* FiberSet.makeRuntime(), yield* Deferred.make<void>()]
+      const running: Running = {
+        node: Context.get(services, RaftNode),
+        locks: Context.get(services, Locks),
+        clientStreams: Context.get(services, ClientStreams),
+        auth: Context.get(services, ClientAuth),
+        streamingApi: Context.get(services, StreamingApi),
+        clusterStatus: Context.get(services, ClusterStatus),
+        fork: (effect) => fork(Effect.onExit(effect, (exit) => Effect.sync(() => violations.observe(exit)))),
+        stopped: Deferred.await(stopped)
       }
-      if (Exit.isFailure(built)) {
-        this.lastError = Cause.pretty(built.cause).split("\n")[0] ?? ""
-        return yield* Scope.close(scope, Exit.void)
-      }
-      const of = <I, S>(service: Context.Service<I, S>) => Context.get(built.value as Context.Context<I>, service)
-      this.running = {
-        node: of(RaftNode),
-        locks: of(Locks),
-        clientStreams: of(ClientStreams),
-        auth: of(ClientAuth),
-        scope
-      }
-      return undefined
-    })
+      if (process !== undefined && this.#process === process) this.running = running
+      yield* Effect.addFinalizer(() => {
+        if (this.running === running) this.running = undefined
+        return Deferred.succeed(stopped, undefined)
+      })
+      return running.node
+    }).pipe(
+      // A rejoin copies a real file before its next attempt.
+      Effect.tapError(() => Effect.sync(() => time.awaitingIo.add(this)))
+    )
+  }
+
+  /** During a rejoin, the disk holds the new store, and the data directory itself stays corrupt. */
+  #selectStore(dataDir: string): Effect.Effect<void, LogStoreError> {
+    const rejoining = RejoinDirectory.pathIn(this.#dataDir)
+    if (!existsSync(rejoining)) return Effect.void
+    if (dataDir !== rejoining) {
+      return Effect.fail(new LogStoreError({ reason: "corrupt", message: "the log is corrupt" }))
+    }
+    const marker = join(rejoining, "log.simulated")
+    if (!existsSync(marker)) this.disk.wipe()
+    return Effect.sync(() => writeFileSync(marker, ""))
   }
 
   #layer() {
@@ -165,17 +234,18 @@ export class NodeHost implements ObservedNode {
     const keys = Effect.sync(() => this.keys ?? [])
     const secured = isSecure(scenario) ? { keys: this.keys === null ? Effect.succeed([]) : keys } : {}
     const transport = Layer.provide(
-      TransportMemory.layer({ ...secured, listen: peers.get(this.id)! }),
+      TransportMemory.layer({
+        ...secured,
+        listen: peers.get(this.id)!,
+        versions: { ...ourVersions, newest: this.version }
+      }),
       Layer.succeed(MemoryNetwork, pausable(network, this.clock))
     )
     const entry = isSecure(scenario) ? guarded({ id: this.id, oracle, violations, stats }) : open
-    return ClientStreams.layer.pipe(
-      Layer.provide([
-        ClusterStatus.layer,
-        Layer.effect(Locks, Effect.map(ClientAuth, ({ locks }) => locks))
-      ]),
+    return Layer.merge(ClientStreams.layer, StreamingApi.layer).pipe(
+      Layer.provide([LocalNode.layer, Layer.effect(Locks, Effect.map(ClientAuth, ({ locks }) => locks))]),
       Layer.provideMerge(entry),
-      Layer.provideMerge(ClusterLocks.layer),
+      Layer.provideMerge([ClusterLocks.layer, ClusterStatus.layer, Guard.layer]),
       Layer.provideMerge(RaftNode.layer),
       Layer.provide([
         Layer.succeed(Limits, limits),
@@ -184,12 +254,13 @@ export class NodeHost implements ObservedNode {
         this.disk.logLayer,
         this.disk.snapshotLayer,
         turnObserver.layer(this, transport),
-        Layer.succeed(NodeConfig, this.#config()),
+        Layer.succeed(RaftSettings, scenario.settings),
+        Layer.succeed(MemoryLimit, scenario.memoryBytesMax),
+        Layer.succeed(CpuMillis, () => this.cpuMillis),
         Layer.succeed(RenewalBatcher.UnpacedMax, scenario.unpacedMax)
       ]),
       Layer.provide(Layer.succeed(ClusterKeys, this.keys === null ? null : keys)),
-      Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make(bytesFrom(rng)))),
-      Layer.provide(Layer.succeed(Clock.Clock, this.clock.clock))
+      Layer.provide(Layer.succeed(SecureRandom.SecureRandom, SecureRandom.make(bytesFrom(rng))))
     )
   }
 
@@ -199,9 +270,9 @@ export class NodeHost implements ObservedNode {
     return NodeConfig.of({
       nodeId: this.id,
       host: "127.0.0.1",
-      httpPort: 8081 + this.at,
+      httpPort: this.httpPort,
       raftPort: peers.get(this.id)!.port,
-      rpcPort: 7081 + this.at,
+      rpcPort: this.rpcPort,
       redisPort: null,
       etcdPort: null,
       ownOrigins: [],
@@ -210,7 +281,7 @@ export class NodeHost implements ObservedNode {
       tls: noTls,
       identity: null,
       keepAliveMillis: 1,
-      dataDir: "",
+      dataDir: this.#dataDir,
       // A joining node lists all potential leaders. A spare that does not join lists more than the initial voters.
       peers: new Map(
         [...peers].filter(([, { isInitialVoter }]) =>
@@ -221,7 +292,7 @@ export class NodeHost implements ObservedNode {
       timings: { ...timings, clockStepMillisMax: timings.electionMillisMin, leaderWaitMillis: 2000 },
       snapshots: { entries, bytesMin: 1, retainedEntries },
       compareIntervalMillis: 100 + 200 * (this.#context.scenario.seed % 3),
-      scrubIntervalMillis: this.#context.scenario.scrubIntervalMillis ?? 0,
+      scrubIntervalMillis: 200,
       eventsKept: 100,
       historyKept: 100,
       limits

@@ -5,21 +5,20 @@
 import { Effect } from "effect"
 import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
-import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { AdminRequest } from "../../../src/transport/AdminRequest.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost } from "./NodeHost.ts"
+import type { NodeScenario } from "./NodeScenario.ts"
 import type { NodeStats } from "./NodeStats.ts"
 
 export class NodeOperator {
   readonly #cluster: NodeCluster
-  readonly #scenario: Scenario
+  readonly #scenario: NodeScenario
   readonly #stats: NodeStats
   readonly #rng: Rng
   #waitMillis: number
-  #isOver = false
 
-  constructor(cluster: NodeCluster, scenario: Scenario, stats: NodeStats, rng: Rng) {
+  constructor(cluster: NodeCluster, scenario: NodeScenario, stats: NodeStats, rng: Rng) {
     this.#cluster = cluster
     this.#scenario = scenario
     this.#stats = stats
@@ -27,16 +26,11 @@ export class NodeOperator {
     this.#waitMillis = scenario.changeMillis
   }
 
-  /** Stops making changes. */
-  end(): void {
-    this.#isOver = true
-  }
-
   /** Advances the operator's timer by `millis`. */
   advance(millis: number): Effect.Effect<void> {
     const { changeMillis } = this.#scenario
     this.#waitMillis -= millis
-    if (changeMillis === 0 || this.#isOver || this.#waitMillis > 0) return Effect.void
+    if (changeMillis === 0 || this.#cluster.isOver || this.#waitMillis > 0) return Effect.void
     this.#waitMillis = changeMillis * (0.5 + this.#rng.next())
     const { hosts, up } = this.#cluster
     if (up.length === 0) return Effect.void

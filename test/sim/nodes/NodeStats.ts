@@ -1,34 +1,44 @@
 /**
- * The statistics of a run of the node harness. They expose vacuous runs.
+ * Counts how often each fault took effect and each rare branch was reached. A count that stays zero over many runs
+ * shows that the simulation no longer tests something.
  */
-export class NodeStats {
-  commits = 0
-  grants = 0
-  elections = 0
-  matchingHashes = 0
-  visits = 0
-  sessionless = 0
-  redisLocks = 0
-  etcdLocks = 0
-  cancellations = 0
-  losses = 0
-  reads = 0
-  pauses = 0
-  clientPartitions = 0
-  crashes = 0
-  kills = 0
-  brokenDisks = 0
-  diskFaults = 0
-  clockSteps = 0
-  cuts = 0
-  lostDisks = 0
-  corruptDisks = 0
-  changes = 0
-  accessChanges = 0
-  grantsByKey = 0
-  denials = 0
-  foreignUses = 0
-  keyRotations = 0
-  linksEnded = 0
-  recoveryMillis = 0
+import { Cause, Logger } from "effect"
+import { nodeFaultKinds } from "./NodeScenario.ts"
+import type { ViolationLog } from "./ViolationLog.ts"
+
+/** The branches that a node reports in its log, by the start of the message. */
+const logged = {
+  snapshotFetches: "fetching a snapshot from",
+  failedSnapshots: "failed to write a snapshot",
+  resumedWrites: "disk space is available again",
+  logRewrites: "rewrote the corrupt log",
+  snapshotRewrites: "rewrote the corrupt snapshot",
+  automaticRejoins: "rejoined, and set the corrupt data aside",
+  divergenceRepairs: "repaired this node's state",
+  leaderPlacements: "transferring leadership to",
+  memoryRejections: "the memory limit is reached"
 }
+
+const names = [
+  ...nodeFaultKinds.map((kind) => `fault ${kind}` as const),
+  ...Object.keys(logged) as Array<keyof typeof logged>,
+  ...["commits", "grants", "elections", "matchingHashes", "reads", "changes", "restores"] as const,
+  ...["kills", "brokenDisks", "lostDisks", "corruptDisks", "interruptedRepairs", "repairedMajorities"] as const,
+  ...["stale: behind", "stale: leaderless", "stale: diverged"] as const,
+  ...["visits", "sessionless", "redisLocks", "etcdLocks", "cancellations", "losses", "closedClients"] as const,
+  ...["rpcMessages", "streamMessages", "httpRequests", "balancedConnections", "gatewayRejections"] as const,
+  ...["pauses", "clientPartitions", "linksEnded", "lateRequests"] as const,
+  ...["accessChanges", "grantsByKey", "denials", "revokedKeyUses", "foreignUses", "keyRotations"] as const
+]
+
+export type NodeStats = Record<typeof names[number], number>
+
+export const emptyStats = (): NodeStats => Object.fromEntries(names.map((name) => [name, 0])) as NodeStats
+
+/** A logger that counts branches, and treats an internal error as a violation. */
+export const loggerOf = (stats: NodeStats, violations: ViolationLog) =>
+  Logger.make(({ cause, message }) => {
+    const text = String(message)
+    if (text.startsWith("Internal error")) violations.report(`${text}: ${Cause.pretty(cause)}`)
+    for (const [name, start] of Object.entries(logged)) if (text.startsWith(start)) stats[name as keyof NodeStats] += 1
+  })

@@ -8,13 +8,13 @@
 import { Effect, Layer } from "effect"
 import * as Codec from "../../../src/node/codec/Codec.ts"
 import { type Applied, LockStore } from "../../../src/node/LockStore.ts"
-import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
 import { isSecureBootstrap } from "../../../src/node/SecureBootstrap.ts"
 import type { Entry } from "../../../src/raft/Entry.ts"
 import { describeMismatch } from "../../../src/sim/core/SpecConformance.ts"
 import type { ReplicatedClock } from "../../../src/sim/invariants/ReplicatedClock.ts"
 import type { Holdings } from "../../../src/sim/MutualExclusionChecker.ts"
 import { isSame, type World } from "../../../src/sim/World.ts"
+import type { LockView } from "../../../src/spec/Commands.ts"
 import { withoutReads } from "../../../src/spec/EtcdTransactions.ts"
 import { LockSpec } from "../../../src/spec/LockSpec.ts"
 import { AccountModel } from "./AccountModel.ts"
@@ -26,6 +26,12 @@ interface Known {
   readonly settled: Applied["settled"]
   /** The replies to the entry's access commands, and the digest of the resulting access table. */
   readonly access: string
+}
+
+/** What a restore of the state after one entry must respect. */
+interface Summary {
+  readonly lastToken: number
+  readonly ttlMillisMax: number
 }
 
 export interface OracleContext {
@@ -49,6 +55,9 @@ export class Oracle {
   readonly #history: Array<Known> = []
   /** The current lock store of each node. Changes that a harness makes through it bypass the checks. */
   readonly stores = new Map<string, LockStore["Service"]>()
+  readonly #summaries: Array<Summary> = []
+  /** The locks that are in use after the latest entry. */
+  locks: ReadonlyArray<LockView> = []
   grants = 0
 
   constructor({ leases, clock, holdings, violations, world }: OracleContext) {
@@ -64,8 +73,16 @@ export class Oracle {
     return this.#history.length
   }
 
+  get hasSessions(): boolean {
+    return this.#spec.hasSessions
+  }
+
+  summaryAt(index: number): Summary {
+    return this.#summaries[index - 1]!
+  }
+
   /** The lock store of one node, wrapped with the checks. */
-  layer(node: string): Layer.Layer<LockStore | MemoryLimit> {
+  layer(node: string): Layer.Layer<LockStore> {
     const watched = Effect.map(LockStore, (store) => {
       this.stores.set(node, store)
       let last = 0
@@ -82,8 +99,7 @@ export class Oracle {
         }
       }
     })
-    // The specification has no memory limit.
-    return Layer.merge(Layer.provide(Layer.effect(LockStore, watched), LockStore.layer), Layer.succeed(MemoryLimit, 0))
+    return Layer.provide(Layer.effect(LockStore, watched), LockStore.layer)
   }
 
   /** Checks the result of a read. `since` is the number of entries applied when the read was requested. */
@@ -117,9 +133,12 @@ export class Oracle {
       throw new Error(describeMismatch(entry.index, commands, settled, expected))
     }
     this.#leases.committed(commands, settled, this.#clock.madeAt(entry) ?? Infinity)
-    for (const name of new Set([...this.#reads.names, ...this.#spec.lockNames()])) {
-      this.#reads.note(entry.index, name, this.#spec.lock(name))
-    }
+    const names = this.#spec.lockNames()
+    const freed = this.locks.flatMap(({ name }) => names.includes(name) ? [] : this.#spec.lock(name))
+    this.locks = names.map((name) => this.#spec.lock(name))
+    for (const view of [...freed, ...this.locks]) this.#reads.note(entry.index, view.name, view)
+    const ttls = this.#spec.sessions().map(({ expires, kept, ttlMs }) => expires ?? kept ? 0 : ttlMs)
+    this.#summaries.push({ lastToken: this.#spec.lastToken, ttlMillisMax: Math.max(0, ...ttls) })
     const isHeld = (lock: string, token: number) => this.#spec.check(lock, token)
     this.#leases.ended(isHeld)
     this.#holdings.expectHeld(isHeld)

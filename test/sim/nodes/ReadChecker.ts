@@ -31,11 +31,6 @@ export class ReadChecker {
       was.map((one) => one.text).join(", then ")
     }`
   }
-
-  /** The locks that have any history. */
-  get names(): Iterable<string> {
-    return this.#past.keys()
-  }
 }
 
 const free: ObservedLock = { mode: null, permits: 1, holders: [], queueLength: 0, lastToken: null }

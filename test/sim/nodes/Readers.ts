@@ -2,24 +2,24 @@
  * Periodically reads locks from every node that considers itself leader, starting at its election, and from one other
  * node, which forwards the read.
  */
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Rng } from "../../../src/sim/Rng.ts"
-import type { Scenario } from "../../../src/sim/Scenario.ts"
 import type { NodeCluster } from "./NodeCluster.ts"
 import type { NodeHost } from "./NodeHost.ts"
+import type { NodeScenario } from "./NodeScenario.ts"
 import type { NodeStats } from "./NodeStats.ts"
 import type { Oracle } from "./Oracle.ts"
 
 export class Readers {
   readonly #cluster: NodeCluster
   readonly #oracle: Oracle
-  readonly #scenario: Scenario
+  readonly #scenario: NodeScenario
   readonly #stats: NodeStats
   readonly #rng: Rng
   #waitMillis = 0
 
-  constructor(cluster: NodeCluster, oracle: Oracle, scenario: Scenario, stats: NodeStats, rng: Rng) {
+  constructor(cluster: NodeCluster, oracle: Oracle, scenario: NodeScenario, stats: NodeStats, rng: Rng) {
     this.#cluster = cluster
     this.#oracle = oracle
     this.#scenario = scenario
@@ -59,7 +59,7 @@ export class Readers {
       }),
       // If the node crashes, the read may fail or never complete.
       Effect.ignoreCause,
-      Effect.provideService(Clock.Clock, host.clock.clock)
+      Effect.provideContext(host.clock.context)
     )
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Simulated Redis lock clients. Each command may go to another node, because the port keeps no state about a lock.
  */
-import { Clock, Deferred, Effect, Option } from "effect"
+import { Deferred, Effect, Option } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { Limits } from "../../../src/api/Limits.ts"
 import { LockName } from "../../../src/lock/Identifiers.ts"
@@ -19,8 +19,8 @@ import { Locks } from "../../../src/server/locks/Locks.ts"
 import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Holding } from "../../../src/sim/MutualExclusionChecker.ts"
 import { callerOf } from "./ClientAuth.ts"
+import type { ProgramContext } from "./NodeHarness.ts"
 import { bytesFrom, limits, type Running } from "./NodeHost.ts"
-import type { SessionlessContext } from "./SessionlessClient.ts"
 
 /**
  * With a second key, the script acquires the first lock only if the second is free. Without a TTL the lock never
@@ -45,20 +45,20 @@ interface UncertainAcquire {
   readonly value: string
 }
 
-interface Attempt extends SessionlessContext {
+interface Attempt extends ProgramContext {
   readonly value: string
   readonly uncertain: Array<UncertainAcquire>
 }
 
 /** Acquires, extends and releases one lock of the pair after another, until the run ends. */
-export const runProgram = (context: SessionlessContext): Effect.Effect<void> =>
+export const runProgram = (context: ProgramContext): Effect.Effect<void> =>
   repeatAttempts(context, context.scenario.clients.thinkMillisMax, usePair)
 
 /** Polls for one lock and holds it briefly, so that its acquires often wait in the queue. */
-export const runPolling = (context: SessionlessContext): Effect.Effect<void> => repeatAttempts(context, 50, useSingle)
+export const runPolling = (context: ProgramContext): Effect.Effect<void> => repeatAttempts(context, 50, useSingle)
 
 const repeatAttempts = (
-  context: SessionlessContext,
+  context: ProgramContext,
   thinkMillisMax: number,
   use: (attempt: Attempt) => Effect.Effect<void>
 ) =>
@@ -72,7 +72,7 @@ const repeatAttempts = (
     // Only doubtful acquires are released, so a grant behind a "not acquired" reply remains and fails the run.
     yield* Effect.sleep(lateMillis)
     for (const { lock, value } of uncertain) yield* release({ ...context, uncertain, value }, lock)
-  }).pipe(Effect.provideService(Clock.Clock, context.host.clock.clock))
+  })
 
 /** The maximum delay after which a command may still take effect. */
 const lateMillis = 3000
@@ -168,7 +168,7 @@ const noReply = Symbol("no reply")
  * Sends one command to a random node. Another command follows, either in the same batch or after a random delay, which
  * ends a wait in the queue.
  */
-const send = Effect.fnUntraced(function*(context: SessionlessContext, ...text: ReadonlyArray<string>) {
+const send = Effect.fnUntraced(function*(context: ProgramContext, ...text: ReadonlyArray<string>) {
   const { cluster: { up }, rng, scenario: { clients } } = context
   if (up.length === 0) return noReply
   const dispatcher = yield* connect(context, pickAt(up, rng.next()))
@@ -188,7 +188,7 @@ const send = Effect.fnUntraced(function*(context: SessionlessContext, ...text: R
   return Option.isNone(reply) || reply.value instanceof RedisError ? noReply : reply.value
 })
 
-const connect = Effect.fnUntraced(function*({ host, keyring, rng }: SessionlessContext, { auth, node }: Running) {
+const connect = Effect.fnUntraced(function*({ host, keyring, rng }: ProgramContext, { auth, node }: Running) {
   const client = makeClient(1, { host: "127.0.0.1", port: 6379 }, callerOf(keyring, host))
   const makeBackend = yield* LockBackend.make(() => true).pipe(
     Effect.provideService(Locks, auth.locks),

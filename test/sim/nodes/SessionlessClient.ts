@@ -3,7 +3,7 @@
  * implicit session, renews it while the client waits, and restarts its TTL at the grant. The client measures its lease
  * from before it sent the request.
  */
-import { Clock, Effect, Option } from "effect"
+import { Effect, Exit, Option, Scope } from "effect"
 import type { Grant } from "../../../src/api/LockEndpoints.ts"
 import { CurrentCaller } from "../../../src/server/access/Caller.ts"
 import * as SessionApi from "../../../src/server/locks/SessionApi.ts"
@@ -12,20 +12,14 @@ import { pickAt } from "../../../src/sim/FaultSchedule.ts"
 import type { Holding } from "../../../src/sim/MutualExclusionChecker.ts"
 import { isDriftBounded } from "../../../src/sim/Scenario.ts"
 import { callerOf } from "./ClientAuth.ts"
-import type { ProgramContext } from "./LibraryClient.ts"
-import type { NodeCluster } from "./NodeCluster.ts"
+import type { ProgramContext } from "./NodeHarness.ts"
 import type { Running } from "./NodeHost.ts"
 
-export interface SessionlessContext extends ProgramContext {
-  readonly cluster: NodeCluster
-  /** Sessions that have leaked to other clients. */
-  readonly leaked: Array<LeakedSession>
-}
-
 /** Acquires locks until the run closes. */
-export const runSessionless = (context: SessionlessContext): Effect.Effect<void> =>
+export const runSessionless = (context: ProgramContext): Effect.Effect<void> =>
   Effect.gen(function*() {
-    const { isClosing, rng, scenario: { clients } } = context
+    const { grants, host, isClosing, rng, scenario: { clients } } = context
+    grants.watch(host.name, clients.ttlMillis)
     for (let visits = 1; !isClosing(); visits++) {
       yield* Effect.sleep(Math.ceil(rng.next() * clients.thinkMillisMax) + 10)
       const node = pickNode(context)
@@ -37,17 +31,14 @@ export const runSessionless = (context: SessionlessContext): Effect.Effect<void>
       yield* Effect.provideService(attempt, CurrentCaller, caller)
       if (guard !== null) yield* Effect.provideService(useLeakedSession(context, node), CurrentCaller, caller)
     }
-  }).pipe(Effect.provideService(Clock.Clock, context.host.clock.clock))
+  })
 
-const pickNode = ({ cluster: { up }, rng }: SessionlessContext): Running | undefined =>
+const pickNode = ({ cluster: { up }, rng }: ProgramContext): Running | undefined =>
   up.length > 0 ? pickAt(up, rng.next()) : undefined
 
-/**
- * Acquires a lock with a timeout and holds it. The timeout covers a crashed node, and also simulates a client that
- * disconnects.
- */
+/** Acquires a lock and holds it. A timeout simulates a client that disconnects. */
 const acquireAndHold = Effect.fnUntraced(
-  function*(context: SessionlessContext, { auth: { locks } }: Running, params: AcquireSpec) {
+  function*(context: ProgramContext, { auth: { locks }, stopped }: Running, params: AcquireSpec) {
     const { host, rng, scenario: { clients }, stats } = context
     const sentAt = yield* realMillis(context)
     const { lock, maxHoldMs: _, ...others } = params
@@ -58,7 +49,8 @@ const acquireAndHold = Effect.fnUntraced(
       waitMs: rng.chance(0.3) ? 0 : params.waitMs
     })
     const timeoutMillis = rng.chance(clients.cancelRate) ? rng.next() * clients.waitMillisMax : params.waitMs + 3000
-    const answer = yield* Effect.timeoutOption(Effect.option(request), Math.ceil(timeoutMillis) + 1)
+    const response = Effect.raceFirst(Effect.option(request), Effect.as(stopped, Option.none<Grant>()))
+    const answer = yield* Effect.timeoutOption(response, Math.ceil(timeoutMillis) + 1)
     if (Option.isNone(answer)) stats.cancellations += 1
     const grant = Option.getOrUndefined(Option.flatten(answer))
     if (grant !== undefined) yield* hold(context, grant, params, sentAt)
@@ -66,7 +58,7 @@ const acquireAndHold = Effect.fnUntraced(
 )
 
 const hold = Effect.fnUntraced(
-  function*(context: SessionlessContext, grant: Grant, params: AcquireSpec, sentAt: number) {
+  function*(context: ProgramContext, grant: Grant, params: AcquireSpec, sentAt: number) {
     const { recorder, holdings, host, rng, violations, scenario: { clients }, stats } = context
     const lease = { until: deadlineOf(context, sentAt, clients.ttlMillis), ttlMillis: clients.ttlMillis }
     stats.sessionless += 1
@@ -84,18 +76,21 @@ const hold = Effect.fnUntraced(
       }
       violations.check("mutual exclusion", () => holdings.begin(holding))
       if (recorder.isEnabled) recorder.note("grant", `${host.name} acquires ${params.lock} with token ${grant.token}`)
+      const use = yield* Scope.make()
+      yield* Scope.provide(context.grants.use(grant.token), use)
       for (let left = rng.next() * 2 * clients.holdMillisMax; left > 0; left -= clients.ttlMillis / 3) {
         yield* Effect.sleep(Math.ceil(Math.min(left, clients.ttlMillis / 3)))
         if (left > clients.ttlMillis / 3) yield* renew(context, grant, lease)
       }
       holding.isOver = true
+      yield* Scope.close(use, Exit.void)
     }
     if (rng.chance(clients.vanishRate)) return
     const node = pickNode(context)
     if (node === undefined) return
     const { locks } = node.auth
     const { session, token } = grant
-    const over: Effect.Effect<unknown, unknown> = leavesLockHeld(context, token)
+    const over: Effect.Effect<unknown, { readonly _tag: string }> = leavesLockHeld(context, token)
       ? SessionApi.renewAs(locks, { session, ttlMs: clients.ttlMillis, leaves: true })
       : SessionApi.release(locks, params.lock, { session, token })
     yield* Effect.timeoutOption(Effect.option(over), 3000)
@@ -106,7 +101,7 @@ const hold = Effect.fnUntraced(
  * Whether the client exits and leaves its lock held. The decision draws no random number, so it does not perturb the
  * run.
  */
-const leavesLockHeld = ({ scenario: { clients } }: SessionlessContext, token: number): boolean =>
+const leavesLockHeld = ({ scenario: { clients } }: ProgramContext, token: number): boolean =>
   clients.powerRate > 0 && token % 4 === 0
 
 interface Lease {
@@ -116,7 +111,7 @@ interface Lease {
 }
 
 /** Renews the session. Expiry before the client's local deadline is a violation. */
-const renew = Effect.fnUntraced(function*(context: SessionlessContext, { session }: Grant, lease: Lease) {
+const renew = Effect.fnUntraced(function*(context: ProgramContext, { session }: Grant, lease: Lease) {
   const node = pickNode(context)
   if (node === undefined) return
   const sentAt = yield* realMillis(context)
@@ -126,7 +121,7 @@ const renew = Effect.fnUntraced(function*(context: SessionlessContext, { session
     lease.until = Math.min(lease.until, deadlineOf(context, sentAt, ttlMs))
   }
   const { locks } = node.auth
-  const renewed = Effect.exit<unknown, unknown, never>(
+  const renewed = Effect.exit<unknown, { readonly _tag: string }, never>(
     ttlMs === undefined ? SessionApi.renew(locks, session) : SessionApi.renewAs(locks, { session, ttlMs })
   )
   const answer = Option.getOrUndefined(yield* Effect.timeoutOption(renewed, context.scenario.clients.timeoutMillis))
@@ -145,10 +140,10 @@ const renew = Effect.fnUntraced(function*(context: SessionlessContext, { session
   }
 })
 
-const realMillis = ({ now }: SessionlessContext) => Effect.sync(now)
+const realMillis = ({ now }: ProgramContext) => Effect.sync(now)
 
 /** The client's own deadline, in real time. */
-const deadlineOf = ({ host }: SessionlessContext, sentAt: number, ttlMillis: number): number =>
+const deadlineOf = ({ host }: ProgramContext, sentAt: number, ttlMillis: number): number =>
   sentAt + (0.9 * ttlMillis) / host.clock.rate
 
 export interface LeakedSession extends Pick<Grant, "session" | "token"> {
@@ -171,7 +166,7 @@ const useLeakedSession = (
   const foreign = leaked.slice(-leakedMax).filter(({ account }) => account !== host.account)
   if (foreign.length === 0) return Effect.void
   const { account, lock, session, token } = pickAt(foreign, rng.next())
-  const used: Effect.Effect<unknown, unknown> = rng.chance(0.5)
+  const used: Effect.Effect<unknown, { readonly _tag: string }> = rng.chance(0.5)
     ? SessionApi.renew(locks, session)
     : SessionApi.release(locks, lock, { session, token })
   stats.foreignUses += 1

@@ -12,7 +12,7 @@ import type { InvariantChecker } from "../../../src/sim/invariants/all.ts"
 import { recordTurn, type SimRecorder } from "../../../src/sim/SimRecorder.ts"
 import type { PeerMessage } from "../../../src/transport/PeerMessage.ts"
 import { type Links, Transport } from "../../../src/transport/Transport.ts"
-import { ComparisonChecker } from "./ComparisonChecker.ts"
+import { ComparisonChecker, isAltered } from "./ComparisonChecker.ts"
 import type { NodeHost } from "./NodeHost.ts"
 import type { ViolationLog } from "./ViolationLog.ts"
 
@@ -39,6 +39,7 @@ export class TurnObserver {
   layer<R>(host: NodeHost, transport: Layer.Layer<Transport, never, R>): Layer.Layer<Transport, never, R> {
     const { incarnation } = host
     const see = (to: NodeId, messages: ReadonlyArray<PeerMessage>): void => {
+      host.sentMessages += messages.length
       for (const message of messages) {
         if (message._tag === "Raft") this.#violations.guard(() => this.#shared.sends(host, to, message.message))
         else this.#violations.guard(() => this.comparisons.sends(host.id, message))
@@ -73,7 +74,9 @@ export class TurnObserver {
     this.#shared.turned(turn)
     this.comparisons.turned(after)
     for (const action of actions) {
-      if (action._tag === "SendSnapshot") this.#shared.sends(host, action.to, action.message)
+      if (action._tag !== "SendSnapshot") continue
+      this.#shared.sends(host, action.to, action.message)
+      this.comparisons.hasSpread ||= isAltered(host)
     }
     if (this.#recorder.isEnabled) recordTurn(this.#recorder, turn)
     if (before.role._tag === "Leader" || after.role._tag !== "Leader") return

@@ -2,6 +2,7 @@
  * Collects invariant violations in the node harness. A violation may be detected deep inside a node or client, where a
  * thrown error would look like that component's own. It is therefore recorded here, and ends the run at the next step.
  */
+import { Cause, Exit } from "effect"
 import { checked } from "../../../src/sim/Violation.ts"
 
 export class ViolationLog {
@@ -24,6 +25,11 @@ export class ViolationLog {
   /** Records a violation. */
   report(text: string): void {
     this.#fail ??= new Error(text)
+  }
+
+  /** Records the defect that has ended a fiber, if any. */
+  readonly observe = (exit: Exit.Exit<unknown>): void => {
+    if (Exit.isFailure(exit) && Cause.hasDies(exit.cause)) this.report(`a fiber has died: ${Cause.pretty(exit.cause)}`)
   }
 
   /** Throws the recorded failure, if there is one. */

@@ -8,13 +8,12 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { styleText } from "node:util"
 import { optionsOf, usageError } from "../../../scripts/CommandLine.ts"
-import type { Scenario } from "../../../src/sim/Scenario.ts"
+import { Violation } from "../../../src/sim/Violation.ts"
 import { isHarness } from "../Chunk.ts"
 import { mutants } from "../mutants/catalogue/all.ts"
 import { inject } from "../mutants/inject.ts"
 
-const usage = "npm run sim:replay -- --seed N [--harness core|node|slow-node|divergence|corruption] " +
-  "[--shrink] [--keep NAME] [--mutant WORD]"
+const usage = "npm run sim:replay -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]"
 
 const { values } = optionsOf(usage, {
   options: {
@@ -28,10 +27,6 @@ const { values } = optionsOf(usage, {
 const seed = Number(values.seed)
 const { harness } = values
 if (!Number.isSafeInteger(seed) || !isHarness(harness)) usageError(usage)
-const hasOwnFaults = harness !== "core" && harness !== "node"
-if (hasOwnFaults && (values.shrink || values.keep !== undefined)) {
-  usageError(usage, `a ${harness} run has no fault schedule to shrink or keep`)
-}
 if (values.mutant !== undefined) {
   const [mutant, another] = mutants.filter(({ name }) => name.includes(values.mutant!))
   if (mutant === undefined || another !== undefined) {
@@ -41,31 +36,36 @@ if (values.mutant !== undefined) {
 }
 
 // These modules are imported after the bug is injected, so that they load the mutated source.
-const { run } = await import("./Harness.ts")
-const { draw } = await import("../../../src/sim/Scenario.ts")
+const { drawScenario, run } = await import("../Harness.ts")
 const { shrink } = await import("../Shrink.ts")
 const { Timeline } = await import("../../../src/sim/TimelinePrinter.ts")
 
 /** The limit of shrink attempts. A run of the node harness takes about a second. */
 const triesMax = harness === "core" ? 400 : 120
 
-const ruleOf = (one: Scenario) => Effect.map(Effect.promise(() => run(harness, one)), (broken) => broken?.rule ?? null)
-const drawn = draw(seed)
+const violationOf = (...parameters: Parameters<typeof run>): Promise<Violation | null> =>
+  run(...parameters).then(() => null, (error) => error instanceof Violation ? error : Promise.reject(error))
+
+const drawn = drawScenario(harness, seed)
+const ruleOf = (one: typeof drawn) => Effect.promise(async () => (await violationOf(one))?.rule ?? null)
 const scenario = values.shrink
   ? await Effect.runPromise(shrink(drawn, ruleOf, triesMax))
   : drawn
 const { faults, ...rest } = scenario
-if (!hasOwnFaults) { for (const part of [rest, ...faults]) console.log(JSON.stringify(part)) }
+for (const part of [rest, ...faults]) console.log(JSON.stringify(part))
 
 const paint = process.stdout.isTTY ? styleText : (_: unknown, text: string): string => text
 const timeline = new Timeline(
-  hasOwnFaults ? 3 : scenario.voters + scenario.learners + scenario.spares,
+  scenario.voters + scenario.learners + scenario.spares,
   paint as ConstructorParameters<typeof Timeline>[1],
   (line) => console.log(line),
   true
 )
 timeline.head()
-const violation = await run(harness, scenario, (...event) => timeline.note(...event))
+const violation = await violationOf(
+  scenario,
+  (now) => ({ isEnabled: true, note: (kind, text, node) => timeline.note(now(), kind, text, node) })
+)
 if (violation === null) console.log("no invariant was violated")
 else {
   timeline.note(violation.atMillis, "violation", violation.rule, undefined)

@@ -1,6 +1,6 @@
 /**
  * `npm run test:mutants [-- WORD]` injects each bug of the catalog, or those with the word in their name or file. The
- * simulator must detect each within two minutes.
+ * simulator must detect each within two minutes, or ten if it needs complete nodes.
  */
 import { assert, it, vi } from "@effect/vitest"
 import { availableParallelism } from "node:os"
@@ -11,7 +11,7 @@ vi.setConfig({ maxConcurrency: Math.min(availableParallelism(), 2) })
 
 for (const mutant of mutants) {
   it.concurrent(`${mutant.name} (${mutant.file})`, async () => {
-    const { found } = await runMutant(mutant, 120_000)
+    const { found } = await runMutant(mutant, mutant.drive === "node" ? 600_000 : 120_000)
     assert(found, `the bug was not detected. To replay: npm run test:mutants -- ${JSON.stringify(mutant.name)}`)
     console.log(`seed ${found.seed}: ${found.message.split("\n")[0]}`)
   })

@@ -1,6 +1,7 @@
 /**
  * `npm run sim -- --seeds N [--from S] [--harness NAME]` runs N seeds on all CPU cores. It prints the combined
- * statistics and every seed that violated an invariant, and fails if there is one.
+ * statistics and every seed that violated an invariant, and fails if there is one. A long run of the node harness also
+ * fails if a fault never took effect or a rare branch was never reached.
  */
 import { assert, it } from "@effect/vitest"
 import { availableParallelism } from "node:os"
@@ -61,6 +62,9 @@ const work = (): Promise<void> =>
     go()
   })
 
+/** With this many seeds, even the rarest count is expected to reach about ten. */
+const coverageSeedsMin = 1_000
+
 const timeoutMillis = 24 * 3_600_000
 
 it(`Seeds ${from} to ${to} violate no invariant in the ${harness} harness`, async () => {
@@ -73,4 +77,6 @@ it(`Seeds ${from} to ${to} violate no invariant in the ${harness} harness`, asyn
     `${simulated} simulated seconds on ${width} cores, ${Math.round(1e6 * simulated / (user + system))} per CPU second`
   ].join("\n"))
   assert(failures.length === 0, failures.join("\n\n"))
+  if (harness !== "node" || to - from + 1 < coverageSeedsMin) return
+  assert.deepStrictEqual(Object.keys(counts).filter((name) => counts[name] === 0), [], "these never occurred")
 }, timeoutMillis)

@@ -5,13 +5,6 @@ import type { Mutant } from "../Mutant.ts"
 
 export const accessMutants: ReadonlyArray<Mutant> = [
   {
-    name: "a node that has stopped applying entries authorizes requests without the leader",
-    file: "server/access/AccessConfirmation.ts",
-    from: "freshness.currentSince ?? Infinity",
-    to: "freshness.currentSince ?? -Infinity",
-    test: "test/cluster/StaleState.test.ts"
-  },
-  {
     name: "an account restored from a snapshot has no keys",
     file: "node/LockStore.ts",
     from: "          accessTable = accessIn(restoring.parts())\n",

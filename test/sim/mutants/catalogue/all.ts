@@ -8,7 +8,9 @@ import { comparisonMutants } from "./comparison.ts"
 import { coreMutants } from "./core.ts"
 import { corruptionMutants } from "./corruption.ts"
 import { etcdMutants } from "./etcd.ts"
+import { explorerMutants } from "./explorer.ts"
 import { healthMutants } from "./health.ts"
+import { livenessMutants } from "./liveness.ts"
 import { lockMutants } from "./locks.ts"
 import { membershipMutants } from "./membership.ts"
 import { nodeMutants } from "./nodes.ts"
@@ -29,5 +31,7 @@ export const mutants: ReadonlyArray<Mutant> = [
   ...accessMutants,
   ...redisMutants,
   ...etcdMutants,
-  ...slowNodeMutants
+  ...slowNodeMutants,
+  ...livenessMutants,
+  ...explorerMutants
 ]

@@ -1,9 +1,9 @@
 /**
  * Bugs in the comparison of replicas, and in the repair of a diverged node.
  */
-import type { Mutant } from "../Mutant.ts"
+import { type Mutant, withOnly } from "../Mutant.ts"
 
-const drive = "divergence"
+const simulated = withOnly("diverge")
 const test = "test/cluster/Divergence.test.ts"
 
 export const comparisonMutants: ReadonlyArray<Mutant> = [
@@ -26,35 +26,35 @@ export const comparisonMutants: ReadonlyArray<Mutant> = [
     file: "node/comparison/StateHash.ts",
     from: "hash.update(block)",
     to: "",
-    drive
+    ...simulated
   },
   {
     name: "a diverged leader stays in office",
     file: "raft/Divergence.ts",
     from: "return Leadership.resign(state)",
     to: "return nothing(state)",
-    drive
+    ...simulated
   },
   {
     name: "a diverged node serves stale reads",
     file: "server/locks/Reads.ts",
     from: " && !node.isDiverged()",
     to: "",
-    drive
+    ...simulated
   },
   {
     name: "a diverged node stores no marker",
     file: "storage/snapshots/DiskSnapshotStore.ts",
     from: "writeMarker(disk, divergence)",
     to: "Effect.void",
-    drive
+    ...simulated
   },
   {
     name: "a diverged node removes its marker before the repair is durable",
     file: "node/comparison/Repair.ts",
     from: "const source = yield* this.#fetch()",
     to: "yield* Effect.ignore(snapshotStore.divergence.clear)\n      const source = yield* this.#fetch()",
-    drive
+    ...simulated
   },
   {
     name: "a diverged node campaigns",

@@ -1,9 +1,9 @@
 /**
  * Bugs in the scrubbing and the repair of corrupt data.
  */
-import type { Mutant } from "../Mutant.ts"
+import { type Mutant, withOnly } from "../Mutant.ts"
 
-const drive = "corruption"
+const simulated = withOnly("corrupt", "corrupt-all")
 const test = "test/storage/log/LogStoreSqlite.repair.test.ts"
 
 export const corruptionMutants: ReadonlyArray<Mutant> = [
@@ -12,7 +12,7 @@ export const corruptionMutants: ReadonlyArray<Mutant> = [
     file: "node/LogWriter.ts",
     from: "RaftLog.slice(log, log.start.index, log.lastIndex)",
     to: "RaftLog.slice(log, log.start.index, log.lastIndex).slice(0, -1)",
-    drive
+    ...simulated
   },
   {
     name: "a rewritten log lacks the high-water marks",
@@ -26,14 +26,14 @@ export const corruptionMutants: ReadonlyArray<Mutant> = [
     file: "node/LogWriter.ts",
     from: "      this.#onRewritten = resume\n",
     to: "      resume(Effect.void)\n",
-    drive
+    ...simulated
   },
   {
     name: "snapshots are not scrubbed",
     file: "storage/snapshots/DiskSnapshotStore.ts",
     from: "if (latest === null) return intact",
     to: "if (latest !== undefined) return intact",
-    drive
+    ...simulated
   },
   {
     name: "a rewritten log meets the old write-ahead log",

@@ -47,13 +47,6 @@ const planted: ReadonlyArray<Omit<Mutant, "drive">> = [
     to: "Effect.sync(() => lockStore.answer(query, applier.time))"
   },
   {
-    name: "a node that has stopped applying entries keeps its waiters",
-    file: "node/requests/Router.ts",
-    from: "freshness.staleness !== null &&",
-    to: "false &&",
-    test: "test/cluster/StaleState.test.ts"
-  },
-  {
     name: "an installed snapshot leaves the old state in place",
     file: "node/snapshots/SnapshotFetcher.ts",
     from: "    this.#accepted?.loaded.install()\n",

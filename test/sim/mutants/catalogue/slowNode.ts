@@ -1,9 +1,9 @@
 /**
- * Bugs that let one slow node harm the clients of a cluster, which the slow-node harness or a test must find.
+ * Bugs that let one slow node harm the clients of a cluster, which the node harness or a test must find.
  */
-import type { Mutant } from "../Mutant.ts"
+import { type Mutant, withOnly } from "../Mutant.ts"
 
-const drive = "slow-node"
+const simulated = withOnly("slow-syncs", "hung-disk", "starve", "slow-links", "lossy-links")
 
 export const slowNodeMutants: ReadonlyArray<Mutant> = [
   {
@@ -11,14 +11,14 @@ export const slowNodeMutants: ReadonlyArray<Mutant> = [
     file: "node/health/HealthMonitor.ts",
     from: "administration.placeLeader(move.to, state.term)",
     to: "",
-    drive
+    ...simulated
   },
   {
     name: "a sync that is still running does not count as slow",
     file: "node/LogWriter.ts",
     from: "this.#deps.writes.writingMillis)",
     to: "0)",
-    drive
+    ...simulated
   },
   {
     name: "a client's hedge delay never decays",
@@ -39,6 +39,6 @@ export const slowNodeMutants: ReadonlyArray<Mutant> = [
     file: "client/engine/ClientSession.ts",
     from: "const renewFraction = 1 / 3",
     to: "const renewFraction = 0.85",
-    drive
+    ...simulated
   }
 ]

@@ -1,0 +1,26 @@
+/**
+ * A common interface to the two simulation harnesses.
+ */
+import { Effect } from "effect"
+import { simulate } from "../../src/sim/core/Simulation.ts"
+import { draw, type Scenario } from "../../src/sim/Scenario.ts"
+import { noRecorder, type SimRecorder } from "../../src/sim/SimRecorder.ts"
+import type { Harness, Report } from "./Chunk.ts"
+import { drawNodeScenario, type NodeScenario } from "./nodes/NodeScenario.ts"
+
+export const drawScenario = (harness: Harness, seed: number): NodeScenario | Scenario =>
+  harness === "core" ? draw(seed) : drawNodeScenario(seed)
+
+/** Runs a scenario in its harness, and rejects with the first `Violation`. */
+export const run = async (
+  scenario: NodeScenario | Scenario,
+  recorder: (now: () => number) => SimRecorder = () => noRecorder
+): Promise<Pick<Report, "counts" | "simulatedMillis">> => {
+  if ("scope" in scenario) {
+    // Loading complete nodes takes longer than many runs of the core harness.
+    const { simulateNodes } = await import("./nodes/NodeSimulation.ts")
+    return Effect.runPromise(simulateNodes(scenario, recorder))
+  }
+  const stats = simulate(scenario, { recorder: (scheduler) => recorder(() => scheduler.now) })
+  return { counts: stats.counts(), simulatedMillis: scenario.faultyMillis + stats.recoveryMillisMax }
+}

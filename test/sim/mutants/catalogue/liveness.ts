@@ -1,0 +1,50 @@
+/**
+ * Bugs of release 0.3.0 that need a lasting fault or a client that closes. The node harness must find each of them.
+ */
+import type { Mutant } from "../Mutant.ts"
+
+const drive = "node"
+const runs: NonNullable<Mutant["runs"]> = ({ scope }) => scope === "minority"
+
+export const livenessMutants: ReadonlyArray<Mutant> = [
+  {
+    name: "a node that has stopped applying entries keeps its waiters",
+    file: "node/requests/Router.ts",
+    from: "freshness.staleness !== null &&",
+    to: "false &&",
+    drive,
+    runs
+  },
+  {
+    name: "a node that has stopped applying entries authorizes requests without the leader",
+    file: "server/access/AccessConfirmation.ts",
+    from: "freshness.currentSince ?? Infinity",
+    to: "freshness.currentSince ?? -Infinity",
+    drive,
+    runs,
+    needsAccounts: true
+  },
+  {
+    name: "a client takes a gateway's rejection for the outcome of an acquire",
+    file: "client/engine/AcquireAttempt.ts",
+    from: " || isProxyRejection(problem)",
+    to: "",
+    drive,
+    runs
+  },
+  {
+    name: "a connection that is not in use outlives its closed client",
+    file: "client/engine/Connections.ts",
+    from: "Scope.fork(this.#scope)",
+    to: "Scope.make()",
+    drive
+  },
+  {
+    name: "a client drops its pending releases when its lease ends",
+    file: "client/engine/ClientSession.ts",
+    from: "this.isLingering ? \"background\" : \"fail\"",
+    to: "\"fail\"",
+    drive,
+    runs: ({ scope }) => scope === "single"
+  }
+]
