@@ -19,8 +19,9 @@ const leader = framed(BatchCodec.outcomes.encode([{ _tag: "Leader", address: nul
 /** Passes an `effect/rpc` connection, which already has a node's preamble, to a server that reports release 0.1.0. */
 const forward = (socket: Socket, first: Buffer, port: number) => {
   const upstream = connect(port, "127.0.0.1").on("error", () => {})
-  upstream.once("data", () => {
-    upstream.write(first)
+  upstream.write(first)
+  upstream.once("data", (bytes: Buffer) => {
+    socket.write(bytes.subarray(preamble.length))
     socket.pipe(upstream).pipe(socket)
   })
   socket.pause()
