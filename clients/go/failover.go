@@ -90,6 +90,8 @@ type call struct {
 	failedAt   uint64            // The value of cluster.responses at the latest failure.
 	overloaded *response         // The latest failure, if that was a 429.
 	isWaiting  bool              // Whether the latest attempt is a long poll that is not overdue.
+
+	quickFailures int // The number of attempts in a row that have failed promptly.
 }
 
 type attempt struct {
@@ -344,6 +346,9 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 		if !isLatest {
 			continue
 		}
+		if c.quickFailures++; time.Since(sentAt) >= probeAfter {
+			c.quickFailures = 0
+		}
 		delay, left := c.backoff(count, r.resp), c.deadline-c.now()
 		if c.overloaded != nil && !c.isUrgent {
 			if delay+c.timeout >= left {
@@ -474,7 +479,13 @@ func (c *call) accept(r *result) (*response, error) {
 func (c *call) backoff(nodes int, resp *response) time.Duration {
 	var delay time.Duration
 	endsRound := c.attempts%nodes == 0
-	if endsRound {
+	if c.isWaiting && c.stream != nil {
+		// No pacer limits such a wait, and its earlier attempts may belong to other outages.
+		for failures := 2; failures <= c.quickFailures && delay < c.timeout; failures++ {
+			delay = earliest(latest(2*delay, minPollBackoff), c.timeout)
+		}
+		delay -= jitter(delay / 2)
+	} else if endsRound {
 		delay = firstBackoff
 		for round := 1; round < c.attempts/nodes && delay < c.timeout; round++ {
 			delay *= 2

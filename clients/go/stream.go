@@ -110,6 +110,18 @@ func (s *stream) hasPending() bool {
 	return len(s.pending) > 0
 }
 
+// isOpeningSession reports whether closing the stream could leave a session whose ID the client never learns.
+func (s *stream) isOpeningSession() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.pending {
+		if e.op == "open" {
+			return true
+		}
+	}
+	return false
+}
+
 // enqueue adds a request to the next message. The body must not change afterward.
 func (s *stream) enqueue(op string, body any) *exchange {
 	e := &exchange{op: op, body: body, done: make(chan struct{})}

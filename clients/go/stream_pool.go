@@ -172,7 +172,7 @@ func (p *streamPool) maintain(s *stream, used credentials) error {
 		switch doublings := s.node.replacements.Load(); {
 		case silent >= closeAfterTicks:
 			return errNoResponse
-		case uselessTicks >= replaceAfterTicks<<doublings:
+		case uselessTicks >= replaceAfterTicks<<doublings && !s.isOpeningSession():
 			if doublings < maxDoublings {
 				s.node.replacements.Add(1)
 			}

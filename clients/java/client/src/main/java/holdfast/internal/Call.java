@@ -57,6 +57,7 @@ final class Call {
     private boolean wasSuperseded;
 
     private int attempts;
+    private int quickFailures;
     private Node target;
     /** The preferred node, as last seen. */
     private Node origin;
@@ -320,6 +321,7 @@ final class Call {
         }
         if (isLatest) {
             wasSuperseded = !wasSuperseded && response != null && response.is("outcome-unknown");
+            quickFailures = scheduler.now() - attempt.sentAt < PROBE_AFTER ? quickFailures + 1 : 0;
             backOff(response);
         }
     }
@@ -344,6 +346,10 @@ final class Call {
         int count = nodes.all().size();
         boolean endsRound = attempts % count == 0;
         long limit = endsRound ? Math.min(FIRST_BACKOFF << Math.min(attempts / count - 1, 10), timeout) : 0;
+        if (isLongPoll && cluster.transport.isStreaming()) {
+            // No pacer limits such a wait, and its earlier attempts may belong to other outages.
+            limit = quickFailures < 2 ? 0 : Math.min(FIRST_BACKOFF << Math.min(quickFailures - 1, 10), timeout);
+        }
         long delay = limit - Millis.jitter(limit / 2);
         if (response != null && !isUrgent && (endsRound || response.status() == 429)) {
             delay += response.retryAfter() + Millis.jitter(response.retryAfter() / 4);
