@@ -24,6 +24,9 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 _CANCEL_CHECK_INTERVAL = 0.05
+_MAX_CANCEL_CHECKS_PER_SECOND = 1000
+"""For the whole process. Thousands of polling threads would otherwise keep the I/O thread from renewing."""
+_cancellable_jobs: set[object] = set()
 
 
 class Lock(BaseLock):
@@ -282,15 +285,20 @@ def _run(
     job = Job(work)
     try:
         job.start()
+        if cancel is not None:
+            _cancellable_jobs.add(job)
         while job.done.value is None:
             if cancel is not None and cancel.is_set():
                 job.cancel()
                 cancel = None  # A second cancellation would interrupt the cleanup.
-            job.done.wait(math.inf if cancel is None else _CANCEL_CHECK_INTERVAL)
+            interval = max(_CANCEL_CHECK_INTERVAL, len(_cancellable_jobs) / _MAX_CANCEL_CHECKS_PER_SECOND)
+            job.done.wait(math.inf if cancel is None else interval)
         return job.result()
     except BaseException:  # For example, KeyboardInterrupt.
         job.cancel(discard)
         raise
+    finally:
+        _cancellable_jobs.discard(job)
 
 
 def _iterate(stream: Stream[T], cancel: threading.Event | None) -> Generator[T, None, None]:
