@@ -23,9 +23,7 @@ export const describeHttpError = (error: unknown): string => {
   if (why instanceof CredentialsError) return why.message
   const code = codeOf(why)
   if (code === "UND_ERR_SOCKET") return "ended the connection"
-  if (why instanceof Error && why.name === "HTTPParserError") {
-    return "is not an HTTP port; the default HTTP port is 8081"
-  }
+  if (why instanceof Error && why.name === "HTTPParserError") return notHttp
   if (/^ERR_SSL_.*ALERT/.test(code)) return `rejected the TLS handshake (${code})`
   if (code.startsWith("ERR_SSL_")) return `does not support TLS (${code}): try a URL that starts with http://`
   if (/CERT|SIGNATURE/.test(code)) return `${untrustedCertificate}: ${code}`
@@ -36,6 +34,7 @@ export const describeHttpError = (error: unknown): string => {
 /** Reported when a client without an access key connects to a node that has a cluster key. */
 export const untrustedCertificate = "its certificate is not trusted"
 
+const notHttp = "is not an HTTP port; the default HTTP port is 8081"
 const notANode = "is not a Holdfast node of this release"
 
 const describeStatus = (status: number): string => {
@@ -44,5 +43,7 @@ const describeStatus = (status: number): string => {
     return `returned ${status}: put the credentials that it requires in the URL or in \`headers\``
   }
   if (status === 404) return "returned 404: check the path of the URL"
+  // The RPC port responds to HTTP with this status.
+  if (status === 505) return notHttp
   return status >= 500 ? `returned ${status}: a proxy may be unable to reach a node` : `returned ${status}`
 }
