@@ -16,6 +16,7 @@ import { RaftNode } from "../../node/RaftNode.ts"
 import * as Otlp from "../../node/tracing/Otlp.ts"
 import * as AutomaticRejoin from "../../ports/AutomaticRejoin.ts"
 import { type DevControl, DevNode } from "../../ports/DevNode.ts"
+import * as NextTick from "../../net/NextTick.ts"
 import { ProductionNode } from "../../ports/ProductionNode.ts"
 import { setAsideOnce } from "../../storage/log/MoveDataAside.ts"
 import { ExitWith } from "../CommandErrors.ts"
@@ -138,6 +139,7 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   yield* BackgroundOutput.install
   for (const warning of warnings) yield* Effect.logWarning(warning)
   yield* AsyncContext.initialize
+  yield* Effect.sync(NextTick.retainShape)
   yield* CrashReport.install
   yield* HungDiskExit.install
   yield* YoungGeneration.limit()
