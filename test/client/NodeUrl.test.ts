@@ -64,7 +64,7 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A proxy t
   type Headers = Parameters<typeof createClient>[0]["headers"]
   const tokenOver = (nodes: ReadonlyArray<string>, headers?: Headers, wait = 20_000) =>
     Effect.promise(async () => {
-      await using client = await createClient({ nodes, headers, streaming: false })
+      await using client = await createClient({ nodes, headers })
       return await client.acquire("a", { wait }).then(({ token }) => token, (error: Error) => error.message)
     })
 

@@ -146,10 +146,10 @@ class ConnectAttempt {
 
   #http(): Connect<NoAnswer> {
     const { book, http } = this.#shared
-    return Effect.mapBoth(http.connect(this.#address, this.#onOutcomes), {
-      onSuccess: (link) => ({ ...link, nextMove: book.movesFromHttp(this.#address) }),
-      onFailure: (error) => this.#httpError = error
-    })
+    return http.connect(this.#address, this.#onOutcomes).pipe(
+      Effect.tapError((error) => Effect.sync(() => this.#httpError = error)),
+      Effect.map((link) => ({ ...link, nextMove: book.movesFromHttp(this.#address) }))
+    )
   }
 
   #recordFailure(): Effect.Effect<void> {
