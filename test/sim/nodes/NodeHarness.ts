@@ -125,10 +125,11 @@ const programsOf = (context: FaultContext) => {
       const host = { name, clock, account, isHealthy, isPartitioned: false }
       return { name, run: Effect.provideContext(program({ ...shared, host, rng: rng.fork() }), clock.context) }
     })
-  const holders = (...ttls: ReadonlyArray<number>) => ttls.map((ttl) => runHolder(rng.pick(routes.slice(0, 3)), ttl))
+  const holders = (ttls: ReadonlyArray<number>, isIdle = false) => ttls.map((ttl) => runHolder(rng.pick(routes.slice(0, 3)), ttl, isIdle))
   if (scope === "single") {
     return [
-      ...group("holder", holders(5_000, 5_000, 5_000, 5_000, 10_000, 10_000, 10_000, 15_000), true),
+      ...group("idle", holders([5_000, 5_000, 5_000, 5_000, 10_000, 15_000], true), true),
+      ...group("holder", holders([10_000, 15_000]), true),
       ...group("worker", [runWorker("rpc"), runWorker("stream")], true)
     ]
   }
@@ -138,7 +139,7 @@ const programsOf = (context: FaultContext) => {
     ...group("sessionless", times(count > 2 ? 2 : 0, runSessionless)),
     ...group("redis", seed % 4 === 1 ? [runProgram, runProgram, runPolling, runPolling] : []),
     ...group("etcd", times(seed % 4 === 3 ? 3 : 0, runMutex)),
-    ...group("holder", scope === "minority" ? [...holders(5_000, 10_000), ...balanced] : [], true),
+    ...group("holder", scope === "minority" ? [...holders([5_000, 10_000]), ...balanced] : [], true),
     ...group("waiter", scope === "minority" ? cluster.hosts.map(runWaiter) : [], true),
     ...group("revoked", scope === "minority" && isSecure(scenario) ? [runRevokedKeys] : [])
   ]

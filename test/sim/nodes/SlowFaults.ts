@@ -87,7 +87,7 @@ const gapMillisMax = 2_000
 export const checkAdaptation = Effect.fnUntraced(
   function*(context: FaultContext, host: NodeHost, expected: string, millis: number) {
     const { cluster, grants, now, violations } = context
-    const startedAt = now()
+    const [startedAt, { leader }] = [now(), cluster]
     const checkGap = () => {
       const gapMillis = now() - Math.max(startedAt, grants.grantedAt)
       if (gapMillis > gapMillisMax) violations.report(`no lock was granted for ${gapMillisMax} ms`)
@@ -100,6 +100,7 @@ export const checkAdaptation = Effect.fnUntraced(
     yield* sustain(context, adaptMillis, () => poll, 250)
     if (millis < adaptMillis) return
     if (cluster.leader === host) violations.report(`the slow node is leader after ${adaptMillis} ms`)
+    if (leader !== host && cluster.leader !== leader) violations.report("a slow follower has deposed the leader")
     if (!isNamed) violations.report(`the cause is not named within ${adaptMillis} ms`)
   }
 )
