@@ -8,10 +8,9 @@ import { executionAsyncResource } from "node:async_hooks"
 
 const retained: Array<object> = []
 
-/** Bun and Deno have their own implementations of `process.nextTick`. */
-const isNode = (): boolean => !("bun" in process.versions || "deno" in process.versions)
-
 /** Keeps one of those objects alive. Has no effect if the shape was already discarded, so call this early. */
-export const retainShape = (): void => {
-  if (retained.length === 0 && isNode()) process.nextTick(() => retained[0] = executionAsyncResource())
+export const retainShape = ({ nextTick, versions }: Pick<NodeJS.Process, "nextTick" | "versions">): void => {
+  // Bun and Deno have their own implementations.
+  if (retained.length > 0 || "bun" in versions || "deno" in versions) return
+  nextTick(() => retained[0] = executionAsyncResource())
 }

@@ -10,7 +10,6 @@ import { Cause, Effect, type Scope } from "effect"
 import type { Socket } from "effect/socket"
 import type { Socket as NetSocket } from "node:net"
 import type { BytePull } from "./Framing.ts"
-import * as NextTick from "./NextTick.ts"
 
 /**
  * Returns a reader that ends after the last byte if the socket closes normally, and fails if the connection breaks.
@@ -19,7 +18,6 @@ import * as NextTick from "./NextTick.ts"
 export const readSocket = Effect.fnUntraced(function*(
   net: NetSocket
 ): Effect.fn.Return<BytePull<Socket.SocketError>, never, Scope.Scope> {
-  NextTick.retainShape()
   // An error event without a listener would crash the process after the reader has detached.
   net.on("error", () => {})
   const socket = yield* NodeSocket.fromDuplex(Effect.succeed(net))

@@ -11,12 +11,12 @@ import { NodeConfig, ProcessConfig } from "../../config/NodeConfig.ts"
 import { flagName, type Setting } from "../../config/SettingDefinition.ts"
 import { settings } from "../../config/Settings.ts"
 import * as TraceSettings from "../../config/TraceSettings.ts"
+import * as NextTick from "../../net/NextTick.ts"
 import { MemoryLimit } from "../../node/MemoryQuota.ts"
 import { RaftNode } from "../../node/RaftNode.ts"
 import * as Otlp from "../../node/tracing/Otlp.ts"
 import * as AutomaticRejoin from "../../ports/AutomaticRejoin.ts"
 import { type DevControl, DevNode } from "../../ports/DevNode.ts"
-import * as NextTick from "../../net/NextTick.ts"
 import { ProductionNode } from "../../ports/ProductionNode.ts"
 import { setAsideOnce } from "../../storage/log/MoveDataAside.ts"
 import { ExitWith } from "../CommandErrors.ts"
@@ -139,7 +139,7 @@ const run = Effect.fnUntraced(function*(warnings: ReadonlyArray<string>) {
   yield* BackgroundOutput.install
   for (const warning of warnings) yield* Effect.logWarning(warning)
   yield* AsyncContext.initialize
-  yield* Effect.sync(NextTick.retainShape)
+  yield* Effect.sync(() => NextTick.retainShape(process))
   yield* CrashReport.install
   yield* HungDiskExit.install
   yield* YoungGeneration.limit()

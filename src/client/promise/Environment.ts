@@ -5,9 +5,10 @@
  * must still renew its locks.
  */
 import { Clock, Context, Duration, Effect, Logger, LogLevel, Scheduler } from "effect"
-import { emitWarning } from "node:process"
+import { emitWarning, nextTick, versions } from "node:process"
 import * as timers from "node:timers"
 import { debuglog } from "node:util"
+import * as NextTick from "../../net/NextTick.ts"
 
 const { clearImmediate, clearTimeout, setImmediate, setTimeout } = timers
 
@@ -35,6 +36,8 @@ export const sleepWith =
 const clock: Clock.Clock = Object.assign(Object.create(Effect.runSync(Clock.Clock)), {
   sleep: sleepWith({ clearTimeout, setTimeout })
 })
+
+export const retainTickShape = (): void => NextTick.retainShape({ nextTick, versions })
 
 /** Emits a process warning, which goes to stderr unless the program handles `process.on("warning")`. */
 export const warn = (text: string): void => emitWarning(text, { type: "HoldfastWarning" })

@@ -21,7 +21,7 @@ import {
   ifValid,
   lockOptionNames
 } from "./ArgumentChecks.ts"
-import { defaultEnvironment, type Environment } from "./Environment.ts"
+import { defaultEnvironment, type Environment, retainTickShape } from "./Environment.ts"
 import { acquire } from "./PromiseAcquire.ts"
 import type { ClientOptions } from "./PromiseClientOptions.ts"
 import { doWhileHeld, lockOf, releaseAll, signalOf } from "./PromiseLock.ts"
@@ -42,9 +42,11 @@ import type * as Types from "./Types.ts"
  * })
  * ```
  */
-export const createClient = (options: ClientOptions): Promise<Types.Client> =>
+export const createClient = (options: ClientOptions): Promise<Types.Client> => {
+  retainTickShape()
   // If the options are missing altogether, the error reports the missing `nodes`.
-  ifValid(checkOptions(options, clientOptionNames), () => clientFromEngine(() => engineOf({ ...options })))
+  return ifValid(checkOptions(options, clientOptionNames), () => clientFromEngine(() => engineOf({ ...options })))
+}
 
 /**
  * Creates a promise client on top of the given engine. `environment` supplies the clock, scheduler and logger.

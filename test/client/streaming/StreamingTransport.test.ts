@@ -237,14 +237,14 @@ describe("The fallback to HTTP", () => {
       })
   )
 
-  it.effect("a handshake that takes 5 seconds does not count as a refusal", () =>
+  it.effect("a handshake that takes 5 seconds does not count as a rejection", () =>
     Effect.gen(function*() {
       const { nodes } = yield* start((nodes) => nodes.handshakeMillis = 5_000)
       yield* pass(8_000)
       assert.deepStrictEqual([nodes.peers.size, nodes.logs], [1, []])
     }))
 
-  it.effect("upgrades that keep hanging while HTTP works count as a refusal", () =>
+  it.effect("upgrades that keep hanging while HTTP works count as a rejection", () =>
     Effect.gen(function*() {
       const { lock, nodes } = yield* start((nodes) => nodes.handshake = "hangs")
       yield* pass(26_000)

@@ -125,7 +125,8 @@ const programsOf = (context: FaultContext) => {
       const host = { name, clock, account, isHealthy, isPartitioned: false }
       return { name, run: Effect.provideContext(program({ ...shared, host, rng: rng.fork() }), clock.context) }
     })
-  const holders = (ttls: ReadonlyArray<number>, isIdle = false) => ttls.map((ttl) => runHolder(rng.pick(routes.slice(0, 3)), ttl, isIdle))
+  const holders = (ttls: ReadonlyArray<number>, isIdle = false) =>
+    ttls.map((ttl) => runHolder(rng.pick(routes.slice(0, 3)), ttl, isIdle))
   if (scope === "single") {
     return [
       ...group("idle", holders([5_000, 5_000, 5_000, 5_000, 10_000, 15_000], true), true),

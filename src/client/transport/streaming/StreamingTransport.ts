@@ -19,7 +19,7 @@ const dialsMax = 4
 const staggerMillis = 200
 const dialMillisMax = 3_000
 
-/** No call waits for the upgrade of an HTTP connection, and a slow handshake must not count as a refusal. */
+/** No call waits for the upgrade of an HTTP connection, and a slow handshake must not count as a rejection. */
 const upgradeMillisMax = 10_000
 
 /** How long the other dials may take after the standby has opened. */
