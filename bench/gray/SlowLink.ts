@@ -3,12 +3,12 @@
  * network. VDE's `wirefilter` forwards the frames between two tap devices, which works on kernels without netem.
  */
 import { Effect } from "effect"
-import { spawn } from "node:child_process"
 import { existsSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import * as Namespaces from "../../test/support/Namespaces.ts"
+import { start } from "../../test/support/Process.ts"
 import { tempDir } from "../../test/support/TempDir.ts"
-import { until } from "../../test/support/Until.ts"
+import { untilTrue } from "../../test/support/Until.ts"
 import { missing } from "../peers/System.ts"
 
 /** Each applies to both directions. */
@@ -21,16 +21,6 @@ export const obstacle = (): string | null =>
   Namespaces.obstacle() ??
     (missing(["vde_switch", "wirefilter"]).length === 0 ? null : "apt-get install vde-switch vde-wirefilter")
 
-/** Both programs exit when their standard input closes. */
-const start = (command: string, args: ReadonlyArray<string>) =>
-  Effect.acquireRelease(
-    Effect.sync(() => spawn(command, args, { stdio: ["pipe", "ignore", "ignore"] })),
-    (child) => Effect.sync(() => void child.kill("SIGKILL"))
-  )
-
-const awaitTrue = (what: string, test: () => boolean) =>
-  Effect.orDie(until(what, Effect.sync(() => test() ? true : null)))
-
 /** Returns a function that routes a cable of this bridge through the detour until its scope closes. */
 export const make = Effect.fnUntraced(function*(bridge: string, { delayMillis, lossPercent }: Impairment) {
   const [detour, inner, outer] = [`${bridge}d`, `${bridge}i`, `${bridge}o`]
@@ -40,12 +30,12 @@ export const make = Effect.fnUntraced(function*(bridge: string, { delayMillis, l
     Namespaces.ip("link", "set", tap, "master", master)
   }
   const socket = join(yield* tempDir, "switch")
-  yield* start("vde_switch", ["--hub", "--tap", inner, "--sock", socket])
-  yield* awaitTrue("vde_switch listens", () => existsSync(join(socket, "ctl")))
-  yield* start("wirefilter", ["-v", `${socket}:tap://${outer}`, "-d", `${delayMillis}`, "-l", `${lossPercent}`])
+  yield* start(["vde_switch", "--hub", "--tap", inner, "--sock", socket])
+  yield* untilTrue(() => existsSync(join(socket, "ctl")))
+  yield* start(["wirefilter", "-v", `${socket}:tap://${outer}`, "-d", `${delayMillis}`, "-l", `${lossPercent}`])
   // A bridge forwards to a tap device only some time after a program has opened the device.
   const isForwarding = (tap: string) => readFileSync(`/sys/class/net/${tap}/brport/state`, "utf8").trim() === "3"
-  yield* awaitTrue("wirefilter forwards", () => [inner, outer].every(isForwarding))
+  yield* untilTrue(() => [inner, outer].every(isForwarding))
   return (cable: Namespaces.Cable) =>
     Effect.acquireRelease(Effect.sync(() => cable.plugInto(detour)), () => Effect.sync(cable.plug))
 })

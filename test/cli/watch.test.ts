@@ -2,15 +2,16 @@
  * `holdfast watch` against a real node, and its failover to the next node.
  */
 import { assert, describe, it, layer } from "@effect/vitest"
-import { Effect, Exit, Fiber, Layer, Schedule, Scope } from "effect"
+import { Effect, Exit, Fiber, Layer, Scope } from "effect"
 import { TestConsole } from "effect/testing"
 import { stripVTControlCharacters } from "node:util"
 import { run } from "../../src/cli/commands/Holdfast.ts"
 import { watchEvents, type WatchUpdate } from "../../src/client/RpcWatch.ts"
 import { EventLog } from "../../src/node/EventLog.ts"
 import { Term } from "../../src/raft/Entry.ts"
-import { json, post, send, until } from "../ports/http/RawHttp.ts"
+import { json, post, send } from "../ports/http/RawHttp.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
+import { untilResult, untilTrue } from "../support/Until.ts"
 import * as RealNode from "./support/RealNode.ts"
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast watch", (it) => {
@@ -19,15 +20,12 @@ layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("holdfast 
     (lines) => lines.map((line) => stripVTControlCharacters(String(line)))
   )
 
-  const hasPrinted = (count: number) =>
-    Effect.repeat(printed, { until: ({ length }) => length >= count, schedule: Schedule.spaced("5 millis") })
+  const hasPrinted = (count: number) => untilResult(printed, ({ length }) => length >= count)
 
   /**
    * With `--json` the first output is the starting position on stdout; otherwise it is the node's address on stderr.
    */
-  const hasBegun = Effect.all([TestConsole.errorLines, printed]).pipe(
-    Effect.repeat({ until: (printed) => printed.flat().length > 0, schedule: Schedule.spaced("5 millis") })
-  )
+  const hasBegun = untilResult(Effect.all([TestConsole.errorLines, printed]), (lines) => lines.flat().length > 0)
 
   /** The output while two locks are acquired and one of them is released. */
   const watch = Effect.fnUntraced(function*(count: number, ...args: ReadonlyArray<string>) {
@@ -106,13 +104,13 @@ describe("watchEvents", () => {
         prefix: "",
         onUpdate: (watched) => Effect.sync(() => void reported.push(watched))
       }))
-      yield* until(() => reported.length === 2)
+      yield* untilTrue(() => reported.length === 2)
       for (const { elect } of [first, second]) elect(1)
       for (const { elect } of [first, second]) elect(2)
-      yield* until(() => reported.length === 4)
+      yield* untilTrue(() => reported.length === 4)
       yield* first.stop
       second.elect(3)
-      yield* until(() => reported.some((one) => one.event === "leader" && one.data.term === 3))
+      yield* untilTrue(() => reported.some((one) => one.event === "leader" && one.data.term === 3))
       yield* Fiber.interrupt(watching)
       const words = reported.map((one) => one.event === "leader" ? `term ${one.data.term}` : one.event)
       assert.deepStrictEqual(words, [

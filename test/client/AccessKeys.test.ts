@@ -3,7 +3,7 @@
  */
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { type AddressInfo, createServer, type Server } from "node:net"
+import { createServer } from "node:net"
 import * as AccessKeyFormat from "../../src/access/AccessKeyFormat.ts"
 import { Forbidden } from "../../src/api/ProblemsAfterFirstRelease.ts"
 import { preamble } from "../../src/api/rpc/Wire.ts"
@@ -23,6 +23,7 @@ import type { ClusterKey } from "../../src/net/ClusterKeyFile.ts"
 import { ClusterKeys } from "../../src/transport/keys/ClusterKeys.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
+import { listen } from "../support/Listener.ts"
 
 const [present, older, foreign] = [newKey([]), newKey([]), newKey([])]
 const keys = Layer.succeed(ClusterKeys, Effect.succeed([present, older]))
@@ -51,19 +52,11 @@ const connectionError = Effect.fnUntraced(function*(port: number, key: ClusterKe
 /** Imitates a node without a cluster key, and records everything that it receives. */
 const listening = Effect.gen(function*() {
   let received = ""
-  const server = yield* Effect.acquireRelease(
-    Effect.callback<Server>((resume) => {
-      const server = createServer((socket) => {
-        socket.write(preamble)
-        socket.on("error", () => {}).on("data", (bytes) => {
-          received += bytes.toString("latin1")
-        })
-      })
-      server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
-    }),
-    (server) => Effect.sync(() => server.close())
-  )
-  return { port: (server.address() as AddressInfo).port, received: () => received }
+  const { port } = yield* listen(createServer((socket) => {
+    socket.write(preamble)
+    socket.on("data", (bytes) => (received += bytes.toString("latin1")))
+  }))
+  return { port, received: () => received }
 })
 
 layer(Layer.provide(RpcTestServer.layer(), keys), live)("A client with a key", (it) => {

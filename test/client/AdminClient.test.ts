@@ -4,40 +4,21 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
-import { createServer, type Socket } from "node:net"
+import { createServer } from "node:net"
 import { preamble } from "../../src/api/rpc/Wire.ts"
 import { AdminClient, statusOf } from "../../src/client/AdminClient.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
+import { listen, listenPaused } from "../support/Listener.ts"
+import { relayTo } from "../support/Relay.ts"
 
 const at = (port: number) => ({ host: "127.0.0.1", port })
 
 const connect = (...ports: ReadonlyArray<number>) =>
   Effect.map(Layer.build(AdminClient.layer(ports.map(at))), (built) => Context.get(built, AdminClient))
 
-/** Starts a server with the given connection handler. */
-const listen = (onConnection: (socket: Socket) => void) =>
-  Effect.acquireRelease(
-    Effect.callback<{ readonly port: number; readonly close: () => void }>((resume) => {
-      const sockets = new Set<Socket>()
-      const server = createServer((socket) => {
-        sockets.add(socket.on("error", () => {}))
-        onConnection(socket)
-      })
-      const close = () => {
-        for (const socket of sockets) socket.destroy()
-        server.close()
-      }
-      server.listen(0, "127.0.0.1", () => {
-        const address = server.address()
-        if (typeof address === "object" && address !== null) resume(Effect.succeed({ port: address.port, close }))
-      })
-    }),
-    ({ close }) => Effect.sync(close)
-  )
-
-const closedPort = Effect.map(Effect.scoped(listen(() => {})), ({ port }) => port)
+const closedPort = Effect.map(Effect.scoped(listenPaused()), ({ port }) => port)
 
 describe("AdminClient", { concurrent: true }, () => {
   it.live("AdminClient uses the first node that responds", () =>
@@ -62,8 +43,10 @@ describe("AdminClient", { concurrent: true }, () => {
     Effect.gen(function*() {
       const dead = yield* closedPort
       const http = yield* HttpTestServer.port
-      const { port: closing } = yield* listen((socket) => socket.end())
-      const { port: newer } = yield* listen((socket) => socket.write(Uint8Array.of(...preamble.subarray(0, 7), 2)))
+      const { port: closing } = yield* listen(createServer((socket) => socket.end()))
+      const { port: newer } = yield* listen(
+        createServer((socket) => socket.write(Uint8Array.of(...preamble.subarray(0, 7), 2)))
+      )
       const error = yield* Effect.flip(connect(dead, http, closing, newer))
       assert.strictEqual(error._tag, "NoNodeAnswers")
       assert.strictEqual(
@@ -77,7 +60,7 @@ describe("AdminClient", { concurrent: true }, () => {
 
   it.live("AdminClient tries the next node if one accepts the connection but never responds", () =>
     Effect.gen(function*() {
-      const { port: mute } = yield* listen(() => {})
+      const { port: mute } = yield* listenPaused()
       const port = yield* RpcTestServer.port
       assert.strictEqual((yield* connect(mute, port)).address, `127.0.0.1:${port}`)
       const error = yield* Effect.flip(connect(mute))
@@ -95,12 +78,9 @@ describe("AdminClient", { concurrent: true }, () => {
 describe("AdminClient after a lost connection", { concurrent: true }, () => {
   /** A relay to a server, which disconnects on demand. */
   const relayed = Effect.gen(function*() {
-    const { createConnection } = yield* Effect.promise(() => import("node:net"))
     const port = yield* RpcTestServer.port
-    const relay = yield* listen((socket) => {
-      socket.pipe(createConnection(port, "127.0.0.1").on("error", () => {})).pipe(socket)
-    })
-    return { hangUp: Effect.sync(relay.close), admin: yield* connect(relay.port) }
+    const relay = yield* relayTo(port)
+    return { hangUp: Effect.sync(relay.cut), admin: yield* connect(relay.port) }
   })
 
   it.live("a membership change fails with OutcomeUnknown if the connection is lost", () =>

@@ -5,8 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, type Layer, Option } from "effect"
 import { TestClock } from "effect/testing"
-import type { AddressInfo } from "node:net"
-import { createServer, type Server } from "node:tls"
+import { createServer } from "node:tls"
 import { statusOf } from "../../src/client/AdminClient.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import { type Credentials, CurrentCredentials } from "../../src/client/transport/Credentials.ts"
@@ -14,18 +13,12 @@ import * as HttpTransport from "../../src/client/transport/HttpTransport.ts"
 import { parseNode } from "../../src/client/transport/NodeUrl.ts"
 import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
 import { CurrentHostNames, HostNames, type Resolve } from "../../src/net/HostNames.ts"
-import { listening } from "../support/Relay.ts"
+import { listen, listenPaused } from "../support/Listener.ts"
+import { untilTrue } from "../support/Until.ts"
 import { a, authority, b, type Pair } from "../transport/keys/Pki.ts"
 
 /** A server that accepts connections and never responds. */
-const silent = Effect.gen(function*() {
-  let connections = 0
-  const server = yield* listening((socket) => {
-    connections += 1
-    socket.on("error", () => {})
-  })
-  return { port: (server.address() as AddressInfo).port, connections: () => connections }
-})
+const silent = listenPaused()
 
 const connectionError = (nodes: Layer.Layer<ClientTransport>, address: string) =>
   Effect.flatMap(ClientTransport, ({ connect }) => Effect.flip(connect(address, () => {}))).pipe(
@@ -47,20 +40,20 @@ const transports: Readonly<Record<string, (port: number) => Effect.Effect<string
 describe.each(Object.entries(transports))("Name resolution for %s", (_, connectionErrorAt) => {
   it.effect("the 3-second connection timeout starts only after the node's host name is resolved", () =>
     Effect.gen(function*() {
-      const { connections, port } = yield* silent
+      const { acceptedConnections, port } = yield* silent
       const lookups: Array<Parameters<Resolve>[1]> = []
       const names = new HostNames((_, callback) => lookups.push(callback))
       const trying = yield* connectionErrorAt(port).pipe(
         Effect.provideService(CurrentHostNames, names),
         Effect.forkChild({ startImmediately: true })
       )
-      yield* until(() => lookups.length > 0)
+      yield* untilTrue(() => lookups.length > 0)
       yield* TestClock.adjust("14 seconds")
       assert.isUndefined(trying.pollUnsafe())
-      yield* until(() => {
+      yield* untilTrue(() => {
         // The client may resolve the name again when it connects.
         while (lookups.length > 0) lookups.shift()!(null, ["127.0.0.1"])
-        return connections() > 0
+        return acceptedConnections() > 0
       })
       yield* TestClock.adjust("2900 millis")
       assert.isUndefined(trying.pollUnsafe())
@@ -69,29 +62,15 @@ describe.each(Object.entries(transports))("Name resolution for %s", (_, connecti
     }))
 })
 
-/** Real sockets need the real clock. */
-const until = Effect.fnUntraced(function*(isSo: () => boolean) {
-  while (!isSo()) yield* Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 1)))
-})
-
 /** A server with this certificate that closes the connection on the first bytes. */
-const serveTls = ({ certificate, privateKey }: Pair) =>
-  Effect.acquireRelease(
-    Effect.callback<Server>((resume) => {
-      const server = createServer({ cert: certificate, key: privateKey }, (tls) => {
-        tls.on("error", () => {}).on("data", () => tls.destroy())
-      })
-      server.on("tlsClientError", () => {})
-      server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
-    }),
-    (server) => Effect.sync(() => server.close())
-  )
+const serveTls = ({ certificate: cert, privateKey: key }: Pair) =>
+  listen(createServer({ cert, key }, (tls) => tls.on("error", () => {}).on("data", () => tls.destroy())))
 
 it.live("a node's certificate is validated against the host name, even if the name has several addresses", () =>
   Effect.gen(function*() {
     const credentials: Credentials = { pin: null, key: null, own: null, ca: authority }
     const connectionErrorFor = Effect.fnUntraced(function*(host: string, certificatePair: Pair) {
-      const { port } = (yield* serveTls(certificatePair)).address() as AddressInfo
+      const { port } = yield* serveTls(certificatePair)
       return yield* Effect.gen(function*() {
         const { connect, nodesNow } = yield* ClientTransport
         const [address = ""] = yield* nodesNow!

@@ -4,10 +4,10 @@
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { createServer, request } from "node:http"
-import type { AddressInfo } from "node:net"
 import { parseNode } from "../../src/client/transport/NodeUrl.ts"
 import { createClient, InvalidRequest } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
+import { listen } from "../support/Listener.ts"
 
 const urlOf = (text: string) => Option.getOrNull(Option.map(parseNode(text), ({ url }) => url))
 
@@ -39,26 +39,17 @@ describe("The URL of a node", () => {
 
 /** A proxy that requires credentials and serves the node under a path prefix. */
 const proxyTo = (node: string, authorization: string) =>
-  Effect.acquireRelease(
-    Effect.callback<{ readonly port: number; readonly end: () => void }>((resume) => {
-      const server = createServer((asked, answer) => {
-        if (asked.headers.authorization !== authorization) return answer.writeHead(401).end("who are you?")
-        const [host, port] = node.split(":")
-        const path = asked.url!.replace("/holdfast/", "/")
-        const { headers, method } = asked
-        const passed = request({ host, port, path, method, headers }, (answered) => {
-          answer.writeHead(answered.statusCode!, answered.headers)
-          answered.pipe(answer)
-        })
-        return asked.pipe(passed)
-      })
-      server.listen(0, "127.0.0.1", () => {
-        const { port } = server.address() as AddressInfo
-        resume(Effect.succeed({ port, end: () => (server.close(), server.closeAllConnections()) }))
-      })
-    }),
-    ({ end }) => Effect.sync(end)
-  )
+  listen(createServer((asked, answer) => {
+    if (asked.headers.authorization !== authorization) return answer.writeHead(401).end("who are you?")
+    const [host, port] = node.split(":")
+    const path = asked.url!.replace("/holdfast/", "/")
+    const { headers, method } = asked
+    const passed = request({ host, port, path, method, headers }, (answered) => {
+      answer.writeHead(answered.statusCode!, answered.headers)
+      answered.pipe(answer)
+    })
+    return asked.pipe(passed)
+  }))
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })("A proxy that requires credentials", (it) => {
   type Headers = Parameters<typeof createClient>[0]["headers"]

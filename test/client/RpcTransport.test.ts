@@ -5,11 +5,11 @@
 import { assert, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { once } from "node:events"
-import { type AddressInfo, createServer, type Socket } from "node:net"
+import { createServer, type Socket } from "node:net"
 import { preamble, streamPreamble } from "../../src/api/rpc/Wire.ts"
 import { ClientTransport } from "../../src/client/transport/ClientTransport.ts"
 import * as RpcTransport from "../../src/client/transport/RpcTransport.ts"
+import { listen } from "../support/Listener.ts"
 
 it.effect.each(["::1:7081", "", "leader"])(
   "connect fails with NoAnswer for the malformed leader address %o",
@@ -26,17 +26,16 @@ const connectWithoutFrame = Effect.fnUntraced(function*(then: (socket: Socket) =
   const preambles: Array<string> = []
   const greeted = Deferred.makeUnsafe<void>()
   const server = createServer((socket) => {
-    socket.on("error", () => {}).write(preamble)
+    socket.write(preamble)
     socket.once("data", (bytes: Buffer) => {
       preambles.push(bytes.subarray(0, preamble.length).toString())
       then(socket)
       Deferred.doneUnsafe(greeted, Effect.void)
     })
   })
-  yield* Effect.addFinalizer(() => Effect.sync(() => server.close()))
-  yield* Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening"))
+  const { port } = yield* listen(server)
   const { connect } = yield* ClientTransport
-  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const address = `127.0.0.1:${port}`
   const failure = yield* Effect.forkChild(Effect.flip(connect(address, () => {})))
   yield* Deferred.await(greeted)
   return { failure, preambles }

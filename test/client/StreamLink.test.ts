@@ -5,12 +5,13 @@
 import { assert, describe, it, layer } from "@effect/vitest"
 import { Effect, Exit, Fiber, Latch } from "effect"
 import { TestClock } from "effect/testing"
-import { createServer, type Server, type Socket } from "node:net"
+import { createServer, type Socket } from "node:net"
 import * as BatchCodec from "../../src/api/rpc/BatchCodec.ts"
 import type * as StreamProtocol from "../../src/api/rpc/StreamProtocol.ts"
 import { framed, preamble } from "../../src/api/rpc/Wire.ts"
 import * as StreamProtocolClient from "../../src/client/transport/StreamProtocolClient.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
+import { listen } from "../support/Listener.ts"
 
 /** Opens a link that records its outcomes. `until` waits for a number of them. */
 const open = Effect.fnUntraced(function*(port: number) {
@@ -31,16 +32,7 @@ const open = Effect.fnUntraced(function*(port: number) {
 
 /** Starts a server with this connection handler, and returns its port. */
 const serve = (onConnection: (socket: Socket) => void) =>
-  Effect.map(
-    Effect.acquireRelease(
-      Effect.callback<Server>((resume) => {
-        const server = createServer(onConnection)
-        server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
-      }),
-      (server) => Effect.sync(() => server.close())
-    ),
-    (server) => (server.address() as { readonly port: number }).port
-  )
+  Effect.map(listen(createServer(onConnection)), ({ port }) => port)
 
 const leader = framed(BatchCodec.outcomes.encode([{ _tag: "Leader", address: null }]))
 

@@ -4,30 +4,13 @@
  */
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
-import { once } from "node:events"
-import { createServer, type Socket } from "node:net"
 import { preamble } from "../../src/api/rpc/Wire.ts"
 import { createClient, Unavailable } from "../../src/promise.ts"
 import * as RealNode from "../cli/support/RealNode.ts"
+import { listenPaused } from "../support/Listener.ts"
 
 /** Announces version 2 of the client protocol and ignores all input. */
-const nodeOfVersion2 = Effect.acquireRelease(
-  Effect.promise(async () => {
-    const sockets = new Set<Socket>()
-    const server = createServer((socket) => {
-      sockets.add(socket.on("error", () => {}))
-      socket.resume().write(Uint8Array.of(...preamble.subarray(0, 7), 2))
-    })
-    await once(server.listen(0, "127.0.0.1"), "listening")
-    const address = server.address()
-    return { sockets, server, port: typeof address === "object" ? address?.port : undefined }
-  }),
-  ({ server, sockets }) =>
-    Effect.sync(() => {
-      for (const socket of sockets) socket.destroy()
-      server.close()
-    })
-)
+const nodeOfVersion2 = listenPaused((socket) => socket.resume().write(Uint8Array.of(...preamble.subarray(0, 7), 2)))
 
 layer(RealNode.layer, { excludeTestServices: true, timeout: 60_000 })(
   "A client with a node of another protocol version",

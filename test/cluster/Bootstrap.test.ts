@@ -8,9 +8,7 @@ import { TestClock } from "effect/testing"
 import { makeLockTable } from "../../src/lock/LockTable.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
-import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
-
-type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
+import { type Cluster, clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 /** Stopped nodes with empty disks. */
 const stopped = Effect.fnUntraced(function*(size = 3) {

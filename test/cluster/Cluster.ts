@@ -3,7 +3,7 @@
  * clock.
  */
 import { it } from "@effect/vitest"
-import { Clock, Context, Duration, Effect, Exit, Fiber, Layer, Random, Scope, Stream } from "effect"
+import { Cause, Clock, Context, Duration, Effect, Exit, Fiber, Layer, Random, Scope, Stream } from "effect"
 import { SecureRandom } from "effect/crypto"
 import { TestClock } from "effect/testing"
 import { NodeConfig } from "../../src/config/NodeConfig.ts"
@@ -345,3 +345,18 @@ export const wanted = {
   waitMs: 0,
   lockDelayMs: 0
 } as const
+
+export type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
+
+/** The error with which a node has stopped. */
+export const endOf = (cluster: Cluster, id: NodeId) =>
+  Effect.map(
+    Effect.exit(during(cluster.at(id).node.join)),
+    (exit) => Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "has not stopped"
+  )
+
+export const votersOn = (cluster: Cluster, id: NodeId) =>
+  Effect.map(
+    cluster.at(id).node.status,
+    ({ members }) => members.filter(({ voter }) => voter).map(({ nodeId }) => String(nodeId)).toSorted()
+  )

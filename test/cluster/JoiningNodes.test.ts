@@ -7,15 +7,7 @@ import { TestClock } from "effect/testing"
 import type { Entry } from "../../src/raft/Entry.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
-import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
-
-type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
-
-const votersOn = (cluster: Cluster, id: NodeId) =>
-  Effect.map(
-    cluster.at(id).node.status,
-    ({ members }) => members.filter(({ voter }) => voter).map(({ nodeId }) => String(nodeId)).toSorted()
-  )
+import { type Cluster, clusterTest, during, makeCluster, pass, votersOn, wanted } from "./Cluster.ts"
 
 describe("A joining node that knows only one follower", () => {
   clusterTest("a joining node that knows only a follower is admitted through that follower", function*() {

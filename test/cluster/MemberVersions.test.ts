@@ -6,9 +6,7 @@ import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { NodeId } from "../../src/raft/Membership.ts"
 import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
-import { clusterTest, during, makeCluster } from "./Cluster.ts"
-
-type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
+import { type Cluster, clusterTest, during, makeCluster } from "./Cluster.ts"
 
 const [one, two, three] = [NodeId.make("node1"), NodeId.make("node2"), NodeId.make("node3")]
 

@@ -3,35 +3,20 @@
  * tokens and waiters survive all of them.
  */
 import { assert, describe } from "@effect/vitest"
-import { Cause, Effect, Exit, Fiber } from "effect"
+import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import type { AdminOutcome } from "../../src/transport/AdminRequest.ts"
 import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
-import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
-
-type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
+import { type Cluster, clusterTest, during, endOf, makeCluster, pass, votersOn, wanted } from "./Cluster.ts"
 
 const remove = (nodeId: NodeId) => ({ _tag: "Change", change: { _tag: "Remove", nodeId } }) as const
 
 const add = (name: string, raft: string) =>
   ({ _tag: "Change", change: { _tag: "AddLearner", nodeId: NodeId.make(name), raft } }) as const
 
-const votersOn = (cluster: Cluster, id: NodeId) =>
-  Effect.map(
-    cluster.at(id).node.status,
-    ({ members }) => members.filter(({ voter }) => voter).map(({ nodeId }) => String(nodeId)).toSorted()
-  )
-
 const tagOf = ({ _tag }: AdminOutcome) => _tag
-
-/** The error with which a node has stopped. */
-const endOf = (cluster: Cluster, id: NodeId) =>
-  Effect.map(
-    Effect.exit(during(cluster.at(id).node.join)),
-    (exit) => Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "has not stopped"
-  )
 
 const heldOn = (cluster: Cluster, id: NodeId) =>
   Effect.map(

@@ -7,12 +7,10 @@ import { Effect, Result } from "effect"
 import { MemoryLimit } from "../../src/node/MemoryQuota.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
-import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
+import { type Cluster, clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 /** Gives every node a memory limit of this many bytes. */
 const withMemoryLimit = (bytes: number) => Effect.provideService(MemoryLimit, bytes)
-
-type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
 
 const hour = 3_600_000
 

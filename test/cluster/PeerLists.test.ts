@@ -9,9 +9,7 @@ import { makeLockTable } from "../../src/lock/LockTable.ts"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import { Rng } from "../../src/sim/Rng.ts"
 import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
-import { clusterTest, makeCluster } from "./Cluster.ts"
-
-type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
+import { type Cluster, clusterTest, makeCluster } from "./Cluster.ts"
 
 interface NodeSetup {
   readonly disk: "empty" | "old" | "restored"

@@ -7,9 +7,7 @@ import { Effect, Option, Random } from "effect"
 import { TestClock } from "effect/testing"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
-import { clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
-
-type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
+import { type Cluster, clusterTest, during, makeCluster, wanted } from "./Cluster.ts"
 
 /** A client's request to one node. */
 type Client = (asked: NodeId, name: string) => Effect.Effect<void>

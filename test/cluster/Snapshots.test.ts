@@ -8,13 +8,11 @@ import { TestClock } from "effect/testing"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
 import { ourVersions } from "../../src/transport/ProtocolVersions.ts"
-import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
+import { type Cluster, clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
 
 const small = { snapshots: { entries: 20, bytesMin: 1024 * 1024, retainedEntries: 5 } }
 
 const makeSmall = (size: number) => makeCluster(size, () => ourVersions, small)
-
-type Cluster = Effect.Success<ReturnType<typeof makeSmall>>
 
 /** Acquires and releases this many locks, each taking one or two log entries. */
 const work = Effect.fnUntraced(function*(cluster: Cluster, asked: NodeId, cycles: number) {

@@ -4,22 +4,13 @@
  * data is not rejected.
  */
 import { assert, describe } from "@effect/vitest"
-import { Cause, Effect, Exit } from "effect"
+import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import type { NodeId } from "../../src/raft/Membership.ts"
 import * as SessionApi from "../../src/server/locks/SessionApi.ts"
-import { clusterTest, during, makeCluster, pass, wanted } from "./Cluster.ts"
-
-type Cluster = Effect.Success<ReturnType<typeof makeCluster>>
+import { type Cluster, clusterTest, during, endOf, makeCluster, pass, wanted } from "./Cluster.ts"
 
 const why = /has a stale data directory: its log ends with entry \d+, but it has acknowledged entry \d+\..*--rejoin/
-
-/** The error with which a node has stopped. */
-const endOf = (cluster: Cluster, id: NodeId) =>
-  Effect.map(
-    Effect.exit(during(cluster.at(id).node.join)),
-    (exit) => Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "has not stopped"
-  )
 
 const write = (cluster: Cluster, id: NodeId, count: number) =>
   Effect.replicateEffect(

@@ -5,15 +5,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import type { Page } from "playwright-core"
 import { axeViolations } from "../support/Axe.ts"
+import { waitForText } from "../support/Browser.ts"
 import * as Browser from "../support/Browser.ts"
 import { makePlace, startDev } from "../support/DevCluster.ts"
 import { request } from "../support/Http.ts"
 import { has } from "../support/Prerequisite.ts"
 import { runIn } from "../support/Process.ts"
 import { until } from "../support/Until.ts"
-
-const waitForText = (page: Page, selector: string, pattern: RegExp) =>
-  Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())
 
 const click = (page: Page, name: string) =>
   Effect.promise(() => page.getByRole("button", { name, exact: true }).click())

@@ -12,11 +12,9 @@ import * as MemoryNode from "../../src/testing/MemoryNode.ts"
 import { acquire, end, open, queue, release } from "../lock/support/commands.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import { axeViolations } from "../support/Axe.ts"
+import { waitForText } from "../support/Browser.ts"
 import * as Browser from "../support/Browser.ts"
 import { has } from "../support/Prerequisite.ts"
-
-const waitForText = (page: Page, selector: string, pattern: RegExp) =>
-  Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())
 
 type Node = RaftNode["Service"]
 

@@ -3,17 +3,14 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Layer, Scope } from "effect"
-import type { Page } from "playwright-core"
 import { FencingToken, LockName } from "../../src/lock/Identifiers.ts"
 import { EventLog } from "../../src/node/EventLog.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
+import { waitForText } from "../support/Browser.ts"
 import * as Browser from "../support/Browser.ts"
 import { freePorts } from "../support/FreePorts.ts"
 import { has } from "../support/Prerequisite.ts"
 import * as Nginx from "../support/servers/Nginx.ts"
-
-const waitForText = (page: Page, selector: string, pattern: RegExp) =>
-  Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())
 
 /** A node that keeps its port across restarts. */
 const makeNode = Effect.gen(function*() {

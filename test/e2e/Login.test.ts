@@ -9,12 +9,10 @@ import { join } from "node:path"
 import type { Page } from "playwright-core"
 import { holdfastWith } from "../cli/support/running.ts"
 import { axeViolations } from "../support/Axe.ts"
+import { waitForText } from "../support/Browser.ts"
 import * as Browser from "../support/Browser.ts"
 import { makePlace, startDev } from "../support/DevCluster.ts"
 import { has } from "../support/Prerequisite.ts"
-
-const waitForText = (page: Page, selector: string, pattern: RegExp) =>
-  Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())
 
 /** Uses only the keyboard. */
 const logIn = (page: Page, key: string) =>

@@ -7,12 +7,12 @@ import { format, hashOf, make } from "../../src/access/AccessKeyFormat.ts"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import type { ClientOptions } from "../../src/client/ClientOptions.ts"
 import { LockClient } from "../../src/client/LockClient.ts"
-import { RaftNode } from "../../src/node/RaftNode.ts"
 import { Guard } from "../../src/server/access/AuthorizationGuard.ts"
 import * as MemoryNode from "../../src/testing/MemoryNode.ts"
 import { ClusterKeys } from "../../src/transport/keys/ClusterKeys.ts"
 import { OwnCertificate, parse } from "../../src/transport/keys/OperatorCertificate.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
+import { change } from "../server/access/Accounts.ts"
 import { has } from "../support/Prerequisite.ts"
 import * as Nginx from "../support/servers/Nginx.ts"
 import { until } from "../support/Until.ts"
@@ -23,17 +23,9 @@ const key = format(make(secret, clusterKey.pin))
 
 /** This node reveals nothing to a client without a key. */
 const worker = Layer.effectDiscard(
-  Effect.flatMap(RaftNode, ({ changeAccess }) =>
-    changeAccess((request) => ({
-      _tag: "MakeKey",
-      account: "worker",
-      may: ["acquire:*"],
-      hash: hashOf(make(secret, null)),
-      endsAt: null,
-      request,
-      by: "operator",
-      from: ""
-    }))).pipe(Effect.orDie)
+  Effect.orDie(
+    change({ _tag: "MakeKey", account: "worker", may: ["acquire:*"], hash: hashOf(make(secret, null)), endsAt: null })
+  )
 ).pipe(Layer.provideMerge(MemoryNode.layer))
 
 const certificate = Result.getOrThrow(parse(ofNode.certificate, ofNode.privateKey, "1.2"))

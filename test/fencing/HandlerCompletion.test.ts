@@ -11,6 +11,7 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import { createRequire } from "node:module"
 import { setImmediate, setTimeout } from "node:timers/promises"
 import { requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
+import { untilResult } from "../support/Until.ts"
 import { headersOf, listen, replyOf, type Send } from "./support/HttpServer.ts"
 
 // The package ships the types of Express 5.
@@ -97,7 +98,7 @@ describe.each(all)("The fence of %s", (_, serve) => {
       yield* Effect.promise(() => gone.promise)
       const later = yield* Effect.forkChild(send("PUT", "/new", "2"))
       // The old holder is rejected as soon as the new token has been seen.
-      while ((yield* send("PUT", "/again", "1")).status !== 412) yield* Effect.sleep("5 millis")
+      yield* untilResult(send("PUT", "/again", "1"), ({ status }) => status === 412)
       finish.resolve()
       assert.deepInclude(yield* Fiber.join(later), { status: 200, body: "done" })
       assert.deepStrictEqual(order.filter((path) => path !== "/again"), ["/old", "/new"])

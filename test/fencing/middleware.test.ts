@@ -6,6 +6,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Layer, type Scope } from "effect"
 import { HttpRouter, HttpServerResponse } from "effect/http"
 import { requireLockToken, requireLockTokenEffect } from "../../src/fencing.ts"
+import { untilResult } from "../support/Until.ts"
 import { headersOf, listen, replyOf, type Send } from "./support/HttpServer.ts"
 
 type Check = (lock: string, token: number) => Effect.Effect<boolean, string>
@@ -108,7 +109,7 @@ describe.each(both)("The middleware for %s", (_, serve) => {
       yield* Deferred.await(begun)
       const later = yield* Effect.forkChild(send("PUT", "/new", "2"))
       // The old holder is rejected as soon as the new token has been seen.
-      while ((yield* send("PUT", "/again", "1")).status !== 412) yield* Effect.sleep("5 millis")
+      yield* untilResult(send("PUT", "/again", "1"), ({ status }) => status === 412)
       yield* Deferred.succeed(finish, undefined)
       assert.deepInclude(yield* Fiber.join(old), done)
       assert.deepInclude(yield* Fiber.join(later), done)

@@ -3,24 +3,23 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { once } from "node:events"
-import { type AddressInfo, connect, createServer, type Socket } from "node:net"
+import { connect, type Socket } from "node:net"
 import * as StreamProtocolClient from "../../src/client/transport/StreamProtocolClient.ts"
 import { makeIsAbandoned, uncheckedPerSecond } from "../../src/net/AbandonedConnections.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
 import { post, send } from "../ports/http/RawHttp.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
+import { listenPaused } from "../support/Listener.ts"
 
 /** Returns the server's side of a connection, once the kernel has the client's request and perhaps its end. */
 const accept = Effect.fnUntraced(function*(isClosed: boolean) {
-  const server = createServer({ pauseOnConnect: true })
-  yield* Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening"))
-  const client = connect((server.address() as AddressInfo).port, "127.0.0.1")
+  const { port, server } = yield* listenPaused()
+  const client = connect(port, "127.0.0.1")
   const sent = new Promise<void>((resolve) =>
     isClosed ? client.end("request", resolve) : client.write("request", () => resolve())
   )
   const [[net]] = yield* Effect.promise(() => Promise.all([once(server, "connection") as Promise<[Socket]>, sent]))
-  server.close()
-  yield* Effect.addFinalizer(() => Effect.sync(() => [net, client].forEach((socket) => socket.destroy())))
+  yield* Effect.addFinalizer(() => Effect.sync(() => client.destroy()))
   return net
 })
 

@@ -3,27 +3,21 @@
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
-import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
+import type { Socket } from "node:net"
 import { connect } from "node:tls"
 import { dialVerified } from "../../src/client/transport/TlsDial.ts"
 import { IdleConnections } from "../../src/net/ConnectionLimiter.ts"
 import * as TlsDetection from "../../src/net/TlsDetection.ts"
 import { identityOf } from "../../src/net/TlsIdentity.ts"
 import { authorityFiles } from "../../src/transport/keys/PkiPeerAuthentication.ts"
+import { listenPaused } from "../support/Listener.ts"
 import { a, authority, e, files, intermediate, type Pair, web } from "../transport/keys/Pki.ts"
 
 const ownOf = ({ certificate, privateKey }: Pair) => ({ cert: certificate, key: privateKey })
 
-const listening = Effect.acquireRelease(
-  Effect.callback<Server>((resume) => {
-    const server = createServer({ pauseOnConnect: true }).listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
-  }),
-  (server) => Effect.sync(() => server.close())
-)
-
 /** Sets up the TLS detection of an HTTP port in a cluster that trusts the CA `signer`. */
 const httpPort = Effect.fnUntraced(function*(signer: string) {
-  const server = yield* listening
+  const { port, server } = yield* listenPaused()
   const keys = Result.getOrThrow(authorityFiles(files).parse(signer, a.certificate, a.privateKey))
   const negotiate = TlsDetection.make({ keys: Effect.succeed(keys), alwaysRequestsCertificate: false })
   const isOperator = (dial: (port: number) => Effect.Effect<unknown, Error>) =>
@@ -31,7 +25,7 @@ const httpPort = Effect.fnUntraced(function*(signer: string) {
       const accepted = Effect.callback<Socket>((resume) =>
         void server.once("connection", (net) => resume(Effect.succeed(net)))
       )
-      yield* Effect.forkScoped(Effect.ignore(dial((server.address() as AddressInfo).port)))
+      yield* Effect.forkScoped(Effect.ignore(dial(port)))
       const socket = yield* Effect.flatMap(accepted, (net) => negotiate(net, new IdleConnections()))
       assert.isNotNull(socket)
       yield* Effect.addFinalizer(() => Effect.sync(() => socket!.destroy()))

@@ -5,11 +5,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { type AddressInfo, createConnection, type Socket } from "node:net"
+import { createConnection, type Socket } from "node:net"
 import { connectOptions, CurrentHostNames, HostNames } from "../../src/net/HostNames.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"
-import { listening } from "../support/Relay.ts"
+import { listenPaused } from "../support/Listener.ts"
+import { untilTrue } from "../support/Until.ts"
 import { makeLogs } from "../transport/Logs.ts"
 import { openNode } from "../transport/Node.ts"
 import { host } from "../transport/TcpHarness.ts"
@@ -73,30 +74,24 @@ describe("Dialing by host name", () => {
     Effect.gen(function*() {
       const { pending, names, respond } = makeNames()
       const logs = makeLogs()
-      let isConnected = false
-      const server = yield* listening((socket) => {
-        isConnected = true
-        socket.on("error", () => {})
-      })
-      const { port } = server.address() as AddressInfo
+      const { acceptedConnections, port } = yield* listenPaused()
       const peers = new Map([[NodeId.make("n2"), { host: "a.test", port }]])
       yield* openNode(NodeId.make("n1"), peers, "store").pipe(
         Effect.provide(TransportTcp.layer({ listen: { host, port: 0 } })),
         Effect.provideService(CurrentHostNames, names),
         logs.keep
       )
-      yield* until(() => pending.length > 0)
+      yield* untilTrue(() => pending.length > 0)
       yield* TestClock.adjust("14 seconds")
       respond(host)
-      yield* until(() => isConnected)
+      yield* untilTrue(() => acceptedConnections() > 0)
       assert.deepStrictEqual(logs.lines, [])
     }))
 })
 
 it.live("a socket tries the next address if the first one fails", () =>
   Effect.gen(function*() {
-    const server = yield* listening(() => {})
-    const { port } = server.address() as AddressInfo
+    const { port } = yield* listenPaused()
     const connect = Effect.callback<Socket>((resume) => {
       const socket = createConnection({ port, host: "a.test", ...connectOptions(["::1", host], 150) })
       socket.once("connect", () => resume(Effect.succeed(socket)))
@@ -104,8 +99,3 @@ it.live("a socket tries the next address if the first one fails", () =>
     const socket = yield* Effect.acquireRelease(connect, (socket) => Effect.sync(() => socket.destroy()))
     assert.strictEqual(socket.remoteAddress, host)
   }))
-
-/** Polls in real time, because real sockets do not follow `TestClock`. */
-const until = Effect.fnUntraced(function*(condition: () => boolean) {
-  while (!condition()) yield* Effect.promise(() => new Promise((resolve) => setTimeout(resolve, 1)))
-})

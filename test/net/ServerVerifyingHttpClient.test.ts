@@ -1,10 +1,9 @@
 /** How the client that verifies servers uses its connections. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Latch, Scope } from "effect"
-import { once } from "node:events"
 import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
 import { make } from "../../src/net/ServerVerifyingHttpClient.ts"
+import { listen } from "../support/Listener.ts"
 
 describe("The server-verifying HTTP client", () => {
   it.live("closing the scope interrupts a handshake whose request was aborted", () =>
@@ -20,16 +19,10 @@ describe("The server-verifying HTTP client", () => {
 
   it.live("reuses a connection after a 204 response that the caller does not read", () =>
     Effect.gen(function*() {
-      let connections = 0
-      const server = createServer((_, response) => response.writeHead(204).end())
-      server.on("connection", () => (connections += 1))
-      yield* Effect.acquireRelease(
-        Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening")),
-        () => Effect.sync(() => server.close().closeAllConnections())
-      )
+      const server = yield* listen(createServer((_, response) => response.writeHead(204).end()))
       const client = yield* make()
       const requests = 10
-      yield* Effect.replicateEffect(client.get(`http://127.0.0.1:${(server.address() as AddressInfo).port}`), requests)
-      assert.isBelow(connections, requests)
+      yield* Effect.replicateEffect(client.get(`http://127.0.0.1:${server.port}`), requests)
+      assert.isBelow(server.acceptedConnections(), requests)
     }))
 })

@@ -3,12 +3,12 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
-import { type AddressInfo, connect, type Socket } from "node:net"
+import { connect, type Socket } from "node:net"
 import { causeOf, errorCode, readSocket } from "../../src/net/SocketReader.ts"
-import { listening } from "../support/Relay.ts"
+import { listenPaused } from "../support/Listener.ts"
 
 const connectTo = Effect.fnUntraced(function*(onConnection: (socket: Socket) => void) {
-  const { port } = (yield* listening(onConnection)).address() as AddressInfo
+  const { port } = yield* listenPaused(onConnection)
   return yield* Effect.acquireRelease(
     Effect.sync(() => connect(port, "127.0.0.1")),
     (socket) => Effect.sync(() => socket.destroy())

@@ -12,8 +12,9 @@ import { pinOf } from "../../src/net/ClusterKeyFile.ts"
 import { ClusterKeys } from "../../src/transport/keys/ClusterKeys.ts"
 import { OwnCertificate, parse } from "../../src/transport/keys/OperatorCertificate.ts"
 import * as HttpTestServer from "../ports/http/HttpTestServer.ts"
-import { encode, open, post, send, until } from "../ports/http/RawHttp.ts"
+import { encode, open, post, send } from "../ports/http/RawHttp.ts"
 import * as RpcTestServer from "../ports/rpc/RpcTestServer.ts"
+import { untilTrue } from "../support/Until.ts"
 import { makeLogs } from "../transport/Logs.ts"
 
 const [current, older] = [newKey([]), newKey([])]
@@ -51,7 +52,7 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("The HTTP port of a nod
       const received = receivedBy(client)
       for (const count of [1, 2, 3]) {
         client.write(request)
-        yield* until(() => received().split("HTTP/1.1 200 OK").length > count)
+        yield* untilTrue(() => received().split("HTTP/1.1 200 OK").length > count)
       }
       assert.strictEqual(client.getProtocol(), "TLSv1.3")
       assert.isFalse(client.alpnProtocol)
@@ -77,7 +78,7 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("The HTTP port of a nod
       first.on("session", (session) => sessions.push(session))
       const received = receivedBy(first)
       first.write(request)
-      yield* until(() => received().includes("200 OK"))
+      yield* untilTrue(() => received().includes("200 OK"))
       const [session] = sessions
       const second = yield* encrypted(port, session === undefined ? {} : { session })
       assert.isFalse(second.isSessionReused())
@@ -89,7 +90,7 @@ layer(Layer.provide(HttpTestServer.layer(), keys), live)("The HTTP port of a nod
       for (let count = 0; count < 100; count += 1) (yield* open(port)).write(Uint8Array.of(0x16, 3, 1))
       const invalid = yield* open(port)
       invalid.write(Uint8Array.from({ length: 500 }, (_, at) => at === 0 ? 0x16 : (at * 7919) % 251))
-      yield* until(() => invalid.closed || invalid.readableEnded || invalid.resume().destroyed)
+      yield* untilTrue(() => invalid.closed || invalid.readableEnded || invalid.resume().destroyed)
       yield* encrypted(port)
       assert.strictEqual((yield* send(port, { target: "/healthz" })).status, 200)
     }))
@@ -116,7 +117,7 @@ layer(Layer.provide(withCertificate, keys), live)("The HTTP port of a node with 
         const client = yield* encrypted(port)
         const received = receivedBy(client)
         client.write(encode(post("/v1/sessions", { ttlMs: 5000 }, { host, origin })))
-        yield* until(() => received().length > 0)
+        yield* untilTrue(() => received().length > 0)
         return Number(received().slice("HTTP/1.1 ".length).slice(0, 3))
       })
       const name = `locks.example.com:${port}`
@@ -177,7 +178,7 @@ layer(Layer.provide(RpcTestServer.layer({ handshakeMillisMax: 500 }), keys), liv
         for (const client of [yield* open(port), yield* encrypted(port)]) {
           const received = receivedBy(client)
           client.write(preamble)
-          yield* until(() => received().length > 0)
+          yield* untilTrue(() => received().length > 0)
           assert.strictEqual(received(), nodePreamble)
         }
       }))
@@ -188,7 +189,7 @@ layer(Layer.provide(RpcTestServer.layer({ handshakeMillisMax: 500 }), keys), liv
         const idle = [yield* open(port), yield* open(port)]
         idle[1]?.write(Uint8Array.of(0x16))
         for (const socket of idle) socket.resume()
-        yield* until(() => idle.every(({ destroyed }) => destroyed))
+        yield* untilTrue(() => idle.every(({ destroyed }) => destroyed))
         assert.deepStrictEqual(idle.map(({ bytesRead }) => bytesRead), [0, 0])
       }))
   }
@@ -205,6 +206,6 @@ describe("Shutdown of a node with a cluster key", () => {
       }))
       const [took, silent] = yield* Effect.timed(stop)
       assert.isBelow(Duration.toMillis(took), 60_000)
-      yield* until(() => silent.resume().destroyed)
+      yield* untilTrue(() => silent.resume().destroyed)
     }))
 })

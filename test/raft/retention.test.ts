@@ -5,12 +5,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { defaultSettings, type RaftState } from "../../src/raft/RaftState.ts"
 import {
   appended,
-  appendEntries,
   connected,
   disconnected,
   from,
   leader,
-  node,
   only,
   play,
   rejected,
@@ -20,15 +18,7 @@ import {
   synced,
   tagsOf
 } from "./support/build.ts"
-
-const keepsNothing = { ...defaultSettings, retainedEntries: 0 }
-
-/** Returns a follower that knows that all entries of `log` are committed. */
-const follower = (log: ReadonlyArray<number>, settings = keepsNothing) =>
-  play(
-    node({ self: "n2", log, settings }),
-    from("n1", appendEntries({ term: log.at(-1)!, prev: [log.length, log.at(-1)!], commit: log.length }))
-  ).state
+import { follower, keepsNothing } from "./support/compaction.ts"
 
 describe("§7, log retention for lagging followers", () => {
   const log = [1, 1, 1, 1, 1, 1, 1, 1]

@@ -2,6 +2,7 @@
  * Tests the simulator itself by checking that it detects two injected bugs. `npm run test:mutants` injects all of them.
  */
 import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
 import { mutants } from "./mutants/catalogue/all.ts"
 import { mutatedFile } from "./mutants/Mutant.ts"
 import { runMutant } from "./mutants/runner.ts"
@@ -15,7 +16,7 @@ describe("Injected bugs", () => {
   it.each(some)("the simulator detects the injected bug: %s", { timeout: 300_000 }, async (name) => {
     const mutant = mutants.find((one) => one.name === name)
     assert.isDefined(mutant)
-    assert.isNotNull((await runMutant(mutant, 240_000)).found, "no seed detects the bug")
+    assert.isNotNull(await Effect.runPromise(runMutant(mutant, 240_000)), "no seed detects the bug")
   })
 })
 

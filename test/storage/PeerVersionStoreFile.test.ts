@@ -11,6 +11,7 @@ import { PeerVersionStore } from "../../src/storage/PeerVersionStore.ts"
 import * as PeerVersionStoreFile from "../../src/storage/PeerVersionStoreFile.ts"
 import { outputSync } from "../support/Process.ts"
 import { tempDir } from "../support/TempDir.ts"
+import { untilTrue } from "../support/Until.ts"
 
 const records = (boots: number) => [{ storeId: StoreId.make("store"), boots, protocol: 6, memoryLimit: 1_000 }]
 
@@ -25,9 +26,6 @@ const setUp = Effect.map(tempDir, (dataDir) => {
   const recovered = use((store) => Effect.succeed(store.recovered))
   return { dataDir, path: join(dataDir, "peer-versions.json"), recovered, use, warnings }
 })
-
-/** Waits for real I/O, which the test clock does not control. */
-const until = (isDone: () => boolean) => Effect.repeat(TestClock.withLive(Effect.sleep(5)), { until: isDone })
 
 describe("PeerVersionStoreFile", () => {
   it.effect("the last of many saves is recovered after a restart", () =>
@@ -53,10 +51,10 @@ describe("PeerVersionStoreFile", () => {
       mkdirSync(`${path}.part`)
       yield* use(Effect.fnUntraced(function*({ save }) {
         save(records(1))
-        yield* until(() => warnings.length > 0)
+        yield* untilTrue(() => warnings.length > 0)
         rmdirSync(`${path}.part`)
         yield* TestClock.adjust("5 seconds")
-        yield* until(() => existsSync(path))
+        yield* untilTrue(() => existsSync(path))
       }))
       assert.deepStrictEqual(yield* recovered, records(1))
       assert.lengthOf(warnings, 1)

@@ -48,3 +48,6 @@ export const nextStream = (page: Page, prefix = ""): Effect.Effect<unknown> => {
   response.catch(() => {})
   return Effect.promise(() => response)
 }
+
+export const waitForText = (page: Page, selector: string, pattern: RegExp) =>
+  Effect.promise(() => page.locator(selector).filter({ hasText: pattern }).first().waitFor())

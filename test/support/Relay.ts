@@ -2,8 +2,9 @@
  * A TCP proxy that injects faults: it resets connections, or stops forwarding while both ends still
  * see an open connection.
  */
-import { Effect, type Scope } from "effect"
+import { Effect } from "effect"
 import * as Net from "node:net"
+import { listenPaused } from "./Listener.ts"
 
 export interface Relay {
   readonly port: number
@@ -11,6 +12,8 @@ export interface Relay {
   target: number | null
   /** The maximum size of a forwarded chunk. */
   chunkBytes: number
+  /** For each of the first connections, the number of response bytes after which the relay closes it. */
+  responseLimits: ReadonlyArray<number>
   /** Receives the forwarded data of both directions. */
   observe: (bytes: Buffer) => void
   /** Resets all connections, and rejects new ones until `heal` is called. */
@@ -29,6 +32,7 @@ type ConnectionFault = "drop responses" | "drop all" | "close" | "close on use"
 interface Pair {
   readonly dialer: Net.Socket
   readonly target: Net.Socket
+  responseBytesLeft: number
   fault?: ConnectionFault
 }
 
@@ -39,15 +43,14 @@ interface State {
   readonly held: Set<"onward" | "back">
 }
 
-const anyPort: Net.ListenOptions = { host: "127.0.0.1", port: 0 }
-
-export const relayTo = Effect.fnUntraced(function*(target: number | null, address = anyPort) {
+export const relayTo = Effect.fnUntraced(function*(target: number | null, address?: Net.ListenOptions) {
   const state: State = { pairs: new Set(), accepted: 0, isCut: false, held: new Set() }
-  const server = yield* listening((dialer) => accept(state, relay, dialer), address)
+  const { port } = yield* listenPaused((dialer) => accept(state, relay, dialer), address)
   const relay: Relay = {
-    port: (server.address() as Net.AddressInfo).port,
+    port,
     target,
     chunkBytes: Infinity,
+    responseLimits: [],
     observe: () => {},
     cut: () => {
       state.isCut = true
@@ -76,27 +79,14 @@ export const relayTo = Effect.fnUntraced(function*(target: number | null, addres
 
 export const makeRelay = relayTo(null)
 
-/** Listens, by default on a free loopback port, until the scope closes. */
-export const listening = (
-  accept: (socket: Net.Socket) => void,
-  address = anyPort
-): Effect.Effect<Net.Server, never, Scope.Scope> =>
-  Effect.acquireRelease(
-    Effect.callback<Net.Server>((resume) => {
-      const server = Net.createServer({ noDelay: true, pauseOnConnect: true }, accept)
-      server.listen(address, () => resume(Effect.succeed(server)))
-    }),
-    (server) => Effect.sync(() => server.close())
-  )
-
 const accept = (state: State, relay: Relay, dialer: Net.Socket): void => {
   const { target: port } = relay
   if (state.isCut || port === null) {
-    dialer.on("error", () => {})
     dialer.destroy()
     return
   }
-  const pair = { dialer, target: Net.connect({ port, host: "127.0.0.1", noDelay: true }) }
+  const responseBytesLeft = relay.responseLimits[state.accepted] ?? Infinity
+  const pair = { dialer, target: Net.connect({ port, host: "127.0.0.1", noDelay: true }), responseBytesLeft }
   state.pairs.add(pair)
   state.accepted += 1
   forward(state, relay, pair, dialer, pair.target)
@@ -109,6 +99,11 @@ const forward = (state: State, { chunkBytes, observe }: Relay, pair: Pair, from:
     const isRequest = from === pair.dialer
     if (pair.fault === "close on use" && isRequest) return void from.destroy()
     if (pair.fault === "drop all" || (pair.fault === "drop responses" && !isRequest)) return
+    if (!isRequest && bytes.length >= pair.responseBytesLeft) {
+      to.write(bytes.subarray(0, pair.responseBytesLeft))
+      return void from.destroy()
+    }
+    if (!isRequest) pair.responseBytesLeft -= bytes.length
     for (let at = 0; at < bytes.length; at += chunkBytes) to.write(bytes.subarray(at, at + chunkBytes))
     observe(bytes)
     if (to.writableNeedDrain) from.pause()

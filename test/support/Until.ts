@@ -1,12 +1,11 @@
 /**
- * Polls a condition on real processes, in real time because they have no test clock. On timeout, the error names the
- * condition and the last observed value.
+ * Polls a condition that depends on real processes, sockets or disks. On timeout, the error names the condition and the
+ * last failure.
  */
-import { Data, Effect } from "effect"
+import { Clock, Data, Effect } from "effect"
+import { inspect } from "node:util"
 
 export class NotInTime extends Data.TaggedError("NotInTime")<{ readonly message: string }> {}
-
-const pollMillis = 20
 
 /** Far longer than any successful wait, even on a busy machine. */
 const defaultTimeoutMillis = 60_000
@@ -15,7 +14,8 @@ const defaultTimeoutMillis = 60_000
 export const until = <A, E, R>(
   what: string,
   poll: Effect.Effect<A | null, E, R>,
-  millisMax = defaultTimeoutMillis
+  millisMax = defaultTimeoutMillis,
+  pollMillis = 20
 ): Effect.Effect<A, NotInTime, R> =>
   Effect.suspend(() => {
     let failure = ""
@@ -37,3 +37,16 @@ export const until = <A, E, R>(
       orElse: () => Effect.fail(new NotInTime({ message: `not within ${millisMax} ms: ${what}${failure}` }))
     })
   })
+
+/** Polls state in this process, in real time even under TestClock. A timeout is a defect that quotes the condition. */
+export const untilTrue = (condition: () => boolean): Effect.Effect<void> =>
+  until(String(condition), Effect.sync(() => condition() || null), defaultTimeoutMillis, 2).pipe(
+    Effect.provideService(Clock.Clock, Clock.Clock.defaultValue()),
+    Effect.orDie
+  )
+
+/** Returns the first result that satisfies the predicate. A failed poll or a timeout is a defect. */
+export const untilResult = <A, E, R>(poll: Effect.Effect<A, E, R>, predicate: (result: A) => boolean) =>
+  Effect.orDie(
+    until(String(predicate), Effect.filterOrFail(Effect.orDie(poll), predicate, (result) => inspect(result)))
+  )

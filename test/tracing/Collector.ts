@@ -3,8 +3,8 @@
  */
 import { Effect } from "effect"
 import { createServer, type IncomingHttpHeaders } from "node:http"
-import type { AddressInfo } from "node:net"
 import type { TraceSettings } from "../../src/config/TraceSettings.ts"
+import { listen } from "../support/Listener.ts"
 
 export interface Span {
   readonly traceId: string
@@ -53,21 +53,8 @@ export const makeCollector = Effect.gen(function*() {
       response.writeHead(status, { "content-type": "application/json" }).end("{}")
     })
   })
-  yield* Effect.acquireRelease(
-    Effect.callback<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
-    () => Effect.sync(() => server.close().closeAllConnections())
-  )
-  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  /** Waits, in real time, until the expected spans have arrived. */
-  const until = (isThere: () => boolean) =>
-    Effect.callback<void>((resume) => {
-      const timer = setInterval(() => {
-        if (!isThere()) return
-        clearInterval(timer)
-        resume(Effect.void)
-      }, 5)
-      return Effect.sync(() => clearInterval(timer))
-    })
+  const { port } = yield* listen(server)
+  const endpoint = `http://127.0.0.1:${port}`
   const settings: TraceSettings = {
     url: `${endpoint}/v1/traces`,
     headers: {},
@@ -80,7 +67,7 @@ export const makeCollector = Effect.gen(function*() {
     followsParent: true,
     ratio: 1
   }
-  return { endpoint, settings, spans, requests, statusCodes, until }
+  return { endpoint, settings, spans, requests, statusCodes }
 })
 
 /** Renders a trace as an indented tree, with the process of each span and children sorted by name. */

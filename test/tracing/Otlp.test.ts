@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger } from "effect"
 import * as Otlp from "../../src/node/tracing/Otlp.ts"
 import * as Tracing from "../../src/node/tracing/Tracing.ts"
+import { untilTrue } from "../support/Until.ts"
 import { makeCollector } from "./Collector.ts"
 import { makeRecording } from "./Recording.ts"
 
@@ -19,7 +20,7 @@ describe("The OTLP exporter", () => {
       yield* Effect.scoped(Effect.map(tracingTo(settings), (tracing) => {
         tracing?.end(tracing.begin("one", { parent: null })!)
       }))
-      yield* collector.until(() => collector.requests.length === 1)
+      yield* untilTrue(() => collector.requests.length === 1)
       const [{ headers, url }] = collector.requests as [typeof collector.requests[0]]
       assert.strictEqual(url, "/v1/traces")
       assert.deepStrictEqual([headers["content-type"], headers["x-key"]], ["application/x-protobuf", "1"])
@@ -31,7 +32,7 @@ describe("The OTLP exporter", () => {
       const tracing = (yield* tracingTo({ ...collector.settings, delayMillis: 5 }))!
       tracing.end(tracing.begin("succeeded", { parent: null })!)
       tracing.end(tracing.begin("failed", { parent: null })!, {}, "no leader")
-      yield* collector.until(() => collector.spans.length === 2)
+      yield* untilTrue(() => collector.spans.length === 2)
       assert.deepStrictEqual(collector.spans.map(({ status }) => status.code), [0, 2])
     }))
 
@@ -43,7 +44,7 @@ describe("The OTLP exporter", () => {
       collector.statusCodes.push(400)
       const tracing = yield* tracingTo({ ...collector.settings, delayMillis: 5 })
       tracing?.end(tracing.begin("lost", { parent: null })!)
-      yield* collector.until(() => logged.length === 1)
+      yield* untilTrue(() => logged.length === 1)
       assert.include(logged[0], "dropping traces: the collector returned HTTP 400")
       assert.include(logged[0], collector.settings.url)
     }).pipe(Effect.provide(Logger.layer([logger])))

@@ -10,6 +10,7 @@ import * as Tracing from "../../src/node/tracing/Tracing.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import { makeClientCluster } from "../client/ClientCluster.ts"
 import { clusterTest, during, pass, wanted } from "../cluster/Cluster.ts"
+import { untilTrue } from "../support/Until.ts"
 import { attributesOf, makeCollector, type Span, treeOf } from "./Collector.ts"
 
 const ids = [1, 2, 3].map((at) => NodeId.make(`node${at}`))
@@ -46,7 +47,7 @@ const makeTraced = Effect.fnUntraced(function*(silent: Set<NodeId> = new Set()) 
         const traceId = collector.spans.find((span) => span.name === name)?.traceId
         return collector.spans.filter((span) => span.traceId === traceId)
       }
-      yield* collector.until(() => found().length >= count)
+      yield* untilTrue(() => found().length >= count)
       return found()
     })
   }

@@ -8,6 +8,7 @@ import { connect } from "node:net"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
 import type { ConnectionEnded, OpenWire, Side } from "../../src/transport/ByteTransport.ts"
 import { tcpMedium } from "../../src/transport/TransportTcp.ts"
+import { untilTrue } from "../support/Until.ts"
 import { freePort, host } from "./TcpHarness.ts"
 
 const [right, wrong] = [newKey([]), newKey([])]
@@ -65,7 +66,7 @@ describe("an encrypted connection", () => {
       assert.isTrue(medium.hasUnflushedWrites?.())
       yield* Effect.yieldNow
       assert.isFalse(medium.hasUnflushedWrites?.())
-      while (received.length < 3) yield* Effect.sleep("1 millis")
+      yield* untilTrue(() => received.length >= 3)
       assert.deepStrictEqual(received, [1, 2, 3])
     }))
 })

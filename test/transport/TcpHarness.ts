@@ -7,13 +7,13 @@
  */
 import { assert } from "@effect/vitest"
 import { Clock, Context, Duration, Effect, Layer, Logger, type Scope } from "effect"
-import * as Net from "node:net"
 import type { ClusterKey } from "../../src/net/ClusterKeyFile.ts"
 import { NodeId } from "../../src/raft/Membership.ts"
 import type { Address, TransportError } from "../../src/transport/Transport.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"
 import type { Harness, VersionsOf } from "../contract/transport/Harness.ts"
-import { listening, makeRelay, type Relay } from "../support/Relay.ts"
+import { listenPaused } from "../support/Listener.ts"
+import { makeRelay, type Relay } from "../support/Relay.ts"
 import { openNode, type TestNode } from "./Node.ts"
 
 export const host = "127.0.0.1"
@@ -108,6 +108,4 @@ export const onFreePort = <R>(
   ) as never
 
 /** A port that was free a moment ago. */
-export const freePort: Effect.Effect<number> = Effect.scoped(
-  Effect.map(listening(() => {}), (server) => (server.address() as Net.AddressInfo).port)
-)
+export const freePort: Effect.Effect<number> = Effect.scoped(Effect.map(listenPaused(), ({ port }) => port))

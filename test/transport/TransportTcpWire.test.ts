@@ -10,7 +10,8 @@ import { NodeId } from "../../src/raft/Membership.ts"
 import { Frame } from "../../src/transport/Frame.ts"
 import type { Address, TransportError } from "../../src/transport/Transport.ts"
 import * as TransportTcp from "../../src/transport/TransportTcp.ts"
-import { listening, makeRelay } from "../support/Relay.ts"
+import { listenPaused } from "../support/Listener.ts"
+import { makeRelay } from "../support/Relay.ts"
 import { bytesOf, opening } from "./Bytes.ts"
 import type { Data } from "./listener.worker.ts"
 import { type Logs, makeLogs } from "./Logs.ts"
@@ -19,8 +20,6 @@ import { freePort, host, onFreePort } from "./TcpHarness.ts"
 import { portTaken, receivedAt, stateAt } from "./workerMemoryLayout.ts"
 
 const [n1, n2, n3] = [NodeId.make("n1"), NodeId.make("n2"), NodeId.make("n3")]
-
-const portOf = (server: Net.Server): number => (server.address() as Net.AddressInfo).port
 
 /** Opens a node with these peer addresses on a free port. */
 const open = (id: NodeId, peers: ReadonlyArray<readonly [NodeId, Address]>) =>
@@ -176,8 +175,8 @@ describe("a peer on real sockets", () => {
 
   it.live("a node is rejected with wrong-node if it is not the node that was dialed", () =>
     Effect.gen(function*() {
-      const silent = yield* listening((socket) => socket.on("error", () => {}).resume())
-      const [c, port] = yield* open(n3, [[n1, { host, port: portOf(silent) }]])
+      const silent = yield* listenPaused((socket) => socket.resume())
+      const [c, port] = yield* open(n3, [[n1, { host, port: silent.port }]])
       yield* open(n1, [[n2, { host, port }]])
       const event = yield* take(c)
       assert.deepStrictEqual(event._tag === "Refused" && event.refusal, {
@@ -193,7 +192,7 @@ describe("the Raft port", () => {
 
   it.live("listening fails with the address and advice if the Raft port is in use", () =>
     Effect.gen(function*() {
-      const port = portOf(yield* listening(() => {}))
+      const { port } = yield* listenPaused()
       const error = yield* refusal({ host, port })
       assert.strictEqual(
         error.message,

@@ -2,7 +2,7 @@
  * A real single-node cluster in this process, on free ports and with a temporary data directory.
  */
 import { NodeFileSystem } from "@effect/platform-node"
-import { Context, Effect, Layer, Logger, Schedule } from "effect"
+import { Context, Effect, Layer, Logger } from "effect"
 import { flags } from "../../../src/config/ConfigSource.ts"
 import { NodeConfig } from "../../../src/config/NodeConfig.ts"
 import { MemoryLimit } from "../../../src/node/MemoryQuota.ts"
@@ -10,6 +10,7 @@ import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { ProductionNode } from "../../../src/ports/ProductionNode.ts"
 import { freePorts } from "../../support/FreePorts.ts"
 import { tempDir } from "../../support/TempDir.ts"
+import { untilResult } from "../../support/Until.ts"
 
 export class RealNode extends Context.Service<RealNode, {
   /** Addresses, as `host:port`. */
@@ -32,7 +33,7 @@ export const start = Effect.fnUntraced(function*(dataDir: string, more: Readonly
     Effect.provideService(MemoryLimit, 0)
   )
   const { status } = Context.get(node, RaftNode)
-  yield* Effect.repeat(status, { until: ({ role }) => role === "Leader", schedule: Schedule.spaced("20 millis") })
+  yield* untilResult(status, ({ role }) => role === "Leader")
   const at = (port: number) => `127.0.0.1:${port}`
   return RealNode.of({ http: at(http), raft: at(raft), rpc: at(rpc), redis: at(redis), etcd: at(etcd) })
 }, Effect.provide([NodeFileSystem.layer, Logger.layer([])]))

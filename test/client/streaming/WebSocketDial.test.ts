@@ -7,15 +7,15 @@ import { TestClock } from "effect/testing"
 import { once } from "node:events"
 import { createServer, type IncomingMessage, type Server } from "node:http"
 import { createServer as createTlsServer } from "node:https"
-import type { AddressInfo } from "node:net"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { LockClient } from "../../../src/client/LockClient.ts"
 import { CurrentCredentials } from "../../../src/client/transport/Credentials.ts"
 import { parseNode } from "../../../src/client/transport/NodeUrl.ts"
 import { dialWebSocket } from "../../../src/client/transport/streaming/WebSocketDial.ts"
+import { listen } from "../../support/Listener.ts"
 
 /** Starts a server that records its requests. It responds with the status, or never if the status is null. */
-const listen = Effect.fnUntraced(function*(status: number | null, server: Server = createServer()) {
+const startServer = Effect.fnUntraced(function*(status: number | null, server: Server = createServer()) {
   const requests = yield* Queue.unbounded<IncomingMessage>()
   server.on("request", (request, response) => {
     Queue.offerUnsafe(requests, request)
@@ -30,9 +30,8 @@ const listen = Effect.fnUntraced(function*(status: number | null, server: Server
       })
     })
   }
-  yield* Effect.addFinalizer(() => Effect.sync(() => server.close().closeAllConnections()))
-  yield* Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening"))
-  return { requests, at: `127.0.0.1:${(server.address() as AddressInfo).port}` }
+  const { port } = yield* listen(server)
+  return { requests, at: `127.0.0.1:${port}` }
 })
 
 const dial = (url: string) => dialWebSocket(Option.getOrThrow(parseNode(url, { "X-Team": "billing" })))
@@ -43,7 +42,7 @@ const withKey = (pin: string) =>
 describe("A WebSocket to a node", () => {
   it.effect("the handshake has the URL's path and credentials and the headers, and no origin", () =>
     Effect.gen(function*() {
-      const { at, requests } = yield* listen(101)
+      const { at, requests } = yield* startServer(101)
       const socket = yield* dial(`http://ann:pass@${at}/locks/`)
       const { headers, url } = yield* Queue.take(requests)
       assert.deepStrictEqual(
@@ -57,7 +56,7 @@ describe("A WebSocket to a node", () => {
   it.effect("the key is sent only over TLS, and only to the pinned node", () =>
     Effect.gen(function*() {
       const { certificate: cert, pin, privateKey: key } = newKey([])
-      const [plain, secure] = [yield* listen(101), yield* listen(101, createTlsServer({ cert, key }))]
+      const [plain, secure] = [yield* startServer(101), yield* startServer(101, createTlsServer({ cert, key }))]
       yield* dial(`http://${plain.at}`).pipe(withKey(pin))
       assert.isUndefined((yield* Queue.take(plain.requests)).headers.authorization)
       yield* Effect.flip(dial(`https://${secure.at}`))
@@ -74,7 +73,7 @@ describe("A WebSocket to a node", () => {
     ([kind, all]) =>
       Effect.gen(function*() {
         for (const status of all) {
-          const { at } = yield* listen(status)
+          const { at } = yield* startServer(status)
           assert.strictEqual((yield* Effect.flip(dial(`http://${at}`))).kind, kind)
         }
       })
@@ -82,7 +81,7 @@ describe("A WebSocket to a node", () => {
 
   it.effect("an interrupted handshake closes its connection", () =>
     Effect.gen(function*() {
-      const { at, requests } = yield* listen(null)
+      const { at, requests } = yield* startServer(null)
       const dialing = yield* Effect.forkChild(Effect.scoped(dial(`http://${at}`)))
       const { socket } = yield* Queue.take(requests)
       const closed = once(socket, "close")
@@ -93,7 +92,7 @@ describe("A WebSocket to a node", () => {
 
   it.effect("a socket without traffic calls its idle listener", () =>
     Effect.gen(function*() {
-      const socket = yield* dial(`http://${(yield* listen(101)).at}`)
+      const socket = yield* dial(`http://${(yield* startServer(101)).at}`)
       const idle = yield* Latch.make()
       socket.onIdle(1, () => idle.openUnsafe())
       assert.isTrue(Option.isSome(yield* TestClock.withLive(Effect.timeoutOption(idle.await, "30 seconds"))))
@@ -101,7 +100,7 @@ describe("A WebSocket to a node", () => {
 
   it.effect("a custom `Fetch` service or dispatcher is not bypassed", () =>
     Effect.gen(function*() {
-      const dialing = dial(`http://${(yield* listen(101)).at}`)
+      const dialing = dial(`http://${(yield* startServer(101)).at}`)
       const custom = yield* Effect.flip(Effect.provideService(dialing, FetchHttpClient.Fetch, fetch))
       assert.strictEqual(custom.kind, "unsupported")
       // The first use of `fetch` installs the default dispatcher.
@@ -128,7 +127,7 @@ describe("The `streaming` setting", () => {
     "the option takes precedence over HOLDFAST_STREAMING: %j",
     ({ path, streaming, variable, warnings }) =>
       Effect.gen(function*() {
-        const { at, requests } = yield* listen(null)
+        const { at, requests } = yield* startServer(null)
         const logs: Array<unknown> = []
         yield* Layer.build(Layer.provide(LockClient.layerHttp({ nodes: [`http://${at}`], streaming }), [
           ConfigProvider.layer(ConfigProvider.fromUnknown({ HOLDFAST_STREAMING: variable })),
@@ -140,7 +139,10 @@ describe("The `streaming` setting", () => {
 
   it.effect("an option that is not a boolean is rejected", () =>
     Effect.gen(function*() {
-      const layer = LockClient.layerHttp({ nodes: [`http://${(yield* listen(null)).at}`], streaming: "false" as never })
+      const layer = LockClient.layerHttp({
+        nodes: [`http://${(yield* startServer(null)).at}`],
+        streaming: "false" as never
+      })
       assert.strictEqual((yield* Effect.flip(Layer.build(layer))).field, "streaming")
     }))
 })

@@ -2,7 +2,8 @@
  * A node:http server on an ephemeral port, and requests that carry a token to it.
  */
 import { Effect, type Scope } from "effect"
-import { createServer, type RequestListener, type Server } from "node:http"
+import { createServer, type RequestListener } from "node:http"
+import * as Listener from "../../support/Listener.ts"
 
 export interface Reply {
   readonly status: number
@@ -24,24 +25,9 @@ export const replyOf = async (response: Response): Promise<Reply> => {
 
 export const listen = (listener: RequestListener): Effect.Effect<Send, never, Scope.Scope> =>
   Effect.map(
-    Effect.acquireRelease(
-      Effect.callback<Server>((resume) => {
-        const server = createServer(listener)
-        server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
-      }),
-      (server) =>
-        Effect.sync(() => {
-          server.closeAllConnections()
-          server.close()
-        })
-    ),
-    (server) => {
-      const address = server.address()
-      if (address === null || typeof address === "string") throw new Error("no port")
-      const origin = `http://127.0.0.1:${address.port}`
-      return (method, path, token) =>
-        Effect.promise(async (signal) =>
-          replyOf(await fetch(origin + path, { method, headers: headersOf(token), signal }))
-        )
-    }
+    Listener.listen(createServer(listener)),
+    ({ port }) => (method, path, token) =>
+      Effect.promise(async (signal) =>
+        replyOf(await fetch(`http://127.0.0.1:${port}${path}`, { method, headers: headersOf(token), signal }))
+      )
   )

@@ -4,15 +4,16 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
-import { connect, createServer, type Server, type Socket } from "node:net"
+import { connect, createServer, type Socket } from "node:net"
 import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
 import type { Acquire, Group, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { frameBodies, framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import { ClientTransport } from "../../../src/client/transport/ClientTransport.ts"
 import * as RpcTransport from "../../../src/client/transport/RpcTransport.ts"
 import { readSocket } from "../../../src/net/SocketReader.ts"
-import { until } from "../../ports/http/RawHttp.ts"
 import * as RpcTestServer from "../../ports/rpc/RpcTestServer.ts"
+import { listen } from "../../support/Listener.ts"
+import { untilTrue } from "../../support/Until.ts"
 
 const leader = framed(BatchCodec.outcomes.encode([{ _tag: "Leader", address: null }]))
 
@@ -31,24 +32,18 @@ const forward = (socket: Socket, first: Buffer, port: number) => {
 const olderNode = Effect.gen(function*() {
   const statusPort = yield* RpcTestServer.port
   const received: Array<Group> = []
-  const server = yield* Effect.acquireRelease(
-    Effect.callback<Server>((resume) => {
-      const server = createServer((socket) => {
-        socket.write(preamble)
-        socket.once("data", (first: Buffer) => {
-          if (Buffer.compare(first.subarray(0, 8), preamble) === 0) return forward(socket, first, statusPort)
-          if (Buffer.compare(first.subarray(0, 8), streamPreamble(1)) !== 0) return socket.destroySoon()
-          socket.write(leader)
-          const bodies = frameBodies(1_000_000, Effect.succeed)(Stream.scoped(Stream.fromPull(readSocket(socket))))
-          const record = (body: Uint8Array) => Effect.sync(() => received.push(...BatchCodec.batch.decode(body)))
-          Effect.runFork(Stream.runForEach(bodies, record))
-        }).on("error", () => {})
-      })
-      server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
-    }),
-    (server) => Effect.sync(() => server.close())
-  )
-  return { received, port: (server.address() as { readonly port: number }).port }
+  const { port } = yield* listen(createServer((socket) => {
+    socket.write(preamble)
+    socket.once("data", (first: Buffer) => {
+      if (Buffer.compare(first.subarray(0, 8), preamble) === 0) return forward(socket, first, statusPort)
+      if (Buffer.compare(first.subarray(0, 8), streamPreamble(1)) !== 0) return socket.destroySoon()
+      socket.write(leader)
+      const bodies = frameBodies(1_000_000, Effect.succeed)(Stream.scoped(Stream.fromPull(readSocket(socket))))
+      const record = (body: Uint8Array) => Effect.sync(() => received.push(...BatchCodec.batch.decode(body)))
+      Effect.runFork(Stream.runForEach(bodies, record))
+    })
+  }))
+  return { received, port }
 })
 
 const acquire: Acquire = { _tag: "Acquire", id: 2, seq: 1, lock: "a", owner: "", waitMs: 0 }
@@ -68,7 +63,7 @@ describe("A client with a node of release 0.1.0", () => {
           { ...acquire, id: 3, take: 2 }
         ]
       }])
-      yield* until(() => received.length > 0)
+      yield* untilTrue(() => received.length > 0)
       assert.deepStrictEqual(received, [{
         operations: [{ _tag: "OpenSession", id: 1, ttlMs: 5000, label: "" }, acquire]
       }])

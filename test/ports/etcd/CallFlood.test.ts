@@ -9,7 +9,8 @@ import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
 import { tempDir } from "../../support/TempDir.ts"
-import { open as openSocket, until } from "../http/RawHttp.ts"
+import { untilTrue } from "../../support/Until.ts"
+import { open as openSocket } from "../http/RawHttp.ts"
 import { open } from "./support/RawEtcd.ts"
 
 const range = "/etcdserverpb.KV/Range"
@@ -54,7 +55,7 @@ it.live("A node with a cluster key survives a client that cancels more calls tha
     const socket = (yield* openSocket(portOf(etcd))).resume()
     const ids = Array.from({ length: 3_000 }, (_, at) => 2 * at + 1)
     socket.write(Buffer.concat([hello, ...ids.flatMap((id) => [call(id), reset(id)])]))
-    yield* until(() => socket.closed)
+    yield* untilTrue(() => socket.closed)
     const client = yield* open(etcd)
     const { message, status } = yield* client.call(
       range,
@@ -74,7 +75,7 @@ layer(RealNode.layer, { excludeTestServices: true })("A node", (it) => {
       let received = Buffer.alloc(0)
       socket.on("data", (bytes: Buffer) => received = Buffer.concat([received, bytes]))
       socket.write(Buffer.concat([hello, ...Array.from({ length: 1_000 }, (_, at) => call(2 * at + 1))]))
-      yield* until(() => endedIn(received) >= 1_000)
+      yield* untilTrue(() => endedIn(received) >= 1_000)
       assert.strictEqual(endedIn(received), 1_000)
     }))
 })

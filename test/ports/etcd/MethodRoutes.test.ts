@@ -1,6 +1,6 @@
 /** What the differential test cannot compare with etcd: tokens, waiting calls, other protocols, and rejections. */
 import { assert, it, layer } from "@effect/vitest"
-import { Effect, Fiber, Schedule } from "effect"
+import { Effect, Fiber } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { text } from "node:stream/consumers"
@@ -12,6 +12,7 @@ import { queueKey } from "../../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import * as RealNode from "../../cli/support/RealNode.ts"
 import { tempDir } from "../../support/TempDir.ts"
+import { untilResult } from "../../support/Until.ts"
 import { mutexClient, queueOf } from "./support/Mutex.ts"
 import { open } from "./support/RawEtcd.ts"
 
@@ -33,7 +34,7 @@ interface View {
 const tokenOf = (lock: string) => Effect.map(http<View>(lock), ({ holders }) => BigInt(holders[0]!.token))
 
 const untilQueued = (lock: string, length: number) =>
-  Effect.repeat(http<View>(lock), { until: ({ queueLength }) => queueLength === length, schedule: Schedule.spaced(10) })
+  untilResult(http<View>(lock), ({ queueLength }) => queueLength === length)
 
 layer(RealNode.layer, { excludeTestServices: true })("The etcd port", (it) => {
   it.effect("waiters get the lock in order, and the response revision is the fencing token", () =>

@@ -4,17 +4,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Exit, Fiber } from "effect"
 import { once } from "node:events"
-import { type AddressInfo, connect, type Socket } from "node:net"
+import { connect, type Socket } from "node:net"
 import { text } from "node:stream/consumers"
 import { Pacer } from "../../../src/ports/CpuPacer.ts"
 import { PacedSocket } from "../../../src/ports/etcd/grpc/PacedSocket.ts"
-import { listening } from "../../support/Relay.ts"
+import { listenPaused } from "../../support/Listener.ts"
 
 const connectPaced = Effect.fnUntraced(function*(pacer: Pacer) {
   const accepted = yield* Deferred.make<Socket>()
-  const server = yield* listening((socket) => Deferred.doneUnsafe(accepted, Effect.succeed(socket)))
+  const { port } = yield* listenPaused((socket) => Deferred.doneUnsafe(accepted, Effect.succeed(socket)))
   const client = yield* Effect.acquireRelease(
-    Effect.sync(() => connect((server.address() as AddressInfo).port, "127.0.0.1")),
+    Effect.sync(() => connect(port, "127.0.0.1")),
     (socket) => Effect.sync(() => socket.destroy())
   )
   const socket = yield* Deferred.await(accepted)

@@ -1,10 +1,11 @@
 /** The etcd port of a cluster that requires authentication. */
 import { assert, layer } from "@effect/vitest"
-import { Effect, Schedule } from "effect"
+import { Effect } from "effect"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
 import { queueKey } from "../../../src/ports/etcd/LeaseIds.ts"
 import * as Messages from "../../../src/ports/etcd/Messages.ts"
 import { ClosedNode } from "../../server/access/SecuredNode.ts"
+import { untilResult } from "../../support/Until.ts"
 import { enqueueRequest, mutexClient, queueOf } from "./support/Mutex.ts"
 import { open } from "./support/RawEtcd.ts"
 
@@ -68,7 +69,7 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etc
         params: { account: "waiter" },
         payload: { may: ["look:lost"] }
       })
-      yield* Effect.repeat(count, { until: (keys) => keys === 1, schedule: Schedule.spaced(50) })
+      yield* untilResult(count, (keys) => keys === 1)
     }))
 
   it.effect("a waiter whose lease is renewed with a new access key is removed when it loses its permission", () =>
@@ -86,6 +87,6 @@ layer(ClosedNode.layer, { excludeTestServices: true, timeout: 60_000 })("The etc
       const count = Effect.map(Effect.andThen(renew, holder.range(queueOf("moved"))), ({ answer }) => answer!.count)
       assert.strictEqual(yield* count, 2)
       yield* access.setRights({ params: { account: "moved" }, payload: { may: ["look:moved"] } })
-      yield* Effect.repeat(count, { until: (keys) => keys === 1, schedule: Schedule.spaced(50) })
+      yield* untilResult(count, (keys) => keys === 1)
     }))
 })

@@ -1,6 +1,6 @@
 /** Calls at a node whose state is stale, which the test decides. */
 import { assert, it } from "@effect/vitest"
-import { Deferred, Effect, Layer, Logger, Schedule } from "effect"
+import { Deferred, Effect, Layer, Logger } from "effect"
 import type { Staleness } from "../../../src/node/Freshness.ts"
 import * as EtcdPort from "../../../src/ports/etcd/EtcdPort.ts"
 import { statuses } from "../../../src/ports/etcd/grpc/GrpcError.ts"
@@ -10,6 +10,7 @@ import { Locks } from "../../../src/server/locks/Locks.ts"
 import * as FakeGuard from "../../server/access/FakeGuard.ts"
 import { freePorts } from "../../support/FreePorts.ts"
 import { tlsDefaults } from "../../support/TlsDefaults.ts"
+import { untilResult } from "../../support/Until.ts"
 import { memoryCluster, memoryPort } from "./support/MemoryPort.ts"
 import { open } from "./support/RawEtcd.ts"
 
@@ -58,7 +59,7 @@ it.live("a node that is behind ends a wait with GOAWAY, keeps the waiter queued 
     const renewals = client.open("Lease/LeaseKeepAlive", Messages.LeaseRequest, Messages.LeaseKeepAliveResponse)
     yield* Effect.promise(() => lock(holder))
     const wait = lock(waiter)
-    yield* Effect.repeat(queueLength, { until: (length) => length === 1, schedule: Schedule.spaced(5) })
+    yield* untilResult(queueLength, (length) => length === 1)
     const goaway = new Promise((resolve) => client.session.once("goaway", resolve))
     yield* become("behind")
     assert.strictEqual((yield* Effect.promise(() => wait)).status, statuses.unavailable)

@@ -1,5 +1,5 @@
 /** A raw HTTP/1.1 client that sends requests byte for byte. `fetch` would correct many of the errors under test. */
-import { Effect, Schedule } from "effect"
+import { Effect } from "effect"
 import { connect, type Socket } from "node:net"
 
 export interface Request {
@@ -71,7 +71,3 @@ export const parse = (text: string): Answer => {
   })
   return { status: Number(first.split(" ")[1]), headers: Object.fromEntries(headers), body: text.slice(endOfHead + 4) }
 }
-
-/** Polls until the condition holds. The test's timeout bounds the wait. */
-export const until = (isSo: () => boolean) =>
-  Effect.sync(isSo).pipe(Effect.repeat({ until: (so) => so, schedule: Schedule.spaced("2 millis") }))

@@ -2,10 +2,10 @@
 import { assert, it, layer } from "@effect/vitest"
 import { Effect, Layer, Logger } from "effect"
 import { format, hashOf, make } from "../../../src/access/AccessKeyFormat.ts"
-import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { PlainHttp } from "../../../src/server/access/Caller.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
+import { change } from "../../server/access/Accounts.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
 import { json, post, type Request, send } from "./RawHttp.ts"
 
@@ -13,17 +13,7 @@ const admin = make(new Uint8Array(16), null)
 
 /** A node with one administrator. */
 const node = Layer.effectDiscard(
-  Effect.flatMap(RaftNode, (node) =>
-    node.changeAccess((request) => ({
-      _tag: "MakeKey",
-      account: "ann",
-      may: ["admin"],
-      hash: hashOf(admin),
-      endsAt: null,
-      request,
-      by: "operator",
-      from: ""
-    }))).pipe(Effect.orDie)
+  Effect.orDie(change({ _tag: "MakeKey", account: "ann", may: ["admin"], hash: hashOf(admin), endsAt: null }))
 ).pipe(Layer.provideMerge(MemoryNode.layer))
 
 const server = HttpTestServer.layer({ guard: Guard.layer, node })

@@ -5,9 +5,10 @@
 import { assert, layer } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Socket } from "node:net"
+import { untilTrue } from "../../support/Until.ts"
 import { makeRecorder } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
-import { encode, exchange, open, post, send, until } from "./RawHttp.ts"
+import { encode, exchange, open, post, send } from "./RawHttp.ts"
 
 const waiting = post("/v1/locks/a/acquire", { ttlMs: 5000, waitMs: 3_600_000 })
 const granted = post("/v1/locks/a/acquire", { ttlMs: 5000 })
@@ -30,10 +31,10 @@ layer(server, live)("A waiting client that disconnects", (it) => {
         const before = recorder.withdrawn
         const socket = yield* open(yield* HttpTestServer.port)
         socket.write(encode(waiting))
-        yield* until(() => recorder.waiting === 1)
+        yield* untilTrue(() => recorder.waiting === 1)
         assert.strictEqual(recorder.withdrawn, before)
         hangUp(socket)
-        yield* until(() => recorder.waiting === 0)
+        yield* untilTrue(() => recorder.waiting === 0)
         assert.strictEqual(recorder.withdrawn, before + 1)
       })
   )
@@ -46,9 +47,9 @@ layer(server, live)("A waiting client that disconnects", (it) => {
         const before = recorder.withdrawn
         const socket = yield* open(yield* HttpTestServer.port)
         socket.write(encode({ ...waiting, headers: { ...waiting.headers, connection: "Upgrade", upgrade: protocol } }))
-        yield* until(() => recorder.waiting === 1)
+        yield* untilTrue(() => recorder.waiting === 1)
         socket.destroy()
-        yield* until(() => recorder.waiting === 0)
+        yield* untilTrue(() => recorder.waiting === 0)
         assert.strictEqual(recorder.withdrawn, before + 1)
       })
   )
@@ -62,9 +63,9 @@ layer(server, live)("A waiting client that disconnects", (it) => {
         const socket = yield* open(yield* HttpTestServer.port)
         const expecting = { ...waiting, headers: { ...waiting.headers, ...expects } }
         socket.write(Buffer.concat(Array.from({ length: 20 }, () => encode(expecting))))
-        yield* until(() => recorder.waiting === 20)
+        yield* untilTrue(() => recorder.waiting === 20)
         socket.destroy()
-        yield* until(() => recorder.waiting === 0)
+        yield* untilTrue(() => recorder.waiting === 0)
         assert.strictEqual(recorder.withdrawn, before + 20)
       })
   )
@@ -76,9 +77,9 @@ layer(server, live)("A waiting client that disconnects", (it) => {
       const [one, other] = yield* Effect.all([open(port), open(port)])
       one.write(encode(waiting))
       other.write(encode(waiting))
-      yield* until(() => recorder.waiting === 2)
+      yield* untilTrue(() => recorder.waiting === 2)
       one.destroy()
-      yield* until(() => recorder.waiting === 1)
+      yield* untilTrue(() => recorder.waiting === 1)
       assert.strictEqual((yield* send(port, granted)).status, 200)
       assert.deepStrictEqual([recorder.waiting, recorder.withdrawn], [1, before + 1])
     }))
@@ -125,9 +126,9 @@ layer(server, live)("A client that does not wait", (it) => {
       })
       const responseCount = () => received.split("HTTP/1.1 200 OK").length - 1
       socket.write(encode({ ...granted, headers: { ...granted.headers, connection: "Upgrade", upgrade: "h2c" } }))
-      yield* until(() => responseCount() === 1)
+      yield* untilTrue(() => responseCount() === 1)
       socket.write(encode({ target: "/healthz", headers: { connection: "close" } }))
-      yield* until(() => socket.closed)
+      yield* untilTrue(() => socket.closed)
       assert.strictEqual(responseCount(), 2)
     }))
 })

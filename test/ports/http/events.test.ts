@@ -6,8 +6,9 @@ import type { LockEvent } from "../../../src/lock/LockEvent.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
 import { Term } from "../../../src/raft/Entry.ts"
 import { NodeId } from "../../../src/raft/Membership.ts"
+import { untilTrue } from "../../support/Until.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
-import { encode, json, open, send, until } from "./RawHttp.ts"
+import { encode, json, open, send } from "./RawHttp.ts"
 
 const granted = (lock: string, token: number): LockEvent => ({
   kind: "granted",
@@ -42,8 +43,8 @@ const watch = Effect.fnUntraced(function*(target: string, headers: Readonly<Reco
   const events = () => [...text.matchAll(/^id: (.*)\r?\nevent: (.*)\r?\ndata: (.*)$/gm)].map(([, ...parts]) => parts)
   return {
     events,
-    until: (count: number) => until(() => events().length >= count),
-    ended: until(() => isOver || text.includes("\r\n0\r\n\r\n")),
+    until: (count: number) => untilTrue(() => events().length >= count),
+    ended: untilTrue(() => isOver || text.includes("\r\n0\r\n\r\n")),
     head: () => text
   }
 })

@@ -6,9 +6,10 @@ import { assert, layer } from "@effect/vitest"
 import { Arbitrary, Effect, Schema } from "effect"
 import { defaults as limits } from "../../../src/api/Limits.ts"
 import type { Acquire } from "../../../src/api/LockEndpoints.ts"
+import { untilTrue } from "../../support/Until.ts"
 import { makeRecorder } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
-import { exchange, json, parse, post, send, until } from "./RawHttp.ts"
+import { exchange, json, parse, post, send } from "./RawHttp.ts"
 
 const recorder = makeRecorder()
 const server = HttpTestServer.layer({ recorder })
@@ -103,9 +104,9 @@ layer(server, live)("Fuzzing the HTTP server", (it) => {
       Effect.gen(function*() {
         recorder.calls.length = 0
         const sent = send(yield* HttpTestServer.port, post("/v1/locks/a/acquire", body))
-        const reply = yield* Effect.raceFirst(sent, Effect.as(until(() => recorder.waiting > 0), undefined))
+        const reply = yield* Effect.raceFirst(sent, Effect.as(untilTrue(() => recorder.waiting > 0), undefined))
         // Occasionally the body is a valid acquire that waits.
-        if (reply === undefined) yield* until(() => recorder.waiting === 0)
+        if (reply === undefined) yield* untilTrue(() => recorder.waiting === 0)
         assert.isBelow(reply?.status ?? 0, 500)
         if (reply?.status === 400) assert.isNotEmpty(json(reply)["field"])
         for (const [, , request] of recorder.calls) assertWithinLimits(request as Acquire)

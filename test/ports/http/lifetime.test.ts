@@ -3,14 +3,15 @@
  * requests in bounded time.
  */
 import { assert, describe, it, vi } from "@effect/vitest"
-import { Duration, Effect, Exit, Fiber, Layer, Schedule, Scope } from "effect"
+import { Duration, Effect, Exit, Fiber, Layer, Scope } from "effect"
 import { HttpServer } from "effect/http"
 import type { Server as HttpServerOfNode } from "node:http"
 import { connect, Server } from "node:net"
 import { ListenError } from "../../../src/ports/ListenError.ts"
+import { untilResult, untilTrue } from "../../support/Until.ts"
 import { makeRecorder } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
-import { encode, exchange, json, open, parse, post, send, until } from "./RawHttp.ts"
+import { encode, exchange, json, open, parse, post, send } from "./RawHttp.ts"
 
 /** The shutdown timeout, far longer than a shutdown takes when no client delays it. */
 const drainMillisMax = 60_000
@@ -51,9 +52,9 @@ describe("A node that stops", () => {
       const port = yield* Effect.provide(HttpTestServer.port, server)
       const idle = yield* open(port)
       idle.write(encode({ target: "/healthz" }))
-      yield* until(() => idle.bytesRead > 0)
+      yield* untilTrue(() => idle.bytesRead > 0)
       const waiter = yield* Effect.forkChild(exchange(port, encode(waiting)))
-      yield* until(() => recorder.waiting === 1)
+      yield* untilTrue(() => recorder.waiting === 1)
       const [took] = yield* Effect.timed(Scope.close(scope, Exit.void))
       return { response: parse(yield* Fiber.join(waiter)), port, recorder, tookMillis: Duration.toMillis(took) }
     })
@@ -75,7 +76,7 @@ describe("A node that stops", () => {
       const server = yield* Layer.buildWithScope(HttpTestServer.layer({ drainMillisMax, recorder }), scope)
       const port = yield* Effect.provide(HttpTestServer.port, server)
       const slow = yield* Effect.forkChild(exchange(port, encode(post("/v1/locks/slow/acquire", { ttlMs: 5000 }))))
-      yield* until(() => recorder.calls.length === 1)
+      yield* untilTrue(() => recorder.calls.length === 1)
       const [took] = yield* Effect.timed(Scope.close(scope, Exit.void))
       assert.strictEqual(parse(yield* Fiber.join(slow)).status, 200)
       assert.isBelow(Duration.toMillis(took), drainMillisMax)
@@ -122,13 +123,10 @@ describe("A node that starts", () => {
       const port = yield* HttpTestServer.port
       const first = yield* open(port)
       first.write(encode({ target: "/healthz" }))
-      yield* until(() => first.bytesRead > 0)
+      yield* untilTrue(() => first.bytesRead > 0)
       assert.strictEqual(yield* exchange(port, encode({ target: "/healthz" })), "")
       first.destroy()
-      const response = yield* Effect.repeat(send(port, { target: "/healthz" }), {
-        until: ({ status }) => status === 200,
-        schedule: Schedule.spaced("2 millis")
-      })
+      const response = yield* untilResult(send(port, { target: "/healthz" }), ({ status }) => status === 200)
       assert.strictEqual(response.status, 200)
     }).pipe(Effect.provide(HttpTestServer.layer({ connectionsMax: 1 }))))
 
@@ -139,14 +137,14 @@ describe("A node that starts", () => {
       const used = Effect.fnUntraced(function*(count: number) {
         const sockets = yield* Effect.replicateEffect(open(port), count)
         for (const socket of sockets) socket.resume().write(encode({ target: "/healthz" }))
-        yield* until(() => sockets.every(({ bytesRead }) => bytesRead > 0))
+        yield* untilTrue(() => sockets.every(({ bytesRead }) => bytesRead > 0))
         return sockets
       })
       const idle = yield* used(8)
       yield* Effect.sleep("20 millis")
       assert.isFalse(idle.some(({ closed }) => closed))
       yield* used(9)
-      yield* until(() => idle.every(({ closed }) => closed))
+      yield* untilTrue(() => idle.every(({ closed }) => closed))
     }).pipe(Effect.scoped, Effect.provide(HttpTestServer.layer({ connectionsMax: 10 }))))
 })
 

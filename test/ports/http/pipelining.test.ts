@@ -2,9 +2,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { subscribe, unsubscribe } from "node:diagnostics_channel"
+import { untilTrue } from "../../support/Until.ts"
 import { makeRecorder } from "./FakeLocks.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
-import { encode, exchange, open, post, until } from "./RawHttp.ts"
+import { encode, exchange, open, post } from "./RawHttp.ts"
 
 /** Counts the requests that Node's parser starts in one iteration of the event loop, which the test shares. */
 const countingTurns = Effect.acquireRelease(
@@ -61,9 +62,9 @@ describe("Pipelined requests", () => {
       const socket = yield* open(yield* HttpTestServer.port)
       const waiting = encode(post("/v1/locks/a/acquire", { ttlMs: 5000, waitMs: 3_600_000 }))
       socket.write(Buffer.concat(Array.from({ length: 1_000 }, () => waiting)))
-      yield* until(() => recorder.waiting >= 20)
+      yield* untilTrue(() => recorder.waiting >= 20)
       const count = yield* countingTurns
-      yield* until(() => count.turns > 1_000)
+      yield* untilTrue(() => count.turns > 1_000)
       assert.isAtMost(recorder.waiting, 50)
     }).pipe(Effect.scoped, Effect.provide(HttpTestServer.layer({ recorder })))
   })

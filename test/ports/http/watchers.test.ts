@@ -5,8 +5,9 @@ import { ServerResponse } from "node:http"
 import { FencingToken, LockName } from "../../../src/lock/Identifiers.ts"
 import type { LockEvent } from "../../../src/lock/LockEvent.ts"
 import { EventLog } from "../../../src/node/EventLog.ts"
+import { untilTrue } from "../../support/Until.ts"
 import * as HttpTestServer from "./HttpTestServer.ts"
-import { encode, open, until } from "./RawHttp.ts"
+import { encode, open } from "./RawHttp.ts"
 
 const queued: LockEvent = {
   kind: "queued",
@@ -29,7 +30,7 @@ const watch = Effect.fnUntraced(function*(target: string) {
     text += chunk
   })
   socket.write(encode({ target }))
-  yield* until(() => text.includes("event: at"))
+  yield* untilTrue(() => text.includes("event: at"))
   return () => text.replaceAll(/\r\n[0-9a-f]+\r\n|\r\n$/g, "")
 })
 
@@ -58,7 +59,7 @@ describe("100 watchers of the same events", () => {
         eventLog.wake()
         assert.strictEqual(made, 0, "an event was encoded while its entry was applied")
       }
-      yield* until(() => texts.every((text) => text().includes("id: 39.1\n")))
+      yield* untilTrue(() => texts.every((text) => text().includes("id: 39.1\n")))
       assert.strictEqual(made, 30)
       assert.strictEqual(writes.mock.calls.length, 100)
     }).pipe(Effect.scoped, Effect.provide(layer))
@@ -115,7 +116,7 @@ describe("The bytes of an event", () => {
       const text = yield* watch(target)
       eventLog.add(10, every)
       eventLog.wake()
-      yield* until(() => text().includes("id: 10.8\n") && text().endsWith("\n\n"))
+      yield* untilTrue(() => text().includes("id: 10.8\n") && text().endsWith("\n\n"))
       assert.strictEqual(text().slice(text().indexOf("id: 10.1")), textOf(expected))
     }).pipe(Effect.scoped, Effect.provide(layer))
   })

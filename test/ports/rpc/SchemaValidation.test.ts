@@ -9,7 +9,7 @@ import * as BatchCodec from "../../../src/api/rpc/BatchCodec.ts"
 import type { Operation, Outcome } from "../../../src/api/rpc/StreamProtocol.ts"
 import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import * as StreamProtocolClient from "../../../src/client/transport/StreamProtocolClient.ts"
-import { listening } from "../../support/Relay.ts"
+import { listenPaused } from "../../support/Listener.ts"
 import { knownSession, makeRecorder, type Recorder } from "../http/FakeLocks.ts"
 import { open } from "./RawRpc.ts"
 import * as RpcTestServer from "./RpcTestServer.ts"
@@ -82,11 +82,10 @@ describe("A client", () => {
     Effect.gen(function*() {
       const frameOf = (...ids: ReadonlyArray<number>) =>
         framed(BatchCodec.outcomes.encode(ids.map((id) => ({ _tag: "Released", id }))))
-      const server = yield* listening((socket) =>
+      const { port } = yield* listenPaused((socket) =>
         socket.on("error", () => {}).resume().write(Buffer.concat([preamble, frameOf(1), frameOf(2, -1), frameOf(3)]))
       )
       const delivered: Array<Outcome> = []
-      const { port } = server.address() as { readonly port: number }
       const link = yield* StreamProtocolClient.open({ host, port }, (outcomes) => delivered.push(...outcomes))
       assert.strictEqual(yield* Effect.flip(link.ended), "does not support this release's RPC protocol")
       assert.deepStrictEqual(delivered, [{ _tag: "Released", id: 1 }])

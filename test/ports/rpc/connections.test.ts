@@ -8,7 +8,7 @@ import { TestClock } from "effect/testing"
 import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import { AdminClient } from "../../../src/client/AdminClient.ts"
 import { request } from "../../support/Http.ts"
-import { until } from "../http/RawHttp.ts"
+import { untilTrue } from "../../support/Until.ts"
 import { open, openAsClient } from "./RawRpc.ts"
 import * as RpcTestServer from "./RpcTestServer.ts"
 
@@ -45,7 +45,7 @@ layer(RpcTestServer.layer(), live)("The RPC port", (it) => {
         const before = yield* client
         const invalid = yield* open(yield* RpcTestServer.port)
         invalid.socket.write(bytes)
-        yield* until(invalid.isEnded)
+        yield* untilTrue(invalid.isEnded)
         // The node sends its preamble, and on a stream also the leader. An invalid client gets nothing else.
         const received = new Uint8Array(invalid.received())
         assert.deepEqual(received.subarray(0, preamble.length), preamble)
@@ -71,7 +71,7 @@ layer(RpcTestServer.layer(), live)("The RPC port", (it) => {
     Effect.gen(function*() {
       const raw = yield* openAsClient(yield* RpcTestServer.port)
       raw.ask("inventedLater", "members")
-      yield* until(() => raw.received().includes("node2"))
+      yield* untilTrue(() => raw.received().includes("node2"))
       assert.isTrue(raw.received().includes("Unknown request tag: inventedLater"))
       assert.isFalse(raw.isEnded())
     }))
@@ -88,7 +88,7 @@ layer(RpcTestServer.layer(), live)("The RPC port", (it) => {
         write.call(raw.socket, Uint8Array.of(byte))
         yield* Effect.sleep("1 millis")
       }
-      yield* until(() => raw.received().includes("node2"))
+      yield* untilTrue(() => raw.received().includes("node2"))
       assert.isFalse(raw.isEnded())
     }))
 })
@@ -101,12 +101,12 @@ describe("The RPC port with low limits", () => {
       const port = yield* RpcTestServer.port
       const clients = [yield* open(port), yield* openAsClient(port)]
       // The node accepts connections in order, and sends nothing to a silent client.
-      yield* TestClock.withLive(until(() => clients[1]!.received().length > 0))
+      yield* TestClock.withLive(untilTrue(() => clients[1]!.received().length > 0))
       yield* TestClock.adjust("99 millis")
       yield* assertServed
       assert.isFalse(clients.some(({ isEnded }) => isEnded()))
       yield* TestClock.adjust("1 millis")
-      yield* TestClock.withLive(until(() => clients.every(({ isEnded }) => isEnded())))
+      yield* TestClock.withLive(untilTrue(() => clients.every(({ isEnded }) => isEnded())))
       yield* assertServed
     }).pipe(Effect.scoped, limited({ handshakeMillisMax: 100 })))
 
@@ -114,12 +114,12 @@ describe("The RPC port with low limits", () => {
     Effect.gen(function*() {
       const raw = yield* openAsClient(yield* RpcTestServer.port)
       raw.ask("members")
-      yield* TestClock.withLive(until(() => raw.received().includes("node2")))
+      yield* TestClock.withLive(untilTrue(() => raw.received().includes("node2")))
       yield* TestClock.adjust("1999 millis")
       yield* assertServed
       assert.isFalse(raw.isEnded())
       yield* TestClock.adjust("1 millis")
-      yield* TestClock.withLive(until(raw.isEnded))
+      yield* TestClock.withLive(untilTrue(raw.isEnded))
     }).pipe(Effect.scoped, limited({ handshakeMillisMax: 500, idleMillisMax: 1500 })))
 
   it.live("the RPC port closes connections beyond the limit", () =>
@@ -127,9 +127,9 @@ describe("The RPC port with low limits", () => {
       const port = yield* RpcTestServer.port
       const first = yield* openAsClient(port)
       first.ask("members")
-      yield* until(() => first.received().includes("node2"))
+      yield* untilTrue(() => first.received().includes("node2"))
       const second = yield* openAsClient(port)
-      yield* until(second.isEnded)
+      yield* untilTrue(second.isEnded)
       first.socket.destroy()
       yield* Effect.retry(assertServed, { times: 100 })
     }).pipe(Effect.scoped, limited({ connectionsMax: 1 })))
@@ -143,7 +143,7 @@ describe("The RPC port with low limits", () => {
       assert.isFalse(greedy.isEnded())
       // The fourth request in flight exceeds the limit.
       greedy.ask("members")
-      yield* until(greedy.isEnded)
+      yield* untilTrue(greedy.isEnded)
       yield* assertServed
     }).pipe(Effect.scoped, limited({ requestsMax: 3, admin: { takeSnapshot: Effect.never } })))
 
@@ -152,7 +152,7 @@ describe("The RPC port with low limits", () => {
       const modest = yield* openAsClient(yield* RpcTestServer.port)
       for (let sent = 1; sent <= 10; sent++) {
         modest.ask("members")
-        yield* until(() => modest.received().toString("latin1").split("node2").length > sent)
+        yield* untilTrue(() => modest.received().toString("latin1").split("node2").length > sent)
       }
       assert.isFalse(modest.isEnded())
     }).pipe(Effect.scoped, limited({ requestsMax: 1 })))
@@ -173,10 +173,10 @@ describe("The RPC port with low limits", () => {
     return Effect.gen(function*() {
       const raw = yield* openAsClient(yield* RpcTestServer.port)
       raw.ask("takeSnapshot", "members")
-      yield* until(() => raw.received().includes("node2"))
+      yield* untilTrue(() => raw.received().includes("node2"))
       assert.strictEqual(interrupted, 0)
       raw.socket.destroy()
-      yield* until(() => interrupted === 1)
+      yield* untilTrue(() => interrupted === 1)
       assert.strictEqual(interrupted, 1)
     }).pipe(Effect.scoped, limited({ admin: { takeSnapshot } }))
   })

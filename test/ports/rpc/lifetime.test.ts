@@ -5,7 +5,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Duration, Effect, Exit, Fiber, Layer, Scope, Stream } from "effect"
 import { AdminClient } from "../../../src/client/AdminClient.ts"
-import { until } from "../http/RawHttp.ts"
+import { untilTrue } from "../../support/Until.ts"
 import { open, openAsClient } from "./RawRpc.ts"
 import * as RpcTestServer from "./RpcTestServer.ts"
 
@@ -28,7 +28,7 @@ describe("Shutdown of the RPC port", () => {
       const { admin, port, stop } = yield* start({ drainMillisMax })
       const idle = yield* open(port)
       assert.isBelow(yield* stop, drainMillisMax)
-      yield* until(idle.isEnded)
+      yield* untilTrue(idle.isEnded)
       assert.strictEqual((yield* Effect.flip(admin.members))._tag, "NodeLost")
     }))
 
@@ -40,7 +40,7 @@ describe("Shutdown of the RPC port", () => {
       }).pipe(Effect.andThen(Effect.sleep("200 millis")), Effect.as({ index: 3, bytes: 4 }))
       const { admin, stop } = yield* start({ drainMillisMax, admin: { takeSnapshot } })
       const request = yield* Effect.forkChild(admin.takeSnapshot)
-      yield* until(() => hasStarted)
+      yield* untilTrue(() => hasStarted)
       assert.isBelow(yield* stop, drainMillisMax)
       assert.deepStrictEqual(yield* Fiber.join(request), { index: 3, bytes: 4 })
     }))
@@ -51,7 +51,7 @@ describe("Shutdown of the RPC port", () => {
       const transferLeadership = () => Effect.andThen(Effect.sync(() => void (hasStarted = true)), Effect.never)
       const { admin, stop } = yield* start({ drainMillisMax: 200, admin: { transferLeadership } })
       const request = yield* Effect.forkChild(Effect.flip(admin.transferLeadership(null)))
-      yield* until(() => hasStarted)
+      yield* untilTrue(() => hasStarted)
       // Node.js timers round to whole milliseconds of their own clock.
       assert.isAtLeast(yield* stop, 199)
       assert.strictEqual((yield* Fiber.join(request))._tag, "OutcomeUnknown")
@@ -67,7 +67,7 @@ describe("Shutdown of the RPC port", () => {
       stalled.ask(...Array.from({ length: 40 }, () => "downloadSnapshot"))
       yield* Effect.sleep("200 millis")
       assert.isBelow(yield* stop, drainMillisMax)
-      yield* until(() => stalled.socket.resume().destroyed)
+      yield* untilTrue(() => stalled.socket.resume().destroyed)
     }))
 })
 

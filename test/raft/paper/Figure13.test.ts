@@ -25,16 +25,9 @@ import {
   tagsOf,
   termsOf
 } from "../support/build.ts"
+import { follower, keepsNothing } from "../support/compaction.ts"
 
-const keepsNothing = { ...defaultSettings, retainedEntries: 0 }
 const at = (index: number) => LogIndex.make(index)
-
-/** Returns a follower that knows that all entries of `log` are committed. */
-const follower = (log: ReadonlyArray<number>, settings = keepsNothing) =>
-  play(
-    node({ self: "n2", log, settings }),
-    from("n1", appendEntries({ term: log.at(-1)!, prev: [log.length, log.at(-1)!], commit: log.length }))
-  ).state
 
 describe("Figure 13, InstallSnapshot RPC, receiver implementation", () => {
   const installed = (state: RaftState, snapshot = snapshotOf(4, 2), term = 3) =>

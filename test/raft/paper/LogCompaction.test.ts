@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Compaction from "../../../src/raft/Compaction.ts"
 import { LogIndex } from "../../../src/raft/Entry.ts"
 import { Event } from "../../../src/raft/Event.ts"
-import { defaultSettings, isLeading, type RaftState } from "../../../src/raft/RaftState.ts"
+import { isLeading, type RaftState } from "../../../src/raft/RaftState.ts"
 import {
   appended,
   appendEntries,
@@ -31,16 +31,9 @@ import {
   termsOf,
   vote
 } from "../support/build.ts"
+import { follower, keepsNothing } from "../support/compaction.ts"
 
-const keepsNothing = { ...defaultSettings, retainedEntries: 0 }
 const at = (index: number) => LogIndex.make(index)
-
-/** Returns a follower that knows that all entries of `log` are committed. */
-const follower = (log: ReadonlyArray<number>, settings = keepsNothing) =>
-  play(
-    node({ self: "n2", log, settings }),
-    from("n1", appendEntries({ term: log.at(-1)!, prev: [log.length, log.at(-1)!], commit: log.length }))
-  ).state
 
 /** A leader of term 3 whose `log` is committed, and compacted up to its snapshot at entry 4. */
 const compactedLeader = (settings = keepsNothing) => leader({ log: [1, 1, 2, 2, 2], snapshot: 4, start: 4, settings })

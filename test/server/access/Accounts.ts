@@ -19,10 +19,10 @@ type Case = { [Tag in AccessCommand["_tag"]]: Omit<Extract<AccessCommand, { _tag
   AccessCommand["_tag"]
 ]
 
-export const change = (asked: Case) =>
+export const change = (asked: Case, by = "operator") =>
   Effect.flatMap(
     RaftNode,
-    (node) => node.changeAccess((request) => ({ ...asked, request, by: "operator", from: "" }) as AccessCommand)
+    (node) => node.changeAccess((request) => ({ ...asked, request, by, from: "" }) as AccessCommand)
   )
 
 export const accountWith = (account: string, ...may: ReadonlyArray<string>) =>

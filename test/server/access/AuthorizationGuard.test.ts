@@ -5,32 +5,18 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Logger, References } from "effect"
 import { TestClock } from "effect/testing"
-import type { AccessCommand } from "../../../src/access/AccessCommand.ts"
 import { Forbidden } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import { errorOf } from "../../../src/client/engine/CallErrors.ts"
-import { RaftNode } from "../../../src/node/RaftNode.ts"
 import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import { type Caller, noCredentials } from "../../../src/server/access/Caller.ts"
 import { type Operation, required, type Requirement } from "../../../src/server/access/RequiredPermissions.ts"
 import { makeTraffic, Traffic } from "../../../src/server/metrics/TrafficCounters.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { serverDefaults } from "../../support/ServerDefaults.ts"
+import { accountWith, change } from "./Accounts.ts"
 import { rights } from "./SamplePermissions.ts"
 
-type Case = { [Tag in AccessCommand["_tag"]]: Omit<Extract<AccessCommand, { _tag: Tag }>, "by" | "from" | "request"> }[
-  AccessCommand["_tag"]
-]
-
 const live = Layer.provideMerge(Guard.layer, [MemoryNode.layer, serverDefaults])
-
-const change = (asked: Case) =>
-  Effect.flatMap(
-    RaftNode,
-    (node) => node.changeAccess((request) => ({ ...asked, request, by: "ann", from: "" }) as AccessCommand)
-  )
-
-const accountWith = (account: string, ...may: ReadonlyArray<string>) =>
-  change({ _tag: "MakeKey", account, may, hash: account, endsAt: null })
 
 const withKey = (key: string): Caller => ({ ...noCredentials, key, isPrivate: true })
 
@@ -109,7 +95,7 @@ describe("A denial", () => {
           "No permission matches only this lock, because its name contains a *"
       )
       yield* TestClock.adjust("1 day")
-      yield* change({ _tag: "Revoke", account: "worker", key: null })
+      yield* change({ _tag: "Revoke", account: "worker", key: null }, "ann")
       assert.strictEqual(
         detailOf(guard, withKey("worker"), "status"),
         "this key of worker was revoked on 1970-01-02 by ann"

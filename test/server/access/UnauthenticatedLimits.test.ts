@@ -1,6 +1,6 @@
 /** An unauthenticated client can use little memory, and cannot keep connection slots from others. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Schedule } from "effect"
+import { Effect, Layer } from "effect"
 import { Unauthenticated } from "../../../src/api/ProblemsAfterFirstRelease.ts"
 import { framed, preamble, streamPreamble } from "../../../src/api/rpc/Wire.ts"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
@@ -8,9 +8,10 @@ import { Guard } from "../../../src/server/access/AuthorizationGuard.ts"
 import * as MemoryNode from "../../../src/testing/MemoryNode.ts"
 import { ClusterKeys } from "../../../src/transport/keys/ClusterKeys.ts"
 import * as HttpTestServer from "../../ports/http/HttpTestServer.ts"
-import { open, send, until } from "../../ports/http/RawHttp.ts"
+import { open, send } from "../../ports/http/RawHttp.ts"
 import { open as openRpc, openAsClient } from "../../ports/rpc/RawRpc.ts"
 import * as RpcTestServer from "../../ports/rpc/RpcTestServer.ts"
+import { untilResult, untilTrue } from "../../support/Until.ts"
 import { change } from "./Accounts.ts"
 
 const closed = Layer.provideMerge(Layer.effectDiscard(Effect.orDie(change({ _tag: "Close" }))), MemoryNode.layer)
@@ -27,7 +28,7 @@ describe("An unauthenticated client", () => {
         let heard = ""
         stranger.on("data", (bytes) => heard += String(bytes))
         stranger.write(heads(length))
-        yield* until(() => heard !== "")
+        yield* untilTrue(() => heard !== "")
         assert.match(heard, /^HTTP\/1\.1 401 /)
       }
     }).pipe(Effect.provide(HttpTestServer.layer({ guard: Guard.layer, node: closed }))))
@@ -41,7 +42,7 @@ describe("An unauthenticated client", () => {
       ) {
         const stranger = yield* openRpc(port)
         stranger.socket.write(Uint8Array.from(bytes))
-        yield* until(stranger.isEnded)
+        yield* untilTrue(stranger.isEnded)
         assert.isFalse(stranger.received().includes("node2"))
       }
     }).pipe(Effect.scoped, served({})))
@@ -50,11 +51,11 @@ describe("An unauthenticated client", () => {
     Effect.gen(function*() {
       const port = yield* RpcTestServer.port
       const strangers = yield* Effect.replicateEffect(openAsClient(port), 10)
-      yield* until(() => strangers.every(({ received }) => received().length > 0))
+      yield* untilTrue(() => strangers.every(({ received }) => received().length > 0))
       yield* Effect.sleep("100 millis")
       const late = yield* openAsClient(port)
       late.ask("members")
-      yield* until(() => late.received().includes("node2"))
+      yield* untilTrue(() => late.received().includes("node2"))
       assert.isTrue(strangers.some(({ isEnded }) => isEnded()))
     }).pipe(Effect.scoped, served({ connectionsMax: 10 })))
 
@@ -64,10 +65,7 @@ describe("An unauthenticated client", () => {
       const strangers = yield* Effect.replicateEffect(open(port), 10)
       for (const stranger of strangers) stranger.pause().write("GET /learn HTTP/1.1\r\nhost: x\r\n\r\n".repeat(100))
       yield* Effect.sleep("200 millis")
-      const answer = yield* Effect.repeat(send(port, { target: "/healthz" }), {
-        until: ({ status }) => status === 200,
-        schedule: Schedule.spaced("2 millis")
-      })
+      const answer = yield* untilResult(send(port, { target: "/healthz" }), ({ status }) => status === 200)
       assert.strictEqual(answer.status, 200)
     }).pipe(Effect.scoped, Effect.provide(HttpTestServer.layer({ connectionsMax: 10 }))))
 
@@ -78,7 +76,7 @@ describe("An unauthenticated client", () => {
       for (const stranger of strangers.flat()) stranger.resume()
       yield* Effect.sleep("1100 millis")
       yield* Effect.forEach([http, rpc], open)
-      yield* until(() => strangers.flat().every(({ closed }) => closed))
+      yield* untilTrue(() => strangers.flat().every(({ closed }) => closed))
       assert.strictEqual((yield* send(http, { target: "/healthz" })).status, 200)
     }).pipe(
       Effect.scoped,

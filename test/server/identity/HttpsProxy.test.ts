@@ -2,11 +2,12 @@
 import { assert, it } from "@effect/vitest"
 import { ConfigProvider, Effect } from "effect"
 import { createServer } from "node:http"
-import { type AddressInfo, connect } from "node:net"
+import { connect } from "node:net"
 import { dirname } from "node:path"
 import { pipeline } from "node:stream"
 import { proxyFor } from "../../../src/server/identity/HttpsProxy.ts"
 import { fetchKeys } from "../../../src/server/identity/IssuerClient.ts"
+import { listen } from "../../support/Listener.ts"
 import * as MockIssuer from "./MockIssuer.ts"
 
 const withEnv = (env: Record<string, string>) =>
@@ -23,11 +24,8 @@ const start = Effect.gen(function*() {
     socket.write("HTTP/1.1 200 OK\r\n\r\n")
     return pipeline(socket, connect(Number(new URL(issuer.url).port), "127.0.0.1"), socket, () => {})
   })
-  yield* Effect.acquireRelease(
-    Effect.callback<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
-    () => Effect.sync(() => server.close())
-  )
-  const proxy = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const { port } = yield* listen(server)
+  const proxy = `127.0.0.1:${port}`
   const download = (password: string, name = issuer.url) =>
     fetchKeys({ _tag: "Oidc", name, keysUrl: null, caFile: issuer.caFile, trustsDefaultCas: false }).pipe(
       withEnv({ HTTPS_PROXY: `http://node:${password}@${proxy}` })

@@ -5,9 +5,9 @@ import { createPublicKey, generateKeyPairSync, type KeyObject, randomUUID } from
 import { writeFileSync } from "node:fs"
 import type { IncomingMessage, ServerResponse } from "node:http"
 import { createServer } from "node:https"
-import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
+import { listen } from "../../support/Listener.ts"
 import { tempDir } from "../../support/TempDir.ts"
 
 export interface KeyPair {
@@ -58,12 +58,9 @@ export const start: Effect.Effect<MockIssuer, never, Scope.Scope> = Effect.gen(f
   writeFileSync(join(files, "ca.crt"), certificate)
   writeFileSync(join(files, "token"), "node-token\n")
   const server = createServer({ cert: certificate, key: privateKey })
-  yield* Effect.acquireRelease(
-    Effect.callback<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
-    () => Effect.sync(() => server.close().closeAllConnections())
-  )
+  const { port } = yield* listen(server)
   const issuer: MockIssuer = {
-    url: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    url: `https://127.0.0.1:${port}`,
     caFile: join(files, "ca.crt"),
     requests: [],
     keys: [newKeyPair()],

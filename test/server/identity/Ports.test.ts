@@ -3,7 +3,7 @@
  * clocks, so a token expires exactly when the test says so.
  */
 import { assert, it } from "@effect/vitest"
-import { Clock, Context, Effect, Fiber, Layer, Queue, Schedule, Stream } from "effect"
+import { Clock, Context, Effect, Fiber, Layer, Queue, Stream } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { tokenBytesMax } from "../../../src/access/IdentityTokenFormat.ts"
@@ -18,6 +18,7 @@ import * as RealNode from "../../cli/support/RealNode.ts"
 import * as RawEtcd from "../../ports/etcd/support/RawEtcd.ts"
 import * as RawRedis from "../../ports/redis/support/RawRedis.ts"
 import { tempDir } from "../../support/TempDir.ts"
+import { untilResult } from "../../support/Until.ts"
 import * as MockIssuer from "./MockIssuer.ts"
 
 const epochSeconds = 2_000_000_000
@@ -28,9 +29,6 @@ const withWallClock = (seconds: () => number) =>
       currentTimeMillisUnsafe: () => seconds() * 1_000,
       currentTimeMillis: Effect.sync(() => seconds() * 1_000)
     }))
-
-const eventually = <A, E>(effect: Effect.Effect<A, E>, until: (value: A) => boolean) =>
-  Effect.repeat(effect, { until, schedule: Schedule.spaced("20 millis") })
 
 /** A node with authentication. The subject `worker` is mapped to an account that may acquire `jobs/*`. */
 const start = Effect.gen(function*() {
@@ -249,13 +247,13 @@ it.live.each<readonly [string, (node: Node) => Effect.Effect<unknown>]>([
         ]),
         (operation) => Effect.forkChild(Effect.flip(Effect.asVoid(operation)))
       )
-      yield* eventually(node.waiters, (count) => count === transports.length)
+      yield* untilResult(node.waiters, (count) => count === transports.length)
       yield* invalidate(node)
       for (const fiber of pending) {
         assert.strictEqual((yield* Fiber.join(fiber))._tag, "Unauthenticated")
       }
       assert.isNull(yield* redis.next)
-      yield* eventually(node.waiters, (count) => count === 0)
+      yield* untilResult(node.waiters, (count) => count === 0)
 
       yield* node.mapTo("jobs")
       const again = yield* node.redis
@@ -269,7 +267,7 @@ it.live("When the issuer withdraws a signing key, the connections that use its t
     const { ask, next } = yield* redis
     assert.strictEqual(yield* ask("AUTH", yield* token()), "OK")
     issuer.keys = [MockIssuer.newKeyPair()]
-    yield* eventually(whoAmI({ "holdfast-key": yield* token() }), ({ account }) => account === "jobs")
+    yield* untilResult(whoAmI({ "holdfast-key": yield* token() }), ({ account }) => account === "jobs")
     assert.isNull(yield* next)
   }))
 
@@ -301,7 +299,7 @@ it.live("An RPC client that connects before its subject is mapped succeeds once 
     const locks = yield* client("RPC", yield* token())
     assert.strictEqual((yield* Effect.flip(locks.get("jobs/a")))._tag, "Unauthenticated")
     yield* mapTo("jobs")
-    yield* eventually(Effect.isSuccess(locks.get("jobs/a")), (isAllowed) => isAllowed)
+    yield* untilResult(Effect.isSuccess(locks.get("jobs/a")), (isAllowed) => isAllowed)
   }))
 
 it.live.each(transports)(
@@ -321,15 +319,15 @@ it.live.each(transports)(
       const held = yield* rotating.acquire("jobs/held")
       const events = yield* Stream.toQueue(rotating.watch("jobs/a"), { capacity: 100 })
       const isWatching = steady.withLock("jobs/a-probe")(Queue.size(events))
-      yield* eventually(isWatching, (count) => count > 0)
+      yield* untilResult(isWatching, (count) => count > 0)
       const waiting = yield* Effect.forkChild(rotating.acquire("jobs/a"))
-      yield* eventually(waiters, (count) => count === 1)
+      yield* untilResult(waiters, (count) => count === 1)
       yield* Effect.forkChild(steady.acquire("jobs/a"))
-      yield* eventually(waiters, (count) => count === 2)
+      yield* untilResult(waiters, (count) => count === 2)
 
       source.token = second
       // The first read finds the token, the second connects, and the third is the new connection's first check.
-      yield* eventually(Effect.sync(() => source.readsOfSecond), (reads) => reads >= 3)
+      yield* untilResult(Effect.sync(() => source.readsOfSecond), (reads) => reads >= 3)
       yield* rotating.get("jobs/a")
       wall.seconds += 2
       assert.isNull(yield* control.next)
@@ -338,6 +336,6 @@ it.live.each(transports)(
       const granted = yield* (yield* Fiber.join(waiting)).token
       assert.strictEqual(yield* waiters, 1)
       assert.isTrue(yield* rotating.check("jobs/held", yield* held.token))
-      yield* eventually(Queue.take(events), (event) => event.event === "granted" && event.data.token === granted)
+      yield* untilResult(Queue.take(events), (event) => event.event === "granted" && event.data.token === granted)
     })
 )

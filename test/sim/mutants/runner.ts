@@ -1,54 +1,38 @@
 /**
  * Tries to detect a mutant, in its own process.
  */
-import { execFile } from "node:child_process"
-import { cp, mkdtemp, rm, symlink, writeFile } from "node:fs/promises"
-import { tmpdir } from "node:os"
+import { Effect } from "effect"
+import { cpSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { promisify } from "node:util"
+import { outputOf, runProgram } from "../../support/Process.ts"
+import { tempDir } from "../../support/TempDir.ts"
 import { type Mutant, mutatedFile } from "./Mutant.ts"
 
-export interface MutantResult {
-  readonly mutant: Mutant
-  /** The first seed that detects the bug (0 if none is used) and the violation, or null if it survived. */
-  readonly found: { readonly seed: number; readonly message: string } | null
-  readonly millis: number
-}
-
-const run = promisify(execFile)
-const program = join(import.meta.dirname, "worker", "main.ts")
-
-export const runMutant = async (mutant: Mutant, millisMax: number): Promise<MutantResult> => {
-  if (mutant.test !== undefined) return runWithTest(mutant, mutant.test)
-  const env = { ...process.env, HOLDFAST_MUTANT: mutant.name, HOLDFAST_MUTANT_MILLIS: String(millisMax) }
-  const options = { env, timeout: 2 * millisMax + 30_000 }
-  const { stdout } = await run(process.execPath, [program], options)
-  return { mutant, ...JSON.parse(stdout) }
-}
+/** The first seed that detects the bug (0 if none is used) and the violation, or null if the bug survived. */
+type Detection = { readonly seed: number; readonly message: string } | null
 
 const root = join(import.meta.dirname, "../../..")
+const program = join(import.meta.dirname, "worker", "main.ts")
+
+export const runMutant = Effect.fnUntraced(function*(mutant: Mutant, millisMax: number) {
+  if (mutant.test !== undefined) return yield* runWithTest(mutant, mutant.test)
+  const env = { ...process.env, HOLDFAST_MUTANT: mutant.name, HOLDFAST_MUTANT_MILLIS: String(millisMax) }
+  const output = yield* outputOf([process.execPath, program], { cwd: root, env, timeoutMillis: 2 * millisMax + 30_000 })
+  return JSON.parse(output) as Detection
+})
+
 const copied = ["src", "test", "scripts", "package.json", "tsconfig.json", "vitest.config.ts"]
 
 /** Runs a mutant's test file in a copy of the project, because Vitest bypasses the module load hook. */
-const runWithTest = async (mutant: Mutant, test: string): Promise<MutantResult> => {
-  const startedAt = performance.now()
-  const copy = await mkdtemp(join(tmpdir(), "holdfast-mutant-"))
-  try {
-    await Promise.all(copied.map((part) => cp(join(root, part), join(copy, part), { recursive: true })))
-    await symlink(join(root, "node_modules"), join(copy, "node_modules"))
-    await writeFile(join(copy, "src", mutant.file), mutatedFile(mutant))
-    const vitest = join(root, "node_modules", "vitest", "vitest.mjs")
-    const message = await run(process.execPath, [vitest, "run", "--project=unit", "--project=real-time", test], {
-      cwd: copy,
-      // CI must not count the expected failures.
-      env: { ...process.env, TEST_RESULTS_FILE: "" },
-      timeout: 600_000
-    }).then(
-      () => null,
-      ({ stderr = "" }: { readonly stderr?: string }) => /AssertionError.*/.exec(stderr)?.[0] ?? null
-    )
-    return { mutant, found: message === null ? null : { seed: 0, message }, millis: performance.now() - startedAt }
-  } finally {
-    await rm(copy, { recursive: true })
-  }
-}
+const runWithTest = Effect.fnUntraced(function*(mutant: Mutant, test: string) {
+  const cwd = yield* tempDir
+  for (const part of copied) cpSync(join(root, part), join(cwd, part), { recursive: true })
+  symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"))
+  writeFileSync(join(cwd, "src", mutant.file), mutatedFile(mutant))
+  const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", "--project=unit", "--project=real-time", test]
+  // CI must not count the expected failures.
+  const env = { ...process.env, TEST_RESULTS_FILE: "" }
+  const { code, stderr } = yield* runProgram(process.execPath, args, "", { cwd, env })
+  const message = /AssertionError.*/.exec(stderr)?.[0]
+  return code === 0 || message === undefined ? null : { seed: 0, message }
+}, Effect.scoped)

@@ -1,8 +1,8 @@
 /** The prerequisites of the tests that build and run the Python, Go and Java clients. */
-import { spawnSync } from "node:child_process"
 import { missingJava } from "../../../scripts/packages/maven.ts"
 import { missingPython } from "../../../scripts/packages/tools.ts"
 import type { Prerequisite } from "../Prerequisite.ts"
+import { runSync } from "../Process.ts"
 
 const obstacleOf = (missing: ReadonlyArray<string>) => missing.length === 0 ? null : `install ${missing.join(" and ")}`
 
@@ -10,7 +10,7 @@ export const pythonWith = (...modules: ReadonlyArray<string>): Prerequisite => (
   obstacleOf(missingPython(...modules))
 
 export const goFrom = (oldestMinor: number): Prerequisite => () => {
-  const minor = /go1\.(\d+)/.exec(spawnSync("go", ["version"], { encoding: "utf8" }).stdout ?? "")?.[1]
+  const minor = /go1\.(\d+)/.exec(runSync("go", ["version"]).stdout ?? "")?.[1]
   return Number(minor) >= oldestMinor ? null : `install Go 1.${oldestMinor} or later`
 }
 

@@ -4,13 +4,13 @@
  */
 import { assert, describe, layer } from "@effect/vitest"
 import { Array, Context, Effect, Layer } from "effect"
-import { type AddressInfo, connect } from "node:net"
+import { connect } from "node:net"
 import { pipeline } from "node:stream"
+import { listenPaused } from "../../support/Listener.ts"
 import { show, tokensOf } from "../../support/Locks.ts"
 import { keepOnFailure } from "../../support/Logs.ts"
 import { has } from "../../support/Prerequisite.ts"
 import { finish, type Process, runIn, start, untilPrints } from "../../support/Process.ts"
-import { listening } from "../../support/Relay.ts"
 import { isInstalled, PostgreSqlServer } from "../../support/servers/PostgreSqlServer.ts"
 import { until } from "../../support/Until.ts"
 import { oneNode } from "../Clusters.ts"
@@ -23,8 +23,7 @@ const makeServers = Effect.gen(function*() {
   const { directory } = yield* install(yield* packageFile, "pg@8.23.1")
   const { host, sql } = yield* PostgreSqlServer
   // The server has only a Unix socket, which JDBC does not support.
-  const relay = yield* listening((socket) => pipeline(socket, connect(`${host}/.s.PGSQL.5432`), socket, () => {}))
-  const { port } = relay.address() as AddressInfo
+  const { port } = yield* listenPaused((socket) => pipeline(socket, connect(`${host}/.s.PGSQL.5432`), socket, () => {}))
   const variables = { DATABASE_URL: `postgresql://127.0.0.1:${port}/postgres?user=postgres&sslmode=disable` }
   yield* runIn(directory, variables)("bash", "-eo", "pipefail", "-c", blockOf(pages.Report))
   const { nodes: [node] } = yield* oneNode("current")

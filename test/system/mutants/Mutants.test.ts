@@ -3,6 +3,7 @@
  * simulator must detect each within two minutes, or ten if it needs complete nodes.
  */
 import { assert, it, vi } from "@effect/vitest"
+import { Effect } from "effect"
 import { availableParallelism } from "node:os"
 import { mutants } from "../../sim/mutants/catalogue/all.ts"
 import { runMutant } from "../../sim/mutants/runner.ts"
@@ -11,7 +12,7 @@ vi.setConfig({ maxConcurrency: Math.min(availableParallelism(), 2) })
 
 for (const mutant of mutants) {
   it.concurrent(`${mutant.name} (${mutant.file})`, async () => {
-    const { found } = await runMutant(mutant, mutant.drive === "node" ? 600_000 : 120_000)
+    const found = await Effect.runPromise(runMutant(mutant, mutant.drive === "node" ? 600_000 : 120_000))
     assert(found, `the bug was not detected. To replay: npm run test:mutants -- ${JSON.stringify(mutant.name)}`)
     console.log(`seed ${found.seed}: ${found.message.split("\n")[0]}`)
   })

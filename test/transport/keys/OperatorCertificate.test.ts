@@ -10,6 +10,7 @@ import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { certificateFiles, parse } from "../../../src/transport/keys/OperatorCertificate.ts"
 import { FileStates, open, ReloadRequested, watch } from "../../../src/transport/keys/WatchedKeyFiles.ts"
 import { tempDir } from "../../support/TempDir.ts"
+import { untilTrue } from "../../support/Until.ts"
 import { makeLogs } from "../Logs.ts"
 import { authority } from "./Pki.ts"
 
@@ -106,7 +107,7 @@ describe("A node whose certificate changes", () => {
       )
       writeFileSync(certFile, second.certificate)
       writeFileSync(keyFile, second.privateKey)
-      while (now().chain === first.certificate) yield* Effect.sleep("5 millis")
+      yield* untilTrue(() => now().chain !== first.certificate)
       assert.strictEqual(now().chain, second.certificate)
     }).pipe(Effect.provideService(FileStates, new Map()), makeLogs().keep))
 })

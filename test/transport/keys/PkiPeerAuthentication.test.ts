@@ -4,12 +4,13 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import { X509Certificate } from "node:crypto"
-import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net"
+import { connect, type Socket } from "node:net"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import type { ClusterKey } from "../../../src/net/ClusterKeyFile.ts"
 import { authenticates } from "../../../src/net/TlsIdentity.ts"
 import { authorityFiles } from "../../../src/transport/keys/PkiPeerAuthentication.ts"
 import { startTls } from "../../../src/transport/TransportTcp.ts"
+import { listenPaused } from "../../support/Listener.ts"
 import { a, authority, b, e, ended, files, foreign, intermediate, type Pair, web } from "./Pki.ts"
 
 const nodeWith = ({ certificate, privateKey }: Pair, by = authority): ClusterKey =>
@@ -17,16 +18,10 @@ const nodeWith = ({ certificate, privateKey }: Pair, by = authority): ClusterKey
 
 /** The two ends of one connection. */
 const ends = Effect.gen(function*() {
-  const server = yield* Effect.acquireRelease(
-    Effect.callback<Server>((resume) => {
-      const server = createServer({ pauseOnConnect: true })
-      server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
-    }),
-    (server) => Effect.sync(() => server.close())
-  )
+  const { port, server } = yield* listenPaused()
   return yield* Effect.acquireRelease(
     Effect.callback<readonly [Socket, Socket]>((resume) => {
-      const dialer = connect((server.address() as AddressInfo).port, "127.0.0.1")
+      const dialer = connect(port, "127.0.0.1")
       server.once("connection", (acceptor) => {
         const both = () => resume(Effect.succeed([dialer, acceptor]))
         if (dialer.connecting) dialer.once("connect", both)

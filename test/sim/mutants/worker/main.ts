@@ -37,5 +37,5 @@ const search = async ({ explored } = mutant): Promise<unknown> =>
   explored === undefined ? searchSeeds() : explore(scenarios[explored], scenarios[explored].small)
 
 const found = await search().then(() => null, ({ message }: Error) => ({ seed, message }))
-console.log(JSON.stringify({ found, millis: millis() }))
+console.log(JSON.stringify(found))
 process.exit(0)
