@@ -29,7 +29,7 @@ const simulations = ["test/system/{explorer,mutants,sim}/*.test.ts"]
 /** The conformance suite mostly waits, so the checks of the client packages run at the same time. */
 const clients = ["test/system/conformance/*.test.ts", "test/system/clients/Packages.test.ts"]
 
-/** Slow tests that need the real clock. */
+/** Slow tests, most of which need the real clock. */
 const withRealTime = [
   "test/{ci,launcher}.test.ts",
   "test/cli/{access,accounts,key,scripts,runningNode,restoredKeys,history,watch,dropOld}.test.ts",
@@ -42,6 +42,7 @@ const withRealTime = [
   "test/ports/http/fuzz.test.ts",
   "test/server/access/{Ports,UnauthenticatedLimits}.test.ts",
   "test/server/identity/Ports.test.ts",
+  "test/sim/singleFaults.test.ts",
   "test/storage/*/{LogStoreSqlite,SnapshotStoreFile}*.test.ts",
   "test/transport/Transport{Tcp,Tls}*.test.ts"
 ]

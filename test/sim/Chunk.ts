@@ -3,7 +3,8 @@
  * threads.
  */
 
-export const harnesses = ["core", "node"] as const
+/** The last three run the node harness with a single fault of that kind. */
+export const harnesses = ["core", "node", "slow-node", "divergence", "corruption"] as const
 export type Harness = typeof harnesses[number]
 
 export const isHarness = (name: string): name is Harness => harnesses.some((harness) => harness === name)

@@ -6,10 +6,20 @@ import { simulate } from "../../src/sim/core/Simulation.ts"
 import { draw, type Scenario } from "../../src/sim/Scenario.ts"
 import { noRecorder, type SimRecorder } from "../../src/sim/SimRecorder.ts"
 import type { Harness, Report } from "./Chunk.ts"
-import { drawNodeScenario, type NodeScenario } from "./nodes/NodeScenario.ts"
+import { drawNodeScenario, type NodeScenario, slowKinds, withSingleFault } from "./nodes/NodeScenario.ts"
 
-export const drawScenario = (harness: Harness, seed: number): NodeScenario | Scenario =>
-  harness === "core" ? draw(seed) : drawNodeScenario(seed)
+const singleFaults = {
+  "slow-node": slowKinds,
+  divergence: ["diverge"],
+  corruption: ["corrupt", "corrupt-all"]
+} as const
+
+export const drawScenario = (harness: Harness, seed: number): NodeScenario | Scenario => {
+  if (harness === "core") return draw(seed)
+  if (harness === "node") return drawNodeScenario(seed)
+  const kinds = singleFaults[harness]
+  return withSingleFault(seed, kinds.at(seed % kinds.length)!)
+}
 
 /** Runs a scenario in its harness, and rejects with the first `Violation`. */
 export const run = async (

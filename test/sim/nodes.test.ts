@@ -29,7 +29,9 @@ describe("A simulated cluster of complete nodes", () => {
     assertReaches([6, 37, 47].map(drawNodeScenario), [
       ...["rpcMessages", "streamMessages", "httpRequests", "closedClients", "lateRequests"] as const,
       ...["sessionless", "redisLocks", "etcdLocks", "grantsByKey", "changes"] as const,
-      ...["fault crash", "fault pause", "snapshotFetches"] as const
+      ...["commits", "grants", "elections", "matchingHashes", "reads", "visits", "cancellations"] as const,
+      ...["pauses", "clientPartitions", "linksEnded", "accessChanges", "foreignUses"] as const,
+      ...["fault crash", "fault pause", "fault clock-back", "kills", "brokenDisks", "snapshotFetches"] as const
     ]), timeoutMillis)
 
   it.live(

@@ -4,7 +4,6 @@
  */
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
-import type { Harness } from "../Chunk.ts"
 import type { ScenarioName } from "../explorer/Scenarios.ts"
 import type { NodeFaultKind, NodeScenario } from "../nodes/NodeScenario.ts"
 
@@ -17,7 +16,7 @@ export interface Mutant {
   readonly from: string
   readonly to: string
   /** The harness that runs this file. The default is the core harness. */
-  readonly drive?: Harness
+  readonly drive?: "core" | "node"
   /** Selects the runs of the node harness that can detect the bug. Default: those in which all nodes have faults. */
   readonly runs?: (scenario: NodeScenario) => boolean
   /** The scenario in which the explorer detects the bug, instead of a harness. */

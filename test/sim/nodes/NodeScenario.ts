@@ -18,7 +18,7 @@ export const slowCauses = {
   "lossy-links": "link"
 } as const
 
-const slowKinds = Object.keys(slowCauses) as ReadonlyArray<keyof typeof slowCauses>
+export const slowKinds = Object.keys(slowCauses) as ReadonlyArray<keyof typeof slowCauses>
 
 /** The faults that may last for the whole run. Disk faults are the most frequent, because the node keeps serving. */
 const lastingKinds = [...slowKinds, "hung-disk", "full-disk", "pause", "isolate", "stop"] as const

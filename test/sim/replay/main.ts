@@ -13,7 +13,7 @@ import { isHarness } from "../Chunk.ts"
 import { mutants } from "../mutants/catalogue/all.ts"
 import { inject } from "../mutants/inject.ts"
 
-const usage = "npm run sim:replay -- --seed N [--harness core|node] [--shrink] [--keep NAME] [--mutant WORD]"
+const usage = "npm run sim:replay -- --seed N [--harness NAME] [--shrink] [--keep NAME] [--mutant WORD]"
 
 const { values } = optionsOf(usage, {
   options: {
@@ -73,7 +73,7 @@ else {
 }
 
 if (values.keep !== undefined) {
-  const file = join(import.meta.dirname, "../regressions", harness, `${values.keep}.json`)
+  const file = join(import.meta.dirname, "../regressions", harness === "core" ? "core" : "node", `${values.keep}.json`)
   writeFileSync(file, `${JSON.stringify(scenario, null, 2)}\n`)
   console.log(`saved as ${file}`)
 }
