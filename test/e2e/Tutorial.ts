@@ -2,6 +2,7 @@
  * Types the commands of the tutorial into one shell, and waits for the output that the page shows after each. Only the
  * ports differ from the page.
  */
+import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -62,5 +63,7 @@ export const followTutorial = Effect.fnUntraced(function*(project: string) {
     )
     matched += 1
   }
+  // Repeating a command must not hide that the page runs it before the nodes have started.
+  assert.notInclude(shell.stdout(), "no node is reachable")
   return matched
 }, Effect.scoped)

@@ -43,6 +43,7 @@ const scenarios: ReadonlyArray<Scenario> = [
     cluster: blockOf("start/quickstart").replace(/^npm .*/, ""),
     steps: [
       ["start/quickstart", blockOf("start/quickstart", 1).replace("sleep 10", "sleep 0"), /^token 1$/m],
+      step("../README", /"token":\d+[^]*"LEADER"/, "", 1),
       step("start/learn", /<!doctype html/i, "head -c 100 raft.html"),
       step("develop/locks", /^reported$/m),
       step("reference/cli", /^reported --all$/m),
@@ -96,7 +97,7 @@ it("every guide with a shell block has a test of its first commands", () => {
   const guides = globSync("{start,concepts,develop,operate,reference}/*.md", { cwd: docs })
     .map((file) => file.replace(/\.md$/, ""))
     .filter((page) => blocksOf(page).length > 0)
-  assert.sameMembers([...scenarios.flatMap(pagesOf), ...testedElsewhere], guides)
+  assert.sameMembers([...scenarios.flatMap(pagesOf), ...testedElsewhere], ["../README", ...guides])
 })
 
 describe.runIf(has(Namespaces.obstacle, "curl", "redis-cli", "etcdctl"))("The first commands", () => {
