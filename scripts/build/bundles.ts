@@ -40,11 +40,15 @@ export const writeCommand = async (packageDirectory: string): Promise<ReadonlyAr
   ...await writeThreads(join(packageDirectory, "dist"))
 ]
 
-/** The threads share no chunk with the CLI or each other. The log thread thus never loads Effect. */
+/** The threads share no chunk with the CLI or each other. */
 const writeThreads = async (dist: string): Promise<ReadonlyArray<OutputChunk>> => {
   const [directory, plugin] = [join(dist, "effect/own"), inlineAssets(root)]
+  const logThread = await write("cjs", { "log-thread": "src/storage/log/thread/main.ts" }, directory, plugin)
+  if (logThread.some(({ moduleIds }) => moduleIds.some((id) => id.startsWith(join(root, "node_modules"))))) {
+    throw new Error("The log thread must not import a package, because every node would keep a second copy in memory")
+  }
   return [
-    ...await write("cjs", { "log-thread": "src/storage/log/thread/main.ts" }, directory, plugin),
+    ...logThread,
     ...await write("cjs", { "log-verifier": "src/storage/log/verifier/main.ts" }, directory, plugin)
   ]
 }
@@ -61,6 +65,8 @@ const write = async (
     platform: "node",
     tsconfig: false,
     plugins: [builtinHttp, builtinsOfWs, plugin],
+    // Effect keeps its property names in constants, and V8 looks up a literal name much faster than a computed one.
+    optimization: { inlineConst: { mode: "all", pass: 3 } },
     // Only bundlers for browsers define this.
     transform: { define: { "import.meta.env": "undefined" } }
   })

@@ -126,7 +126,9 @@ const read = (dataDir: string, nodeId: NodeId | null) => {
   if (verified.isInWalMode) return verified
   // The switch modifies the file, so it must follow the verification.
   verified.reader.close()
-  withSpaceCheck(dataDir, () => enableWal(dataDir))
+  withSpaceCheck(dataDir, () => {
+    if (!enableWal(dataDir)) throw failure("not-writable", dataDir, "SQLite cannot enable WAL mode")
+  })
   return readAndVerify(dataDir, nodeId)
 }
 

@@ -10,7 +10,6 @@ import { platform } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
-import { failure } from "./LogErrors.ts"
 
 export const pathIn = (dataDir: string): string => join(dataDir, "log.sqlite")
 
@@ -62,12 +61,12 @@ const firstRead = "PRAGMA schema_version"
 export const usesWal = (connection: DatabaseSync): boolean =>
   connection.prepare("PRAGMA journal_mode").get()!["journal_mode"] === "wal"
 
-/** Switches the log to WAL mode. No other connection may be open. */
-export const enableWal = (dataDir: string): void => {
+/** Switches the log to WAL mode, and returns whether SQLite did so. No other connection may be open. */
+export const enableWal = (dataDir: string): boolean => {
   const writer = openWriter(dataDir)
   try {
     writer.exec(`${flushDriveCache}; PRAGMA journal_mode = WAL`)
-    if (!usesWal(writer)) throw failure("not-writable", dataDir, "SQLite cannot enable WAL mode")
+    return usesWal(writer)
   } finally {
     writer.close()
   }
