@@ -77,7 +77,7 @@ export const cost = Command.make("cost", flags, (options) =>
   }).pipe(Effect.scoped)).pipe(Command.withDescription("Count instructions, allocation and system calls per cycle"))
 
 const rolesIn = (load: LoadName, selected: ReadonlyArray<Role>): ReadonlyArray<Role> =>
-  selected.filter((role) => role !== "client" || loads[load].protocol === undefined)
+  selected.filter((role) => role === "leader" || loads[load].protocol === undefined)
 
 const exitWith = (code: number, message: string): Effect.Effect<void> =>
   Effect.map(Console.error(message), () => void (process.exitCode = code))

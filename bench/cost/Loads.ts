@@ -8,7 +8,7 @@ export type Pattern = "own" | "shared" | "once"
 export type Protocol = "rpc" | "http" | "streaming" | "etcd"
 
 export interface Load {
-  /** The default is `rpc`, the only protocol whose client is measured. */
+  /** The default is `rpc`. With any other protocol, only the leader, which serves the clients, is measured. */
   readonly protocol?: Protocol
   readonly workers: number
   readonly pattern: Pattern

@@ -10,12 +10,13 @@ import * as Cluster from "../../../test/support/Cluster.ts"
 import { tempDir } from "../../../test/support/TempDir.ts"
 import * as Child from "../../lib/Child.ts"
 import type { Figures, Peer, System } from "../System.ts"
+import { frequentSnapshots } from "./Holdfast.ts"
 
 const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   const keyFile = join(yield* tempDir, "cluster.pem")
   writeFileSync(keyFile, format([newKey([])]), { mode: 0o600 })
   const site = { ...Cluster.loopback, advertisedHost: host }
-  const nodes = yield* Cluster.make([site, site, site], [`--cluster-key-file=${keyFile}`])
+  const nodes = yield* Cluster.make([site, site, site], [`--cluster-key-file=${keyFile}`, frequentSnapshots])
   yield* expose(nodes.flatMap(({ raftPort, rpcPort }) => [raftPort, rpcPort]))
   const { leader } = yield* Cluster.caughtUp(nodes)
   const { body } = yield* leader.request("POST", "/access/keys", { account: "bench", may: ["acquire:bench/*"] })
