@@ -11,6 +11,7 @@ import { applyEntry, nextDeadline } from "./ApplyEntry.ts"
 import { prepareForLog } from "./CommandRewriting.ts"
 import type { Note } from "./EventRecorder.ts"
 import type { FencingToken, LockName, Owner, SessionHash } from "./Identifiers.ts"
+import { isSmallRange } from "./keys/EtcdRangeScan.ts"
 import { readKeys } from "./keys/EtcdTxnRules.ts"
 import type { KeyEventPage, KeyEventsQuery, KeyOutcome, KeyTxn, TouchedKeys } from "./keys/EtcdTxnSchemas.ts"
 import { keyEvents, touchedKeys } from "./keys/EtcdWatchEvents.ts"
@@ -117,6 +118,7 @@ export interface LockTable {
   readonly keys: (names: ReadonlyArray<LockName>, now: number) => LockKeys
   /** Runs a read-only etcd transaction against the locks (see `keys/`). */
   readonly readKeys: (txn: KeyTxn) => KeyOutcome
+  readonly isSmallRange: (start: string, end: string) => boolean
   readonly keyEvents: (query: KeyEventsQuery) => KeyEventPage
   readonly touchedKeys: (after: number | null) => TouchedKeys
   readonly latestKeyChanges: () => LatestKeyChanges
@@ -258,6 +260,7 @@ const readsOf = (state: () => LockState) =>
     waitersAhead: (name, session, owner) => LockReader.waitersAhead(state(), name, session, owner),
     keys: (names, now) => lockKeys(state(), names, now),
     readKeys: (txn) => readKeys(state(), txn),
+    isSmallRange: (start, end) => isSmallRange(state(), start, end),
     keyEvents: (query) => keyEvents(state(), query),
     touchedKeys: (after) => touchedKeys(state(), after),
     latestKeyChanges: () => state().revisions.latest

@@ -14,7 +14,15 @@ export class LocalNode extends Context.Service<
   LocalNode,
   Pick<
     RaftNode["Service"],
-    "compatPorts" | "events" | "freshness" | "heldBackMillis" | "isDiverged" | "queryStale" | "status" | "untilDiverged"
+    | "compatPorts"
+    | "events"
+    | "freshness"
+    | "heldBackMillis"
+    | "isDiverged"
+    | "isSmallRange"
+    | "queryStale"
+    | "status"
+    | "untilDiverged"
   > & {
     /** The caller's account name, or `operator`; null for a caller without a key. */
     readonly accountOf: (caller: Caller) => string | null
@@ -37,6 +45,7 @@ export const localNodeOf = (node: RaftNode["Service"]): LocalNode["Service"] => 
   freshness: node.freshness,
   isDiverged: node.isDiverged,
   untilDiverged: node.untilDiverged,
+  isSmallRange: node.isSmallRange,
   queryStale: node.queryStale,
   accountOf: (caller) => accountOf(node.access(), caller),
   sessionAccount: (caller) => sessionAccountOf(node, caller),

@@ -65,10 +65,7 @@ const make = Effect.gen(function*() {
     onNotice: (listener) => listenTo(noticeListeners, listener),
     query,
     queryStale: query,
-    place: (lock, session, owner) => Effect.sync(() => table.place(lock, session, owner, now())),
-    hasSession: (session) => table.hasSession(session),
-    heldBackMillis: () => table.heldBackMillis,
-    lockSummaries: (after) => table.summaries(after, now()),
+    ...readsOf(table, now),
     compatPorts: () => [],
     ...accessOf(clock, access, table, (revoked) => apply([], revoked)),
     events,
@@ -76,6 +73,15 @@ const make = Effect.gen(function*() {
     ...unsupported
   })
 })
+
+const readsOf = (table: LockTable, now: () => number) =>
+  ({
+    place: (lock, session, owner) => Effect.sync(() => table.place(lock, session, owner, now())),
+    isSmallRange: table.isSmallRange,
+    hasSession: (session) => table.hasSession(session),
+    heldBackMillis: () => table.heldBackMillis,
+    lockSummaries: (after) => table.summaries(after, now())
+  }) satisfies Partial<RaftNode["Service"]>
 
 const accessOf = (
   clock: Clock.Clock,

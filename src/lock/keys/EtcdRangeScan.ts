@@ -36,13 +36,28 @@ export interface Found {
 const workMax = 45_000
 const costs = { lookup: 1, claim: 2, lock: { read: 9, write: 43 } } as const
 
+/** Enough for a queue of about 100 waiters. Only admission depends on this number, so it may change. */
+const smallWorkMax = 250
+
+/** Whether a scan of the range would now take a small part of the budget. The check reads no keys. */
+export const isSmallRange = (state: LockState, start: string, end: string): boolean => {
+  try {
+    new EtcdRangeScan(state, undefined, "read", smallWorkMax).reserve({ start, end })
+    return true
+  } catch (error) {
+    if (error instanceof Rejection) return false
+    throw error
+  }
+}
+
 export class EtcdRangeScan {
   readonly #state: LockState
   readonly #account: string | undefined
   readonly #lockCost: number
-  #work = workMax
+  #work: number
 
-  constructor(state: LockState, account: string | undefined, mode: "read" | "write") {
+  constructor(state: LockState, account: string | undefined, mode: "read" | "write", budget = workMax) {
+    this.#work = budget
     this.#state = state
     this.#account = account
     this.#lockCost = costs.lock[mode]

@@ -25,12 +25,12 @@ export interface Backend {
   readonly limits: Limits
   readonly random: SecureRandom.SecureRandom["Service"]
   /** These limit the requests in progress that cover many keys, because a batch is evaluated without yielding. */
-  readonly scans: { readonly oneKey: Semaphore.Semaphore; readonly manyKeys: Semaphore.Semaphore }
+  readonly scans: Readonly<Record<"oneKey" | "largeRange" | "manyKeys", Semaphore.Semaphore>>
 }
 
 export const makeBackend = (services: Omit<Backend, "scans">): Backend => ({
   ...services,
-  scans: { oneKey: Semaphore.makeUnsafe(16), manyKeys: Semaphore.makeUnsafe(2) }
+  scans: { oneKey: Semaphore.makeUnsafe(128), largeRange: Semaphore.makeUnsafe(16), manyKeys: Semaphore.makeUnsafe(2) }
 })
 
 /** The client that made a gRPC call, with the call's metadata. */

@@ -17,6 +17,7 @@ import type { GrpcError } from "./grpc/GrpcError.ts"
 import { queueLockOf } from "./KeyRanges.ts"
 import { toKeyTxn, toRange, toResponse } from "./KvRequestTranslation.ts"
 import type * as Messages from "./Messages.ts"
+import { withScanLimits } from "./ScanLimits.ts"
 
 /** Called when a newly created key has to wait in a lock's queue. `revision` is the key's create revision. */
 export type OnQueued = (key: Buffer, lock: string, revision: bigint) => void
@@ -119,24 +120,12 @@ const empty: KeyTxn = { compare: [], success: [], failure: [] }
 export const currentRevision = (backend: Backend, client: Client): Effect.Effect<number | null, GrpcError> =>
   Effect.map(evaluate(backend, client, empty), (done) => done?.revision ?? null)
 
-/** The lock recipes scan a queue, but return only one of its keys. Null for a request on a few single keys. */
-const scanKindOf = ({ compare, failure, success }: KeyTxn): keyof Backend["scans"] | null => {
-  const operations = [...compare, ...success, ...failure]
-  const scans = operations.filter((one) => "range" in one && one.range.end !== undefined)
-  if (operations.length > 8 || scans.some((one) => !("limit" in one && one.limit === 1))) return "manyKeys"
-  return scans.length > 0 ? "oneKey" : null
-}
-
 /**
  * Runs a key transaction. Returns null if the legacy handlers must serve the request instead, because a member is
  * known to run an earlier release, or an earlier release created the key.
  */
-const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effect<KeysDone | null, GrpcError> => {
-  const outcome = submit(backend, client, keyTxn)
-  const kind = scanKindOf(keyTxn)
-  const limited = kind === null ? outcome : backend.scans[kind].withPermits(1)(outcome)
-  const slot = kind === "manyKeys" ? client.scanSlot : undefined
-  return Effect.matchEffect(slot === undefined ? limited : slot.withPermits(1)(limited), {
+const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effect<KeysDone | null, GrpcError> =>
+  Effect.matchEffect(withScanLimits(backend, client, keyTxn, submit(backend, client, keyTxn)), {
     onFailure: (problem) => isKnownTooOld(problem) ? Effect.succeed(null) : Effect.fail(fromProblem(problem)),
     onSuccess: (result) => {
       if (result._tag === "Done") return Effect.succeed(result)
@@ -147,7 +136,6 @@ const evaluate = (backend: Backend, client: Client, keyTxn: KeyTxn): Effect.Effe
       return Effect.fail(denial ? fromProblem(denial) : fromRejection(result))
     }
   })
-}
 
 /** A placeholder session for key transactions, whose operations each specify their own session. */
 const noSession = "" as SessionHash
