@@ -451,12 +451,20 @@ const batchOf = (bySession: ReadonlyMap<CallSession | null, ReadonlyArray<Operat
 }
 
 const operationOverheadBytes = 96
+const heldLockOverheadBytes = 32
 
-/** Returns an upper bound on an operation's encoded size. A UTF-16 code unit takes at most three bytes in UTF-8. */
+/** Estimates an operation's encoded size. A UTF-16 code unit takes at most three bytes in UTF-8. */
 const estimateBytes = (operation: Operation): number => {
-  const lock = "lock" in operation ? operation.lock.length : 0
-  const owner = "owner" in operation ? operation.owner.length : 0
-  const label = operation._tag === "OpenSession" ? operation.label?.length ?? 0 : 0
-  const value = operation._tag === "Acquire" ? operation.value?.length ?? 0 : 0
-  return operationOverheadBytes + 3 * (lock + owner + label + value)
+  let bytes = operationOverheadBytes
+  if ("lock" in operation) bytes += 3 * operation.lock.length
+  if ("owner" in operation) bytes += 3 * operation.owner.length
+  if (operation._tag === "Acquire") {
+    const { holding, traceparent = "", value = "" } = operation
+    bytes += traceparent.length + 3 * value.length
+    if (holding !== undefined) { for (const { name } of holding) bytes += heldLockOverheadBytes + 3 * name.length }
+  } else if (operation._tag === "OpenSession" || operation._tag === "Free") {
+    bytes += 3 * (operation.label?.length ?? 0)
+    if (operation._tag === "Free") bytes += 3 * (operation.reason?.length ?? 0)
+  }
+  return bytes
 }
