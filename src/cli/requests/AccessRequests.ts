@@ -3,6 +3,7 @@
  */
 import { Effect, type Option } from "effect"
 import type { LockPage } from "../../api/LockEndpoints.ts"
+import { InvalidRequest } from "../../api/Problems.ts"
 import { type ApiClient, makeApiClient } from "../../client/transport/HttpOperations.ts"
 import { ExitWith } from "../CommandErrors.ts"
 import { failed, notAllowed } from "../ExitCodes.ts"
@@ -58,9 +59,14 @@ export const locksHeld = Effect.fnUntraced(function*(
 ) {
   const held: Array<string> = []
   let cursor: string | null = null
+  let limit = 1_000
+  // A node rejects a limit above its `pageLengthMax` setting, so the limit is halved until the node accepts it.
+  const readPage = (client: ApiClient) =>
+    Effect.suspend(() =>
+      client.locks.list({ query: { prefix: "", limit, consistency: "stale", ...(cursor === null ? {} : { cursor }) } })
+    ).pipe(Effect.retry({ while: (error) => rejectsLimit(error) && (limit = Math.floor(limit / 2)) > 0 }))
   do {
-    const query = { prefix: "", limit: 1_000, consistency: "stale" as const, ...(cursor === null ? {} : { cursor }) }
-    const page: LockPage = yield* accessRequest(nodes, (client) => client.locks.list({ query }))
+    const page: LockPage = yield* accessRequest(nodes, readPage)
     for (const { holders, name } of page.locks) {
       if (holders.some(({ account }) => matches(name, account))) held.push(name)
     }
@@ -68,6 +74,8 @@ export const locksHeld = Effect.fnUntraced(function*(
   } while (cursor !== null)
   return held
 })
+
+const rejectsLimit = (error: unknown): boolean => error instanceof InvalidRequest && error.field === "limit"
 
 const listedMax = 10
 
