@@ -57,10 +57,10 @@ const makeNode = (now: () => number, respond: (outcome: Outcome) => void) => {
   const { propose, table, tick } = makeTable(now)
   const perform = makePerform({ propose } as unknown as RaftNode["Service"], new Draining(), () => {})
   let sessions = 0
-  const open = (id: number, ttlMillis: number) => {
+  const open = ({ id, ...options }: Extract<Operation, { readonly _tag: "OpenSession" }>) => {
     const session = SessionId.make(Redacted.make(String(sessions += 1).padEnd(22, "-")))
     propose(
-      (request) => ({ _tag: "OpenSession", request, session: hashOf(session, null), ttlMs: ttlMillis, label: "" }),
+      (request) => ({ ...options, request, session: hashOf(session, null) }),
       0,
       () => respond({ _tag: "SessionOpened", id, session })
     )
@@ -73,7 +73,7 @@ const makeNode = (now: () => number, respond: (outcome: Outcome) => void) => {
         case "Ping":
           return respond({ _tag: "Pong", id: operation.id })
         case "OpenSession":
-          return open(operation.id, operation.ttlMs)
+          return open(operation)
         case "Look": {
           const { queueLength } = table.lock(LockName.make(operation.lock), now())
           return respond({ _tag: "Seen", id: operation.id, lock: { ...free, name: operation.lock, queueLength } })

@@ -1,10 +1,12 @@
 /**
- * Tests when a leader appends a tick, and how its replicated clock advances while it is idle.
+ * Tests how a leader splits commands into entries, when it appends a tick, and how its clock advances while it is idle.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import * as Codec from "../../src/node/codec/Codec.ts"
 import { turn } from "../../src/node/Turn.ts"
 import { Event } from "../../src/raft/Event.ts"
+import { acquire } from "../lock/support/commands.ts"
 import { leader } from "../raft/support/build.ts"
 import { makeReplica } from "./support/replica.ts"
 
@@ -43,4 +45,29 @@ describe("An idle leader", () => {
       assert.strictEqual(replica.env.metrics.clockDroppedMicros, 0)
       assert.strictEqual(replica.proposer.time, now)
     }))
+})
+
+describe("A burst of commands", () => {
+  it.effect.each([
+    { limit: "128 commands", count: 257, valueLength: 1, lengths: [128, 128, 1] },
+    { limit: "4 MiB", count: 65, valueLength: 65_536, lengths: [33, 32] }
+  ])(
+    "a leader splits entries at $limit, and appends each command once, in order",
+    ({ count, lengths, valueLength }) =>
+      Effect.gen(function*() {
+        const { replica: { proposer, state } } = yield* makeReplica(leader())
+        const requests = Array.from({ length: count }, (_, at) => `${at}`)
+        const commands = requests.map((request) => acquire(request, "ann", { value: request.padEnd(valueLength) }))
+        const [, actions] = proposer.propose([state, []], commands, false)
+        const entries = actions.flatMap((action) => action._tag === "PersistEntries" ? action.entries : [])
+        const batches = entries.map(({ payload }) =>
+          "bytes" in payload ? Codec.batch.decode(payload.bytes).commands : []
+        )
+        assert.deepStrictEqual(batches.map(({ length }) => length), lengths)
+        assert.deepStrictEqual<unknown>(
+          batches.flat().map((command) => "request" in command && command.request),
+          requests
+        )
+      })
+  )
 })

@@ -154,3 +154,17 @@ it("an acquire that revokes a grant is counted in the queueLength of the resulti
   const events = story.table.takeEvents().map(({ kind, queueLength }) => `${kind} ${queueLength}`)
   assert.deepStrictEqual(events, ["expired 1", "granted 0"])
 })
+
+describe("A page of watch events", () => {
+  it("a page ends after 2,000 changes, and the next page continues with the following change", () => {
+    const story = started()
+    const locks = Array.from({ length: 2_010 }, (_, at) => at < 1_990 ? `other/${at}` : `l/${at}`)
+    story.at(1, ...locks.map((lock) => acquire(lock, "ann", { lock })))
+    const first = story.table.keyEvents({ range: prefix("l"), from: 2 })
+    const second = story.table.keyEvents({ range: prefix("l"), from: first.through + 1 })
+    assert.deepStrictEqual([first.more, second.more], [true, undefined])
+    const events = [...first.events, ...second.events].map(({ key, revision }) => `${key}@${revision}`)
+    assert.lengthOf(events, 20)
+    assert.deepStrictEqual(events, shown(story))
+  })
+})

@@ -100,6 +100,20 @@ describe("Snapshot format 2", () => {
     }
   })
 
+  it("a snapshot keeps the old state of more than 64 KiB of records that change before they are read", () => {
+    const table = makeLockTable()
+    const locks = Array.from({ length: 50 }, (_, at) => `${at}`)
+    table.apply(1, [
+      open("ann", 1_000),
+      ...locks.map((lock) => acquire(lock, "ann", { lock, value: lock.padEnd(4_000) }))
+    ])
+    const expected = bytesOf(table)
+    const reader = table.snapshot()
+    table.apply(2_000, [])
+    assert.isBelow(bytesOf(table).length, 65_536)
+    assert.isTrue(Buffer.concat(snapshotChunksOf(reader)).equals(expected))
+  })
+
   it("a snapshot is split into chunks of at most 256 KiB, even if one record is larger", () => {
     const table = makeLockTable()
     const lock = "\u0416".repeat(512)

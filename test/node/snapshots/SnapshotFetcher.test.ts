@@ -16,6 +16,7 @@ import { failure } from "../../../src/storage/snapshots/SnapshotErrors.ts"
 import * as SnapshotStoreMemory from "../../../src/storage/snapshots/SnapshotStoreMemory.ts"
 import { SnapshotStore, type StoredSnapshot } from "../../../src/storage/SnapshotStore.ts"
 import type { PeerMessage } from "../../../src/transport/PeerMessage.ts"
+import { acquire, open } from "../../lock/support/commands.ts"
 import { snapshotChunksOf } from "../../lock/support/snapshots.ts"
 import { node } from "../../raft/support/build.ts"
 import { snapshotAt } from "../../storage/snapshots/Snapshots.ts"
@@ -27,11 +28,11 @@ const openStore = (disk = SnapshotStoreMemory.makeDisk()) =>
   Effect.map(Layer.build(SnapshotStoreMemory.layer(disk)), Context.get(SnapshotStore))
 
 /** Creates a leader's snapshot store that holds a snapshot at `index`. */
-const storeWith = Effect.fnUntraced(function*(index: number) {
+const storeWith = Effect.fnUntraced(function*(index: number, table = makeLockTable()) {
   const store = yield* openStore()
   const stored = yield* store.write(
     snapshotAt(index),
-    Stream.fromIterable(snapshotChunksOf(makeLockTable().snapshot()))
+    Stream.fromIterable(snapshotChunksOf(table.snapshot()))
   )
   return { store, stored }
 })
@@ -113,6 +114,24 @@ describe("A follower that has fetched a snapshot", () => {
         assert.deepStrictEqual(replica.snapshotStore.latest(), second.stored)
       }).pipe(Effect.scoped)
   )
+
+  it.effect("a follower requests four chunks at a time, and installs a larger snapshot whole", () =>
+    Effect.gen(function*() {
+      const table = makeLockTable()
+      const locks = Array.from({ length: 21 }, (_, at) => `${at}`)
+      table.apply(1, [open("ann", 1_000)])
+      table.apply(1, locks.map((lock) => acquire(lock, "ann", { lock, value: lock.padEnd(65_536) })))
+      const large = yield* storeWith(10, table)
+      assert.isAbove(large.stored.bytes, 5 * 256 * 1024)
+      const { fetch, install, replica, requested, take } = yield* makeFollower
+      yield* take([offerOf(large.stored)])
+      yield* TestClock.adjust(0)
+      assert.lengthOf(requested, 4)
+      yield* fetch(large)
+      yield* take(yield* Queue.takeAll(replica.inbox))
+      yield* install(large.stored)
+      assert.deepStrictEqual(replica.snapshotStore.latest(), large.stored)
+    }).pipe(Effect.scoped))
 
   it.effect("a follower retries installing a snapshot every 500 ms while its disk is full", () =>
     Effect.gen(function*() {

@@ -41,6 +41,23 @@ it.effect("A watch delivers a backlog of several pages without a further change"
     assert.deepStrictEqual(delivered, revisions)
   }).pipe(Effect.provide(memoryCluster)))
 
+it.effect("A change reaches each of 150 watches once, although only 64 resume per turn", () =>
+  Effect.gen(function*() {
+    const { context, put } = yield* start
+    const from = (yield* put("other")) + 1
+    const watchers = Array.from({ length: 150 }, () => new Watcher(from))
+    const notified: Array<number> = []
+    for (const [at, watcher] of watchers.entries()) {
+      yield* Effect.forkChild(
+        context.hub.follow(client, jobs, watcher, () => Effect.sync(() => void notified.push(at)))
+      )
+    }
+    yield* Effect.forEach(watchers, untilIdle)
+    yield* put("jobs/a")
+    yield* Effect.repeat(Effect.yieldNow, { until: () => notified.length >= watchers.length, times: 1_000 })
+    assert.sameMembers(notified, [...watchers.keys()])
+  }).pipe(Effect.provide(memoryCluster)))
+
 it.effect("A range watch fails with Compacted if its event is compacted before the hub is notified", () =>
   Effect.gen(function*() {
     const { context, put } = yield* start

@@ -38,7 +38,7 @@ describe("The log thread", () => {
 
 describe("A log that is read in pages", () => {
   // A page holds up to about 1,000 rows or one megabyte. Small entries fill many pages, and a large one exceeds a page.
-  const lengths = [...repeat(2_500, 3), ...repeat(3, 700_000), ...repeat(1_100, 0), 2_000_000, ...repeat(40, 300)]
+  const lengths = [...repeat(2_500, 3), ...repeat(3, 700_000), ...repeat(1_100, 0), 2_000_000, ...repeat(300, 300)]
 
   it.effect("a long log is read back intact, wherever the page boundaries fall", () =>
     Effect.gen(function*() {
