@@ -9,6 +9,10 @@ import java.util.function.Consumer;
 interface Dialer {
     Socket dial(Node node, Consumer<List<Json>> onMessage, Consumer<Throwable> onClose);
 
+    default DialLimiter limiter() {
+        return DialLimiter.PROCESS;
+    }
+
     /** A connection, which can send once it has received a message. */
     interface Socket {
         /** The result completes on any thread, when the next message may be sent. */

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
 final class EventLoop {
     static final long PAUSE_AFTER_FAILURE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-    /** A busy loop polls for new and canceled timers at this interval, because a wake-up for each is expensive. */
-    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+    /** A busy loop polls for new and canceled timers at this interval. Only a task that is due earlier wakes it. */
+    private static final long POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     private final ThreadFactory threads;
     private final Consumer<Throwable> onFailure;

@@ -92,8 +92,12 @@ final class Link implements NodeStream.Owner {
         return stream != null ? !stream.isHealthy() : !isHttpOnly && (failedDials > 0 || dialingFor >= OVERDUE_AFTER);
     }
 
+    boolean isDialing() {
+        return !dials.isEmpty();
+    }
+
     boolean isActive() {
-        return stream != null || !dials.isEmpty() || !pending.isEmpty();
+        return stream != null || isDialing() || !pending.isEmpty();
     }
 
     CompletableFuture<Response> send(Request request) {
@@ -115,12 +119,12 @@ final class Link implements NodeStream.Owner {
         return exchange.result;
     }
 
-    /** Dials, unless the link has a suitable stream or is backing off. */
+    /** Dials, unless the link has a suitable stream, is backing off, or has to wait for other dials. */
     void connect() {
-        if (stream != null && !transport.isPreferred(this) && shouldReplace(stream)) {
+        if (stream != null && !transport.isPreferred(this) && shouldReplace(stream) && mayDial()) {
             stream.close("the client needs another node");
         }
-        if (stream == null && dials.size() < MAX_DIALS && scheduler.now() >= dialAt) {
+        if (stream == null && dials.size() < MAX_DIALS && scheduler.now() >= dialAt && mayDial()) {
             long stagger = transport.hasConnected() ? STAGGER : FIRST_STAGGER;
             dialAt = scheduler.now() + (isHttpOnly ? HTTP_ONLY_FOR : stagger);
             dials.put(new NodeStream(scheduler, dialer, node, this), doesHttpWork);
@@ -129,12 +133,16 @@ final class Link implements NodeStream.Owner {
 
     /** Dials to find the leader, unless that was tried recently. Returns whether a dial has started. */
     boolean probe() {
-        if (isActive() || scheduler.now() < probeAt) {
+        if (isActive() || scheduler.now() < probeAt || !mayDial()) {
             return false;
         }
         probeAt = scheduler.now() + PROBE_INTERVAL;
         connect();
         return isActive();
+    }
+
+    private boolean mayDial() {
+        return transport.needsDial() || dialer.limiter().allowsDial();
     }
 
     private boolean shouldReplace(NodeStream candidate) {
@@ -231,8 +239,9 @@ final class Link implements NodeStream.Owner {
         httpWorksFor += NodeStream.TICK;
         if (stream != null) {
             stream.tick();
-        } else if (isActive()) {
-            dialingFor += NodeStream.TICK;
+        } else if (isDialing()) {
+            // An overloaded process delays its own handshakes, and an HTTP connection would cost as much as a dial.
+            dialingFor += dialer.limiter().allowsDial() ? NodeStream.TICK : NodeStream.TICK / 5;
         }
         if (!pending.isEmpty()) {
             connect();

@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One connection to the streaming API. It batches requests, matches their responses, and detects a frozen node.
@@ -26,6 +27,7 @@ final class NodeStream {
     private static final long DEAD_AFTER = 10_000;
     private static final long CREDENTIALS_INTERVAL = 1_000;
     private static final long RETRY_AFTER = 1_000;
+    private static final long RETRY_INVALID_KEY_AFTER = 5_000;
     /** The characters that a message needs in addition to one request's fields, including those of a ping. */
     private static final int OVERHEAD = 128;
 
@@ -45,6 +47,7 @@ final class NodeStream {
     private final Scheduler scheduler;
     private final Node node;
     private final Owner owner;
+    private final DialLimiter limiter;
     private final Dialer.Socket socket;
     private final Queue<Item> acquires = new ArrayDeque<>();
     /** All other operations, which overtake the acquires. */
@@ -61,12 +64,24 @@ final class NodeStream {
     private long silentFor;
     private long unusedFor;
     private long wroteAt;
+    /** The latest key, until the node has accepted it. */
+    private @Nullable String newKey;
+
+    private boolean isAuthenticating;
+    private long authenticateAt;
 
     NodeStream(Scheduler scheduler, Dialer dialer, Node node, Owner owner) {
         this.scheduler = scheduler;
         this.node = node;
         this.owner = owner;
-        socket = dialer.dial(node, this::receive, this::close);
+        limiter = dialer.limiter();
+        limiter.onDial(this);
+        try {
+            socket = dialer.dial(node, this::receive, this::close);
+        } catch (OutOfMemoryError e) {
+            limiter.onClose(this);
+            throw e;
+        }
     }
 
     String nodeId() {
@@ -241,6 +256,7 @@ final class NodeStream {
         state = event;
         limits = event.object("limits");
         if (isFirst) {
+            limiter.onOpen(this);
             owner.onOpen(this);
         }
     }
@@ -269,14 +285,33 @@ final class NodeStream {
             enqueue(control("ping", new Json(), reply -> {}));
         }
         if (age % CREDENTIALS_INTERVAL == 0) {
-            socket.checkCredentials(this::authenticate);
+            socket.checkCredentials(key -> {
+                newKey = key;
+                authenticateAt = 0;
+                authenticate();
+            });
         }
+        authenticate();
     }
 
-    private void authenticate(String key) {
+    /** After an error the old key stays in effect. Requests run concurrently, so only one key is sent at a time. */
+    private void authenticate() {
+        String key = newKey;
+        if (key == null || isAuthenticating || age < authenticateAt) {
+            return;
+        }
+        isAuthenticating = true;
         enqueue(control("authenticate", new Json().with("key", key), reply -> {
-            if (reply.number("status") != 204) {
+            isAuthenticating = false;
+            long status = reply.number("status");
+            if (!key.equals(newKey)) {
+                authenticate();
+            } else if (status == 204) {
+                newKey = null;
+            } else if (status == 403) {
                 close("the new credentials need a new connection: " + reply.string("detail"));
+            } else {
+                authenticateAt = age + (status == 401 ? RETRY_INVALID_KEY_AFTER : RETRY_AFTER);
             }
         }));
     }
@@ -288,6 +323,7 @@ final class NodeStream {
     /** Can be repeated, because an internal error may have interrupted an earlier call. */
     private void close(Throwable cause) {
         isClosed = true;
+        limiter.onClose(this);
         socket.close();
         owner.onClose(this, cause);
         for (var items : List.of(urgent, unanswered.values(), acquires)) {

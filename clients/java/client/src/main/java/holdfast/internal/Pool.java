@@ -32,6 +32,7 @@ final class Pool {
 
     Pool(Node node, Trust trust, Scheduler scheduler) throws GeneralSecurityException, IOException {
         this.scheduler = scheduler;
+        long startedAt = System.nanoTime();
         SSLContext tls = SSLContext.getInstance("TLS");
         tls.init(null, new TrustManager[] {trust.manager(node)}, null);
         client = HttpClient.newBuilder()
@@ -43,6 +44,7 @@ final class Pool {
                 .sslParameters(trust.parameters(node))
                 .build();
         selector = findSelector(client);
+        DialLimiter.PROCESS.onPoolCreated((System.nanoTime() - startedAt) / 1_000_000);
     }
 
     CompletableFuture<HttpResponse<Void>> send(HttpRequest request, HttpResponse.BodyHandler<Void> handler) {

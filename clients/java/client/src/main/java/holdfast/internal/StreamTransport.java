@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class StreamTransport implements Transport {
     static final long IDLE_TIMEOUT = 20_000;
-    /** Applies to the streams of all nodes but the preferred one. */
+    /** Applies to the streams of all nodes but the preferred one, unless a later hedge would have to wait to dial. */
     static final long SPARE_IDLE_TIMEOUT = 3_000;
 
     final Transport http;
@@ -98,6 +98,11 @@ final class StreamTransport implements Transport {
 
     boolean hasAnyStream() {
         return links.values().stream().anyMatch(link -> link.stream != null);
+    }
+
+    /** Returns whether the client has neither a healthy stream nor a dial in progress. */
+    boolean needsDial() {
+        return links.values().stream().noneMatch(link -> link.isHealthy() || link.isDialing());
     }
 
     /** Returns whether a stream has ever opened. */
@@ -251,7 +256,8 @@ final class StreamTransport implements Transport {
         if (stream == null) {
             return;
         }
-        long idleTimeout = !isPreferred(link) ? SPARE_IDLE_TIMEOUT : hasSessions() ? Millis.FOREVER : IDLE_TIMEOUT;
+        long spareTimeout = dialer != null && dialer.limiter().isContended() ? IDLE_TIMEOUT : SPARE_IDLE_TIMEOUT;
+        long idleTimeout = !isPreferred(link) ? spareTimeout : hasSessions() ? Millis.FOREVER : IDLE_TIMEOUT;
         // The waiters of a node that the client has just left keep their places there until they have moved.
         boolean mayStrandWaiters = !stream.isHealthy() && isStreaming() && !cluster.nodes.isAvoided(link.node);
         if (stream.unusedFor() >= idleTimeout) {

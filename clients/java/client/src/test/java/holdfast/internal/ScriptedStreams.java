@@ -43,6 +43,7 @@ final class ScriptedStreams implements Transport, Dialer {
     String newKey = "";
 
     private final Simulation sim;
+    private final DialLimiter limiter;
     private long lastSession;
     private long lastToken;
 
@@ -62,6 +63,7 @@ final class ScriptedStreams implements Transport, Dialer {
 
     ScriptedStreams(Simulation sim) {
         this.sim = sim;
+        limiter = new DialLimiter(sim::now);
     }
 
     static Json problem(int status, String type) {
@@ -97,6 +99,11 @@ final class ScriptedStreams implements Transport, Dialer {
     @Override
     public Dialer dialer() {
         return this;
+    }
+
+    @Override
+    public DialLimiter limiter() {
+        return limiter;
     }
 
     @Override

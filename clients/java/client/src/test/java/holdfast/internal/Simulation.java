@@ -12,7 +12,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.PriorityQueue;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -75,8 +75,8 @@ final class Simulation implements Scheduler {
         }
     };
 
-    private final PriorityQueue<Task> tasks =
-            new PriorityQueue<>(Comparator.comparingLong(Task::at).thenComparingLong(Task::order));
+    private final TreeSet<Task> tasks =
+            new TreeSet<>(Comparator.comparingLong(Task::at).thenComparingLong(Task::order));
     private long time;
     private long suspended;
     private long order;
@@ -124,8 +124,9 @@ final class Simulation implements Scheduler {
 
     void advance(long millis) {
         long end = time + millis;
-        while (!tasks.isEmpty() && tasks.element().at <= end) {
-            Task next = tasks.remove();
+        while (!tasks.isEmpty() && tasks.first().at <= end) {
+            Task next = tasks.first();
+            tasks.remove(next);
             time = next.at;
             try {
                 next.action.run();

@@ -9,9 +9,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import holdfast.LockOptions;
 import holdfast.internal.ScriptedStreams.Received;
 import java.io.IOException;
+import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class StreamTransportTest {
@@ -23,6 +25,79 @@ class StreamTransportTest {
     private void startWaiters(DefaultClient owner, int count) {
         IntStream.range(0, count).forEach(i -> owner.acquireAsync("busy"));
         sim.advance(0);
+    }
+
+    /** Returns clients of one process, each with a stream to node "a". */
+    private List<DefaultClient> connectFleet() {
+        var fleet = IntStream.range(0, 256)
+                .mapToObj(i -> nodes.client("a", "b", "c"))
+                .toList();
+        fleet.forEach(each -> each.holdersAsync("x"));
+        sim.advance(0);
+        assertThat(nodes.received("get")).hasSize(256);
+        return fleet;
+    }
+
+    @Test
+    void manyClientsWithSlowResponsesAndHandshakesOpenFewConnections() {
+        var fleet = connectFleet();
+        nodes.slow.add("a");
+        nodes.frozen.addAll(List.of("b", "c"));
+        fleet.forEach(each -> each.holdersAsync("x"));
+        sim.advance(8 * DialLimiter.COUNTS_FOR);
+        assertThat(nodes.dials.size() - fleet.size()).isBetween(4 * DialLimiter.MAX_DIALS, 8 * DialLimiter.MAX_DIALS);
+        assertThat(nodes.httpRequests).hasSizeLessThanOrEqualTo(8 * DialLimiter.MAX_DIALS);
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void slowPoolCreationPostponesAHedgeOnlyIfTheProcessHasManyClients(boolean hasMany) {
+        var owner = hasMany ? connectFleet().get(0) : client;
+        sim.result(owner.holdersAsync("x"));
+        IntStream.range(0, DialLimiter.MAX_DIALS).forEach(i -> nodes.limiter().onPoolCreated(100));
+        nodes.slow.add("a");
+        var holders = owner.holdersAsync("x");
+        sim.advance((hasMany ? 2_000 : Hedger.MIN_DELAY) - 1);
+        assertThat(holders).isNotDone();
+        sim.advance(1);
+        assertThat(holders).isCompleted();
+    }
+
+    @Test
+    void manyClientsLeaveAFrozenNodeWithoutLosingALock() {
+        var locks = connectFleet().stream().map(each -> sim.hold(each, "x")).toList();
+        nodes.isHttpDown = true;
+        nodes.frozen.add("a");
+        sim.advance(2 * TTL);
+        assertThat(locks).allMatch(lock -> lock.isHeld());
+    }
+
+    @Test
+    void manyClientsKeepTheirSpareStreamsWhileDialsAreLimited() {
+        var fleet = connectFleet();
+        nodes.slow.add("a");
+        fleet.forEach(each -> each.holdersAsync("x"));
+        sim.advance(Hedger.MIN_DELAY);
+        nodes.received("get").forEach(each -> each.reply(nodes.success("get")));
+        sim.advance(2 * StreamTransport.SPARE_IDLE_TIMEOUT);
+        assertThat(nodes.connectedNodes()).hasSize(fleet.size() + DialLimiter.MAX_DIALS);
+        sim.advance(StreamTransport.IDLE_TIMEOUT);
+        assertThat(nodes.connectedNodes()).isEmpty();
+    }
+
+    @Test
+    void tenThousandWaitersUseOneConnectionAndAtMostThreeToReconnect() {
+        var options = LockOptions.builder().ttl(ofMinutes(10)).build();
+        IntStream.range(0, 10_000).forEach(i -> client.acquireAsync("busy", options));
+        sim.advance(0);
+        assertThat(nodes.dials).hasSize(1);
+        nodes.received.clear();
+        nodes.dials.get(0).close();
+        sim.advance(NodeStream.TICK);
+        assertThat(nodes.received("acquire").stream().map(Received::session).distinct())
+                .hasSize(10_000);
+        assertThat(nodes.dials).hasSizeLessThanOrEqualTo(1 + 3);
+        assertThat(nodes.httpRequests).isEmpty();
     }
 
     @Test
@@ -263,6 +338,35 @@ class StreamTransportTest {
         nodes.nextReply.put("authenticate", problem(403, "forbidden"));
         sim.advance(1_000);
         assertThat(nodes.last("acquire").connection()).isNotSameAs(nodes.dials.get(0));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"401, 5000", "429, 1000", "503, 1000"})
+    void newKeyIsRetriedOnTheSameStreamAfterAnError(int status, long delay) {
+        startWaiters(client, 1);
+        nodes.newKey = "second";
+        nodes.nextReply.put("authenticate", new Json().with("status", status));
+        sim.advance(1_000 + delay - 1);
+        assertThat(nodes.received("authenticate")).hasSize(1);
+        sim.advance(1);
+        assertThat(nodes.received("authenticate")).hasSize(2);
+        sim.advance(2 * delay);
+        assertThat(nodes.received("authenticate")).hasSize(2);
+        assertThat(nodes.dials).hasSize(1);
+    }
+
+    @Test
+    void newerKeyIsSentOnlyAfterTheResponseToTheOlderKey() {
+        startWaiters(client, 1);
+        nodes.withheld.add("authenticate");
+        for (String key : List.of("second", "third")) {
+            nodes.newKey = key;
+            sim.advance(1_000);
+        }
+        assertThat(nodes.received("authenticate")).hasSize(1);
+        nodes.last("authenticate").reply(nodes.success("authenticate"));
+        sim.advance(0);
+        assertThat(nodes.last("authenticate").fields().string("key")).isEqualTo("third");
     }
 
     @Test
