@@ -21,6 +21,10 @@ final class ThreadScheduler implements Scheduler {
     private static final int MAX_QUEUED_WARNINGS = 256;
     private static final long IDLE_SECONDS = 30;
     private static final long RETIRED_IDLE_MILLIS = 100;
+    private static final long WORKER_IDLE_SECONDS = 3;
+    /** All clients share their workers, because starting a thread blocks an event loop while the JVM is busy. */
+    private static final ThreadPoolExecutor WORKERS = new ThreadPoolExecutor(
+            0, Integer.MAX_VALUE, WORKER_IDLE_SECONDS, SECONDS, new SynchronousQueue<>(), daemons("holdfast-worker"));
 
     private final LeaseClock clock = LeaseClock.system();
     private final List<Consumer<Throwable>> recoveries = new CopyOnWriteArrayList<>();
@@ -28,8 +32,6 @@ final class ThreadScheduler implements Scheduler {
             new EventLoop(daemons("holdfast-loop"), SECONDS.toMillis(IDLE_SECONDS), this::recover);
     private final EventLoop alarms =
             new EventLoop(daemons("holdfast-alarms"), SECONDS.toMillis(IDLE_SECONDS), loop::report);
-    private final ThreadPoolExecutor workers = new ThreadPoolExecutor(
-            0, Integer.MAX_VALUE, IDLE_SECONDS, SECONDS, new SynchronousQueue<>(), daemons("holdfast-worker"));
     // A log handler may write to a full pipe or an unreachable server. Warnings are then dropped.
     private final ThreadPoolExecutor log = new ThreadPoolExecutor(
             0,
@@ -39,6 +41,8 @@ final class ThreadScheduler implements Scheduler {
             new ArrayBlockingQueue<>(MAX_QUEUED_WARNINGS),
             daemons("holdfast-log"),
             new ThreadPoolExecutor.DiscardPolicy());
+
+    private volatile boolean isRetired;
 
     @Override
     public long now() {
@@ -62,7 +66,10 @@ final class ThreadScheduler implements Scheduler {
 
     @Override
     public void offload(Runnable task) {
-        workers.execute(logFailure(task));
+        if (!isRetired) {
+            WORKERS.setKeepAliveTime(WORKER_IDLE_SECONDS, SECONDS); // Another client may have shortened it.
+        }
+        WORKERS.execute(logFailure(task));
     }
 
     @Override
@@ -98,9 +105,10 @@ final class ThreadScheduler implements Scheduler {
 
     @Override
     public void retire() {
+        isRetired = true;
         loop.setIdleTimeout(RETIRED_IDLE_MILLIS);
         alarms.setIdleTimeout(RETIRED_IDLE_MILLIS);
-        execute(() -> List.of(workers, log).forEach(pool -> pool.setKeepAliveTime(RETIRED_IDLE_MILLIS, MILLISECONDS)));
+        execute(() -> List.of(WORKERS, log).forEach(pool -> pool.setKeepAliveTime(RETIRED_IDLE_MILLIS, MILLISECONDS)));
     }
 
     private void recover(Throwable error) {
