@@ -49,11 +49,13 @@ func New(config Config) (*Client, error) {
 	}
 	cluster := &cluster{
 		nodes: nodes, transport: transport, lifetime: lifetime, now: leaseClock, logf: config.Logf,
-		opens:       make(limiter, maxConcurrentCalls),
-		streamOpens: make(limiter, maxStreamOpens),
-		renewals:    make(limiter, maxConcurrentCalls),
-		surplusEnds: make(limiter, maxSurplusEnds),
-		ends:        make(limiter, maxConcurrentCalls),
+		opens:          make(limiter, maxConcurrentCalls),
+		streamOpens:    make(limiter, maxStreamOpens),
+		renewals:       make(limiter, maxConcurrentCalls),
+		surplusEnds:    make(limiter, maxSurplusEnds),
+		bypasses:       make(limiter, maxBypasses),
+		urgentBypasses: make(limiter, maxBypasses),
+		ends:           make(limiter, maxConcurrentCalls),
 	}
 	renewer := &renewer{cluster: cluster, sessions: map[*session]struct{}{}, wake: make(chan struct{}, 1)}
 	streams := &streamPool{cluster: cluster, renewer: renewer, isDisabled: config.disablesStreaming()}

@@ -14,6 +14,7 @@ const (
 	maxAttemptsInFlight = 6
 	maxConcurrentCalls  = 64  // For each of: opening, renewing and ending sessions. On a stream, only single renewals.
 	maxStreamOpens      = 128 // A failover repeats each open that is in flight, which leaves a surplus session.
+	maxBypasses         = 2   // The calls that use HTTP while a stream is broken: for renewals, and for all others.
 	maxAttemptTimeout   = 4 * time.Second
 	firstBackoff        = 50 * time.Millisecond
 	minPollBackoff      = 100 * time.Millisecond
@@ -43,7 +44,7 @@ type cluster struct {
 	probes, duplicates throttle
 
 	// Each kind of request has its own limit, so that a burst of acquires delays no renewal and no release.
-	opens, streamOpens, renewals, ends, surplusEnds limiter
+	opens, streamOpens, renewals, ends, surplusEnds, bypasses, urgentBypasses limiter
 }
 
 func (c *cluster) closeIdleConnections() {

@@ -18,10 +18,13 @@ func (c *call) route(ctx context.Context, target *node) (*node, error) {
 			c.origin, c.changed = c.nodes.preference()
 			target = c.origin
 		}
-		limit := c.streamLimiter
-		if c.stream = c.streamTo(target); c.stream == nil || (c.bypasses(c.stream) && c.tryEnter(c.limiter)) {
-			c.stream, limit = nil, c.limiter
-		} else {
+		limit := c.limiter
+		if c.stream = c.streamTo(target); c.stream != nil {
+			if c.tryBypass(c.stream) {
+				c.stream = nil
+				return target, nil
+			}
+			limit = c.streamLimiter
 			c.stream.idleTicks.Store(0)
 		}
 		if c.tryEnter(limit) {
@@ -40,18 +43,18 @@ func (c *call) streamTo(n *node) *stream {
 	return c.streams.to(n)
 }
 
-// bypasses reports whether to use HTTP because the stream may be broken. A wait never does, because each waiter would
-// need its own connection. Only a renewal bypasses a stream that is merely slow, because HTTP costs the node more.
-func (c *call) bypasses(s *stream) bool {
+// tryBypass reports whether to use HTTP because the stream may be broken. Each such call needs a connection, so only a
+// few do that at a time, and a wait never does. Only a renewal bypasses a stream that is merely slow.
+func (c *call) tryBypass(s *stream) bool {
 	switch {
 	case c.probe != nil:
 		return false
 	case !c.isUrgent:
-		return s.hasFailed()
+		return s.hasFailed() && c.tryEnter(c.bypasses)
 	case s.isOpen():
-		return len(c.failures) > 0 && s.silentTicks.Load() >= suspectAfterTicks
+		return len(c.failures) > 0 && s.silentTicks.Load() >= suspectAfterTicks && c.tryEnter(c.urgentBypasses)
 	}
-	return !s.isConnecting() && !s.isOpen()
+	return !s.isConnecting() && !s.isOpen() && c.tryEnter(c.urgentBypasses)
 }
 
 // reroutes reports whether an attempt has failed only because of its stream, and prepares the next attempt.

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"context"
 	"encoding/pem"
 	"fmt"
 	"net/http"
@@ -49,6 +50,65 @@ func TestWaitersShareOneConnectionAndResumeOnAStreamWithTheirSequenceNumbers(t *
 	}
 	s.eventually("all resume", func() bool { return len(waiters(s.all("acquire")[len(before):])) == count })
 	wantEqual(t, "numbers", fmt.Sprint(waiters(s.all("acquire"))), fmt.Sprint(waiters(before)))
+}
+
+func TestFewRequestsUseHTTPDuringAReconnectAndReleasesDoNotBlockRenewals(t *testing.T) {
+	s := newScript(t)
+	var isDown atomic.Bool
+	s.handshake = func(w http.ResponseWriter, _ *http.Request, _ string) bool {
+		fails := isDown.Load()
+		if fails {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+		return fails
+	}
+	s.start("a")
+	locks := make([]*Lock, 40)
+	for i := range locks {
+		locks[i] = s.acquire(fmt.Sprint(i), WithTTL(time.Hour))
+	}
+	var mu sync.Mutex
+	overHTTP := map[string]map[string]bool{"end": {}, "renew": {}} // The sessions, by operation.
+	s.on(func(r *received) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		if sessions := overHTTP[r.Op]; sessions != nil && r.peer == nil && isDown.Load() {
+			sessions[r.Session] = true
+		}
+		return isDown.Load()
+	})
+	isDown.Store(true)
+	for _, n := range s.cluster.nodes.all() {
+		if stream := n.stream.Load(); stream != nil {
+			stream.close(errStreamClosed)
+		}
+	}
+	done := make(chan error, len(locks))
+	start := func(op string, locks []*Lock, call func(*Lock, context.Context) error) {
+		for _, lock := range locks {
+			go func(lock *Lock) { done <- call(lock, background) }(lock)
+		}
+		s.await(op, func(r *received) bool { return r.peer == nil })
+	}
+	start("end", locks[:20], func(lock *Lock, _ context.Context) error {
+		lock.session.end(0)
+		<-lock.session.ended // Release has a timeout.
+		return lock.session.endErr
+	})
+	start("renew", locks[20:], (*Lock).Renew)
+	dials := len(s.all("dial"))
+	s.eventually("the client dials again", func() bool { return len(s.all("dial")) > dials+1 })
+	isDown.Store(false)
+	for range locks {
+		wantError(t, receive(t, done), nil)
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	for op, sessions := range overHTTP {
+		if len(sessions) > 5 { // A call that returns to a new stream frees its slot for another.
+			t.Errorf("%d requests to %s used HTTP", len(sessions), op)
+		}
+	}
 }
 
 func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
