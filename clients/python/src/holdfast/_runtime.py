@@ -7,6 +7,7 @@ import asyncio
 import contextvars
 import logging
 import math
+import operator
 import os
 import select
 import selectors
@@ -156,8 +157,14 @@ class Job(Generic[T]):
         self._work = work
         self._task: asyncio.Task[T] | None = None
 
-    def start(self) -> None:
-        call_soon(self._start)
+    def start(self, schedule: Callable[[Callable[[], None]], None] = operator.call) -> None:
+        """When the coroutine has finished, `schedule` receives the function that sets `done`."""
+
+        def start() -> None:
+            self._task = spawn(self._work())
+            self._task.add_done_callback(lambda task: schedule(partial(self.done.set, task)))
+
+        call_soon(start)
 
     def cancel(self, discard: Callable[[T], object] | None = None) -> None:
         """Cancels the coroutine. If it returns a result anyway, the loop passes the result to `discard`."""
@@ -178,10 +185,6 @@ class Job(Generic[T]):
         if self.done.value.cancelled():
             raise Cancelled("the wait was cancelled")
         return self.done.value.result()
-
-    def _start(self) -> None:
-        self._task = spawn(self._work())
-        self._task.add_done_callback(self.done.set)
 
 
 # The functions below run on the I/O loop.

@@ -2,12 +2,11 @@
 
 import functools
 import inspect
-import math
 import threading
-from collections.abc import Callable, Coroutine, Generator, Iterable, Sequence
+from collections.abc import Callable, Generator, Iterable, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from itertools import filterfalse
-from typing import Any, Generic, ParamSpec, Self, TypeVar, Unpack
+from typing import Generic, ParamSpec, Self, TypeVar, Unpack
 
 from ._base import BaseClient, release_all, several
 from ._block import Block, Scope, Statement, exit_per_statement, require_finished
@@ -16,17 +15,13 @@ from ._errors import LockHeld, LockLost
 from ._host import current_host, lease_clock
 from ._lock import BaseLock
 from ._override import OverrideCalls, is_genuine, uses_override
-from ._runtime import Job, can_wait
+from ._runtime import can_wait
 from ._session import RELEASE_TIMEOUT
+from ._threads import run_blocking
 from ._types import Duration, Holder, LockEvent, LockOptions, seconds
 
 P = ParamSpec("P")
 T = TypeVar("T")
-
-_CANCEL_CHECK_INTERVAL = 0.05
-_MAX_CANCEL_CHECKS_PER_SECOND = 1000
-"""For the whole process. Thousands of polling threads would otherwise keep the I/O thread from renewing."""
-_cancellable_jobs: set[object] = set()
 
 
 class Lock(BaseLock):
@@ -167,11 +162,11 @@ class Client(BaseClient):
 
     def holders(self, name: str) -> list[Holder]:
         """Returns the current holders of a lock."""
-        return _run(functools.partial(self._engine.holders, name))
+        return run_blocking(functools.partial(self._engine.holders, name))
 
     def check(self, name: str, token: int) -> bool:
         """Asks the cluster whether a fencing token belongs to a current holder of the lock."""
-        return _run(functools.partial(self._engine.check, name, token))
+        return run_blocking(functools.partial(self._engine.check, name, token))
 
     def close(self, timeout: Duration | None = None) -> None:
         """Shuts down gracefully: ends all waits, marks all locks as lost, and stops renewing them.
@@ -185,7 +180,8 @@ class Client(BaseClient):
     def _acquire(
         self, names: list[str], cancel: threading.Event | None, options: LockOptions, is_gone: Callable[[], bool]
     ) -> list[Lock]:
-        return _run(self._acquisition(names, options, threading.current_thread(), is_gone, Lock), cancel, release_all)
+        work = self._acquisition(names, options, threading.current_thread(), is_gone, Lock)
+        return run_blocking(work, cancel, release_all)
 
     def _acquire_for(
         self,
@@ -274,37 +270,10 @@ def _wait_for_release(locks: Sequence[BaseLock]) -> None:
             lock._session.ended.wait(deadline - lease_clock())
 
 
-def _run(
-    work: Callable[[], Coroutine[Any, Any, T]],
-    cancel: threading.Event | None = None,
-    discard: Callable[[T], object] | None = None,
-) -> T:
-    """Runs `work` on the I/O loop and waits. If the caller is interrupted, `discard` receives a late result."""
-    if not can_wait():
-        raise RuntimeError("the client cannot wait here: in a finalizer, on a greenlet hub or at interpreter exit")
-    job = Job(work)
-    try:
-        job.start()
-        if cancel is not None:
-            _cancellable_jobs.add(job)
-        while job.done.value is None:
-            if cancel is not None and cancel.is_set():
-                job.cancel()
-                cancel = None  # A second cancellation would interrupt the cleanup.
-            interval = max(_CANCEL_CHECK_INTERVAL, len(_cancellable_jobs) / _MAX_CANCEL_CHECKS_PER_SECOND)
-            job.done.wait(math.inf if cancel is None else interval)
-        return job.result()
-    except BaseException:  # For example, KeyboardInterrupt.
-        job.cancel(discard)
-        raise
-    finally:
-        _cancellable_jobs.discard(job)
-
-
 def _iterate(stream: Stream[T], cancel: threading.Event | None) -> Generator[T, None, None]:
     try:
         while True:
-            yield _run(stream.next, cancel)
+            yield run_blocking(stream.next, cancel)
     finally:
         stream.close()
 

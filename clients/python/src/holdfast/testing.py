@@ -14,7 +14,8 @@ from typing import TypeVar
 from ._async import AsyncClient
 from ._base import BaseClient
 from ._memory import MemoryServer
-from ._sync import Client, _run
+from ._sync import Client
+from ._threads import run_blocking
 from ._types import Duration, Holder, seconds
 
 __all__ = ["FakeCluster"]
@@ -40,11 +41,11 @@ class FakeCluster:
         return self._connect(AsyncClient, label)
 
     def holders(self, name: str) -> list[Holder]:
-        return [Holder._parse(holder) for holder in self._run(lambda: self._server.holders(name))]
+        return [Holder._parse(holder) for holder in self.run_blocking(lambda: self._server.holders(name))]
 
     def waiters(self, name: str) -> int:
         """The length of the lock's queue."""
-        return self._run(lambda: self._server.waiters(name))
+        return self.run_blocking(lambda: self._server.waiters(name))
 
     def expire(self, name: str) -> None:
         """Ends the sessions of the lock's holders. When this returns, their `check()` raises `LockLost`."""
@@ -63,12 +64,12 @@ class FakeCluster:
     def _change(self, name: str, change: Callable[[], None]) -> None:
         if not self.holders(name):
             raise LookupError(f"lock {name!r} is not held")
-        self._run(change)
+        self.run_blocking(change)
         for client in self._clients:
-            _run(client._engine.renew_all)
+            run_blocking(client._engine.renew_all)
 
-    def _run(self, function: Callable[[], _T]) -> _T:
+    def run_blocking(self, function: Callable[[], _T]) -> _T:
         async def call() -> _T:
             return function()
 
-        return _run(call)
+        return run_blocking(call)
