@@ -297,9 +297,12 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 			c.origin, c.changed = c.nodes.preference()
 			if changed = c.changed; c.origin != target {
 				c.staleThrough = c.attempts
-				return nil, c.origin
+				if changed = c.staysUntil(); changed == nil {
+					return nil, c.origin
+				}
+			} else {
+				c.staleThrough = c.attempts - 1
 			}
-			c.staleThrough = c.attempts - 1
 			continue
 		case <-timer.C:
 			left := timeout - time.Since(sentAt)
@@ -319,7 +322,9 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 				return nil, next
 			case blocks > 0:
 				if c.probeIfSilent(responses); c.stream != nil && target != c.origin {
-					return nil, c.origin // The client detects slowness only at the preferred node.
+					if changed = c.staysUntil(); changed == nil {
+						return nil, c.origin // The client detects slowness only at the preferred node.
+					}
 				}
 			default:
 				if left = earliest(left, c.hedger.admit(sentAt, time.Now())); left == 0 {
@@ -362,6 +367,16 @@ func (c *call) wait(ctx context.Context, target *node, blocks time.Duration) (*r
 		timer.Stop()
 		c.isWaiting, isBackingOff, timer = false, true, time.NewTimer(earliest(delay, left))
 	}
+}
+
+// staysUntil returns nil if the call must move to the preferred node now, and otherwise a channel that signals when to
+// decide again. In an overloaded cluster any node can lose a hedge, and resending thousands of waits would cause the
+// next failover.
+func (c *call) staysUntil() <-chan struct{} {
+	if !c.isWaiting || c.stream == nil {
+		return nil
+	}
+	return c.stream.retainWaits()
 }
 
 // defersDuplicate reports whether an overdue request keeps waiting, because another has just become overdue on the same

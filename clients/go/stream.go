@@ -19,6 +19,9 @@ import (
 // maxUnreadAcquires is how many opens and acquires can be ahead of a renewal in the network's buffers.
 const maxUnreadAcquires = 512
 
+// minRetainedWaits is the number of unanswered requests from which a healthy stream keeps its waits after a failover.
+const minRetainedWaits = 500
+
 var (
 	errStreamClosed = errors.New("the connection was closed")
 	errNoResponse   = errors.New("no response")
@@ -45,7 +48,8 @@ type stream struct {
 	err              error // Why requests fail. A successful dial clears the error of an earlier dial.
 	lastID           int64
 	pending          map[int64]*exchange
-	urgent, acquires []*exchange // Not yet sent.
+	urgent, acquires []*exchange   // Not yet sent.
+	retention        chan struct{} // See retainWaits.
 }
 
 // A nodeState is the content of a node event.
@@ -108,6 +112,21 @@ func (s *stream) hasPending() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.pending) > 0
+}
+
+// retainWaits returns nil unless the stream is healthy and has too many waits to move. The first call that returns nil
+// closes the channel that earlier calls have returned.
+func (s *stream) retainWaits() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch retains := s.isHealthy() && len(s.pending) >= minRetainedWaits; {
+	case retains && s.retention == nil:
+		s.retention = make(chan struct{})
+	case !retains && s.retention != nil:
+		close(s.retention)
+		s.retention = nil
+	}
+	return s.retention
 }
 
 // isOpeningSession reports whether closing the stream could leave a session whose ID the client never learns.

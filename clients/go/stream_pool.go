@@ -152,6 +152,7 @@ func (p *streamPool) maintain(s *stream, used credentials) error {
 	for pingedAt, uselessTicks := time.Now(), 0; ; {
 		p.nodes.addSpare()
 		p.steer()
+		s.retainWaits()
 		p.closeHTTPConnections(s)
 		select {
 		case <-ticker.C:

@@ -111,6 +111,31 @@ func TestFewRequestsUseHTTPDuringAReconnectAndReleasesDoNotBlockRenewals(t *test
 	}
 }
 
+func TestManyWaitersStayAfterAFailoverUntilTheirNodeIsNotReady(t *testing.T) {
+	s := newScript(t).start("a", "b")
+	s.cluster.duplicates.nextAt.Store(int64(forever))
+	first := s.cycle("first")
+	s.on(func(r *received) bool { return r.Op == "acquire" && r.Name == "x" })
+	for i := 0; i < minRetainedWaits; i++ {
+		s.wait(background, "x")
+	}
+	waitersAt := func(node string) int {
+		sessions := map[string]bool{}
+		for _, r := range s.all("acquire") {
+			if r.Name == "x" && r.node == node {
+				sessions[r.Session] = true
+			}
+		}
+		return len(sessions)
+	}
+	s.eventually("all wait", func() bool { return waitersAt("a") == minRetainedWaits })
+	s.prefer(1)
+	wantEqual(t, "node of a new request", s.cycle("y").node, "b")
+	wantEqual(t, "moved waiters", waitersAt("b"), 0)
+	first.peer.push(s.nodeEvent("a", false))
+	s.eventually("all move", func() bool { return waitersAt("b") == minRetainedWaits })
+}
+
 func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
 	s := newScript(t)
 	var refuses atomic.Bool // The unanswered pings must not make the client replace the stream.
