@@ -63,6 +63,8 @@ type call struct {
 	isUrgent bool            // Whether a lease depends on the call, which therefore does not wait for Retry-After.
 	probe    func()          // Sends a request that reveals a slow node, because a wait cannot. Nil for other calls.
 
+	expiresAt time.Duration // For a renewal: when the first of its leases ends.
+
 	limiter, streamLimiter limiter // For attempts over HTTP and on a stream. Either may be nil.
 	entered                limiter // The limiter in which the call has a slot.
 
@@ -167,6 +169,9 @@ func (c *call) do(ctx context.Context) (*response, error) {
 		}
 		if err := c.interruption(ctx); err != nil || c.now() >= c.deadline || target == nil {
 			return nil, c.failure(err)
+		}
+		if blocks > 0 && c.stream != nil && !c.stream.isOpen() {
+			c.finish(c.attempts) // If this attempt were sent after the dial, it would supersede the next one.
 		}
 		// A wait on a stream is one long call, whose failures can belong to different outages.
 		if !c.hasFailed() || (c.stream != nil && blocks > 0 && c.failedAt > failedAt) {

@@ -251,8 +251,10 @@ func (r *renewer) sendBatch(batch []*session) (*response, error) {
 		defer cancel()
 		r.fallBack(ctx, batch)
 	}()
-	renewal := call{cluster: r.cluster, timeout: maxHedgeDelay, deadline: forever, isUrgent: true}
+	renewal := call{cluster: r.cluster, timeout: maxHedgeDelay, deadline: forever, expiresAt: forever, isUrgent: true}
 	for _, s := range batch {
+		_, endsAt := s.schedule()
+		renewal.expiresAt = earliest(renewal.expiresAt, endsAt)
 		renewal.timeout = earliest(renewal.timeout, attemptTimeout(s.claim.ttl))
 	}
 	renewal.request = func() request { return batchRequest(batch) }

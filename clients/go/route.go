@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// bypassMargin is enough time to close a silent stream and to renew on the next one.
+const bypassMargin = 2 * closeAfterTicks * tick
+
 // A limiter is a semaphore that limits concurrent calls, and with them the number of HTTP connections.
 type limiter chan struct{}
 
@@ -44,13 +47,15 @@ func (c *call) streamTo(n *node) *stream {
 }
 
 // tryBypass reports whether to use HTTP because the stream may be broken. Each such call needs a connection, so only a
-// few do that at a time, and a wait never does. Only a renewal bypasses a stream that is merely slow.
+// few do that at a time, and a wait never does. Only a renewal whose lease ends soon bypasses a merely slow stream.
 func (c *call) tryBypass(s *stream) bool {
 	switch {
 	case c.probe != nil:
 		return false
 	case !c.isUrgent:
 		return s.hasFailed() && c.tryEnter(c.bypasses)
+	case c.now() < c.expiresAt-bypassMargin:
+		return s.hasFailed() && c.tryEnter(c.urgentBypasses)
 	case s.isOpen():
 		return len(c.failures) > 0 && s.silentTicks.Load() >= suspectAfterTicks && c.tryEnter(c.urgentBypasses)
 	}

@@ -468,5 +468,6 @@ func (s *session) renewal(body fields) request {
 func (s *session) sendRenewal(ctx context.Context, body fields, deadline time.Duration) (*response, error) {
 	renewal := s.newCall(s.renewal(body), attemptTimeout(s.claim.ttl), deadline)
 	renewal.limiter, renewal.streamLimiter, renewal.isUrgent = s.renewals, s.renewals, true
+	_, renewal.expiresAt = s.schedule()
 	return renewal.do(ctx)
 }

@@ -17,6 +17,7 @@ const (
 	dialsForOtherNode = 4 // After this many dials, any node is accepted, because the cluster may have only one.
 	dialsUntilRefusal = 3 // This many unsuccessful dials count as a refusal, if HTTP worked before them.
 	quickDials        = 6 // These dials are a tick apart, and later ones a second.
+	minClusterSize    = 3 // Fewer addresses suggest a load balancer.
 )
 
 // A connection is a WebSocket whose node has identified itself.
@@ -47,7 +48,7 @@ type dialResult struct {
 	err  error
 }
 
-// connect dials until it reaches a node that no other stream reaches. A dial that hangs does not delay the next.
+// connect dials until it reaches a node that no other stream reaches. A dial that hangs does not block the next.
 func (p *streamPool) connect(s *stream) (*connection, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, dialTimeout)
 	defer cancel()
@@ -90,10 +91,15 @@ func (p *streamPool) connect(s *stream) (*connection, error) {
 				p.refuse(s.node, fmt.Errorf("%w (%v)", errNoUpgrade, failure))
 				s.setError(errNoUpgrade)
 			case isNeeded:
-				if dial(); servesHTTP == nil {
+				if servesHTTP == nil {
 					servesHTTP = p.checkHTTP(ctx, s.node)
 				} else if isClosed(servesHTTP) {
 					strikes++
+				}
+				// If HTTP is slow too, more handshakes only add load. Calls can try the other addresses instead.
+				isSlow := running > 0 && strikes == 0 && fallback == nil && dials < quickDials
+				if !isSlow || len(p.nodes.all()) < minClusterSize || time.Since(s.dialedAt) >= time.Second<<(dials-1) {
+					dial()
 				}
 			case running == 0:
 				return nil, failure

@@ -136,6 +136,28 @@ func TestManyWaitersStayAfterAFailoverUntilTheirNodeIsNotReady(t *testing.T) {
 	s.eventually("all move", func() bool { return waitersAt("b") == minRetainedWaits })
 }
 
+func TestRenewalBypassesASilentStreamOnlyNearTheEndOfItsLease(t *testing.T) {
+	s := newScript(t).start("a")
+	silent := newStream(background, nil)
+	silent.state.Store(&nodeState{})
+	silent.silentTicks.Store(suspectAfterTicks)
+	renewal := call{cluster: s.cluster, isUrgent: true, expiresAt: time.Minute, failures: map[string]string{"a": ""}}
+	s.setClock(40*time.Second - 1)
+	wantEqual(t, "bypass before the margin", renewal.tryBypass(silent), false)
+	s.setClock(40 * time.Second)
+	wantEqual(t, "bypass within the margin", renewal.tryBypass(silent), true)
+}
+
+func TestSlowAddressAmongThreeIsNotDialedAgainWithinASecond(t *testing.T) {
+	s := newScript(t)
+	s.handshake = func(_ http.ResponseWriter, r *http.Request, _ string) bool { <-r.Context().Done(); return true }
+	s.start("a", "b", "c").on(at("a"))
+	s.cluster.streams.isSupported.Store(true)
+	dialing := s.cluster.streams.to(s.cluster.nodes.all()[0])
+	s.eventually("the client dials again", func() bool { return len(s.all("dial")) > 1 })
+	wantEqual(t, "a second has passed", time.Since(dialing.dialedAt) >= time.Second, true)
+}
+
 func TestRenewalOvertakesTheAcquiresThatTheNodeHasNotRead(t *testing.T) {
 	s := newScript(t)
 	var refuses atomic.Bool // The unanswered pings must not make the client replace the stream.
