@@ -3,27 +3,16 @@
  */
 import { Effect } from "effect"
 import type { Buffer } from "node:buffer"
-import { once } from "node:events"
-import { type AddressInfo, createServer, type Server, type Socket } from "node:net"
+import { createServer, type Server } from "node:net"
 import * as Tls from "node:tls"
 import { newKey } from "../../src/cli/ClusterKeyGenerator.ts"
+import * as Listener from "../support/Listener.ts"
 import { relayTo } from "../support/Relay.ts"
 import { urlOf } from "./Cluster.ts"
 
 /** Listens on loopback until the scope closes. */
-export const listen = Effect.fnUntraced(function*(server: Server) {
-  const sockets = new Set<Socket>()
-  server.on("connection", (socket) => {
-    sockets.add(socket.setNoDelay().on("error", () => {}).on("close", () => sockets.delete(socket)))
-  })
-  const closeConnections = Effect.sync(() => sockets.forEach((socket) => socket.destroy()))
-  yield* Effect.acquireRelease(
-    Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening")),
-    () => Effect.andThen(Effect.sync(() => server.close()), closeConnections)
-  )
-  const { port } = server.address() as AddressInfo
-  return { url: urlOf(port), port, openConnections: () => sockets.size, closeConnections }
-})
+export const listen = (server: Server) =>
+  Effect.map(Listener.listen(server), (listener) => ({ ...listener, url: urlOf(listener.port) }))
 
 export const faulty = Effect.fnUntraced(function*(port: number, at?: { readonly host: string; readonly port: number }) {
   const relay = yield* relayTo(port, at)
