@@ -63,6 +63,23 @@ describe("One slow node", () => {
     })
   }
 
+  clusterTest("a client with 2,000 waiters moves only if the delay exceeds the cost of resending them", function*() {
+    const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
+    const one = yield* client()
+    yield* during(one.acquire("a"))
+    yield* Effect.replicateEffect(fork(Effect.scoped(one.acquire("a"))), 2_000)
+    yield* pass(500)
+    const leader = (yield* cluster.leader)!
+    faults.slowMillis.set(leader, 300)
+    yield* during(one.get("b"))
+    yield* pass(100)
+    assert.deepStrictEqual(linkedTo(), [leader])
+    faults.slowMillis.set(leader, 2_000)
+    yield* during(one.get("b"))
+    yield* pass(100)
+    assert.notInclude(linkedTo(), leader)
+  })
+
   clusterTest("a client returns to the leader after the leader has recovered", function*() {
     const { client, cluster, faults, linkedTo } = yield* makeClientCluster()
     yield* during((yield* client({ ttl: "5 seconds" })).acquire("a"))

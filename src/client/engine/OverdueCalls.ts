@@ -24,6 +24,9 @@ const blockingMillisMin = 500
 /** With this many outcomes in one tick, calls are waiting behind the client's own requests and not for a slow node. */
 const busyOutcomesMin = 50
 
+/** A move resends every outstanding call at about this cost, so a shorter delay does not justify a move. */
+const resendMillisPerCall = 0.2
+
 export class OverdueCalls {
   readonly #tickMillis: number
   #delayMillis = delayMillisMin
@@ -32,6 +35,7 @@ export class OverdueCalls {
   /** When the node last completed an operation other than a ping. */
   #progressAt = -Infinity
   #outcomesInTick = 0
+  #moveCostMillis = 0
   #onOverdue: ((call: Call) => void) | null = null
 
   constructor(tickMillis: number) {
@@ -68,7 +72,7 @@ export class OverdueCalls {
 
   /** How long a node may take to respond to this call. */
   delayFor(call: Call, now: number): number {
-    const millis = this.#delayAt(now)
+    const millis = Math.max(this.#delayAt(now), this.#moveCostMillis)
     if (call.isBlocking) return Math.max(millis, blockingMillisMin)
     if (call.opensSession === true) return Math.max(millis, openMillisMin)
     return withinLease(call, millis)
@@ -78,6 +82,7 @@ export class OverdueCalls {
   tick(outstanding: ReadonlyArray<Call>, now: number): void {
     const isBusy = this.#outcomesInTick >= busyOutcomesMin
     this.#outcomesInTick = 0
+    this.#moveCostMillis = Math.min(delayMillisMax, outstanding.length * resendMillisPerCall)
     if (this.#onOverdue === null) return
     let overdue: Call | null = null
     for (const call of outstanding) {
