@@ -20,7 +20,7 @@ import (
 const maxUnreadAcquires = 512
 
 // minRetainedWaits is the number of unanswered requests from which a healthy stream keeps its waits after a failover.
-const minRetainedWaits = 500
+const minRetainedWaits = 2 * maxUnreadAcquires
 
 var (
 	errStreamClosed = errors.New("the connection was closed")

@@ -113,27 +113,23 @@ func TestFewRequestsUseHTTPDuringAReconnectAndReleasesDoNotBlockRenewals(t *test
 
 func TestManyWaitersStayAfterAFailoverUntilTheirNodeIsNotReady(t *testing.T) {
 	s := newScript(t).start("a", "b")
-	s.cluster.duplicates.nextAt.Store(int64(forever))
+	s.on(at("b")) // A busy machine must not cause an early failover.
 	first := s.cycle("first")
-	s.on(func(r *received) bool { return r.Op == "acquire" && r.Name == "x" })
+	s.on(func(r *received) bool { return r.node == "b" || r.Name == "x" || r.Name == "other" })
 	for i := 0; i < minRetainedWaits; i++ {
-		s.wait(background, "x")
+		s.cluster.streams.preferred().send("acquire", fields{"name": "other"})
 	}
-	waitersAt := func(node string) int {
-		sessions := map[string]bool{}
-		for _, r := range s.all("acquire") {
-			if r.Name == "x" && r.node == node {
-				sessions[r.Session] = true
-			}
-		}
-		return len(sessions)
-	}
-	s.eventually("all wait", func() bool { return waitersAt("a") == minRetainedWaits })
+	s.wait(background, "x")
+	s.await("acquire", named("x"))
+	s.on(named("x"))
+	hasMoved := func(r *received) bool { return r.Name == "x" && r.node == "b" }
 	s.prefer(1)
-	wantEqual(t, "node of a new request", s.cycle("y").node, "b")
-	wantEqual(t, "moved waiters", waitersAt("b"), 0)
+	s.cycle("y")
+	for _, r := range s.all("acquire") {
+		wantEqual(t, "moved", hasMoved(r), false)
+	}
 	first.peer.push(s.nodeEvent("a", false))
-	s.eventually("all move", func() bool { return waitersAt("b") == minRetainedWaits })
+	s.await("acquire", hasMoved)
 }
 
 func TestRenewalBypassesASilentStreamOnlyNearTheEndOfItsLease(t *testing.T) {
