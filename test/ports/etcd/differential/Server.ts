@@ -84,7 +84,8 @@ export class Server {
     this.#stream ??= this.#openStream(via)
     const { canceled, cancelReason, header, watchId } = await this.#create(watch, watch.request)
     watch.control.push({ canceled, cancelReason, watchId })
-    watch.next = watch.request["startRevision"] as bigint | undefined ?? header!.revision + 1n
+    // Events that arrived together with the response have already advanced the position.
+    watch.next ||= watch.request["startRevision"] as bigint | undefined ?? header!.revision + 1n
   }
 
   async cancelWatch(watchId: bigint): Promise<void> {
