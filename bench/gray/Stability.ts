@@ -1,17 +1,20 @@
 /**
  * Counts the leadership changes of a healthy cluster under full load. Leader placement must not mistake load for a
- * fault.
+ * fault, and neither the nodes nor the clients may slow down over time.
  */
 import { Console, Effect } from "effect"
 import * as Cluster from "../../test/support/Cluster.ts"
 import * as Child from "../lib/Child.ts"
+import type { TimedFigures } from "../peers/holdfast/main.ts"
 import { loads } from "../peers/Peers.ts"
-import type { Figures, RunRequest } from "../peers/System.ts"
+import type { RunRequest } from "../peers/System.ts"
+import { number } from "../report/Markdown.ts"
 
 export interface Stability {
   readonly load: string
   readonly seconds: number
   readonly perSecond: number
+  readonly windows: TimedFigures["windows"]
   /** Every election and every transfer starts a new term. */
   readonly newTerms: number
 }
@@ -29,19 +32,20 @@ export const measure = Effect.fnUntraced(function*(totalSeconds: number) {
   let term = yield* currentTerm
   for (const { name, ...load } of [loads.fleet, loads.shared]) {
     yield* Console.error(`${name}, for ${seconds} s`)
-    const { perSecond } = yield* generator.ask<Figures>({ ...load, seconds } satisfies RunRequest)
+    const { perSecond, windows } = yield* generator.ask<TimedFigures>({ ...load, seconds } satisfies RunRequest)
     const newTerms = (yield* currentTerm) - term
-    rows.push({ load: name, seconds, perSecond, newTerms })
+    rows.push({ load: name, seconds, perSecond, windows, newTerms })
     term += newTerms
   }
   return rows
 }, Effect.scoped)
 
-export const head = ["load", "seconds", "cycles/s", "leadership changes"]
+export const head = ["load", "seconds", "cycles/s", "in successive periods of 30 s", "leadership changes"]
 
-export const cellsOf = ({ load, newTerms, perSecond, seconds }: Stability): ReadonlyArray<string> => [
+export const cellsOf = ({ load, newTerms, perSecond, seconds, windows }: Stability): ReadonlyArray<string> => [
   load,
   `${seconds}`,
-  perSecond.toFixed(0),
+  number(perSecond, 0),
+  windows.map((rate) => number(rate, 0)).join(" · "),
   `${newTerms} ${newTerms === 0 ? "✓" : "✗"}`
 ]

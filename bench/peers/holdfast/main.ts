@@ -6,15 +6,23 @@
 import { type Client, createClient } from "../../../src/promise.ts"
 import { type Figures, figuresOf, type RunRequest, warmUpMillis } from "../System.ts"
 
+export interface TimedFigures extends Figures {
+  /** The cycles per second in each successive period of `windowSeconds`. */
+  readonly windows: ReadonlyArray<number>
+}
+
+const windowSeconds = 30
+
 const nodes = process.argv.slice(2)
 
-const run = async ({ connections, hot, seconds, workers }: RunRequest): Promise<Figures> => {
+const run = async ({ connections, hot, seconds, workers }: RunRequest): Promise<TimedFigures> => {
   const clients = await Promise.all(Array.from({ length: connections }, () => createClient({ nodes })))
   // A client connects and opens its session in the background, which must not fall into the measurement.
   await Promise.all(clients.map((client, at) => client.withLock(`bench/${at}`, () => {})))
   const from = performance.now() + warmUpMillis
   const until = from + seconds * 1000
   const latencies: Array<number> = []
+  const cycles = Array.from({ length: Math.ceil(seconds / windowSeconds) }, () => 0)
   const work = async (client: Client, name: string): Promise<void> => {
     while (performance.now() < until) {
       const start = performance.now()
@@ -22,7 +30,9 @@ const run = async ({ connections, hot, seconds, workers }: RunRequest): Promise<
       const latency = performance.now() - start
       await lock.release()
       const end = performance.now()
-      if (end >= from && end < until) latencies.push(latency)
+      if (end < from || end >= until) continue
+      latencies.push(latency)
+      cycles[Math.floor((end - from) / 1000 / windowSeconds)]! += 1
     }
   }
   await Promise.all(
@@ -32,7 +42,8 @@ const run = async ({ connections, hot, seconds, workers }: RunRequest): Promise<
     )
   )
   await Promise.all(clients.map((client) => client.close()))
-  return figuresOf(latencies, seconds)
+  const windows = cycles.map((count, at) => count / Math.min(windowSeconds, seconds - at * windowSeconds))
+  return { ...figuresOf(latencies, seconds), windows }
 }
 
 process.on("message", (request: RunRequest) => void run(request).then((figures) => process.send?.(figures)))
