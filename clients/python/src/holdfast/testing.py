@@ -41,11 +41,11 @@ class FakeCluster:
         return self._connect(AsyncClient, label)
 
     def holders(self, name: str) -> list[Holder]:
-        return [Holder._parse(holder) for holder in self.run_blocking(lambda: self._server.holders(name))]
+        return [Holder._parse(holder) for holder in self._run(lambda: self._server.holders(name))]
 
     def waiters(self, name: str) -> int:
         """The length of the lock's queue."""
-        return self.run_blocking(lambda: self._server.waiters(name))
+        return self._run(lambda: self._server.waiters(name))
 
     def expire(self, name: str) -> None:
         """Ends the sessions of the lock's holders. When this returns, their `check()` raises `LockLost`."""
@@ -64,11 +64,11 @@ class FakeCluster:
     def _change(self, name: str, change: Callable[[], None]) -> None:
         if not self.holders(name):
             raise LookupError(f"lock {name!r} is not held")
-        self.run_blocking(change)
+        self._run(change)
         for client in self._clients:
             run_blocking(client._engine.renew_all)
 
-    def run_blocking(self, function: Callable[[], _T]) -> _T:
+    def _run(self, function: Callable[[], _T]) -> _T:
         async def call() -> _T:
             return function()
 
