@@ -66,7 +66,7 @@ export const measure = Effect.fnUntraced(function*(options: Options) {
   const { loads: keys, roundTripMillis, runs, seconds, systems: selected = systemKeys } = options
   const started = yield* startSystems(yield* Network.make(roundTripMillis), selected)
   const systems = started.filter(({ name }) => options.standard !== true || !variants.has(name))
-  for (const { run } of systems) yield* run({ ...loads["small-fleet"], seconds: jitWarmUpSeconds })
+  for (const system of systems) yield* runOf(system, { ...loads["small-fleet"], seconds: jitWarmUpSeconds })
   const rows = new Map<string, Row>()
   for (let run = 1; run <= runs; run++) {
     for (const { name: load, ...request } of keys.map((key) => loads[key])) {
@@ -95,10 +95,16 @@ export const versionsOf = (rows: ReadonlyArray<Row>): string => {
 
 const jitWarmUpSeconds = 4
 
+/** The time that a run may take to open and close its connections. */
+const connectSecondsMax = 120
+
 /** Adds the CPU time per cycle of the system's processes, including the cost of opening and closing connections. */
-const runOf = Effect.fnUntraced(function*({ pids, run }: System, request: RunRequest) {
+const runOf = Effect.fnUntraced(function*({ name, pids, run }: System, request: RunRequest) {
   const before = cpuMicrosOf(pids)
-  const figures = yield* run(request)
+  const figures = yield* Effect.timeoutOrElse(run(request), {
+    duration: (request.seconds + connectSecondsMax) * 1_000,
+    orElse: () => Effect.die(new Error(`${name}: the run did not end`))
+  })
   const after = cpuMicrosOf(pids)
   if (figures === null) return null
   // Assumes that the warm-up had the same rate.

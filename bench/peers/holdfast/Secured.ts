@@ -1,12 +1,14 @@
 /**
  * A Holdfast cluster as in production: TLS on every connection, and TypeScript clients with an access key.
  */
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { KeyMade } from "../../../src/api/AccessEndpoints.ts"
 import { newKey } from "../../../src/cli/ClusterKeyGenerator.ts"
 import { format } from "../../../src/net/ClusterKeyFile.ts"
 import * as Cluster from "../../../test/support/Cluster.ts"
+import * as Http from "../../../test/support/Http.ts"
 import { tempDir } from "../../../test/support/TempDir.ts"
 import * as Child from "../../lib/Child.ts"
 import type { Figures, Peer, System } from "../System.ts"
@@ -14,16 +16,22 @@ import { frequentSnapshots } from "./Holdfast.ts"
 
 const make: Peer["make"] = Effect.fnUntraced(function*({ expose, host }) {
   const keyFile = join(yield* tempDir, "cluster.pem")
-  writeFileSync(keyFile, format([newKey([])]), { mode: 0o600 })
+  const clusterKey = newKey([])
+  writeFileSync(keyFile, format([clusterKey]), { mode: 0o600 })
   const site = { ...Cluster.loopback, advertisedHost: host }
   const nodes = yield* Cluster.make([site, site, site], [`--cluster-key-file=${keyFile}`, frequentSnapshots])
   yield* expose(nodes.flatMap(({ raftPort, rpcPort }) => [raftPort, rpcPort]))
   const { leader } = yield* Cluster.caughtUp(nodes)
-  const { body } = yield* leader.request("POST", "/access/keys", { account: "bench", may: ["acquire:bench/*"] })
+  const account = { account: "bench", may: ["acquire:bench/*"] }
+  const { body } = yield* Http.request(
+    "POST",
+    `http://${site.host}:${leader.httpPort}/access/keys`,
+    account,
+    clusterKey
+  )
+  const { key } = yield* Schema.decodeUnknownEffect(KeyMade)(body)
   const addresses = nodes.map(({ rpcPort }) => `${host}:${rpcPort}`)
-  const generator = yield* Child.make(new URL("main.ts", import.meta.url), addresses, {
-    HOLDFAST_KEY: String(body["key"])
-  })
+  const generator = yield* Child.make(new URL("main.ts", import.meta.url), addresses, { HOLDFAST_KEY: key })
   const system: System = {
     name: "Holdfast, TLS and access key",
     pids: Cluster.pidsOf(nodes),
